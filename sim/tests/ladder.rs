@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Who may depend on whom inside the workspace.
-const ALLOWED: [(&str, &[&str]); 8] = [
+const ALLOWED: [(&str, &[&str]); 9] = [
     ("firedrill-terms", &[]),
     ("firedrill-protocols", &["firedrill-terms"]),
     ("firedrill-node", &["firedrill-protocols"]),
@@ -24,9 +24,11 @@ const ALLOWED: [(&str, &[&str]); 8] = [
             "firedrill-reports",
         ],
     ),
+    ("firedrill-import", &["firedrill-engine", "firedrill-protocols", "firedrill-reports"]),
     (
         "firedrill",
         &[
+            "firedrill-import",
             "firedrill-engine",
             "firedrill-protocols",
             "firedrill-node",

@@ -1,0 +1,26 @@
+//! The errors of an import.
+
+use std::path::PathBuf;
+
+/// The reason why an import failed. Each message says what is wrong, where, and what to do.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// An input file cannot be read.
+    #[error("{0}")]
+    Missing(String),
+    /// An input is invalid, exceeds a limit, or describes a system that is not supported.
+    #[error("{0}")]
+    BadInput(String),
+    /// The options contradict each other, the input files or the output folder.
+    #[error("{0}")]
+    Usage(String),
+    /// An output file cannot be written.
+    #[error("cannot write {}: {source}", path.display())]
+    Unwritable {
+        /// The file or folder.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: std::io::Error,
+    },
+}

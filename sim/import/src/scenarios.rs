@@ -1,0 +1,403 @@
+//! The scenarios for a deployment, with what its owner would want of each.
+
+mod disks;
+mod kubernetes;
+
+use crate::deployment::pods::{NEW_POD_MS, Pods};
+use crate::deployment::{Deployment, Kind};
+pub(crate) use disks::note;
+use serde_json::{Value, json};
+
+/// A scenario to write: its name, what happens, the faults, and what must hold.
+pub(crate) struct Drill {
+    pub name: &'static str,
+    story: String,
+    faults: Value,
+    /// From the first fault to the end of the last one, in ms.
+    lasts_ms: u64,
+    expect: Vec<String>,
+}
+
+/// Faults begin in this range, in which each seed draws its own time.
+const AT: &str = "20s..30s";
+const LAST_BEGIN_MS: u64 = 30_000;
+/// A primary that answers for less than this is no failure to clients: they wait or try again.
+const SHORT_MS: u64 = 2_500;
+/// A machine stays away for longer than Linux tries to reach it (924.6 s): some clients wait for that.
+const GONE_MS: u64 = 17 * 60_000;
+/// Memgraph's drivers keep a routing table for so long, even if its MAIN has become a replica.
+const ROUTING_TABLE_S: u64 = 300;
+/// Later the load is small, or such runs would take long.
+const LOAD_UNTIL_MS: u64 = 120_000;
+/// No pod is back sooner.
+const SOONEST_POD_MS: u64 = 2_000;
+/// Large processes stop for so long when they fork, and virtual machines when they are moved: a shorter detection takes it for a death.
+const USUAL_STALL_MS: u64 = 1_500;
+
+impl Drill {
+    /// The scenario.
+    pub fn to_json(&self, prefix: &str, deployment: &Deployment) -> String {
+        // So many seconds a node needs until it has all data again.
+        let return_s = deployment.return_s;
+        // Faults heal at two thirds of a run; what is left shows whether everything comes together again.
+        let over = (LAST_BEGIN_MS + self.lasts_ms + 20_000) / 1_000;
+        let is_long = self.lasts_ms >= GONE_MS;
+        let duration = if is_long { over + 40 } else { over * 3 / 2 + 1 };
+        let heal = if is_long { over } else { duration * 2 / 3 };
+        let stale_s = self.stale_s(deployment);
+        let heal_at = (return_s + stale_s > 0 || is_long).then(|| ("heal_at", json!(format!("{heal}s"))));
+        let mut load = json!({ "clients": 4, "rate": "200/s", "op_timeout": "500ms" });
+        if is_long || stale_s > 0 {
+            let until = if is_long { LOAD_UNTIL_MS } else { over * 1_000 };
+            load["phases"] = json!([{ "from": "0s", "rate": "200/s" }, { "from": ms(until), "rate": "5/s" }]);
+        }
+        let duration = duration + return_s + stale_s;
+        // Recovery times are good to the distance of two probes.
+        let probe = (self.lasts_ms <= SHORT_MS).then(|| ("probe", json!({ "every": "10ms" })));
+        let machines = (!deployment.machines.is_empty()).then(|| ("machines", json!(deployment.machines)));
+        let zones = deployment.zones().map(|zones| ("zones", json!(zones)));
+        let lines = [
+            ("version", json!(1)),
+            ("name", json!(format!("{prefix}{}", self.name))),
+            ("story", json!(self.story)),
+            ("system", json!("deployment.json")),
+            ("workload", json!({ "append": load })),
+            ("duration", json!(format!("{duration}s"))),
+            ("faults", self.faults.clone()),
+            ("expect", json!(self.expect)),
+            ("seeds", json!("1..20")),
+        ];
+        let lines: Vec<String> = lines
+            .iter()
+            .chain(&heal_at)
+            .chain(&probe)
+            .chain(&machines)
+            .chain(&zones)
+            .map(|(key, value)| format!("  \"{key}\": {value}"))
+            .collect();
+        format!("{{\n{}\n}}\n", lines.join(",\n"))
+    }
+
+    /// How long clients may go on writing to a server that is MAIN no more, in s. It must be replaced while it keeps their connections.
+    fn stale_s(&self, deployment: &Deployment) -> u64 {
+        let keeps_running = ["pause", "cut"].iter().any(|kind| self.faults[0].get(kind).is_some());
+        let is_replaced = keeps_running && self.lasts_ms > deployment.detection_ms;
+        if deployment.kind == Kind::Memgraph && is_replaced { ROUTING_TABLE_S } else { 0 }
+    }
+
+    /// A pod whose machine was lost has another address when it is back.
+    fn move_pods(&mut self) {
+        let faults = self.faults.as_array_mut().into_iter().flatten();
+        for lost in faults.filter_map(|fault| fault.get_mut("host_crash")) {
+            lost["new_address"] = json!(true);
+        }
+    }
+
+    /// The host name of a container or pod that has ended means nothing until it is back.
+    fn lose_names(&mut self, kinds: &[&str]) {
+        let faults = self.faults.as_array_mut().into_iter().flatten();
+        for (kind, fault) in faults.filter_map(Value::as_object_mut).flatten() {
+            if kinds.contains(&kind.as_str()) {
+                fault["name_vanishes"] = json!(true);
+            }
+        }
+    }
+
+    /// A pod that is replaced, and one whose machine is lost, begins without what its `emptyDir` held. A killed process finds it.
+    fn lose_volumes(&mut self, kind: Kind) {
+        let faults = self.faults.as_array_mut().into_iter().flatten();
+        let replaced = faults.filter_map(|fault| {
+            let kind = if fault.get("terminate").is_some() { "terminate" } else { "host_crash" };
+            fault.get_mut(kind)
+        });
+        let mut pods = 0;
+        for fault in replaced {
+            fault["data"] = json!("volume_lost");
+            if kind == Kind::Cluster {
+                // The next pod has another address, so the cluster does not take it for the old one.
+                fault["new_address"] = json!(true);
+            }
+            pods += 1;
+        }
+        if pods > 0 {
+            self.story += " What a pod had stored is lost with it.";
+        }
+    }
+}
+
+/// The drills, in the order in which people ask.
+pub(crate) fn drills(deployment: &Deployment) -> Vec<Drill> {
+    let detection = deployment.detection_ms;
+    // Detection, votes and promotion, then the clients' search for the new primary.
+    let recovery = match deployment.kind {
+        Kind::Sentinel => detection + 5_000 + deployment.proxy_ms,
+        Kind::Cluster => detection * 2 + 3_000,
+        Kind::Memgraph => detection + 10_000,
+    };
+    let mut drills = losses(recovery, deployment);
+    drills.extend(moments(detection));
+    drills.extend(disks::drill_for(deployment, recovery));
+    let restart = match deployment.pods {
+        Some(pods) => kubernetes::eviction(deployment, pods, recovery),
+        None => planned_restart(recovery),
+    };
+    let mut upgrade = upgrade(deployment);
+    if deployment.kind != Kind::Memgraph {
+        upgrade.story += " All have the same release before and after: a server of a lower one cannot copy from a higher one.";
+    }
+    drills.extend([restart, upgrade]);
+    drills.extend(pod_lost(deployment, recovery));
+    if deployment.system["memgraph"]["names"]["clients_outside"] == true {
+        drills.push(tables_expire());
+    }
+    // Where each server begins as a replica of itself, the pod's address changes nothing.
+    let follows_itself = deployment.system["sentinel"]["data"]["restarts_following_itself"] == true;
+    if deployment.pods.is_some_and(|pods| !pods.keeps_address) && !follows_itself {
+        drills.iter_mut().for_each(Drill::move_pods);
+    }
+    // Kubernetes keeps the name of a pod until that is deleted.
+    let is_headless = deployment.pods.is_some_and(|pods| !pods.keeps_address);
+    if deployment.uses_names() && (deployment.in_docker || is_headless) {
+        let kinds: &[&str] = if is_headless { &["terminate"] } else { &["terminate", "crash", "host_crash"] };
+        drills.iter_mut().for_each(|drill| drill.lose_names(kinds));
+    }
+    if deployment.loses_volumes {
+        drills.iter_mut().for_each(|drill| drill.lose_volumes(deployment.kind));
+    }
+    drills
+}
+
+fn drill(name: &'static str, story: &str, fault: Value, lasts_ms: u64, expect: Vec<String>) -> Drill {
+    Drill { name, story: story.to_owned(), faults: json!([fault]), lasts_ms, expect }
+}
+
+/// What must hold: the recovery time, and other expectations.
+fn within(recovery: u64, others: &[&str]) -> Vec<String> {
+    let recovery = format!("rto.max <= {}", ms(recovery));
+    [vec![recovery], texts(others)].concat()
+}
+
+fn texts(texts: &[&str]) -> Vec<String> {
+    texts.iter().map(|text| (*text).to_owned()).collect()
+}
+
+/// Faults after which another node should take over.
+fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
+    let out = recovery + 20_000;
+    // Memgraph's new MAIN answers with errors until its SYNC replica is back, so a short absence would pass for the recovery time.
+    let zone_gone = if deployment.kind == Kind::Memgraph { GONE_MS } else { out };
+    let taken_over = || within(recovery, &["rpo.writes_max <= 5", "converged"]);
+    vec![
+        process_killed(recovery, deployment),
+        drill(
+            "machine-lost",
+            "The primary's machine loses power, and comes back much later.",
+            json!({ "host_crash": { "target": "primary", "at": AT, "restart_after": ms(GONE_MS) } }),
+            GONE_MS,
+            taken_over(),
+        ),
+        drill(
+            "zone-lost",
+            "All machines of one zone lose power, the primary's among them, and come back much later.",
+            json!({ "host_crash": { "target": "zone:zone-1", "at": AT, "restart_after": ms(zone_gone) } }),
+            zone_gone,
+            taken_over(),
+        ),
+        drill(
+            "frozen",
+            "The primary's process stops for longer than a failover takes, and then continues.",
+            json!({ "pause": { "target": "primary", "at": AT, "for": ms(out) } }),
+            out,
+            taken_over(),
+        ),
+        drill(
+            "long-cut",
+            "The primary and one client are cut off from everything else for longer than a failover takes.",
+            json!({ "cut": { "target": "primary", "at": AT, "for": ms(out), "with_clients": 1 } }),
+            out,
+            within(recovery, &["rpo.writes_max <= 200", "converged"]),
+        ),
+    ]
+}
+
+/// Without a failover, if it is back soon.
+fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
+    let out = recovery + 20_000;
+    let unseen = deployment.pods.map_or(0, Pods::unseen_ms);
+    if unseen > 0 {
+        drill(
+            "process-killed",
+            "The primary's process is killed. Kubernetes starts it again, and the Service leads clients there when it is ready.",
+            json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(2_000 + unseen) } }),
+            recovery.max(unseen),
+            within(recovery, &["rpo.writes_max == 0", "converged"]),
+        )
+    } else if deployment.stays_down {
+        drill(
+            "process-killed",
+            "The primary's process is killed, and somebody starts it again much later.",
+            json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(out) } }),
+            out,
+            within(recovery, &["rpo.writes_max <= 5", "converged"]),
+        )
+    } else {
+        drill(
+            "process-killed",
+            "The primary's process is killed, and its supervisor starts it again two seconds later.",
+            json!({ "crash": { "target": "primary", "at": AT, "restart_after": "2s" } }),
+            recovery,
+            within(recovery, &["rpo.writes_max == 0", "converged"]),
+        )
+    }
+}
+
+/// Faults that are over before a failover should begin.
+fn moments(detection: u64) -> Vec<Drill> {
+    let stall = SHORT_MS.min(detection / 2).max(USUAL_STALL_MS);
+    let cut = 5_000.min(detection / 2).max(1);
+    let others = ["failovers == 0", "rpo.writes_max == 0", "converged"];
+    vec![
+        drill(
+            "short-stall",
+            "The primary stops for a moment, as in a live migration or a slow command. No failover should follow.",
+            json!({ "pause": { "target": "primary", "at": AT, "for": ms(stall) } }),
+            stall,
+            within(stall + 1_000, &others),
+        ),
+        drill(
+            "short-cut",
+            "The network around the primary and one client fails for a moment. No failover should follow.",
+            json!({ "cut": { "target": "primary", "at": AT, "for": ms(cut), "with_clients": 1 } }),
+            cut,
+            texts(&others),
+        ),
+    ]
+}
+
+fn planned_restart(recovery: u64) -> Drill {
+    drill(
+        "planned-restart",
+        "The primary is restarted, as `systemctl restart` does it.",
+        json!({ "terminate": { "target": "primary", "at": AT, "grace": "30s", "restart_after": "2s" } }),
+        recovery,
+        texts(&["write_gap.max <= 10s", "rpo.writes_max == 0", "converged"]),
+    )
+}
+
+/// A pod without a volume that is back before anybody misses it: an empty primary, which its replicas copy. The hook does not run, as
+/// when the kubelet evicts for lack of memory.
+fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
+    let pods = deployment.pods.filter(|_| deployment.loses_volumes && deployment.has_sentinels())?;
+    let back = NEW_POD_MS.min(deployment.detection_ms / 2);
+    // Some pods wait until there is another primary.
+    if pods.primary_back_ms > NEW_POD_MS || back < SOONEST_POD_MS {
+        return None;
+    }
+    let mut lost = json!({ "target": "primary", "at": AT, "data": "volume_lost", "restart_after": ms(back) });
+    if !pods.keeps_address {
+        lost["new_address"] = json!(true);
+    }
+    Some(drill(
+        "pod-lost",
+        "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there before the sentinels miss it. What \
+         the pod had stored is lost with it.",
+        json!({ "crash": lost }),
+        recovery,
+        within(recovery, &["rpo.writes_max == 0", "converged"]),
+    ))
+}
+
+fn ms(span: u64) -> String {
+    if span.is_multiple_of(1_000) { format!("{}s", span / 1_000) } else { format!("{span}ms") }
+}
+
+/// What clients learned of the servers is out of date after 5 minutes; only then do some wrong names count.
+fn tables_expire() -> Drill {
+    Drill {
+        name: "routing-table-expires",
+        story: "Nothing fails, but clients need a new routing table, as they do every 5 minutes.".to_owned(),
+        faults: json!([]),
+        lasts_ms: 250_000,
+        expect: texts(&["write_gap.max <= 5s", "rpo.writes_max == 0", "converged"]),
+    }
+}
+
+/// All processes are restarted once, in the way that the deployment has for it.
+fn upgrade(deployment: &Deployment) -> Drill {
+    match deployment.pods {
+        Some(pods) => kubernetes::upgrade(deployment, pods),
+        None if deployment.pods_together => pods_together(deployment),
+        None => restarts_by_hand(deployment),
+    }
+}
+
+/// All of Memgraph's servers as one target.
+fn memgraph_pods(deployment: &Deployment) -> String {
+    let coordinators = deployment.system["memgraph"]["coordinators"].as_u64().unwrap_or_default();
+    let data = (1..=deployment.nodes).map(|node| format!("data-{node}"));
+    data.chain((1..=coordinators).map(|node| format!("coordinator-{node}"))).collect::<Vec<_>>().join("+")
+}
+
+/// Each of Memgraph's pods is a StatefulSet of its own: none waits for another.
+fn pods_together(deployment: &Deployment) -> Drill {
+    let restart =
+        json!({ "target": memgraph_pods(deployment), "at": AT, "grace": "30s", "restart_after": "8s" });
+    drill(
+        "rolling-upgrade",
+        "`helm upgrade` with the chart's `updateStrategy: RollingUpdate` replaces all pods at the same time. Set it to OnDelete to go pod by pod.",
+        json!({ "terminate": restart }),
+        20_000,
+        texts(&["write_gap.max <= 20s", "rpo.writes_max == 0", "converged"]),
+    )
+}
+
+/// Each process is restarted once, replicas first; before the primary's turn an operator moves its role.
+fn restarts_by_hand(deployment: &Deployment) -> Drill {
+    let pause = 20_000;
+    let restart = |name: &str, at: u64| json!({ "terminate": { "target": name, "at": ms(at), "grace": "10s", "restart_after": "2s" } });
+    let mut faults = Vec::new();
+    let mut at = 20_000;
+    match deployment.kind {
+        Kind::Sentinel => {
+            for node in 2..=deployment.nodes {
+                faults.push(restart(&format!("data-{node}"), at));
+                at += pause;
+            }
+            if !deployment.is_unwatched {
+                faults.push(json!({ "command": { "target": "sentinel-1", "at": ms(at), "words": "sentinel failover mymaster" } }));
+            }
+            faults.push(restart("data-1", at + pause));
+        }
+        Kind::Cluster => {
+            let shards = deployment.nodes / (deployment.replicas + 1);
+            for node in shards + 1..=deployment.nodes {
+                faults.push(restart(&format!("node-{node}"), at));
+                at += pause;
+            }
+            for primary in 1..=shards {
+                if deployment.replicas > 0 {
+                    let replica = format!("node-{}", primary + shards);
+                    faults.push(
+                        json!({ "command": { "target": replica, "at": ms(at), "words": "cluster failover" } }),
+                    );
+                }
+                faults.push(restart(&format!("node-{primary}"), at + pause / 2));
+                at += pause;
+            }
+        }
+        Kind::Memgraph => {
+            for node in (1..=deployment.nodes).rev() {
+                faults.push(restart(&format!("data-{node}"), at));
+                at += pause;
+            }
+            faults.push(json!({ "terminate": { "target": "leader", "at": ms(at), "grace": "10s", "restart_after": "2s" } }));
+        }
+    }
+    Drill {
+        name: "rolling-upgrade",
+        story: "Each process is restarted once, replicas first; an operator moves the primary's role before its turn.".to_owned(),
+        lasts_ms: at + pause - LAST_BEGIN_MS,
+        faults: Value::Array(faults),
+        expect: texts(&["write_gap.max <= 5s", "rpo.writes_max == 0", "converged"]),
+    }
+}

@@ -1,0 +1,27 @@
+//! Valkey's own chart: single servers and replicas that nothing promotes.
+
+use super::values::Values;
+use crate::deployment::Deployment;
+use crate::deployment::pods::Pods;
+use crate::deployment::release::Release;
+use crate::error::Error;
+
+/// The first try of its probe comes before the server listens, and the second one so much later.
+const READY_AFTER_MS: u64 = 10_000;
+
+pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deployment, Error> {
+    let mut lines = values.options(&[values.text("/valkeyConfig")])?;
+    let is_replicated = values.is_on("/replica/enabled");
+    if is_replicated {
+        let least = values.number("/replica/minReplicasToWrite", 0)?;
+        let lag = values.number("/replica/minReplicasMaxLag", 10)?;
+        lines.extend(
+            values.options(&[Some(format!("min-replicas-to-write {least}\nmin-replicas-max-lag {lag}"))])?,
+        );
+    }
+    let replicas = if is_replicated { values.count("/replica/replicas", 2)? } else { 0 };
+    let pods = Pods::behind_service(READY_AFTER_MS);
+    let found = values.unwatched(lines, release, replicas, (pods, "startupProbe.periodSeconds"))?;
+    // Replication demands a volume; a single server has one if it is asked for.
+    Ok(found.on_volumes(is_replicated || values.is_on("/dataStorage/enabled")))
+}
