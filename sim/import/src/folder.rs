@@ -1,52 +1,227 @@
-//! Writes the deployment and its scenarios into a folder.
+//! Writes the deployment and its scenarios into a folder, or updates an earlier import there.
 
-use crate::deployment::Deployment;
+mod merge;
+pub(crate) mod record;
+
 use crate::error::Error;
-use crate::scenarios;
-use firedrill_engine::files::replace;
+use crate::scenarios::KEYS;
 use firedrill_engine::gallery::DEPLOYMENT;
-use firedrill_engine::scenario::{NOT_SIMULATED, load};
-use serde_json::json;
-use std::path::Path;
+use firedrill_engine::scenario::{NOT_SIMULATED, decode, load_text};
+use merge::Merge;
+use record::{RECORD, Record};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
 
-/// Writes the folder. Files that a person may have changed since are not overwritten.
-pub(crate) fn write_folder(
-    folder: &Path,
-    prefix: &str,
-    deployment: &Deployment,
-) -> Result<Vec<String>, Error> {
-    let mut shared = deployment.system.clone();
-    if !deployment.not_simulated.is_empty() {
-        shared[NOT_SIMULATED] = json!(deployment.not_simulated);
-    }
-    let mut files = vec![(DEPLOYMENT.to_owned(), format!("{shared:#}\n"))];
-    let drills = scenarios::drills(deployment);
-    files.extend(
-        drills.iter().map(|drill| (format!("{}.json", drill.name), drill.to_json(prefix, deployment))),
-    );
-    if let Some((name, _)) = files.iter().find(|(name, _)| folder.join(name).exists()) {
-        let path = folder.join(name);
-        let help = "name another folder with --out, or remove this one first";
-        return Err(Error::Usage(format!("{} exists already\n  help: {help}", path.display())));
-    }
-    for (name, text) in &files {
-        write_below(folder, name, text.as_bytes())?;
-    }
-    // A scenario that the next command would refuse is a fault of this one.
-    let refused = files.iter().skip(1).find_map(|(name, _)| load(&folder.join(name)).err());
-    if let Some(error) = refused {
-        for (name, _) in &files {
-            std::fs::remove_file(folder.join(name))
-                .map_err(|error| Error::Unwritable { path: folder.join(name), source: error })?;
-        }
-        return Err(Error::BadInput(format!("no scenario can have this deployment\n  {error}")));
-    }
-    Ok(files.into_iter().map(|(name, _)| name).collect())
+/// The keys of a scenario that depend on the deployment. An update without a record replaces only these.
+const DERIVED: [&str; 7] = ["story", "duration", "heal_at", "faults", "machines", "zones", NOT_SIMULATED];
+
+/// The generated files by their names. The deployment comes first.
+pub(crate) type Files = Vec<(String, Value)>;
+
+/// The changes to a folder. They are prepared and checked before the first file is touched.
+#[derive(Default)]
+pub(crate) struct Changes {
+    write: Vec<(String, String)>,
+    remove: Vec<String>,
+    /// The names of the deployment and the scenarios that the folder has afterwards.
+    pub names: Vec<String>,
+    /// The list `not_simulated` that the deployment has afterwards.
+    pub not_simulated: Vec<String>,
+    /// What an update changed and what it kept.
+    pub notes: Vec<String>,
 }
 
-fn write_below(folder: &Path, name: &str, bytes: &[u8]) -> Result<(), Error> {
-    std::fs::create_dir_all(folder)
-        .map_err(|source| Error::Unwritable { path: folder.to_owned(), source })?;
-    let path = folder.join(name);
-    replace(&path, |out| out.write_all(bytes)).map_err(|source| Error::Unwritable { path, source })
+impl Changes {
+    /// Prepares a first import. It never overwrites a file, because the user may have edited it.
+    pub fn create(folder: &Path, files: &Files) -> Result<Changes, Error> {
+        if let Some((name, _)) = files.iter().find(|(name, _)| folder.join(name).exists()) {
+            let help = "`--update` reads the files again and keeps your expectations; or name another folder with --out";
+            return Err(Error::Usage(format!(
+                "{} exists already\n  help: {help}",
+                folder.join(name).display()
+            )));
+        }
+        check(files)?;
+        Ok(Changes {
+            write: files.iter().map(|(name, value)| (name.clone(), text(name, value))).collect(),
+            names: files.iter().map(|(name, _)| name.clone()).collect(),
+            not_simulated: not_simulated(files),
+            ..Changes::default()
+        })
+    }
+
+    /// Prepares an update. The expectations on `replaced_metrics` are generated anew even where the user edited them.
+    pub fn update(
+        folder: &Path,
+        files: &Files,
+        record: Option<&Record>,
+        replaced_metrics: &[&str],
+    ) -> Result<Changes, Error> {
+        let (mut changes, mut merged) = (Changes::default(), Files::new());
+        for (name, fresh) in files {
+            let base = record.and_then(|record| record.generated.get(name));
+            let value = match (read(&folder.join(name))?, base) {
+                (None, Some(_)) if name != DEPLOYMENT => {
+                    changes.notes.push(format!("{name} stays deleted"));
+                    continue;
+                }
+                (Some(_), None) if record.is_some() => {
+                    changes
+                        .notes
+                        .push(format!("{name} is your own scenario, so the generated one is left out"));
+                    continue;
+                }
+                (Some((old, edited)), base) => {
+                    let base = base.cloned().unwrap_or_else(|| guessed_base(name, &edited, fresh));
+                    let value = changes.merge(name, [&base, &edited, fresh], replaced_metrics);
+                    if value != edited && record.is_none() {
+                        changes.notes.push(format!(
+                            "the folder has no {RECORD}, so the old {name} is kept as {name}.bak"
+                        ));
+                        changes.write.push((format!("{name}.bak"), old));
+                    }
+                    if value != edited {
+                        changes.write.push((name.clone(), text(name, &value)));
+                    }
+                    value
+                }
+                (None, _) => {
+                    changes.write.push((name.clone(), text(name, fresh)));
+                    fresh.clone()
+                }
+            };
+            merged.push((name.clone(), value));
+        }
+        check(&merged)?;
+        changes.not_simulated = not_simulated(&merged);
+        changes.names = merged.into_iter().map(|(name, _)| name).collect();
+        let earlier = record.into_iter().flat_map(|record| &record.generated);
+        for (name, base) in earlier.filter(|(name, _)| files.iter().all(|(fresh, _)| fresh != *name)) {
+            match read(&folder.join(name))? {
+                Some((_, edited)) if edited == *base => {
+                    changes
+                        .notes
+                        .push(format!("{name} no longer applies to this deployment and was removed"));
+                    changes.remove.push(name.clone());
+                }
+                Some(_) => changes
+                    .notes
+                    .push(format!("{name} is no longer generated, and stays because you edited it")),
+                None => {}
+            }
+        }
+        Ok(changes)
+    }
+
+    fn merge(&mut self, name: &str, sides: [&Value; 3], replaced_metrics: &[&str]) -> Value {
+        // The configuration files are the truth about the deployment, but the scenarios belong to the user.
+        let prefers_fresh = name == DEPLOYMENT;
+        let mut merge = Merge { prefers_fresh, replaced_metrics, kept: Vec::new(), replaced: Vec::new() };
+        let value = merge.value("", sides.map(Some)).unwrap_or_default();
+        if !merge.kept.is_empty() {
+            self.notes.push(format!("{name} keeps your edits of {}", merge.kept.join(", ")));
+        }
+        if !merge.replaced.is_empty() {
+            self.notes.push(format!(
+                "in {name} the changed files replace your edits of {}",
+                merge.replaced.join(", ")
+            ));
+        }
+        value
+    }
+
+    /// Returns the names of the files whose text changes.
+    pub fn changed(&self) -> Vec<String> {
+        self.write.iter().map(|(name, _)| name.clone()).filter(|name| self.names.contains(name)).collect()
+    }
+
+    /// Writes all files or, if the disk is full, none of them.
+    pub fn apply(&self, folder: &Path, record: Record) -> Result<(), Error> {
+        let unwritable = |path: &Path| {
+            let path = path.to_owned();
+            move |source| Error::Unwritable { path, source }
+        };
+        std::fs::create_dir_all(folder).map_err(unwritable(folder))?;
+        let record = (RECORD.to_owned(), record.into_text());
+        let all = || self.write.iter().chain([&record]);
+        let staged = |name: &str| -> PathBuf { folder.join(format!("{name}.new")) };
+        let written = all().try_for_each(|(name, text)| {
+            std::fs::write(staged(name), text).map_err(unwritable(&folder.join(name)))
+        });
+        let placed = written.and_then(|()| {
+            all().try_for_each(|(name, _)| {
+                std::fs::rename(staged(name), folder.join(name)).map_err(unwritable(&folder.join(name)))
+            })
+        });
+        if placed.is_err() {
+            // The first error is the one to report, and some of these files were never created.
+            all().for_each(|(name, _)| drop(std::fs::remove_file(staged(name))));
+        }
+        placed?;
+        self.remove
+            .iter()
+            .map(|name| folder.join(name))
+            .try_for_each(|path| std::fs::remove_file(&path).map_err(unwritable(&path)))
+    }
+}
+
+/// Stands in for the generated text of a file in a folder without a record. It differs from the user's file wherever that is to be kept.
+fn guessed_base(name: &str, edited: &Value, fresh: &Value) -> Value {
+    if name == DEPLOYMENT {
+        return edited.clone();
+    }
+    let of = |side: &Value, is_derived: bool| {
+        let all = side.as_object().into_iter().flatten();
+        all.filter(|(key, _)| DERIVED.contains(&key.as_str()) == is_derived)
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect::<Vec<_>>()
+    };
+    Value::Object(of(edited, true).into_iter().chain(of(fresh, false)).collect())
+}
+
+/// Reads a JSON file of the folder, with its text.
+fn read(path: &Path) -> Result<Option<(String, Value)>, Error> {
+    let shown = path.display().to_string();
+    let bytes = match std::fs::read(path) {
+        Ok(bytes) => bytes,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(Error::Missing(format!("cannot read {shown}: {error}"))),
+    };
+    let invalid =
+        |why: String| Error::BadInput(format!("{why}\n  help: correct this file; nothing was changed"));
+    let text = decode(&bytes, &shown).map_err(|error| invalid(error.to_string()))?;
+    let value = serde_json::from_str(&text).map_err(|error| invalid(format!("{shown}: {error}")))?;
+    Ok(Some((text, value)))
+}
+
+/// Checks each scenario together with the deployment, as `firedrill run` will.
+fn check(files: &Files) -> Result<(), Error> {
+    let Some(((_, deployment), scenarios)) = files.split_first() else { return Ok(()) };
+    let mut system = deployment.clone();
+    system.as_object_mut().map(|fields| fields.remove(NOT_SIMULATED));
+    for (name, scenario) in scenarios.iter().filter(|(_, scenario)| scenario["system"] == DEPLOYMENT) {
+        let mut whole = scenario.clone();
+        whole["system"] = system.clone();
+        load_text(&format!("{whole:#}"), name)
+            .map_err(|error| Error::BadInput(format!("no scenario can have this deployment\n  {error}")))?;
+    }
+    Ok(())
+}
+
+fn not_simulated(files: &Files) -> Vec<String> {
+    let list = files.first().and_then(|(_, deployment)| deployment[NOT_SIMULATED].as_array());
+    list.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
+fn text(name: &str, value: &Value) -> String {
+    if name == DEPLOYMENT { format!("{value:#}\n") } else { lines(value, &KEYS) }
+}
+
+/// Writes an object with one key on each line, beginning with the keys in `order`.
+fn lines(object: &Value, order: &[&str]) -> String {
+    let mut fields: Vec<(&String, &Value)> = object.as_object().into_iter().flatten().collect();
+    fields.sort_by_key(|(key, _)| order.iter().position(|known| known == key).unwrap_or(order.len()));
+    let lines: Vec<String> =
+        fields.iter().map(|(key, value)| format!("  {}: {value}", Value::from(key.as_str()))).collect();
+    format!("{{\n{}\n}}\n", lines.join(",\n"))
 }

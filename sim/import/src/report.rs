@@ -1,84 +1,93 @@
 //! The report of an import, as text and as JSON.
 
-use crate::deployment::Deployment;
 use crate::redis::options::is_bookkeeping;
-use crate::{Options, scenarios};
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use firedrill_reports::text::{plural, printable, shell_word};
-use serde_json::json;
+use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// Of more options than this the least interesting ones are only counted.
+/// The text names at most this many ignored options before it only counts the least interesting ones.
 const NAMED_MAX: usize = 5;
 
-fn names(args: &Options) -> Vec<String> {
-    let name = |path: &PathBuf| path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
-    args.from.iter().map(name).collect()
+/// What an import read, assumed and wrote.
+#[derive(Debug, Default, Serialize)]
+pub struct Report {
+    #[serde(skip)]
+    pub(crate) folder: PathBuf,
+    pub(crate) read: Vec<String>,
+    pub(crate) chart: Option<String>,
+    pub(crate) summary: String,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) assumed: Vec<String>,
+    pub(crate) used: Vec<String>,
+    pub(crate) ignored: Vec<String>,
+    pub(crate) cannot: Vec<String>,
+    pub(crate) notes: Vec<String>,
+    pub(crate) not_simulated: Vec<String>,
+    pub(crate) rto_ms: Option<u64>,
+    pub(crate) rpo_ms: Option<u64>,
+    /// The deployment and the scenarios that are in the folder now.
+    pub(crate) wrote: Vec<String>,
+    /// The files that an update changed, or `None` after a first import.
+    pub(crate) updated: Option<Vec<String>>,
 }
 
-pub(crate) fn text(args: &Options, deployment: &Deployment, wrote: &[String]) -> String {
-    let mut out = String::new();
-    let mut line = |word: &str, text: &str| out.push_str(&format!("{word:<8} {}\n", printable(text)));
-    if !deployment.chart.is_empty() {
-        line("chart", &deployment.chart);
+impl Report {
+    /// Returns the report as one JSON document.
+    pub fn to_json(&self) -> serde_json::Value {
+        serde_json::json!(self)
     }
-    line("read", &format!("{}: {}", names(args).join(", "), deployment.summary));
-    deployment.warnings.iter().for_each(|text| line("warning", text));
-    deployment.assumed.iter().for_each(|text| line("assumed", text));
-    if !deployment.used.is_empty() {
-        line("used", &deployment.used.join("; "));
+
+    /// Returns the report as lines of text for a terminal.
+    pub fn to_text(&self) -> String {
+        let mut out = String::new();
+        let mut line = |word: &str, text: &str| out.push_str(&format!("{word:<8} {}\n", printable(text)));
+        self.chart.iter().for_each(|chart| line("chart", chart));
+        line("read", &format!("{}: {}", self.read.join(", "), self.summary));
+        self.warnings.iter().for_each(|text| line("warning", text));
+        self.assumed.iter().for_each(|text| line("assumed", text));
+        if !self.used.is_empty() {
+            line("used", &self.used.join("; "));
+        }
+        let ignored = self.ignored_in_short();
+        if !ignored.is_empty() {
+            line("ignored", &format!("{}: without effect on failovers", ignored.join(", ")));
+        }
+        self.cannot.iter().for_each(|text| line("cannot", text));
+        self.notes.iter().for_each(|text| line("note", text));
+        let folder = self.folder.display();
+        match self.updated.as_deref() {
+            None => line("wrote", &format!("{folder}/{DEPLOYMENT} and {} scenarios", self.wrote.len() - 1)),
+            Some([]) => line("wrote", &format!("nothing: {folder} is up to date")),
+            Some(names) => line("wrote", &format!("{} in {folder}", names.join(", "))),
+        }
+        line("next", &format!("firedrill run {}", shell_word(&folder.to_string())));
+        out
     }
-    // Of some lines a part is used.
-    let is_used = |name: &str| {
-        let begins =
-            |used: &String| name.strip_prefix("haproxy: ").is_some_and(|name| used.starts_with(name));
-        deployment.used.iter().any(begins)
-    };
-    let ignored: BTreeSet<String> =
-        deployment.ignored.iter().filter(|name| !is_used(name)).cloned().collect();
-    if !ignored.is_empty() {
-        line("ignored", &format!("{}: without effect on failovers", listed(ignored)));
+
+    /// Names the ignored options that a reader might expect to matter, and counts the others.
+    fn ignored_in_short(&self) -> Vec<String> {
+        // Some lines of HAProxy are used in part.
+        let is_used = |name: &str| {
+            name.strip_prefix("haproxy: ")
+                .is_some_and(|name| self.used.iter().any(|used| used.starts_with(name)))
+        };
+        let ignored: BTreeSet<&String> = self.ignored.iter().filter(|name| !is_used(name)).collect();
+        let is_counted = |name: &&String| ignored.len() > NAMED_MAX && is_bookkeeping(name);
+        let (counted, named): (Vec<&String>, Vec<&String>) = ignored.iter().copied().partition(is_counted);
+        let others = (!counted.is_empty()).then(|| plural(counted.len() as u64, "other option"));
+        named.into_iter().cloned().chain(others).collect()
     }
-    deployment.cannot.iter().for_each(|text| line("cannot", text));
-    notes(deployment).iter().for_each(|text| line("note", text));
-    let folder = args.out.display();
-    line("wrote", &format!("{folder}/{DEPLOYMENT} and {} scenarios", wrote.len() - 1));
-    line("next", &format!("firedrill run {}", shell_word(&folder.to_string())));
-    out
 }
 
-fn notes(deployment: &Deployment) -> Vec<String> {
-    let unseen = deployment.not_simulated.join("; ");
-    let unseen = (!unseen.is_empty())
-        .then(|| format!("no scenario passes while `{NOT_SIMULATED}` in {DEPLOYMENT} lists: {unseen}"));
-    scenarios::note(deployment).into_iter().chain(unseen).collect()
-}
-
-/// These options, as far as their names say more than their number.
-fn listed(ignored: BTreeSet<String>) -> String {
-    let is_counted = |name: &String| ignored.len() > NAMED_MAX && is_bookkeeping(name);
-    let (counted, named): (Vec<&String>, Vec<&String>) = ignored.iter().partition(|name| is_counted(name));
-    let mut all: Vec<String> = named.into_iter().cloned().collect();
-    if !counted.is_empty() {
-        all.push(plural(counted.len() as u64, "other option"));
-    }
-    all.join(", ")
-}
-
-pub(crate) fn document(args: &Options, deployment: &Deployment, wrote: &[String]) -> serde_json::Value {
-    json!({
-        "read": names(args),
-        "chart": Some(&deployment.chart).filter(|chart| !chart.is_empty()),
-        "summary": deployment.summary,
-        "warnings": deployment.warnings,
-        "assumed": deployment.assumed,
-        "used": deployment.used,
-        "ignored": deployment.ignored,
-        "cannot": deployment.cannot,
-        "notes": notes(deployment),
-        "not_simulated": deployment.not_simulated,
-        "wrote": wrote,
+/// Explains why no scenario will pass, if the deployment has something that is not simulated.
+pub(crate) fn blocking_note(not_simulated: &[String]) -> Option<String> {
+    (!not_simulated.is_empty()).then(|| {
+        format!(
+            "no scenario passes while `{NOT_SIMULATED}` in {DEPLOYMENT} lists: {}",
+            not_simulated.join("; ")
+        )
     })
 }

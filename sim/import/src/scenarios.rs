@@ -1,21 +1,34 @@
 //! The scenarios for a deployment, with what its owner would want of each.
 
 mod disks;
+pub(crate) mod expect;
 mod kubernetes;
 
 use crate::deployment::pods::{NEW_POD_MS, Pods};
 use crate::deployment::{Deployment, Kind};
 pub(crate) use disks::note;
+use expect::Expect::{self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGapWithin};
+use expect::{Objectives, usual_recovery_ms};
+use firedrill_engine::gallery::DEPLOYMENT;
+use firedrill_engine::scenario::NOT_SIMULATED;
 use serde_json::{Value, json};
 
+/// The keys of a scenario, in the order in which they are written.
+pub(crate) const KEYS: [&str; 9] =
+    ["version", "name", "story", "system", "workload", "duration", "faults", "expect", "seeds"];
+
+/// The load of every scenario, in words.
+pub(crate) const ASSUMED_LOAD: &str = "a load of 200 operations a second from 4 clients, half of them writes, with a timeout of 500 ms \
+    (`workload` in each scenario sets yours)";
+
 /// A scenario to write: its name, what happens, the faults, and what must hold.
-pub(crate) struct Drill {
-    pub name: &'static str,
+struct Drill {
+    name: &'static str,
     story: String,
     faults: Value,
     /// From the first fault to the end of the last one, in ms.
     lasts_ms: u64,
-    expect: Vec<String>,
+    expect: Vec<Expect>,
 }
 
 /// Faults begin in this range, in which each seed draws its own time.
@@ -36,7 +49,7 @@ const USUAL_STALL_MS: u64 = 1_500;
 
 impl Drill {
     /// The scenario.
-    pub fn to_json(&self, prefix: &str, deployment: &Deployment) -> String {
+    fn to_json(&self, prefix: &str, deployment: &Deployment, objectives: Objectives) -> Value {
         // So many seconds a node needs until it has all data again.
         let return_s = deployment.return_s;
         // Faults heal at two thirds of a run; what is left shows whether everything comes together again.
@@ -60,22 +73,14 @@ impl Drill {
             ("version", json!(1)),
             ("name", json!(format!("{prefix}{}", self.name))),
             ("story", json!(self.story)),
-            ("system", json!("deployment.json")),
+            ("system", json!(DEPLOYMENT)),
             ("workload", json!({ "append": load })),
             ("duration", json!(format!("{duration}s"))),
             ("faults", self.faults.clone()),
-            ("expect", json!(self.expect)),
+            ("expect", self.expect.iter().map(|expect| objectives.text(*expect)).collect()),
             ("seeds", json!("1..20")),
         ];
-        let lines: Vec<String> = lines
-            .iter()
-            .chain(&heal_at)
-            .chain(&probe)
-            .chain(&machines)
-            .chain(&zones)
-            .map(|(key, value)| format!("  \"{key}\": {value}"))
-            .collect();
-        format!("{{\n{}\n}}\n", lines.join(",\n"))
+        lines.into_iter().chain(heal_at).chain(probe).chain(machines).chain(zones).collect()
     }
 
     /// How long clients may go on writing to a server that is MAIN no more, in s. It must be replaced while it keeps their connections.
@@ -125,15 +130,24 @@ impl Drill {
     }
 }
 
-/// The drills, in the order in which people ask.
-pub(crate) fn drills(deployment: &Deployment) -> Vec<Drill> {
+/// Returns the deployment's file and its scenarios, by their names.
+pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &str) -> Vec<(String, Value)> {
+    let mut shared = deployment.system.clone();
+    if !deployment.not_simulated.is_empty() {
+        shared[NOT_SIMULATED] = json!(deployment.not_simulated);
+    }
+    // A fault that ends before the target would let a deployment pass without a failover.
+    let recovery = usual_recovery_ms(deployment).max(objectives.recovery_ms());
+    let file = |drill: Drill| (format!("{}.json", drill.name), drill.to_json(prefix, deployment, objectives));
+    [(DEPLOYMENT.to_owned(), shared)]
+        .into_iter()
+        .chain(drills(deployment, recovery).into_iter().map(file))
+        .collect()
+}
+
+/// Returns the drills in the order in which people ask for them. `recovery` is the time in ms that they leave for a failover.
+fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
     let detection = deployment.detection_ms;
-    // Detection, votes and promotion, then the clients' search for the new primary.
-    let recovery = match deployment.kind {
-        Kind::Sentinel => detection + 5_000 + deployment.proxy_ms,
-        Kind::Cluster => detection * 2 + 3_000,
-        Kind::Memgraph => detection + 10_000,
-    };
     let mut drills = losses(recovery, deployment);
     drills.extend(moments(detection));
     drills.extend(disks::drill_for(deployment, recovery));
@@ -167,33 +181,28 @@ pub(crate) fn drills(deployment: &Deployment) -> Vec<Drill> {
     drills
 }
 
-fn drill(name: &'static str, story: &str, fault: Value, lasts_ms: u64, expect: Vec<String>) -> Drill {
+fn drill(name: &'static str, story: &str, fault: Value, lasts_ms: u64, expect: Vec<Expect>) -> Drill {
     Drill { name, story: story.to_owned(), faults: json!([fault]), lasts_ms, expect }
 }
 
-/// What must hold: the recovery time, and other expectations.
-fn within(recovery: u64, others: &[&str]) -> Vec<String> {
-    let recovery = format!("rto.max <= {}", ms(recovery));
-    [vec![recovery], texts(others)].concat()
-}
-
-fn texts(texts: &[&str]) -> Vec<String> {
-    texts.iter().map(|text| (*text).to_owned()).collect()
+/// Returns how long a lost machine stays away. It must not return before the recovery target is over.
+fn gone_ms(recovery: u64) -> u64 {
+    GONE_MS.max(recovery + 20_000)
 }
 
 /// Faults after which another node should take over.
 fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
-    let out = recovery + 20_000;
+    let (out, gone) = (recovery + 20_000, gone_ms(recovery));
     // Memgraph's new MAIN answers with errors until its SYNC replica is back, so a short absence would pass for the recovery time.
-    let zone_gone = if deployment.kind == Kind::Memgraph { GONE_MS } else { out };
-    let taken_over = || within(recovery, &["rpo.writes_max <= 5", "converged"]);
+    let zone_gone = if deployment.kind == Kind::Memgraph { gone } else { out };
+    let taken_over = || vec![Recovery, LostWrites(5), Converged];
     vec![
         process_killed(recovery, deployment),
         drill(
             "machine-lost",
             "The primary's machine loses power, and comes back much later.",
-            json!({ "host_crash": { "target": "primary", "at": AT, "restart_after": ms(GONE_MS) } }),
-            GONE_MS,
+            json!({ "host_crash": { "target": "primary", "at": AT, "restart_after": ms(gone) } }),
+            gone,
             taken_over(),
         ),
         drill(
@@ -215,7 +224,7 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
             "The primary and one client are cut off from everything else for longer than a failover takes.",
             json!({ "cut": { "target": "primary", "at": AT, "for": ms(out), "with_clients": 1 } }),
             out,
-            within(recovery, &["rpo.writes_max <= 200", "converged"]),
+            vec![Recovery, LostWrites(200), Converged],
         ),
     ]
 }
@@ -230,7 +239,7 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
             "The primary's process is killed. Kubernetes starts it again, and the Service leads clients there when it is ready.",
             json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(2_000 + unseen) } }),
             recovery.max(unseen),
-            within(recovery, &["rpo.writes_max == 0", "converged"]),
+            vec![Recovery, LostWrites(0), Converged],
         )
     } else if deployment.stays_down {
         drill(
@@ -238,7 +247,7 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
             "The primary's process is killed, and somebody starts it again much later.",
             json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(out) } }),
             out,
-            within(recovery, &["rpo.writes_max <= 5", "converged"]),
+            vec![Recovery, LostWrites(5), Converged],
         )
     } else {
         drill(
@@ -246,7 +255,7 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
             "The primary's process is killed, and its supervisor starts it again two seconds later.",
             json!({ "crash": { "target": "primary", "at": AT, "restart_after": "2s" } }),
             recovery,
-            within(recovery, &["rpo.writes_max == 0", "converged"]),
+            vec![Recovery, LostWrites(0), Converged],
         )
     }
 }
@@ -255,21 +264,20 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
 fn moments(detection: u64) -> Vec<Drill> {
     let stall = SHORT_MS.min(detection / 2).max(USUAL_STALL_MS);
     let cut = 5_000.min(detection / 2).max(1);
-    let others = ["failovers == 0", "rpo.writes_max == 0", "converged"];
     vec![
         drill(
             "short-stall",
             "The primary stops for a moment, as in a live migration or a slow command. No failover should follow.",
             json!({ "pause": { "target": "primary", "at": AT, "for": ms(stall) } }),
             stall,
-            within(stall + 1_000, &others),
+            vec![RecoveryWithin(stall + 1_000), NoFailover, LostWrites(0), Converged],
         ),
         drill(
             "short-cut",
             "The network around the primary and one client fails for a moment. No failover should follow.",
             json!({ "cut": { "target": "primary", "at": AT, "for": ms(cut), "with_clients": 1 } }),
             cut,
-            texts(&others),
+            vec![NoFailover, LostWrites(0), Converged],
         ),
     ]
 }
@@ -280,7 +288,7 @@ fn planned_restart(recovery: u64) -> Drill {
         "The primary is restarted, as `systemctl restart` does it.",
         json!({ "terminate": { "target": "primary", "at": AT, "grace": "30s", "restart_after": "2s" } }),
         recovery,
-        texts(&["write_gap.max <= 10s", "rpo.writes_max == 0", "converged"]),
+        vec![WriteGapWithin(10_000), LostWrites(0), Converged],
     )
 }
 
@@ -303,7 +311,7 @@ fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
          the pod had stored is lost with it.",
         json!({ "crash": lost }),
         recovery,
-        within(recovery, &["rpo.writes_max == 0", "converged"]),
+        vec![Recovery, LostWrites(0), Converged],
     ))
 }
 
@@ -318,7 +326,7 @@ fn tables_expire() -> Drill {
         story: "Nothing fails, but clients need a new routing table, as they do every 5 minutes.".to_owned(),
         faults: json!([]),
         lasts_ms: 250_000,
-        expect: texts(&["write_gap.max <= 5s", "rpo.writes_max == 0", "converged"]),
+        expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],
     }
 }
 
@@ -347,7 +355,7 @@ fn pods_together(deployment: &Deployment) -> Drill {
         "`helm upgrade` with the chart's `updateStrategy: RollingUpdate` replaces all pods at the same time. Set it to OnDelete to go pod by pod.",
         json!({ "terminate": restart }),
         20_000,
-        texts(&["write_gap.max <= 20s", "rpo.writes_max == 0", "converged"]),
+        vec![WriteGapWithin(20_000), LostWrites(0), Converged],
     )
 }
 
@@ -398,6 +406,6 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
         story: "Each process is restarted once, replicas first; an operator moves the primary's role before its turn.".to_owned(),
         lasts_ms: at + pause - LAST_BEGIN_MS,
         faults: Value::Array(faults),
-        expect: texts(&["write_gap.max <= 5s", "rpo.writes_max == 0", "converged"]),
+        expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],
     }
 }

@@ -1,6 +1,7 @@
 //! `firedrill new`: scenarios for a deployment, from its own configuration files.
 
 use super::{Exit, Failure};
+use crate::scenario::Span;
 use clap::ValueEnum;
 use firedrill_import::{ChartVersion, Error, Options, ServerVersion, import};
 use std::path::PathBuf;
@@ -10,7 +11,7 @@ use std::path::PathBuf;
 pub(super) struct Args {
     /// Files of one deployment: redis.conf, valkey.conf, sentinel.conf, or what `redis-cli` prints for `config get '*'`, `info`,
     /// `sentinel masters`, `sentinel replicas GROUP`, `cluster nodes` or `cluster info`; or the values.yaml of a Helm chart, a compose.yaml, or a RedisFailover. The haproxy.cfg of a proxy before them.
-    #[arg(long, required = true, num_args = 1.., value_name = "FILE")]
+    #[arg(long, required_unless_present = "update", num_args = 1.., value_name = "FILE")]
     from: Vec<PathBuf>,
     /// Folder for the deployment and its scenarios.
     #[arg(long, value_name = "DIR")]
@@ -19,11 +20,21 @@ pub(super) struct Args {
     #[arg(long, value_name = "VERSION")]
     version: Option<ServerVersion>,
     /// Begin the names of the scenarios with this, such as `staging/`, to run them together with those of another deployment.
-    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
-    prefix: String,
+    #[arg(long, value_name = "TEXT")]
+    prefix: Option<String>,
     /// Chart of a values.yaml as `helm list` shows it, such as redis-22.0.6, if the values fit several or its release matters.
     #[arg(long, value_name = "CHART")]
     chart: Option<ChartVersion>,
+    /// Recovery time objective, such as 10s: the longest time for which writes may fail. Default: what the settings need.
+    #[arg(long, value_name = "TIME")]
+    rto: Option<Span>,
+    /// Recovery point objective, such as 1s: the longest window of acknowledged writes that may be lost. 0 allows no loss.
+    #[arg(long, value_name = "TIME", value_parser = time_or_zero)]
+    rpo: Option<Span>,
+    /// Read the files again into an existing folder. Your expectations, edits and own scenarios are kept, and options that you leave
+    /// out keep their earlier values.
+    #[arg(long)]
+    update: bool,
     /// Output format.
     #[arg(long, value_enum, default_value_t)]
     format: Form,
@@ -45,12 +56,20 @@ pub(super) fn main(args: &Args) -> Result<Exit, Failure> {
     options.version.clone_from(&args.version);
     options.chart.clone_from(&args.chart);
     options.prefix.clone_from(&args.prefix);
+    options.rto = args.rto.map(|time| time.0);
+    options.rpo = args.rpo.map(|time| time.0);
+    options.update = args.update;
     let report = import(&options).map_err(failure)?;
     match args.format {
         Form::Human => print!("{}", report.to_text()),
         Form::Json => println!("{:#}", report.to_json()),
     }
     Ok(Exit::Holds)
+}
+
+/// Parses a time. Zero needs no unit.
+fn time_or_zero(text: &str) -> Result<Span, String> {
+    if text == "0" { Ok(Span::default()) } else { text.parse() }
 }
 
 fn failure(error: Error) -> Failure {

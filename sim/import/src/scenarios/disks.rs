@@ -1,6 +1,7 @@
 //! The drill with a slow disk. A fault must have an effect, so it depends on what waits for the disk in this deployment.
 
-use super::{AT, Drill, GONE_MS, LAST_BEGIN_MS, drill, ms, texts, within};
+use super::expect::Expect::{Converged, LostWrites, NoFailover, Recovery, WriteGap, WriteGapWithin};
+use super::{AT, Drill, LAST_BEGIN_MS, drill, gone_ms, ms};
 use crate::deployment::{Deployment, Kind};
 use serde_json::{Value, json};
 
@@ -19,7 +20,7 @@ pub(super) fn drill_for(deployment: &Deployment, recovery: u64) -> Option<Drill>
     } else if deployment.replicas > 0 && !deployment.is_unwatched {
         Some(slow_failover(deployment, recovery))
     } else {
-        full(deployment, recovery).or_else(|| replica_lost(deployment))
+        full(deployment).or_else(|| replica_lost(deployment))
     }
 }
 
@@ -41,7 +42,7 @@ fn slow_log() -> Drill {
         "Each sync of the primary's disk takes 200 ms longer for half a minute. No failover should follow.",
         json!({ "disk": { "target": "primary", "at": AT, "harm": { "slow": "200ms" }, "for": "30s" } }),
         30_000,
-        texts(&["failovers == 0", "rpo.writes_max == 0", "converged"]),
+        vec![NoFailover, LostWrites(0), Converged],
     )
 }
 
@@ -58,7 +59,7 @@ fn slow_failover(deployment: &Deployment, recovery: u64) -> Drill {
         _ => "Sentinels save their file before they vote, so votes split more often",
     };
     // Slow disks make split votes likelier, after which sentinels wait twice `failover-timeout`: the primary must not be back before.
-    let out = if deployment.has_sentinels() { GONE_MS } else { recovery + 20_000 };
+    let out = if deployment.has_sentinels() { gone_ms(recovery) } else { recovery + 20_000 };
     let killed = json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(out) } });
     Drill {
         name: NAME,
@@ -67,7 +68,7 @@ fn slow_failover(deployment: &Deployment, recovery: u64) -> Drill {
         ),
         faults: with_slow_disks("200ms", killed, out),
         lasts_ms: out,
-        expect: within(recovery, &["rpo.writes_max <= 5", "converged"]),
+        expect: vec![Recovery, LostWrites(5), Converged],
     }
 }
 
@@ -82,23 +83,22 @@ fn slow_restart(deployment: &Deployment, recovery: u64) -> Drill {
             .to_owned(),
         faults: with_slow_disks("500ms", killed, recovery),
         lasts_ms: recovery,
-        expect: within(recovery, &["rpo.writes_max == 0", "converged"]),
+        expect: vec![Recovery, LostWrites(0), Converged],
     }
 }
 
 /// A full disk hurts by way of a failed snapshot.
-fn full(deployment: &Deployment, recovery: u64) -> Option<Drill> {
+fn full(deployment: &Deployment) -> Option<Drill> {
     // Such servers go on taking writes, which is not simulated.
     let goes_on = deployment.cannot.iter().any(|text| text.starts_with("stop-writes-on-bgsave-error"));
     let due = deployment.snapshot_after_s.filter(|due| *due <= SNAPSHOT_AFTER_MAX_S && !goes_on)?;
     let lasts = (due + 60) * 1_000;
-    let gap = format!("write_gap.max <= {}", ms(recovery));
     Some(drill(
         "disk-full",
         "The primary's disk is full until after the next snapshot is due. A server that cannot write it refuses writes.",
         json!({ "disk": { "target": "primary", "at": AT, "harm": "full", "for": ms(lasts) } }),
         lasts,
-        texts(&[&gap, "rpo.writes_max == 0", "converged"]),
+        vec![WriteGap, LostWrites(0), Converged],
     ))
 }
 
@@ -109,7 +109,7 @@ fn replica_lost(deployment: &Deployment) -> Option<Drill> {
             "The machine of a replica loses power. Clients should not notice it.",
             json!({ "host_crash": { "target": "data-2", "at": AT, "restart_after": "30s" } }),
             30_000,
-            texts(&["write_gap.max <= 1s", "failovers == 0", "rpo.writes_max == 0", "converged"]),
+            vec![WriteGapWithin(1_000), NoFailover, LostWrites(0), Converged],
         )
     })
 }

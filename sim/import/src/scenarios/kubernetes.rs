@@ -1,6 +1,7 @@
 //! The drills that replace pods: an eviction, and an upgrade of the chart.
 
-use super::{AT, Drill, ms, texts};
+use super::expect::Expect::{Converged, LostWrites, WriteGapWithin};
+use super::{AT, Drill, ms};
 use crate::deployment::pods::{HookFailover, Pods};
 use crate::deployment::{Deployment, Kind};
 use firedrill_protocols::cluster::slots::even_split;
@@ -46,7 +47,7 @@ impl Moment {
 
 /// The primary's pod is evicted.
 pub(super) fn eviction(deployment: &Deployment, pods: Pods, recovery: u64) -> Drill {
-    let expect = texts(&["write_gap.max <= 10s", "rpo.writes_max == 0", "converged"]);
+    let expect = vec![WriteGapWithin(10_000), LostWrites(0), Converged];
     if deployment.has_sentinels() {
         return Drill {
             name: "planned-restart",
@@ -158,7 +159,7 @@ fn when_ready(deployment: &Deployment, pods: Pods) -> Drill {
         lasts_ms: u64::from(deployment.nodes) * each + pods.primary_back_ms - pods.back_ms
             + pods.follows_itself_ms.unwrap_or(pods.repaired_after_ms),
         faults: Value::Array(faults),
-        expect: texts(&["write_gap.max <= 5s", "rpo.writes_max == 0", "converged"]),
+        expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],
     }
 }
 
@@ -196,7 +197,7 @@ fn by_time(deployment: &Deployment, pods: Pods) -> Drill {
         story: format!("`helm upgrade`: each pod is replaced once, the highest number first.{then}"),
         faults: Value::Array(faults),
         lasts_ms: u64::from(nodes) * turn + pods.unseen_ms(),
-        expect: texts(&["write_gap.max <= 10s", "rpo.writes_max == 0", "converged"]),
+        expect: vec![WriteGapWithin(10_000), LostWrites(0), Converged],
     }
 }
 

@@ -1,0 +1,86 @@
+//! `import.lock`: what an import read and wrote, so that an update can repeat it and tell the user's edits from generated text.
+
+use crate::error::Error;
+use firedrill_engine::scenario::decode;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+/// The file's name. It does not end in `.json`, because `firedrill run` takes every such file in a folder for a scenario.
+pub(crate) const RECORD: &str = "import.lock";
+
+/// The version of the file's format.
+const FORMAT: u32 = 1;
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Record {
+    pub format: u32,
+    /// The input files. Relative paths start at the folder of the record.
+    pub from: Vec<PathBuf>,
+    pub version: Option<String>,
+    pub chart: Option<String>,
+    pub prefix: String,
+    pub rto_ms: Option<u64>,
+    pub rpo_ms: Option<u64>,
+    pub assumed_recovery_ms: Option<u64>,
+    /// Each file as it was generated, before any edit.
+    pub generated: BTreeMap<String, Value>,
+}
+
+impl Record {
+    /// Reads the record of a folder, if it has one.
+    pub fn read(folder: &Path) -> Result<Option<Record>, Error> {
+        let path = folder.join(RECORD);
+        let damaged = |why: String| {
+            let help = "restore it from version control, or delete it and give `--from` again";
+            Error::BadInput(format!("{}: {why}\n  help: {help}", path.display()))
+        };
+        let bytes = match std::fs::read(&path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => return Err(Error::Missing(format!("cannot read {}: {error}", path.display()))),
+        };
+        let text = decode(&bytes, RECORD).map_err(|_| damaged("this is not a text file".to_owned()))?;
+        let record: Record = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
+        if record.format != FORMAT {
+            return Err(damaged(format!("this release reads format {FORMAT}, not {}", record.format)));
+        }
+        // An update deletes files that the record names, so each must be in the folder.
+        let is_plain = |name: &&String| Path::new(name).file_name().is_some_and(|last| last == name.as_str());
+        match record.generated.keys().find(|name| !is_plain(name)) {
+            Some(name) => Err(damaged(format!("`{name}` is not a file of this folder"))),
+            None => Ok(Some(record)),
+        }
+    }
+
+    pub fn into_text(self) -> String {
+        super::lines(&serde_json::json!(Record { format: FORMAT, ..self }), &["format", "from"])
+    }
+}
+
+/// Returns the path by which `folder` reaches a file, so that an update works from any working directory and in any checkout.
+pub(crate) fn seen_from(folder: &Path, file: &Path) -> PathBuf {
+    if file.is_absolute() || file == Path::new("-") {
+        return file.to_owned();
+    }
+    let absolute = |path: &Path| normalized(&std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
+    let (folder, file) = (absolute(folder), absolute(file));
+    let common = folder.components().zip(file.components()).take_while(|(a, b)| a == b).count();
+    let up = folder.components().skip(common).map(|_| Component::ParentDir);
+    up.chain(file.components().skip(common)).collect()
+}
+
+/// Removes each `.` and each folder that is followed by `..`.
+pub(crate) fn normalized(path: &Path) -> PathBuf {
+    let mut parts: Vec<Component<'_>> = Vec::new();
+    for part in path.components() {
+        match (part, parts.last()) {
+            (Component::CurDir, _) => {}
+            (Component::ParentDir, Some(Component::Normal(_))) => drop(parts.pop()),
+            _ => parts.push(part),
+        }
+    }
+    parts.into_iter().collect()
+}

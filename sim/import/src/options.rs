@@ -1,0 +1,118 @@
+//! The options of an import.
+
+use crate::deployment::release;
+use crate::error::Error;
+use crate::folder::record::{RECORD, Record, normalized, seen_from};
+use crate::sources::chart;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+use std::time::Duration;
+
+/// Faults last longer than the recovery time objective, so a larger one would make the runs very long.
+const RTO_MAX: Duration = Duration::from_secs(3_600);
+
+/// A server and its release, such as `redis-7.2` or `memgraph-3.12`.
+#[derive(Clone, Debug)]
+pub struct ServerVersion {
+    text: String,
+    pub(crate) named: release::Named,
+}
+
+impl FromStr for ServerVersion {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        Ok(ServerVersion { text: text.to_owned(), named: release::parse(text)? })
+    }
+}
+
+/// A Helm chart as `helm list` shows it, such as `redis-22.0.6`.
+#[derive(Clone, Debug)]
+pub struct ChartVersion {
+    text: String,
+    pub(crate) named: chart::Named,
+}
+
+impl FromStr for ChartVersion {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        Ok(ChartVersion { text: text.to_owned(), named: chart::parse(text)? })
+    }
+}
+
+/// What to read, and where to write the scenarios.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The files of one deployment.
+    pub from: Vec<PathBuf>,
+    /// The folder for the deployment and its scenarios.
+    pub out: PathBuf,
+    /// The server's release, if the files do not name it.
+    pub version: Option<ServerVersion>,
+    /// The chart that the values are for.
+    pub chart: Option<ChartVersion>,
+    /// The beginning of each scenario's name.
+    pub prefix: Option<String>,
+    /// The recovery time objective: the longest time for which writes may fail.
+    pub rto: Option<Duration>,
+    /// The recovery point objective: the longest window of acknowledged writes that may be lost.
+    pub rpo: Option<Duration>,
+    /// Whether to update an earlier import in `out`. Options that are not given keep their earlier values.
+    pub update: bool,
+}
+
+impl Options {
+    /// Returns these options, completed with those of an earlier import, and checks them.
+    pub(crate) fn completed(&self, record: Option<&Record>) -> Result<Options, Error> {
+        let mut all = self.clone();
+        if let Some(record) = record {
+            let damaged =
+                |why: String| Error::BadInput(format!("{}: {why}", self.out.join(RECORD).display()));
+            if all.from.is_empty() && !record.from.iter().any(|path| is_pipe(path)) {
+                all.from = record.from.iter().map(|path| normalized(&self.out.join(path))).collect();
+            }
+            all.version =
+                all.version.or(record.version.as_deref().map(str::parse).transpose().map_err(damaged)?);
+            all.chart = all.chart.or(record.chart.as_deref().map(str::parse).transpose().map_err(damaged)?);
+            all.prefix = all.prefix.or_else(|| Some(record.prefix.clone()));
+            all.rto = all.rto.or(record.rto_ms.map(Duration::from_millis));
+            all.rpo = all.rpo.or(record.rpo_ms.map(Duration::from_millis));
+        }
+        if all.from.is_empty() {
+            let why = match record {
+                Some(_) => "was imported from a pipe".to_owned(),
+                None => format!("has no {RECORD} that names the configuration files"),
+            };
+            return Err(Error::Usage(format!(
+                "{} {why}\n  help: give the files with --from",
+                self.out.display()
+            )));
+        }
+        if all.rto.is_some_and(|rto| !(Duration::from_millis(1)..=RTO_MAX).contains(&rto)) {
+            return Err(Error::Usage("--rto must be between 1ms and 1h".to_owned()));
+        }
+        Ok(all)
+    }
+
+    /// Returns a record of these options, without the generated files.
+    pub(crate) fn record(&self) -> Record {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        Record {
+            from: self.from.iter().map(|path| seen_from(&self.out, path)).collect(),
+            version: self.version.as_ref().map(|version| version.text.clone()),
+            chart: self.chart.as_ref().map(|chart| chart.text.clone()),
+            prefix: self.prefix.clone().unwrap_or_default(),
+            rto_ms: self.rto.map(millis),
+            rpo_ms: self.rpo.map(millis),
+            ..Record::default()
+        }
+    }
+}
+
+/// Whether a path names something that can be read only once.
+fn is_pipe(path: &Path) -> bool {
+    path == Path::new("-")
+        || ["/dev/stdin", "/dev/fd", "/proc/self/fd"].iter().any(|start| path.starts_with(start))
+}

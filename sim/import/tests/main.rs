@@ -1,0 +1,4 @@
+//! Tests of the importer through its public interface.
+
+mod objectives;
+mod project;

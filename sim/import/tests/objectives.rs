@@ -1,0 +1,152 @@
+//! The user's objectives, and updates that keep the user's edits.
+
+use crate::project::{Project, report};
+use firedrill_import::{Options, import};
+use serde_json::{Value, json};
+use std::time::Duration;
+
+const SENTINEL: &str = "sentinel monitor shop 10.0.0.1 6379 2\nsentinel down-after-milliseconds shop 5000\n";
+const FILES: [&str; 2] = ["sentinel.conf", "redis.conf"];
+
+fn project() -> Project {
+    Project::new(&[("sentinel.conf", SENTINEL), ("redis.conf", "appendonly yes\n")])
+}
+
+fn imported() -> Project {
+    let project = project();
+    report(&project.options(&FILES));
+    project
+}
+
+fn update(project: &Project) -> Options {
+    let mut options = project.options(&[]);
+    options.update = true;
+    options
+}
+
+fn edit(project: &Project, name: &str, change: impl FnOnce(&mut Value)) {
+    let mut value = project.output(name);
+    change(&mut value);
+    project.write(&format!("out/{name}"), value.to_string());
+}
+
+#[test]
+fn objectives_replace_every_assumed_target() {
+    let project = project();
+    let mut options = project.options(&FILES);
+    (options.rto, options.rpo) = (Some(Duration::from_secs(90)), Some(Duration::from_millis(1_500)));
+    let report = report(&options);
+    assert!(!report["assumed"].to_string().contains("target"), "{report}");
+    let allowed =
+        ["rto.max <= 90s", "write_gap.max <= 90s", "rpo.span_max <= 1500ms", "failovers == 0", "converged"];
+    for name in &report["wrote"].as_array().expect("a list")[1..] {
+        let expect = project.output(name.as_str().expect("a name"))["expect"].clone();
+        assert!(
+            expect.as_array().expect("a list").iter().all(|text| allowed.iter().any(|known| text == known)),
+            "{expect}"
+        );
+    }
+    assert_eq!(
+        project.output("frozen.json")["faults"][0]["pause"]["for"],
+        "110s",
+        "the fault outlasts the objective"
+    );
+}
+
+#[test]
+fn assumed_targets_and_the_load_are_reported() {
+    let assumed = report(&project().options(&FILES))["assumed"].to_string();
+    for text in ["(RTO) of 10.0 s", "(RPO) of 5 writes", "200 operations a second"] {
+        assert!(assumed.contains(text), "{assumed}");
+    }
+}
+
+#[test]
+fn an_update_reads_changed_files_and_does_not_loosen_the_target() {
+    let project = imported();
+    assert_eq!(report(&update(&project))["updated"], json!([]));
+    project.write("sentinel.conf", SENTINEL.replace("5000", "30000"));
+    let report = report(&update(&project));
+    assert_eq!(project.output("deployment.json")["sentinel"]["down-after-milliseconds"], "30000ms");
+    let frozen = project.output("frozen.json");
+    assert_eq!(
+        (&frozen["expect"][0], &frozen["faults"][0]["pause"]["for"]),
+        (&json!("rto.max <= 10s"), &json!("55s"))
+    );
+    assert!(report["warnings"].to_string().contains("no failover can meet"), "{report}");
+}
+
+#[test]
+fn an_update_keeps_edits_deletions_and_own_scenarios() {
+    let project = imported();
+    let own = json!(["rto.max <= 7s", "converged", "stale_reads == 0"]);
+    edit(&project, "frozen.json", |scenario| {
+        scenario["expect"] = json!(["rto.max <= 7s", "converged", "failovers >= 1"]);
+        scenario["seeds"] = json!("1..5");
+    });
+    edit(&project, "deployment.json", |deployment| {
+        deployment["sentinel"]["client"] = json!({ "library": "lettuce-6" });
+        deployment["sentinel"]["down-after-milliseconds"] = json!("1s");
+    });
+    project.write("out/mine.json", own.to_string());
+    std::fs::remove_file(project.folder.join("out/short-cut.json")).expect("it was written");
+    project.write("sentinel.conf", SENTINEL.replace("5000", "3000"));
+    for _ in 0..2 {
+        report(&update(&project));
+        let (frozen, system) = (project.output("frozen.json"), project.output("deployment.json"));
+        assert_eq!(frozen["expect"], json!(["rto.max <= 7s", "converged", "failovers >= 1"]));
+        assert_eq!(frozen["seeds"], "1..5");
+        assert_eq!(system["sentinel"]["client"]["library"], "lettuce-6");
+        assert_eq!(system["sentinel"]["down-after-milliseconds"], "3000ms");
+        assert_eq!(project.output("mine.json"), own);
+        assert!(!project.folder.join("out/short-cut.json").exists());
+    }
+    let mut stricter = update(&project);
+    stricter.rto = Some(Duration::from_secs(6));
+    report(&stricter);
+    report(&update(&project));
+    assert_eq!(
+        project.output("frozen.json")["expect"],
+        json!(["rto.max <= 6s", "converged", "failovers >= 1"])
+    );
+}
+
+#[test]
+fn a_reviewed_entry_of_not_simulated_stays_removed_and_a_new_one_is_added() {
+    let project = project();
+    project.write("redis.conf", "replica-announce-ip 127.0.0.1\n");
+    report(&project.options(&FILES));
+    edit(&project, "deployment.json", |deployment| deployment["not_simulated"] = json!([]));
+    project.write("redis.conf", "replica-announce-ip 127.0.0.1\nrename-command PING x\n");
+    assert_eq!(report(&update(&project))["not_simulated"], json!(["rename-command PING"]));
+}
+
+#[test]
+fn a_folder_without_a_record_keeps_its_expectations_and_a_copy_of_each_changed_file() {
+    let project = imported();
+    std::fs::remove_file(project.folder.join("out/import.lock")).expect("it was written");
+    assert!(import(&update(&project)).is_err_and(|error| error.to_string().contains("--from")));
+    edit(&project, "frozen.json", |scenario| scenario["expect"] = json!(["rto.max <= 7s"]));
+    let before = project.output("frozen.json");
+    project.write("sentinel.conf", SENTINEL.replace("5000", "30000"));
+    let mut options = project.options(&FILES);
+    options.update = true;
+    report(&options);
+    report(&update(&project));
+    let frozen = project.output("frozen.json");
+    assert_eq!((&frozen["expect"], &frozen["faults"][0]["pause"]["for"]), (&before["expect"], &json!("55s")));
+    assert_eq!(project.output("frozen.json.bak"), before);
+    assert_eq!(project.output("long-cut.json")["expect"][0], "rto.max <= 10s");
+}
+
+#[test]
+fn a_failed_update_changes_nothing() {
+    let project = imported();
+    let before = project.output("deployment.json");
+    project.write("sentinel.conf", SENTINEL.replace("5000", "3000"));
+    // A folder in the place of a temporary file makes a late write fail, as a full disk does.
+    project.write("out/import.lock.new/file", "");
+    assert!(import(&update(&project)).is_err());
+    assert_eq!(project.output("deployment.json"), before);
+    assert!(!project.folder.join("out/deployment.json.new").exists());
+}
