@@ -154,7 +154,7 @@ const SAID: [(&str, &str, &[&str], &[&str]); 22] = [
         "not-known",
         WATCHED,
         &["--chart", "postgresql-16.0.0"],
-        &["only these charts are known: memgraph-high-availability, redis, "],
+        &["only these charts are known: memgraph, memgraph-high-availability, redis, "],
     ),
 ];
 

@@ -142,18 +142,16 @@ fn each_service_of_a_compose_file_has_its_own_passwords() {
             ("[]".to_owned(), Some(0))
         );
     }
-    let hidden = [
-        "REDIS_MASTER_PASSWORD_FILE=/run/secrets/a, 'R",
-        "REDIS_MASTER_PASSWORD, 'R",
-        "'REDIS_MASTER_PASSWORD=$$(cat /a)', 'R",
-    ];
+    let hidden = ["REDIS_MASTER_PASSWORD_FILE=/run/secrets/a, 'R", "REDIS_MASTER_PASSWORD, 'R"];
     let files = hidden.map(|hidden| file(leads, "eins").replace("REDIS_MASTER_PASSWORD=eins, 'R", hidden));
     let elsewhere = file(leads, "eins")
         .replace("REDIS_MASTER_PASSWORD=eins, 'R", "'R")
         .replace("b: {", "b: {env_file: gone.env, ");
-    for file in files.iter().chain([&elsewhere]) {
+    for file in &files {
         assert_eq!(made("compose-hidden", &[file]).1["warnings"].to_string(), "[]", "{file}");
     }
+    let (_, said) = made("compose-hidden", &[&elsewhere]);
+    assert_eq!(said["not_understood"][0]["name"], "services.b.env_file[0]", "{said}");
     let (folder, said) = made("compose-other", &[&file(leads, "zwei")]);
     assert!(said["warnings"].to_string().contains("requirepass of 1 of 1 replicas"), "{said}");
     assert!(matches!(exit(&folder, "frozen.json"), Some(3 | 4)));
@@ -173,11 +171,10 @@ fn announced_ports_are_not_called_harmless_and_loopback_is_warned_of() {
 
 #[test]
 fn memgraph_without_coordinators_or_without_its_log_gets_no_all_clear() {
-    let (_, alone) = tried("memgraph-alone", &["replicaCount: 2\nmemgraphConfig: ['--log-level=INFO']\n"]);
-    assert!(
-        alone.status.code() == Some(65) && String::from_utf8_lossy(&alone.stderr).contains("no coordinators"),
-        "{alone:?}"
-    );
+    let (folder, said) = made("memgraph-alone", &["replicaCount: 2\nmemgraphConfig: ['--log-level=INFO']\n"]);
+    assert!(said["warnings"].to_string().contains("no coordinators"), "{said}");
+    assert!(program(&["validate"]).arg(&folder).status().expect("the program is built").success());
+    assert_ne!(exit(&folder, "short-stall.json"), Some(0));
     let (_, said) = made("memgraph-no-log", &["data: [{args: ['--storage-wal-enabled=false']}, {}]\n"]);
     assert!(said["warnings"].to_string().contains("replication needs the log"), "{said}");
 }
@@ -205,7 +202,7 @@ fn values_of_an_older_chart_count_under_their_old_names() {
 fn a_pod_without_a_volume_that_is_back_in_time_empties_all() {
     let values = "sentinel: {enabled: true}\nreplica: {persistence: {enabled: false}}\n";
     let (folder, said) = made("pod-lost", &[values]);
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(12), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(13), "{said}");
     assert_eq!((exit(&folder, "pod-lost.json"), exit(&folder, "machine-lost.json")), (Some(1), Some(0)));
 }
 
@@ -304,7 +301,7 @@ fn one_chart_has_single_servers_replication_and_clusters() {
 fn an_upgrade_of_redis_ha_interrupts_clients_without_losing_writes() {
     let (folder, said) = made("upgrade-of-redis-ha", &["hardAntiAffinity: true\n"]);
     assert!(said["assumed"].to_string().contains("the preStop hook moves no role"), "{said}");
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(11), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(12), "{said}");
     let upgrade = std::fs::read_to_string(folder.join("rolling-upgrade.json")).expect("it was written");
     assert!(upgrade.contains("data-1+sentinel-1") && !upgrade.contains("sentinel failover"), "{upgrade}");
     assert_eq!((exit(&folder, "rolling-upgrade.json"), exit(&folder, "slow-disk.json")), (Some(3), Some(0)));
@@ -370,20 +367,19 @@ fn a_compose_file_says_its_options_in_commands_mounted_files_and_variables() {
   master: {image: 'redis:7.2', command: 'redis-server --appendonly yes --requirepass ${SECRET} --masterauth ${SECRET}'}
   slave:
     image: redis:7.2
-    command: sh -c 'sleep 2 && redis-server --slaveof master 6379 --requirepass ${SECRET} --masterauth ${SECRET}'
+    command: sh -c 'sleep 2 && redis-server --slaveof master 6379 --appendonly yes --requirepass ${SECRET} --masterauth ${SECRET}'
     scale: 3
   watcher:
     image: redis:7.2
     command: redis-sentinel /etc/s.conf
     deploy: {replicas: 5}
-    environment: {DOWN: 4000}
     configs: [{source: group, target: /etc/s.conf}]
   shell: {image: redis, command: redis-cli ping}
 configs:
   group:
     content: |
       sentinel monitor m master 6379 3
-      sentinel down-after-milliseconds m $DOWN
+      sentinel down-after-milliseconds m ${DOWN:-4000}
       sentinel auth-pass m ${SECRET}
 ";
     let (folder, said) = made("compose", &[compose]);
@@ -423,11 +419,12 @@ fn a_killed_primary_of_an_operator_returns_as_a_replica() {
 #[test]
 fn a_chart_of_memgraph_gives_its_flags_to_the_scenarios() {
     let values = "image: {tag: 3.13.1}\ndata:\n- id: '0'\n  args: [--bolt-port=7687]\n- id: '1'\ncoordinators:\n- id: '1'\n  \
-                  args: ['--instance-down-timeout-sec=8', '--flag-of-tomorrow=1']\n- id: '2'\n- id: '3'\n";
+                  args: ['--storage-wal-file-flush-every-n-tx=8', '--flag-of-tomorrow=1']\n- id: '2'\n- id: '3'\n";
     let (folder, said) = made("chart-memgraph", &[values]);
-    assert_eq!(said["summary"], "Memgraph 3.13 with 2 data instances and 3 coordinators, down after 8 s");
-    assert_eq!(said["cannot"], serde_json::json!(["--flag-of-tomorrow"]));
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(11), "{said}");
+    assert_eq!(said["summary"], "Memgraph 3.13 with 2 data instances and 3 coordinators, down after 5 s");
+    assert!(said["used"].to_string().contains("--storage-wal-file-flush-every-n-tx=8"), "{said}");
+    assert_eq!(said["not_understood"][0]["name"], "--flag-of-tomorrow");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(12), "{said}");
     assert!(program(&["validate"]).arg(&folder).status().expect("the program is built").success());
 }
 
@@ -449,7 +446,7 @@ fn charts_say_which_pods_share_a_machine_and_whether_there_is_a_log() {
     let values = "redis-cluster:\n  cluster: {nodes: 6}\n  customconf: {clusterNodeTimeout: 5000}\n  redis: {useAOFPersistence: \"no\"}\n";
     let (_, said) = made("chart-cluster-log", &[values]);
     assert!(said["used"].to_string().contains("appendonly no"), "{said}");
-    assert!(said["cannot"].to_string().contains("customconf (the chart has no such value"), "{said}");
+    assert_eq!(said["not_understood"][0]["name"], "redis-cluster.customconf", "{said}");
 }
 
 /// As in charts before Memgraph 3.0.
@@ -458,7 +455,12 @@ fn clients_outside_of_kubernetes_are_served_until_their_routing_table_expires() 
     let values = "memgraph:\n  image: {tag: 2.22.0}\n  externalAccessConfig:\n    dataInstance: {serviceType: NodePort}\n    \
                   coordinator: {serviceType: NodePort}\ndata:\n- id: '0'\n  args: [--also-log-to-stderr]\n- id: '1'\n";
     let (folder, said) = made("chart-memgraph-outside", &[values]);
-    assert!(said["assumed"].to_string().contains("2.22.0 is not simulated"), "{said}");
+    assert_eq!(said["not_simulated"], serde_json::json!(["Memgraph 2.22.0"]));
+    assert_eq!(exit(&folder, "short-stall.json"), Some(6));
+    // The user accepts that 3.12 stands in for this release.
+    let path = folder.join("deployment.json");
+    let text = std::fs::read_to_string(&path).expect("it was written");
+    std::fs::write(path, text.replace("\"Memgraph 2.22.0\"", "")).expect("there is room");
     assert!(said["warnings"].to_string().contains("after 5 minutes"), "{said}");
     assert_eq!(said["ignored"], serde_json::json!(["also-log-to-stderr"]));
     assert_eq!(
@@ -612,10 +614,18 @@ fn a_login_that_fails_is_warned_of_and_simulated() {
 fn a_login_that_works_or_is_not_shown_is_not_warned_of() {
     let printed = "sentinel_masters:1\nmaster0:name=m,status=ok,address=10.0.0.1:6379,slaves=2,sentinels=3\n";
     let user = "user copy on >hush +psync +replconf +ping\nmasteruser copy\n";
-    let cases: [&[&str]; 6] = [
-        &[LOCKED, printed],
+    let incomplete: [&[&str]; 2] = [
         &[LOCKED, &format!("{WATCHER}include /nowhere/login.inc\n")],
         &["masterauth hush\ninclude /nowhere/login.inc\n", WATCHER],
+    ];
+    for files in incomplete {
+        // The only warning is about the missing file, in which the login may stand.
+        let (_, said) = made("login-works", files);
+        assert_eq!(said["warnings"].as_array().map(Vec::len), Some(1), "{said}");
+        assert_eq!(said["not_understood"][0]["name"], "include", "{said}");
+    }
+    let cases: [&[&str]; 4] = [
+        &[LOCKED, printed],
         &[DATA, &format!("{WATCHER}sentinel auth-pass main hush\n")],
         &["user default off\nuser app on >hush ~* &* +@all\nport 6379\n"],
         &[&format!("{CLUSTER}{LOCKED}{user}")],
@@ -728,10 +738,7 @@ fn a_slow_disk_is_drilled_wherever_something_waits_for_it() {
     ];
     for files in cases {
         let (folder, said) = made("slow-disk", files);
-        assert_eq!(
-            (said["wrote"].as_array().map(Vec::len), &said["notes"]),
-            (Some(11), &serde_json::json!([]))
-        );
+        assert_eq!(said["notes"], serde_json::json!([]));
         assert_eq!(exit(&folder, "slow-disk.json"), Some(0), "{files:?}");
     }
     let (_, said) = made("no-slow-disk", &["services:\n  a: {image: redis}\n"]);

@@ -113,9 +113,16 @@ fn protocol_code_compiles_without_the_standard_library() {
 #[test]
 fn modules_of_a_crate_import_each_other_in_one_direction() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for member in
-        ["failover/protocols", "failover/node", "checkers", "reports", "sim/worlds", "sim/engine", "sim"]
-    {
+    for member in [
+        "failover/protocols",
+        "failover/node",
+        "checkers",
+        "reports",
+        "sim/worlds",
+        "sim/engine",
+        "sim/import",
+        "sim",
+    ] {
         let mut imports = imports(&root.join(member).join("src"));
         // Whoever imports nothing that is left is in no circle.
         while let Some(module) = imports.iter().find(|(_, of)| of.is_empty()).map(|(name, _)| name.clone()) {
@@ -171,7 +178,7 @@ fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) {
 #[test]
 fn every_file_of_tests_is_named_by_its_program() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for member in ["sim", "checkers", "failover/node", "failover/protocols"] {
+    for member in ["sim", "sim/import", "checkers", "failover/node", "failover/protocols"] {
         let folder = root.join(member).join("tests");
         let program = std::fs::read_to_string(folder.join("main.rs")).expect("each has one");
         for entry in std::fs::read_dir(&folder).expect("the folder of that file") {

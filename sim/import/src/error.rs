@@ -1,5 +1,6 @@
 //! The errors of an import.
 
+use firedrill_reports::text::printable;
 use std::path::PathBuf;
 
 /// The reason why an import failed. Each message says what is wrong, where, and what to do.
@@ -23,4 +24,18 @@ pub enum Error {
         /// The error of the operating system.
         source: std::io::Error,
     },
+}
+
+impl Error {
+    /// Returns the error with its message changed by `clean`, and with control characters made visible.
+    pub(crate) fn cleaned(self, clean: impl Fn(&str) -> String) -> Error {
+        let lines =
+            |message: String| clean(&message).split("\n  ").map(printable).collect::<Vec<_>>().join("\n  ");
+        match self {
+            Error::Missing(message) => Error::Missing(lines(message)),
+            Error::BadInput(message) => Error::BadInput(lines(message)),
+            Error::Usage(message) => Error::Usage(lines(message)),
+            Error::Unwritable { .. } => self,
+        }
+    }
 }

@@ -1,33 +1,53 @@
 //! Turns the configuration files of a deployment into Firedrill scenarios. This is the library behind `firedrill new`.
+//!
+//! [`import`] is the whole interface. Inside, the work goes through these modules:
+//!
+//! - `input` reads files within limits, keeps the ledger in which every part of the input must be accounted for, and hides passwords.
+//! - `formats` and `redis` parse YAML, `.env` files, shell scripts and the servers' own configuration.
+//! - `sources` recognises each file and reads it. Compose files and manifests go through `containers`.
+//! - `deployment` is the result, in the terms of a scenario's `system`.
+//! - `scenarios` makes the drills, `folder` writes or updates them, and `report` says what happened.
 
+mod containers;
 mod deployment;
 mod error;
 mod folder;
+mod formats;
+mod input;
 mod options;
 mod redis;
 mod report;
 mod scenarios;
 mod sources;
 
+pub use deployment::node_config::NodeConfig;
 pub use error::Error;
 pub use options::{ChartVersion, Options, ServerVersion};
 pub use report::Report;
 
 use folder::Changes;
 use folder::record::Record;
+use input::Ledger;
 use scenarios::expect::{Objectives, RPO_METRICS, RTO_METRICS, usual_recovery_ms};
-use std::path::PathBuf;
 
-/// Reads the files of a deployment and writes its scenarios.
+/// Reads the files of a deployment and writes its scenarios. No password of the input is in the report, the error or the files.
 ///
 /// # Errors
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
-pub fn import(given: &Options) -> Result<Report, Error> {
+pub fn import(options: &Options) -> Result<Report, Error> {
+    let ledger = Ledger::default();
+    match run(&ledger, options) {
+        Ok(report) => Ok(report.without_secrets(ledger.secrets())),
+        Err(error) => Err(error.cleaned(|message| ledger.secrets().hide(message))),
+    }
+}
+
+fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     let earlier = if given.update { Record::read(&given.out)? } else { None };
     let options = given.completed(earlier.as_ref())?;
-    let version = options.version.as_ref().map(|version| version.named);
-    let chart = options.chart.as_ref().map(|chart| &chart.named);
-    let mut deployment = sources::files::read(&options.from, version, chart)?;
+    let mut deployment = sources::read(ledger, &options.inputs())?;
+    let account = ledger.account();
+    report::add_not_understood(&account, &mut deployment);
 
     let mut record = options.record();
     let kept_target = earlier.as_ref().and_then(|earlier| earlier.assumed_recovery_ms);
@@ -35,7 +55,8 @@ pub fn import(given: &Options) -> Result<Report, Error> {
     let objectives = Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms };
     objectives.report(&mut deployment);
     deployment.assumed.push(scenarios::ASSUMED_LOAD.to_owned());
-    let files = scenarios::files(&deployment, objectives, &record.prefix);
+    let mut files = scenarios::files(&deployment, objectives, &record.prefix);
+    files.iter_mut().for_each(|(_, file)| ledger.secrets().hide_in_file(file));
 
     let changes = if options.update {
         // An objective that is given now replaces the user's edits. One that is only remembered does not.
@@ -48,24 +69,5 @@ pub fn import(given: &Options) -> Result<Report, Error> {
     record.assumed_recovery_ms = Some(assumed_recovery_ms);
     record.generated = files.into_iter().collect();
     changes.apply(&options.out, record)?;
-
-    let name = |path: &PathBuf| path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
-    let notes = scenarios::note(&deployment).into_iter().chain(report::blocking_note(&changes.not_simulated));
-    Ok(Report {
-        read: options.from.iter().map(name).collect(),
-        folder: options.out,
-        notes: notes.chain(changes.notes.iter().cloned()).collect(),
-        chart: Some(deployment.chart).filter(|chart| !chart.is_empty()),
-        summary: deployment.summary,
-        warnings: deployment.warnings,
-        assumed: deployment.assumed,
-        used: deployment.used,
-        ignored: deployment.ignored,
-        cannot: deployment.cannot,
-        rto_ms: objectives.rto_ms,
-        rpo_ms: objectives.rpo_ms,
-        updated: options.update.then(|| changes.changed()),
-        not_simulated: changes.not_simulated,
-        wrote: changes.names,
-    })
+    Ok(Report::new(&options, deployment, account, objectives, changes))
 }

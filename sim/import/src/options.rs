@@ -1,9 +1,11 @@
 //! The options of an import.
 
-use crate::deployment::release;
 use crate::error::Error;
-use crate::folder::record::{RECORD, Record, normalized, seen_from};
-use crate::sources::chart;
+use crate::folder::record::{RECORD, Record, seen_from};
+use crate::input::text::normalized;
+use crate::redis::release;
+use crate::sources::{Inputs, chart};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
@@ -15,7 +17,7 @@ const RTO_MAX: Duration = Duration::from_secs(3_600);
 #[derive(Clone, Debug)]
 pub struct ServerVersion {
     text: String,
-    pub(crate) named: release::Named,
+    named: release::Named,
 }
 
 impl FromStr for ServerVersion {
@@ -30,7 +32,7 @@ impl FromStr for ServerVersion {
 #[derive(Clone, Debug)]
 pub struct ChartVersion {
     text: String,
-    pub(crate) named: chart::Named,
+    named: chart::Named,
 }
 
 impl FromStr for ChartVersion {
@@ -42,10 +44,10 @@ impl FromStr for ChartVersion {
 }
 
 /// What to read, and where to write the scenarios.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct Options {
-    /// The files of one deployment.
+    /// The files of one deployment. `-` is the standard input.
     pub from: Vec<PathBuf>,
     /// The folder for the deployment and its scenarios.
     pub out: PathBuf,
@@ -59,11 +61,28 @@ pub struct Options {
     pub rto: Option<Duration>,
     /// The recovery point objective: the longest window of acknowledged writes that may be lost.
     pub rpo: Option<Duration>,
+    /// The active profiles of a Compose project. If there are none, `COMPOSE_PROFILES` counts.
+    pub profiles: Vec<String>,
+    /// The files with variables for a Compose project, in place of its `.env`.
+    pub env_files: Vec<PathBuf>,
+    /// The variables of the shell, which Compose files can use.
+    pub environment: BTreeMap<String, String>,
     /// Whether to update an earlier import in `out`. Options that are not given keep their earlier values.
     pub update: bool,
 }
 
 impl Options {
+    pub(crate) fn inputs(&self) -> Inputs<'_> {
+        Inputs {
+            from: &self.from,
+            version: self.version.as_ref().map(|version| version.named),
+            chart: self.chart.as_ref().map(|chart| &chart.named),
+            profiles: &self.profiles,
+            env_files: &self.env_files,
+            environment: &self.environment,
+        }
+    }
+
     /// Returns these options, completed with those of an earlier import, and checks them.
     pub(crate) fn completed(&self, record: Option<&Record>) -> Result<Options, Error> {
         let mut all = self.clone();
@@ -76,6 +95,13 @@ impl Options {
             all.version =
                 all.version.or(record.version.as_deref().map(str::parse).transpose().map_err(damaged)?);
             all.chart = all.chart.or(record.chart.as_deref().map(str::parse).transpose().map_err(damaged)?);
+            if all.profiles.is_empty() {
+                all.profiles.clone_from(&record.profiles);
+            }
+            if all.env_files.is_empty() {
+                all.env_files =
+                    record.env_files.iter().map(|path| normalized(&self.out.join(path))).collect();
+            }
             all.prefix = all.prefix.or_else(|| Some(record.prefix.clone()));
             all.rto = all.rto.or(record.rto_ms.map(Duration::from_millis));
             all.rpo = all.rpo.or(record.rpo_ms.map(Duration::from_millis));
@@ -104,6 +130,8 @@ impl Options {
             version: self.version.as_ref().map(|version| version.text.clone()),
             chart: self.chart.as_ref().map(|chart| chart.text.clone()),
             prefix: self.prefix.clone().unwrap_or_default(),
+            profiles: self.profiles.clone(),
+            env_files: self.env_files.iter().map(|path| seen_from(&self.out, path)).collect(),
             rto_ms: self.rto.map(millis),
             rpo_ms: self.rpo.map(millis),
             ..Record::default()

@@ -1,47 +1,150 @@
 //! The report of an import, as text and as JSON.
 
+use crate::deployment::Deployment;
+use crate::deployment::node_config::{self, NodeConfig};
+use crate::folder::Changes;
+use crate::input::secrets::Secrets;
+use crate::input::{Account, NotUnderstood};
+use crate::options::Options;
 use crate::redis::options::is_bookkeeping;
+use crate::scenarios::{self, expect::Objectives};
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use firedrill_reports::text::{plural, printable, shell_word};
-use serde::Serialize;
-use std::collections::BTreeSet;
-use std::path::PathBuf;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// Begins each warning about input that is not understood, and its entry in `not_simulated`.
+const NOT_UNDERSTOOD: &str = "not understood";
+
+const OTHER_CHART: &str = "if your chart is not the one named above, give the output of `helm template`, which is read for any chart";
 
 /// The text names at most this many ignored options before it only counts the least interesting ones.
 const NAMED_MAX: usize = 5;
 
 /// What an import read, assumed and wrote.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug)]
 pub struct Report {
-    #[serde(skip)]
-    pub(crate) folder: PathBuf,
-    pub(crate) read: Vec<String>,
-    pub(crate) chart: Option<String>,
-    pub(crate) summary: String,
-    pub(crate) warnings: Vec<String>,
-    pub(crate) assumed: Vec<String>,
-    pub(crate) used: Vec<String>,
-    pub(crate) ignored: Vec<String>,
-    pub(crate) cannot: Vec<String>,
-    pub(crate) notes: Vec<String>,
-    pub(crate) not_simulated: Vec<String>,
-    pub(crate) rto_ms: Option<u64>,
-    pub(crate) rpo_ms: Option<u64>,
+    folder: PathBuf,
+    content: Content,
+}
+
+/// The fields of the JSON report. Scripts rely on their names.
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Content {
+    read: Vec<String>,
+    chart: Option<String>,
+    summary: String,
+    warnings: Vec<String>,
+    assumed: Vec<String>,
+    used: Vec<String>,
+    ignored: Vec<String>,
+    cannot: Vec<String>,
+    notes: Vec<String>,
+    not_simulated: Vec<String>,
+    not_understood: Vec<NotUnderstood>,
+    /// Every key and variable that a reviewed list declares harmless, by the reason.
+    without_effect: BTreeMap<String, BTreeSet<String>>,
+    nodes: Vec<NodeConfig>,
+    rto_ms: Option<u64>,
+    rpo_ms: Option<u64>,
     /// The deployment and the scenarios that are in the folder now.
-    pub(crate) wrote: Vec<String>,
+    wrote: Vec<String>,
     /// The files that an update changed, or `None` after a first import.
-    pub(crate) updated: Option<Vec<String>>,
+    updated: Option<Vec<String>>,
+}
+
+/// Turns what may matter among the input that is not understood into warnings, and into entries that keep the scenarios from passing.
+pub(crate) fn add_not_understood(account: &Account, deployment: &mut Deployment) {
+    for item in account.not_understood.iter().filter(|item| item.may_matter) {
+        deployment.warnings.push(format!("{NOT_UNDERSTOOD}: {}", describe(item)));
+        // The deployment's file must not depend on the folder in which the import ran.
+        let short = NotUnderstood { file: file_name(Path::new(&item.file)), why: None, ..item.clone() };
+        deployment.not_simulated.push(format!("{} ({NOT_UNDERSTOOD})", describe(&short)));
+    }
+    deployment.not_simulated.dedup();
+}
+
+fn describe(NotUnderstood { file, line, name, why, .. }: &NotUnderstood) -> String {
+    let line = if *line > 0 { format!(":{line}") } else { String::new() };
+    format!("{file}{line}: {name}{}", why.as_ref().map(|why| format!(": {why}")).unwrap_or_default())
+}
+
+fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or(path.as_os_str()).to_string_lossy().into_owned()
 }
 
 impl Report {
+    pub(crate) fn new(
+        options: &Options,
+        deployment: Deployment,
+        account: Account,
+        objectives: Objectives,
+        changes: Changes,
+    ) -> Report {
+        let harmless = account.not_understood.iter().filter(|item| !item.may_matter);
+        let harmless =
+            harmless.map(|item| format!("{NOT_UNDERSTOOD}, but without effect: {}", describe(item)));
+        let notes =
+            harmless.chain(scenarios::notes(&deployment)).chain(blocking_note(&changes.not_simulated));
+        let is_doubted =
+            !deployment.chart.is_empty() && account.not_understood.iter().any(|item| item.may_matter);
+        let notes = notes.chain(is_doubted.then(|| OTHER_CHART.to_owned()));
+        let content = Content {
+            read: options.from.iter().map(|path| file_name(path)).collect(),
+            notes: notes.chain(changes.notes.iter().cloned()).collect(),
+            nodes: node_config::of(&deployment),
+            chart: Some(deployment.chart).filter(|chart| !chart.is_empty()),
+            summary: deployment.summary,
+            warnings: deployment.warnings,
+            assumed: deployment.assumed,
+            used: deployment.used,
+            ignored: deployment.ignored,
+            cannot: deployment.cannot,
+            not_understood: account.not_understood,
+            without_effect: account
+                .without_effect
+                .into_iter()
+                .map(|(reason, names)| (reason.to_owned(), names))
+                .collect(),
+            rto_ms: objectives.rto_ms,
+            rpo_ms: objectives.rpo_ms,
+            updated: options.update.then(|| changes.changed()),
+            not_simulated: changes.not_simulated,
+            wrote: changes.names,
+        };
+        Report { folder: options.out.clone(), content }
+    }
+
+    /// Returns the report with the secrets removed from every text. It goes through JSON, so a new field cannot be forgotten.
+    pub(crate) fn without_secrets(self, secrets: &Secrets) -> Report {
+        let mut document = self.to_json();
+        secrets.hide_in_report(&mut document);
+        // These lines have their passwords replaced already, and a short password that equals a port must not garble them.
+        document["nodes"] = serde_json::json!(self.content.nodes);
+        secrets.hide_in_file(&mut document["nodes"]);
+        Report { content: serde_json::from_value(document).expect("only texts have changed"), ..self }
+    }
+
+    /// Returns the effective configuration of each node of Redis, Valkey or Pika, with its passwords replaced.
+    pub fn nodes(&self) -> &[NodeConfig] {
+        &self.content.nodes
+    }
+
     /// Returns the report as one JSON document.
     pub fn to_json(&self) -> serde_json::Value {
-        serde_json::json!(self)
+        serde_json::json!(self.content)
     }
 
     /// Returns the report as lines of text for a terminal.
     pub fn to_text(&self) -> String {
+        self.content.to_text(&self.folder)
+    }
+}
+
+impl Content {
+    fn to_text(&self, folder: &Path) -> String {
         let mut out = String::new();
         let mut line = |word: &str, text: &str| out.push_str(&format!("{word:<8} {}\n", printable(text)));
         self.chart.iter().for_each(|chart| line("chart", chart));
@@ -57,7 +160,7 @@ impl Report {
         }
         self.cannot.iter().for_each(|text| line("cannot", text));
         self.notes.iter().for_each(|text| line("note", text));
-        let folder = self.folder.display();
+        let folder = folder.display();
         match self.updated.as_deref() {
             None => line("wrote", &format!("{folder}/{DEPLOYMENT} and {} scenarios", self.wrote.len() - 1)),
             Some([]) => line("wrote", &format!("nothing: {folder} is up to date")),
@@ -78,16 +181,22 @@ impl Report {
         let is_counted = |name: &&String| ignored.len() > NAMED_MAX && is_bookkeeping(name);
         let (counted, named): (Vec<&String>, Vec<&String>) = ignored.iter().copied().partition(is_counted);
         let others = (!counted.is_empty()).then(|| plural(counted.len() as u64, "other option"));
-        named.into_iter().cloned().chain(others).collect()
+        let keys = self.without_effect.values().map(BTreeSet::len).sum::<usize>() as u64;
+        let keys =
+            (keys > 0).then(|| format!("{} that `--format json` lists with reasons", plural(keys, "key")));
+        named.into_iter().cloned().chain(others).chain(keys).collect()
     }
 }
 
 /// Explains why no scenario will pass, if the deployment has something that is not simulated.
-pub(crate) fn blocking_note(not_simulated: &[String]) -> Option<String> {
-    (!not_simulated.is_empty()).then(|| {
-        format!(
-            "no scenario passes while `{NOT_SIMULATED}` in {DEPLOYMENT} lists: {}",
-            not_simulated.join("; ")
-        )
+fn blocking_note(not_simulated: &[String]) -> Option<String> {
+    let (unread, known): (Vec<&String>, Vec<&String>) =
+        not_simulated.iter().partition(|entry| entry.ends_with(&format!("({NOT_UNDERSTOOD})")));
+    let unread = (!unread.is_empty()).then(|| {
+        format!("what is {NOT_UNDERSTOOD} above. Review each entry, and delete it if it is harmless")
+    });
+    let all: Vec<String> = known.into_iter().cloned().chain(unread).collect();
+    (!all.is_empty()).then(|| {
+        format!("no scenario passes while `{NOT_SIMULATED}` in {DEPLOYMENT} lists: {}", all.join("; "))
     })
 }

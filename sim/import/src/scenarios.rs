@@ -6,7 +6,6 @@ mod kubernetes;
 
 use crate::deployment::pods::{NEW_POD_MS, Pods};
 use crate::deployment::{Deployment, Kind};
-pub(crate) use disks::note;
 use expect::Expect::{self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGapWithin};
 use expect::{Objectives, usual_recovery_ms};
 use firedrill_engine::gallery::DEPLOYMENT;
@@ -80,7 +79,11 @@ impl Drill {
             ("expect", self.expect.iter().map(|expect| objectives.text(*expect)).collect()),
             ("seeds", json!("1..20")),
         ];
-        lines.into_iter().chain(heal_at).chain(probe).chain(machines).chain(zones).collect()
+        let script = deployment.start_script.as_ref().filter(|_| self.name == kubernetes::TOGETHER).map(|script| {
+            let why = format!("{script}, on which the outcome depends; the model does not follow it, so run the real programs with `--run`");
+            (NOT_SIMULATED, json!([why]))
+        });
+        lines.into_iter().chain(script).chain(heal_at).chain(probe).chain(machines).chain(zones).collect()
     }
 
     /// How long clients may go on writing to a server that is MAIN no more, in s. It must be replaced while it keeps their connections.
@@ -145,6 +148,19 @@ pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &st
         .collect()
 }
 
+/// Explains which drills are missing or cannot pass on the model.
+pub(crate) fn notes(deployment: &Deployment) -> Vec<String> {
+    let script =
+        deployment.start_script.as_ref().filter(|_| kubernetes::start_together(deployment, 0).is_some());
+    let together = script.map(|script| {
+        format!(
+            "{} is inconclusive on the model, which does not follow {script}; `--run` runs the real programs",
+            kubernetes::TOGETHER
+        )
+    });
+    disks::note(deployment).into_iter().chain(together).collect()
+}
+
 /// Returns the drills in the order in which people ask for them. `recovery` is the time in ms that they leave for a failover.
 fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
     let detection = deployment.detection_ms;
@@ -178,6 +194,7 @@ fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
     if deployment.loses_volumes {
         drills.iter_mut().for_each(|drill| drill.lose_volumes(deployment.kind));
     }
+    drills.extend(kubernetes::start_together(deployment, recovery));
     drills
 }
 
@@ -398,7 +415,7 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
                 faults.push(restart(&format!("data-{node}"), at));
                 at += pause;
             }
-            faults.push(json!({ "terminate": { "target": "leader", "at": ms(at), "grace": "10s", "restart_after": "2s" } }));
+            faults.extend((!deployment.is_unwatched).then(|| restart("leader", at)));
         }
     }
     Drill {

@@ -1,11 +1,172 @@
-//! One reader for each kind of input.
+//! One reader for each kind of input, and the choice among them.
 
 pub(crate) mod chart;
-pub(crate) mod cluster_nodes;
-pub(crate) mod compose;
-pub(crate) mod external;
-pub(crate) mod files;
-pub(crate) mod haproxy;
-pub(crate) mod memgraph;
-pub(crate) mod operator;
-pub(crate) mod yaml;
+mod cluster_nodes;
+mod compose;
+mod config_files;
+mod haproxy;
+mod kind;
+mod kubernetes;
+mod memgraph;
+mod session;
+
+use crate::deployment::Deployment;
+use crate::error::Error;
+use crate::formats::yaml::{self, Node};
+use crate::input::{Ledger, Place, text};
+use crate::redis::foreign;
+use crate::redis::release::{Named, Release};
+use config_files::ConfigFiles;
+use kind::{DocumentKind, TextKind};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The files to read, and what the user says about them.
+pub(crate) struct Inputs<'a> {
+    pub from: &'a [PathBuf],
+    pub version: Option<Named>,
+    pub chart: Option<&'a chart::Named>,
+    pub profiles: &'a [String],
+    pub env_files: &'a [PathBuf],
+    pub environment: &'a BTreeMap<String, String>,
+}
+
+/// The YAML documents of all inputs by their kind, each with its file.
+#[derive(Default)]
+struct Documents {
+    compose: Vec<(PathBuf, Node)>,
+    resources: Vec<Node>,
+    values: Vec<Node>,
+}
+
+/// Reads the deployment that all given files describe together.
+pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, Error> {
+    let (mut documents, mut texts, mut env_files) =
+        (Documents::default(), Vec::new(), inputs.env_files.to_vec());
+    for path in inputs.from {
+        let (text, place) = (text::read(ledger, path)?, Place::of(path));
+        let text = session::without_noise(ledger, &text, &place)?;
+        match kind::of_text(path, &text, &place)? {
+            TextKind::Empty => {}
+            TextKind::Yaml => documents.add(path, yaml::documents(ledger, &text, &place)?)?,
+            TextKind::Variables => env_files.push(path.clone()),
+            kind => texts.push((kind, path.clone(), text)),
+        }
+    }
+    let named = inputs.version;
+    let release =
+        Release { is_valkey: inputs.from.iter().any(|path| is_of_valkey(path)), ..Release::default() };
+    let release = match named {
+        Some(Named::Server(version, number)) => Release { version: Some(version), number, ..release },
+        Some(Named::Memgraph(version)) => Release { memgraph: Some(version), ..release },
+        None => release,
+    };
+    let has_documents =
+        !documents.compose.is_empty() || !documents.resources.is_empty() || !documents.values.is_empty();
+    if inputs.chart.is_some() && documents.values.is_empty() && (has_documents || !texts.is_empty()) {
+        return Err(Error::Usage("--chart: these are not the values of a chart".to_owned()));
+    }
+    if documents.compose.is_empty() && (!env_files.is_empty() || !inputs.profiles.is_empty()) {
+        let help = "give the compose.yaml too";
+        return Err(Error::Usage(format!(
+            "variables and profiles belong to a Compose file, and none is among the inputs\n  help: {help}"
+        )));
+    }
+    let described = documents.read(ledger, inputs, &env_files, release, texts.is_empty())?;
+    let files = ConfigFiles::read(ledger, texts)?;
+    let mut deployment = files.complete(ledger, described, release)?;
+    if named.is_some_and(|named| matches!(named, Named::Memgraph(_)))
+        && deployment.kind != crate::deployment::Kind::Memgraph
+    {
+        let help = "for Memgraph give the values of its chart, its manifests or its Compose file";
+        return Err(Error::Usage(format!("--version: these are no files of Memgraph\n  help: {help}")));
+    }
+    if deployment.detection_ms > DETECTION_MAX_MS {
+        let help = "check `down-after-milliseconds` or `cluster-node-timeout`";
+        return Err(Error::BadInput(format!(
+            "a failure would be detected only after more than a day, which is not simulated\n  help: {help}"
+        )));
+    }
+    deployment.warn_of_priorities();
+    deployment.assume_surroundings();
+    // Several files often say the same.
+    let Deployment { warnings, assumed, used, ignored, cannot, not_simulated, .. } = &mut deployment;
+    for texts in [warnings, assumed, used, ignored, cannot, not_simulated] {
+        let mut said = BTreeSet::new();
+        texts.retain(|text| said.insert(text.clone()));
+    }
+    Ok(deployment)
+}
+
+/// Faults outlast the detection, and a run of several days is of no use.
+const DETECTION_MAX_MS: u64 = 86_400_000;
+
+impl Documents {
+    fn add(&mut self, path: &Path, documents: Vec<Node>) -> Result<(), Error> {
+        for document in documents {
+            match kind::of_document(document.cursor(), !self.compose.is_empty())? {
+                DocumentKind::Compose => self.compose.push((path.to_owned(), document)),
+                DocumentKind::Resource => self.resources.push(document),
+                DocumentKind::Values => self.values.push(document),
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the deployment that the documents describe, if there are any. With `is_alone`, no other file has content.
+    fn read(
+        self,
+        ledger: &Ledger,
+        inputs: &Inputs<'_>,
+        env_files: &[PathBuf],
+        release: Release,
+        is_alone: bool,
+    ) -> Result<Option<Deployment>, Error> {
+        let chart = inputs.chart;
+        // Documents of another kind than the one that is read stay unmarked, and are reported.
+        let Documents { compose, resources, values } = self;
+        if !compose.is_empty() || !resources.is_empty() {
+            let why = "it is not a Compose file or a Kubernetes object like the other documents";
+            values.iter().for_each(|document| document.entry.reject(why));
+        }
+        if !compose.is_empty() {
+            resources.iter().for_each(|document| {
+                document.entry.reject("it is a Kubernetes object beside a Compose file")
+            });
+            return compose::deployment(ledger, compose, inputs, env_files, release).map(Some);
+        }
+        if !resources.is_empty() {
+            return kubernetes::deployment(ledger, &resources, release).map(Some);
+        }
+        // Of several files and documents the later ones count, as with `helm install -f`.
+        let merged = values.into_iter().reduce(|mut earlier, later| {
+            earlier.merge(later);
+            earlier
+        });
+        let place = Place::of(&inputs.from[0]);
+        match merged {
+            Some(values) => {
+                foreign::check_values(
+                    &values.cursor().peek_json(),
+                    &format!("{}: ", values.entry.place().file),
+                )?;
+                chart::deployment(ledger, values.cursor(), release, chart).map(Some)
+            }
+            // `helm get values` prints no values for a chart with its defaults.
+            None if is_alone && chart.is_some() => {
+                chart::deployment(ledger, yaml::Cursor::default(), release, chart).map(Some)
+            }
+            None if is_alone => Err(place.error(
+                "there is nothing in it",
+                "if these are values of a chart with its defaults, name it with --chart",
+            )),
+            None => Ok(None),
+        }
+    }
+}
+
+/// The two servers have the same options, so a file tells by its name or its folder's, as `/etc/valkey/sentinel.conf` does.
+fn is_of_valkey(path: &Path) -> bool {
+    let names = [path.file_name(), path.parent().and_then(Path::file_name)];
+    names.into_iter().flatten().any(|name| name.to_string_lossy().to_lowercase().contains("valkey"))
+}

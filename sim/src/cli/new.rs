@@ -4,13 +4,14 @@ use super::{Exit, Failure};
 use crate::scenario::Span;
 use clap::ValueEnum;
 use firedrill_import::{ChartVersion, Error, Options, ServerVersion, import};
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 /// Arguments of `new`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Files of one deployment: redis.conf, valkey.conf, sentinel.conf, or what `redis-cli` prints for `config get '*'`, `info`,
-    /// `sentinel masters`, `sentinel replicas GROUP`, `cluster nodes` or `cluster info`; or the values.yaml of a Helm chart, a compose.yaml, or a RedisFailover. The haproxy.cfg of a proxy before them.
+    /// Files of one deployment: redis.conf, sentinel.conf or pika.conf; what `redis-cli` prints; a Compose file; the values of a Helm
+    /// chart; or Kubernetes manifests, such as the output of `helm template`. Add the haproxy.cfg of a proxy. `-` is the standard input.
     #[arg(long, required_unless_present = "update", num_args = 1.., value_name = "FILE")]
     from: Vec<PathBuf>,
     /// Folder for the deployment and its scenarios.
@@ -25,6 +26,12 @@ pub(super) struct Args {
     /// Chart of a values.yaml as `helm list` shows it, such as redis-22.0.6, if the values fit several or its release matters.
     #[arg(long, value_name = "CHART")]
     chart: Option<ChartVersion>,
+    /// Active profile of a Compose project. Default: COMPOSE_PROFILES.
+    #[arg(long, value_name = "NAME")]
+    profile: Vec<String>,
+    /// File with variables for a Compose project. Default: the .env beside the Compose file.
+    #[arg(long, value_name = "FILE")]
+    env_file: Vec<PathBuf>,
     /// Recovery time objective, such as 10s: the longest time for which writes may fail. Default: what the settings need.
     #[arg(long, value_name = "TIME")]
     rto: Option<Span>,
@@ -58,6 +65,10 @@ pub(super) fn main(args: &Args) -> Result<Exit, Failure> {
     options.prefix.clone_from(&args.prefix);
     options.rto = args.rto.map(|time| time.0);
     options.rpo = args.rpo.map(|time| time.0);
+    options.profiles.clone_from(&args.profile);
+    options.env_files.clone_from(&args.env_file);
+    let text = |(name, value): (OsString, OsString)| name.into_string().ok().zip(value.into_string().ok());
+    options.environment = std::env::vars_os().filter_map(text).collect();
     options.update = args.update;
     let report = import(&options).map_err(failure)?;
     match args.format {

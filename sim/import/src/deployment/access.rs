@@ -1,8 +1,9 @@
 //! Who can connect to the servers: `bind` and `protected-mode` decide whether anything is replicated, or fails over, at all.
 
 use crate::deployment::{Deployment, Kind};
+use crate::redis::line::Line;
+use crate::redis::release::Release;
 use crate::redis::sides::{acl_is_of_sentinels, is_acl, sentinels, servers};
-use crate::redis::source::Line;
 use firedrill_protocols::redis::access::{Access as Settings, is_loopback};
 use firedrill_protocols::redis::version::Version;
 use serde_json::{Value, json};
@@ -28,8 +29,8 @@ struct Own {
 impl Own {
     fn of(file: &[Line]) -> Own {
         let value = |name: &str| {
-            let is = |line: &&Line| line.0[0] == name;
-            file.iter().rev().find(is).map_or(String::new(), |Line(words)| words[1..].join(" "))
+            let is = |line: &&Line| line[0] == name;
+            file.iter().rev().find(is).map_or(String::new(), |words| words[1..].join(" "))
         };
         Own {
             settings: Settings {
@@ -92,7 +93,7 @@ impl Access {
         let monitored = files
             .iter()
             .flatten()
-            .find(|line| line.0[0] == "sentinel" && line.0.get(1).is_some_and(|option| option == "monitor"));
+            .find(|line| line[0] == "sentinel" && line.get(1).is_some_and(|option| option == "monitor"));
         let hosts: Vec<&str> =
             files.iter().flatten().filter_map(|line| host(line).or(primary(line))).collect();
         Access {
@@ -104,7 +105,7 @@ impl Access {
     }
 
     /// Writes down what keeps others out, and says what comes of it.
-    pub fn apply(&self, found: &mut Deployment) {
+    pub fn apply(&self, found: &mut Deployment, release: Release) {
         self.apply_monitored(found);
         let version = found.version();
         // Pika has neither option.
@@ -115,6 +116,17 @@ impl Access {
         self.apply_to_servers(found, version);
         if found.sentinels() > 0 {
             self.apply_to_sentinels(found, version);
+            let depends_on_release =
+                |own: &&Own| !own.is_closed(version) && own.settings.dials_locally(Version::Redis6_2);
+            if let Some(own) =
+                self.sentinels.iter().find(depends_on_release).filter(|_| release.version.is_none())
+            {
+                found.ignored.retain(|name| name != "bind");
+                found.assumed.push(format!(
+                    "sentinels of Redis 7 or later: up to 6.2 they dial from the first address of `bind {}`, and promote nobody",
+                    own.settings.bind
+                ));
+            }
         }
     }
 
@@ -220,7 +232,7 @@ impl Access {
 }
 
 /// A line about the default user begins without `nopass`: unless it says that again, nobody comes in without a password.
-fn closes_default_user(Line(words): &Line) -> bool {
+fn closes_default_user(words: &Line) -> bool {
     words.len() > 1
         && words[0] == "user"
         && words[1] == "default"
@@ -228,7 +240,7 @@ fn closes_default_user(Line(words): &Line) -> bool {
 }
 
 /// The host that a line of a sentinel names.
-fn host(Line(words): &Line) -> Option<&str> {
+fn host(words: &Line) -> Option<&str> {
     let names = words[0] == "sentinel"
         && words.len() > 4
         && ["monitor", "known-replica", "known-slave", "known-sentinel"].contains(&&*words[1].to_lowercase());
@@ -237,22 +249,21 @@ fn host(Line(words): &Line) -> Option<&str> {
 
 /// The host of the primary that a replica names.
 fn primary(line: &Line) -> Option<&str> {
-    line.is_of_replica().then(|| &*line.0[1])
+    line.is_of_replica().then(|| &*line[1])
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::deployment::release::Release;
     use crate::redis::sides;
 
     /// The deployment that these files make, with a replica and three sentinels.
     fn made(files: &[&str], version: Version) -> Deployment {
-        let line = |text: &str| Line(text.split(' ').map(str::to_owned).collect());
+        let line = Line::of;
         let files: Vec<Vec<Line>> = files.iter().map(|text| text.lines().map(line).collect()).collect();
         let release = Release { version: Some(version), ..Release::default() };
         let mut found = Deployment::of(sides::lines(&files), release, None).expect("it is a deployment");
-        Access::of(&files).apply(&mut found);
+        Access::of(&files).apply(&mut found, release);
         found
     }
 

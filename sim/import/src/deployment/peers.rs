@@ -48,7 +48,7 @@ impl Peers {
             found.assumed.push("requirepass in sentinel.conf: clients know this password too".to_owned());
         }
         if let Some(file) = self.aclfile.as_ref().filter(|_| self.users.is_empty()) {
-            return found.cannot.push(format!("aclfile {file} (give this file too)"));
+            return found.lacks_users(file);
         }
         match self.refusal(is_whole).filter(|_| found.sentinels() > 1) {
             Some((why, step)) => {

@@ -1,5 +1,8 @@
 //! What Kubernetes and a chart do with the pods of a deployment, as far as a failover meets it.
 
+use super::{Deployment, millis};
+use serde_json::json;
+
 /// How pods end, and how others take their place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Pods {
@@ -63,6 +66,8 @@ pub(crate) enum HookFailover {
     Paused(u64),
     /// The old primary goes on taking writes until it is told that it is one no more. SIGTERM comes after so many ms.
     Unpaused(u64),
+    /// The hook pauses writes for so many ms and asks for a failover, but SIGTERM follows at once.
+    Hurried(u64),
     /// There is none, for this reason.
     Missed(&'static str),
     /// Nor does SIGTERM reach the server, which is killed when the grace period of so many ms is over.
@@ -76,7 +81,7 @@ impl HookFailover {
             // Until the sentinels name another primary.
             HookFailover::Paused(_) => 3_000,
             HookFailover::Unpaused(ms) | HookFailover::Killed(ms) => ms,
-            HookFailover::Missed(_) => 0,
+            HookFailover::Missed(_) | HookFailover::Hurried(_) => 0,
         }
     }
 
@@ -86,6 +91,7 @@ impl HookFailover {
             HookFailover::Paused(_) => {
                 "the chart's preStop hook holds writes back and moves the primary's role away".to_owned()
             }
+            HookFailover::Hurried(_) => "the preStop hook holds writes back and asks for a failover, but does not wait for it".to_owned(),
             HookFailover::Unpaused(_) => {
                 "the preStop hook moves the primary's role away without holding writes back: the old primary loses what it still takes, and refuses the rest until a sentinel makes a replica of it".to_owned()
             }
@@ -97,5 +103,52 @@ impl HookFailover {
                 ms / 1_000
             ),
         }
+    }
+}
+
+/// Kubernetes ends all containers of a pod together, and only a hook of its own keeps the sentinel there.
+pub(crate) const ASKS_IN_VAIN: &str =
+    "the preStop hook moves no role, because the sentinel that it asks ends at the same time";
+
+/// A hook that does not pause writes waits until its server is a replica, some ten seconds after the failover.
+pub(crate) const UNPAUSED_HOOK_MS: u64 = 12_000;
+
+/// A drill does not wait longer for a pod.
+pub(crate) const READY_AFTER_MAX_S: u64 = 600;
+
+/// Returns the warning for a setting that lets pods start together although each may then make itself the primary.
+pub(crate) fn parallel_start(setting: &str) -> String {
+    format!(
+        "{setting}: the start script makes its own pod the primary if no sentinel answers, so pods that start together each become \
+         primary and stay apart. Use OrderedReady"
+    )
+}
+
+impl Deployment {
+    /// Puts the servers into pods that sentinels watch. `script` says how a server that starts finds its primary.
+    pub fn under_sentinels(&mut self, mut pods: Pods, script: Option<&str>) {
+        if let HookFailover::Missed(why) = pods.failover {
+            self.assumed.push(why.to_owned());
+        }
+        let sentinel = &mut self.system["sentinel"];
+        if let Some(script) = script {
+            sentinel["data"]["start_script"] = json!(script);
+        }
+        if !pods.keeps_address && sentinel.get("announce-hostnames").is_none() {
+            // Clients know the sentinels by the name of a Service.
+            sentinel["client"]["sentinels_by_name"] = json!(true);
+            pods.repaired_after_ms = millis(sentinel.get("failover-timeout")).unwrap_or(0);
+        }
+        self.pods = Some(pods);
+    }
+
+    /// Puts the servers into pods without sentinels. Clients and replicas then know the primary by the name of a Service. `probe` names
+    /// the setting that decides when a pod is ready.
+    pub fn behind_service(&mut self, pods: Pods, probe: &str) {
+        let ready = pods.unseen_ms() / 1_000;
+        self.assumed.push(format!(
+            "clients dial the Service of the primary, which leads to its pod only when that is ready: {ready} s after each start ({probe})"
+        ));
+        self.pods = Some(pods);
     }
 }

@@ -1,17 +1,18 @@
+use super::data_nodes::{DEFAULT_SAVE, snapshot_due};
 use super::*;
-use crate::deployment::topology;
+use crate::redis::sides;
+use serde_json::json;
 
 /// The lines of each file, and the deployment that they make together.
 pub fn of_files(files: &[&str]) -> (Vec<Vec<Line>>, Deployment) {
-    let line = |text: &str| Line(text.split(' ').map(str::to_owned).collect());
+    let line = Line::of;
     let files: Vec<Vec<Line>> = files.iter().map(|text| text.lines().map(line).collect()).collect();
     let found = Deployment::of(sides::lines(&files), Release::default(), None).expect("it is a deployment");
     (files, found)
 }
 
 pub fn of(text: &str) -> Deployment {
-    let lines: Vec<Line> =
-        text.lines().map(|line| Line(line.split(' ').map(str::to_owned).collect())).collect();
+    let lines: Vec<Line> = text.lines().map(Line::of).collect();
     let nodes = topology::seen(std::slice::from_ref(&lines), 0).expect("one file agrees with itself").nodes;
     Deployment::of(lines, Release::default(), nodes).expect("it is a deployment")
 }
@@ -195,7 +196,9 @@ fn the_time_until_busy_is_used_under_both_its_names() {
 fn options_of_valkey_mean_the_same_as_under_their_names_in_redis() {
     let redis = "requirepass a\nmasteruser copy\nmasterauth b\nuser copy on >c +@all\nsentinel monitor m a 6379 2\n\
                  sentinel master-reboot-down-after-period m 900";
-    assert_eq!(format!("{:?}", of(&redis.replace("master", "primary"))), format!("{:?}", of(redis)));
+    // The files keep the names as they were written.
+    let described = |text: &str| format!("{:?}", Deployment { files: Vec::new(), ..of(text) });
+    assert_eq!(described(&redis.replace("master", "primary")), described(redis));
 }
 
 #[test]
@@ -205,5 +208,5 @@ fn an_option_is_ignored_only_if_its_value_changes_nothing() {
     let limited = of("maxmemory 2gb\nmaxmemory-policy allkeys-lru");
     assert_eq!(limited.system["sentinel"]["data"]["maxmemory"], "2GiB");
     assert_eq!(limited.used[..2], ["maxmemory 2gb", "maxmemory-policy allkeys-lru"].map(String::from));
-    assert_eq!(found.cannot, ["min-replica-to-write (an unknown option)", "replica-serve-stale-data no"]);
+    assert_eq!(found.cannot, ["min-replica-to-write", "replica-serve-stale-data no"]);
 }

@@ -2,9 +2,9 @@
 //! announces is the `tls-port` only if both are set (`sentinelReconnectInstance`, `sentinelSendHello`, `syncWithMaster`).
 
 use crate::deployment::{Deployment, Kind};
+use crate::redis::line::Line;
 use crate::redis::options::present;
 use crate::redis::sides::{sentinels, servers};
-use crate::redis::source::Line;
 use firedrill_protocols::redis::version::Version;
 use serde_json::{Value, json};
 
@@ -31,8 +31,8 @@ struct Own {
 impl Own {
     fn of(file: &[Line], port: u16) -> Own {
         let value = |name: &str| {
-            let is = |line: &&Line| line.0[0] == name && line.0.len() == 2;
-            file.iter().rev().find(is).map(|Line(words)| &*words[1])
+            let is = |line: &&Line| line[0] == name && line.len() == 2;
+            file.iter().rev().find(is).map(|words| &*words[1])
         };
         let number = |name: &str| value(name).and_then(|text| text.parse().ok());
         let is_on = |name: &str| value(name).is_some_and(|on| on.eq_ignore_ascii_case("yes"));
@@ -81,7 +81,7 @@ pub(crate) struct Tls {
 impl Tls {
     pub fn of(files: &[Vec<Line>]) -> Tls {
         let own = |files: Vec<&Vec<Line>>, port| files.into_iter().map(|file| Own::of(file, port)).collect();
-        let lines = || files.iter().flatten().map(|Line(words)| words);
+        let lines = || files.iter().flatten();
         let port = |words: &Vec<String>, at: usize| words.get(at).and_then(|text| text.parse().ok());
         Tls {
             servers: own(servers(files), SERVER_PORT),
@@ -92,7 +92,6 @@ impl Tls {
             followed: servers(files)
                 .into_iter()
                 .flatten()
-                .map(|Line(words)| words)
                 .find(|words| present(&words[0]) == "replicaof")
                 .and_then(|words| port(words, 2)),
         }

@@ -2,10 +2,10 @@
 
 use crate::deployment::Nodes;
 use crate::error::Error;
+use crate::redis::line::Line;
 use crate::redis::options::present;
 use crate::redis::printed::{CONNECTED, LISTED};
 use crate::redis::sides::servers;
-use crate::redis::source::Line;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
@@ -49,8 +49,8 @@ pub(crate) fn seen(files: &[Vec<Line>], behind: usize) -> Result<Seen, Error> {
     let most = sentinels.iter().map(named).max().unwrap_or(0);
     // What a primary and what its sentinels print.
     let connected = files.iter().filter_map(|file| value(file, CONNECTED)?.parse().ok()).max().unwrap_or(0);
-    let is_listed = |line: &&Line| line.0[0] == LISTED;
-    let listed = files.iter().flatten().filter(is_listed).map(|line| line.0.len() - 1).max().unwrap_or(0);
+    let is_listed = |line: &&Line| line[0] == LISTED;
+    let listed = files.iter().flatten().filter(is_listed).map(|line| line.len() - 1).max().unwrap_or(0);
     let counts = [
         replicas.len().max(servers.len().max(behind).saturating_sub(1)).max(connected).max(listed),
         others.len().max(most).max(sentinels.len()),
@@ -90,9 +90,9 @@ fn of_group<'f>(file: &'f [Line], option: &'f str) -> impl Iterator<Item = &'f [
     let is = |words: &[String], option: &str| {
         words[0] == "sentinel" && words.len() > 3 && present(&words[1].to_lowercase()) == option
     };
-    let group = file.iter().find(|Line(words)| is(words, "monitor")).map(|Line(words)| &words[2]);
+    let group = file.iter().find(|words| is(words, "monitor")).map(|words| &words[2]);
     let of = move |words: &&[String]| is(words, option) && Some(&words[2]) == group;
-    file.iter().map(|Line(words)| words.as_slice()).filter(of)
+    file.iter().map(|words| words.as_slice()).filter(of)
 }
 
 /// Hosts and ports that these lines name.
@@ -102,7 +102,7 @@ fn addresses(files: &[&Vec<Line>], option: &str) -> BTreeSet<String> {
 }
 
 fn value<'f>(file: &'f [Line], option: &str) -> Option<&'f str> {
-    file.iter().rev().find(|Line(words)| present(&words[0]) == option)?.0.get(1).map(String::as_str)
+    file.iter().rev().find(|words| present(&words[0]) == option)?.get(1).map(String::as_str)
 }
 
 /// Sentinels take two servers with one address for the same one.
@@ -127,7 +127,7 @@ fn check_ids(sentinels: &[&Vec<Line>]) -> Result<(), Error> {
     let mut ids = BTreeSet::new();
     let id = |file: &Vec<Line>| {
         let is_id = |words: &[String]| words.len() == 3 && words[0] == "sentinel" && words[1] == "myid";
-        file.iter().rev().find(|Line(words)| is_id(words)).map(|Line(words)| words[2].clone())
+        file.iter().rev().find(|words| is_id(words)).map(|words| words[2].clone())
     };
     let twice = sentinels.iter().filter_map(|file| id(file)).find(|id| !ids.insert(id.clone()));
     let Some(id) = twice else { return Ok(()) };
@@ -176,12 +176,12 @@ fn machines(
 
 /// The address of this sentinel's machine, if its file has it.
 fn own_host(file: &[Line]) -> Option<String> {
-    let announced = |Line(words): &Line| {
+    let announced = |words: &Line| {
         (words.len() == 3 && words[0] == "sentinel" && words[1].eq_ignore_ascii_case("announce-ip"))
             .then(|| words[2].clone())
     };
     let bound = || {
-        let addresses = &file.iter().rev().find(|Line(words)| words[0] == "bind")?.0[1..];
+        let addresses = &file.iter().rev().find(|words| words[0] == "bind")?[1..];
         let is_own = |address: &&String| {
             address.parse::<IpAddr>().is_ok_and(|ip| !ip.is_loopback() && !ip.is_unspecified())
         };
@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     fn seen(files: &[&str]) -> Result<Seen, Error> {
-        let line = |text: &str| Line(text.split(' ').map(str::to_owned).collect());
+        let line = Line::of;
         super::seen(&files.iter().map(|text| text.lines().map(line).collect()).collect::<Vec<_>>(), 0)
     }
 

@@ -1,6 +1,7 @@
 //! `import.lock`: what an import read and wrote, so that an update can repeat it and tell the user's edits from generated text.
 
 use crate::error::Error;
+use crate::input::text::normalized;
 use firedrill_engine::scenario::decode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -22,6 +23,8 @@ pub(crate) struct Record {
     pub version: Option<String>,
     pub chart: Option<String>,
     pub prefix: String,
+    pub profiles: Vec<String>,
+    pub env_files: Vec<PathBuf>,
     pub rto_ms: Option<u64>,
     pub rpo_ms: Option<u64>,
     pub assumed_recovery_ms: Option<u64>,
@@ -70,17 +73,4 @@ pub(crate) fn seen_from(folder: &Path, file: &Path) -> PathBuf {
     let common = folder.components().zip(file.components()).take_while(|(a, b)| a == b).count();
     let up = folder.components().skip(common).map(|_| Component::ParentDir);
     up.chain(file.components().skip(common)).collect()
-}
-
-/// Removes each `.` and each folder that is followed by `..`.
-pub(crate) fn normalized(path: &Path) -> PathBuf {
-    let mut parts: Vec<Component<'_>> = Vec::new();
-    for part in path.components() {
-        match (part, parts.last()) {
-            (Component::CurDir, _) => {}
-            (Component::ParentDir, Some(Component::Normal(_))) => drop(parts.pop()),
-            _ => parts.push(part),
-        }
-    }
-    parts.into_iter().collect()
 }

@@ -1,7 +1,7 @@
 //! KeyDB and Dragonfly. Their files look like those of Redis, but they replicate and fail over in their own ways, so they are refused.
 
 use crate::error::Error;
-use crate::redis::source::Line;
+use crate::redis::line::Line;
 use serde_json::Value;
 use std::path::Path;
 
@@ -33,7 +33,7 @@ fn check_word(word: &str, place: &str) -> Result<(), Error> {
 }
 
 /// Fails if a file, a program, an image or a resource is named after such a server.
-fn check_name(name: &str, place: &str) -> Result<(), Error> {
+pub(crate) fn check_name(name: &str, place: &str) -> Result<(), Error> {
     let last = name.rsplit('/').next().unwrap_or(name);
     let stem = last.split([':', '@', '.']).next().unwrap_or(last).to_lowercase();
     check_word(&stem, place)?;
@@ -48,7 +48,7 @@ fn refusal(server: &Server, sign: &str) -> Error {
 
 /// Checks options, wherever they stood. Dragonfly has them as `--name=value`.
 pub(crate) fn check_lines(lines: &[Line], place: &str) -> Result<(), Error> {
-    lines.iter().try_for_each(|Line(words)| {
+    lines.iter().try_for_each(|words| {
         let name = words[0].trim_start_matches('-');
         check_word(name.split('=').next().unwrap_or(name), place)
     })
@@ -58,7 +58,7 @@ pub(crate) fn check_lines(lines: &[Line], place: &str) -> Result<(), Error> {
 pub(crate) fn check_file(path: &Path, text: &str) -> Result<(), Error> {
     let place = format!("{}: ", path.display());
     for line in text.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
-        check_word(line.split(':').next().unwrap_or(line), &place)?;
+        check_word(line.split([':', ' ', '=']).next().unwrap_or(line).trim_start_matches('-'), &place)?;
         match line.strip_prefix("executable:") {
             Some(program) => check_name(program, &place)?,
             None if line.contains("keydb-cli ") => check_word("keydb-cli", &place)?,
@@ -66,16 +66,6 @@ pub(crate) fn check_file(path: &Path, text: &str) -> Result<(), Error> {
         }
     }
     check_name(&path.file_name().unwrap_or_default().to_string_lossy(), &place)
-}
-
-/// Checks a service of a Compose file.
-pub(crate) fn check_service(name: &str, image: &str, command: &[String]) -> Result<(), Error> {
-    let place = format!("service `{name}`: ");
-    check_name(image, &place)?;
-    // Other words of a command may be names of hosts, or passwords.
-    let is_program =
-        |(at, word): &(usize, &String)| *at == 0 || word.ends_with("-server") || word.ends_with("-sentinel");
-    command.iter().enumerate().filter(is_program).try_for_each(|(_, word)| check_name(word, &place))
 }
 
 /// Checks the values of a chart or a resource, apart from those that are turned off.

@@ -1,7 +1,8 @@
 //! What Firedrill does with each option of the servers: uses it, ignores it because failover does not depend on it, or says that it
 //! cannot simulate it.
 
-use crate::redis::printed::{CONNECTED, LISTED, USED_MEMORY};
+use crate::input::rules::is_listed;
+use crate::redis::printed::LISTED;
 pub(crate) use firedrill_protocols::redis::passwords::OPTIONS as SECRETS;
 use std::net::IpAddr;
 
@@ -54,8 +55,8 @@ pub(crate) const SENTINEL: &[(&str, Form)] = &[
     ("master-reboot-down-after-period", Form::Milliseconds),
 ];
 
-/// Options that only Pika has, and that every pika.conf sets.
-pub(crate) const OF_PIKA: &[&str] = &["write-binlog", "instance-mode", "db-instance-num"];
+/// The options of the modules that Redis 8 and Valkey's bundle include.
+pub(crate) const MODULES: &str = "search-* search.* ts-* bf-* bf.* cf-* json.* lua.*";
 
 /// Has a line for each class of clients, or one for all; that of replicas matters.
 pub(crate) const BUFFER_LIMIT: &str = "client-output-buffer-limit";
@@ -100,6 +101,11 @@ const NOT_SIMULATED: &[(&str, &str)] = &[
     ("cluster-config-save-behavior", "sync"),
     ("cluster-link-sendbuf-limit", "0"),
     ("cluster-ping-interval", "0"),
+    ("cluster-message-gossip-perc", "10"),
+    ("aof-load-corrupt-tail-max-size", "0"),
+    ("repl-rdb-channel", "yes"),
+    ("replica-full-sync-buffer-limit", "0"),
+    ("repl-mptcp", "no"),
     ("include", ""),
     ("loadmodule", ""),
 ];
@@ -109,11 +115,11 @@ const NOT_SIMULATED: &[(&str, &str)] = &[
 const HARMLESS: &str = "active-defrag-* active-expire-effort activedefrag activerehashing bind client-query-buffer-limit \
     cluster-allow-pubsubshard-when-down cluster-announce-bus-port cluster-announce-client-port cluster-announce-client-tls-port \
     cluster-announce-human-nodename cluster-announce-port cluster-announce-tls-port cluster-compatibility-sample-ratio \
-    cluster-config-file cluster-databases cluster-port cluster-slot-migration-log-max-len cluster-slot-stats-enabled import-mode \
+    cluster-config-file cluster-databases cluster-port cluster-slot-migration-* cluster-slot-stats-enabled import-mode \
     lazyfree-lazy-* max-new-connections-per-cycle max-new-tls-connections-per-cycle maxclients maxmemory-clients \
     maxmemory-eviction-tenacity maxmemory-samples protected-mode rename-command repl-diskless-sync replica-announce-port \
     replica-lazy-flush shutdown-on-sigint slot-migration-max-failover-repl-bytes tcp-backlog tcp-keepalive timeout tls-auth-clients \
-    tls-auth-clients-user tls-ca-cert-* tls-cert-file tls-ciphers tls-ciphersuites tls-client-cert-file tls-client-key-file \
+    tls-auth-clients-user tls-auto-reload-interval tls-ca-cert-* tls-cert-file tls-ciphers tls-ciphersuites tls-client-cert-file tls-client-key-file \
     tls-dh-params-file tls-key-file tls-prefer-server-ciphers tls-protocols tls-session-* unixsocket unixsocketgroup unixsocketperm";
 
 /// The same of those about files, logs, ids and memory layout, which nobody expects to matter: they are only counted.
@@ -128,7 +134,8 @@ const BOOKKEEPING: &str = "acl-pubsub-default acllog-max-len always-show-logo ao
     notify-keyspace-events oom-score-adj* pidfile port prefetch-batch-max-size proc-title-template proto-max-bulk-len \
     rdb-del-sync-files rdb-save-incremental-fsync rdbchecksum rdbcompression rdma-* sanitize-dump-payload server-cpulist \
     server_cpulist set-max-* set-proc-title slowlog-* socket-mark-id stream-node-max-* supervised syslog-* tracking-table-max-keys \
-    watchdog-period zset-max-*";
+    watchdog-period zset-max-* array-* io-threads-always-active key-memory-histograms lazyexpire-nested-arbitrary-keys \
+    loading-process-events-interval-bytes lookahead stream-idmp-* use-exit-on-panic vset-force-single-threaded-execution";
 
 /// Options of a sentinel that are such, too.
 const OF_SENTINEL: &[&str] =
@@ -139,13 +146,14 @@ pub(crate) fn is_bookkeeping(ignored: &str) -> bool {
     let name = ignored.split(' ').next().unwrap_or(ignored);
     match ignored.strip_prefix("sentinel ") {
         Some(option) => OF_SENTINEL.contains(&option),
-        None => is_one_of(BOOKKEEPING, name) || !is_option(name),
+        None => is_listed(BOOKKEEPING, name) || !is_option(name),
     }
 }
 
-fn is_one_of(names: &str, name: &str) -> bool {
-    let fits = |known: &str| known.strip_suffix('*').map_or(known == name, |family| name.starts_with(family));
-    names.split_whitespace().any(fits)
+/// Whether no value of this option changes a failover.
+pub(crate) fn is_harmless(name: &str) -> bool {
+    let decides_access = ["bind", "protected-mode", "rename-command", "repl-diskless-sync"].contains(&name);
+    (is_listed(HARMLESS, name) || is_listed(BOOKKEEPING, name)) && !decides_access
 }
 
 /// Whether some kind of deployment uses it under its own name.
@@ -179,7 +187,7 @@ pub(crate) fn fate(name: &str, value: &str) -> Fate {
         return Fate::NotSimulated;
     }
     // One that is left over is for another kind of deployment, as `cluster-node-timeout` under sentinels.
-    let known = is_used(name) || is_one_of(HARMLESS, name) || is_one_of(BOOKKEEPING, name);
+    let known = is_used(name) || is_listed(HARMLESS, name) || is_listed(BOOKKEEPING, name);
     if known { Fate::Ignored } else { Fate::Unknown }
 }
 
@@ -206,10 +214,8 @@ pub(crate) fn is_option(name: &str) -> bool {
         "cluster-enabled",
     ];
     let name = &*present(name);
-    let is_other = [CONNECTED, LISTED, USED_MEMORY].contains(&name)
-        || OTHERS.contains(&name)
-        || SECRETS.contains(&name)
-        || name.ends_with("_version");
+    let is_other =
+        name == LISTED || OTHERS.contains(&name) || SECRETS.contains(&name) || super::printed::is_field(name);
     is_other || fate(name, "") != Fate::Unknown
 }
 

@@ -1,191 +1,288 @@
-//! What `redis-cli` prints for `CONFIG GET *`, `INFO`, `SENTINEL MASTERS` and `SENTINEL REPLICAS`, on a terminal or into a file.
+//! What `redis-cli` prints for `CONFIG GET`, `INFO`, `SENTINEL MASTERS`, `SENTINEL REPLICAS` and `ACL LIST`, in each of its formats.
 
-use crate::deployment::release::FIELDS;
-use crate::redis::source::{Line, words};
+use super::conf::words;
+use super::line::{Line, Origin};
+use super::options::is_option;
+use super::release::FIELDS;
+use crate::error::Error;
+use crate::input::limits::{self, exceeded};
+use crate::input::rules::is_listed;
+use crate::input::{Ledger, Place};
+use serde_json::Value;
 
-/// The first line of what a server said of itself, which is seldom the only text about it.
+/// Marks the lines that follow as printed by a running server.
 pub(crate) const PRINTED: &str = "printed";
 /// The field of INFO that tells how much data there is.
 pub(crate) const USED_MEMORY: &str = "used_memory";
 /// The field of INFO that tells how many replicas a primary has.
 pub(crate) const CONNECTED: &str = "connected_slaves";
-/// The priorities of all replicas of a group.
+/// A line with the priorities of all replicas of a group.
 pub(crate) const LISTED: &str = "replicas";
 
-/// The output of INFO, as far as it says the same as a configuration file, if the text is that.
-pub(crate) fn info(text: &str) -> Option<Vec<Line>> {
-    let fields: Vec<(&str, &str)> = text.lines().filter_map(|line| line.trim().split_once(':')).collect();
-    let is_field = |name: &str| {
-        FIELDS.iter().any(|(field, _)| *field == name)
-            || ["role", USED_MEMORY, "sentinel_masters"].contains(&name)
+const STATE: &str = "the field reports the state of a server and sets nothing";
+
+/// The fields of `SENTINEL MASTERS` that are options of `sentinel.conf`.
+const OF_GROUP: [&str; 5] = [
+    "down-after-milliseconds",
+    "failover-timeout",
+    "parallel-syncs",
+    "notification-script",
+    "client-reconfig-script",
+];
+
+/// The other fields of `SENTINEL MASTERS`, `SENTINEL REPLICAS` and `SENTINEL SENTINELS`.
+const STATE_FIELDS: &str = "name ip port runid flags link-* last-* s-down-time o-down-time info-refresh role-reported* config-epoch num-* \
+    quorum failover-state master-* slave-* replica-* voted-leader* down-after-milliseconds";
+
+/// A printed value with its line.
+type Item = (String, usize);
+
+/// Whether a line with this name comes from a field of INFO.
+pub(crate) fn is_field(name: &str) -> bool {
+    FIELDS.iter().any(|(field, _)| *field == name) || [USED_MEMORY, CONNECTED].contains(&name)
+}
+
+/// Whether a text is the output of one of these commands.
+pub(crate) fn is_output(text: &str) -> bool {
+    is_info(text) || items(text).is_some()
+}
+
+/// Returns the output of one command as lines of a configuration file. `first` is the place of the text's first line.
+pub(crate) fn parse(ledger: &Ledger, text: &str, first: &Place) -> Result<Vec<Line>, Error> {
+    let reader = Reader { ledger, first };
+    let lines = match items(text).filter(|_| !is_info(text)) {
+        None => reader.info(text)?,
+        Some(items) if items.iter().all(|(value, _)| value.starts_with("user ")) => {
+            let user =
+                |(text, at): &Item| reader.line(*at, text.split_whitespace().map(str::to_owned).collect());
+            return items.iter().map(user).collect();
+        }
+        Some(items)
+            if items.iter().any(|(value, _)| {
+                value == "link-refcount" || value == "num-other-sentinels" || value == "master-link-status"
+            }) =>
+        {
+            reader.instances(&items)?
+        }
+        Some(items) => {
+            let option = |pair: &[Item]| {
+                reader.line(
+                    pair[0].1,
+                    vec![pair[0].0.clone(), pair.get(1).map(|item| item.0.clone()).unwrap_or_default()],
+                )
+            };
+            items.chunks(2).map(option).collect::<Result<_, _>>()?
+        }
     };
-    // A line of YAML or of a pika.conf has a blank behind the colon.
-    if !fields.iter().any(|(name, value)| is_field(name) && !value.starts_with(' ')) {
+    Ok([Line::of(PRINTED)].into_iter().chain(lines).collect())
+}
+
+fn is_info(text: &str) -> bool {
+    let is_known = |name: &str| is_field(name) || ["role", "sentinel_masters", "aof_enabled"].contains(&name);
+    // A line of YAML or of a pika.conf has a space behind the colon.
+    let mut fields = text.lines().filter_map(|line| line.trim().split_once(':'));
+    fields.any(|(name, value)| is_known(name) && !value.starts_with(' ') && !value.is_empty())
+}
+
+struct Reader<'a> {
+    ledger: &'a Ledger,
+    first: &'a Place,
+}
+
+impl Reader<'_> {
+    fn place(&self, at: usize) -> Place {
+        self.first.at(self.first.line + at)
+    }
+
+    fn line(&self, at: usize, words: Vec<String>) -> Result<Line, Error> {
+        Line::read(self.ledger, self.place(at), words, Origin::Printed)
+    }
+
+    fn info(&self, text: &str) -> Result<Vec<Line>, Error> {
+        let written = text
+            .lines()
+            .map(str::trim)
+            .enumerate()
+            .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
+        let value =
+            |name: &str| text.lines().find_map(|line| line.trim().strip_prefix(name)?.strip_prefix(':'));
+        let (role, port, mut lines) = (value("role"), value("master_port").unwrap_or("6379"), Vec::new());
+        for (at, line) in written {
+            let Some((name, value)) = line.split_once(':').filter(|(name, _)| !name.contains(' ')) else {
+                self.ledger.add(self.place(at), "a line that is no field of INFO")?;
+                continue;
+            };
+            let yes_no = if value == "1" { "yes" } else { "no" };
+            let words = match name {
+                CONNECTED if role != Some("master") => Vec::new(),
+                _ if is_field(name) => vec![name, value],
+                "slave_priority" => vec!["slave-priority", value],
+                "maxmemory" => vec![name, value],
+                "maxmemory_policy" => vec!["maxmemory-policy", value],
+                "aof_enabled" => vec!["appendonly", yes_no],
+                "cluster_enabled" => vec!["cluster-enabled", yes_no],
+                "master_host" if role == Some("slave") => vec!["slaveof", value, port],
+                _ if name.starts_with("master") && value.starts_with("name=") => {
+                    lines.extend(self.group(&group_of_info(value, at))?);
+                    continue;
+                }
+                _ => Vec::new(),
+            };
+            match words.is_empty() {
+                true => self.ledger.add(self.place(at), name)?.ignore(STATE),
+                false => lines.push(self.line(at, words.into_iter().map(str::to_owned).collect())?),
+            }
+        }
+        Ok(lines)
+    }
+
+    /// Reads the primaries, replicas or other sentinels that a sentinel lists.
+    fn instances(&self, items: &[Item]) -> Result<Vec<Line>, Error> {
+        let pairs: Vec<(&str, &str, usize)> =
+            items.chunks_exact(2).map(|pair| (&*pair[0].0, &*pair[1].0, pair[0].1)).collect();
+        let (mut lines, mut priorities) = (Vec::new(), Vec::new());
+        for instance in pairs.chunk_by(|_, next| next.0 != "name") {
+            let is_group = instance.iter().any(|(name, ..)| *name == "num-other-sentinels");
+            if is_group {
+                lines.extend(self.group(instance)?);
+            }
+            for (name, value, at) in
+                instance.iter().filter(|(name, ..)| !is_group || !OF_GROUP.contains(name))
+            {
+                let entry = self.ledger.add(self.place(*at), name)?;
+                if ["slave-priority", "replica-priority"].contains(name) {
+                    priorities.push(*value);
+                    entry.mark_used();
+                } else if is_listed(STATE_FIELDS, name) {
+                    entry.ignore(STATE);
+                }
+            }
+        }
+        lines.extend((!priorities.is_empty()).then(|| Line::new([LISTED].into_iter().chain(priorities))));
+        Ok(lines)
+    }
+
+    /// Returns a group that sentinels watch in the words of `sentinel.conf`.
+    fn group(&self, fields: &[(&str, &str, usize)]) -> Result<Vec<Line>, Error> {
+        let value =
+            |name: &str| fields.iter().find(|(own, ..)| *own == name).map_or("", |(_, value, _)| value);
+        let name = value("name");
+        let mut lines =
+            vec![Line::new(["sentinel", "monitor", name, value("ip"), value("port"), value("quorum")])];
+        for (option, value, at) in fields.iter().filter(|(option, ..)| OF_GROUP.contains(option)) {
+            lines.push(self.line(*at, ["sentinel", option, name, value].map(str::to_owned).into())?);
+        }
+        let count = |name: &str| value(name).parse::<u32>().unwrap_or(0);
+        let replicas = count("num-slaves").max(count("num-replicas"));
+        let sentinels = count("num-other-sentinels").max(count("num-sentinels").saturating_sub(1));
+        if replicas.max(sentinels) > limits::REPLICAS {
+            return Err(exceeded(self.first, &format!("{} replicas", limits::REPLICAS)));
+        }
+        self.ledger.charge_text((replicas + sentinels) as usize * 500, self.first)?;
+        let known = (0..replicas)
+            .map(|at| ("known-replica", at))
+            .chain((0..sentinels).map(|at| ("known-sentinel", at)));
+        lines.extend(known.map(|(option, at)| Line::new(["sentinel", option, name, &at.to_string()])));
+        Ok(lines)
+    }
+}
+
+/// Converts `name=mymaster,status=ok,address=10.0.0.1:6379,slaves=2,sentinels=3` to the fields of `SENTINEL MASTERS`.
+fn group_of_info(text: &str, at: usize) -> Vec<(&str, &str, usize)> {
+    let fields =
+        text.split(',').filter_map(|field| field.split_once('=')).flat_map(|(name, value)| match name {
+            "address" => {
+                value.rsplit_once(':').map_or(Vec::new(), |(host, port)| vec![("ip", host), ("port", port)])
+            }
+            "slaves" | "replicas" => vec![("num-slaves", value)],
+            "sentinels" => vec![("num-sentinels", value)],
+            _ => vec![(name, value)],
+        });
+    fields.map(|(name, value)| (name, value, at)).collect()
+}
+
+/// Returns the values of a reply, whatever its format.
+fn items(text: &str) -> Option<Vec<Item>> {
+    let items = numbered(text)
+        .or_else(|| json_or_csv(text))
+        .or_else(|| bare(text))
+        .or_else(|| pasted_in_pairs(text))?;
+    let is_known = |(name, _): &Item| {
+        is_option(name)
+            || name == "name"
+            || name == "ip"
+            || name.starts_with("user ")
+            || super::pika::is_own_option(name)
+    };
+    items.iter().step_by(2).any(is_known).then_some(items)
+}
+
+/// On a terminal, values are numbered and quoted: `1) "maxmemory"`, in nested lists `1)  1) "name"`, and in RESP3 `1# "maxmemory" => "0"`.
+fn numbered(text: &str) -> Option<Vec<Item>> {
+    fn without_number(text: &str) -> Option<&str> {
+        let end = text.find(|c: char| !c.is_ascii_digit()).filter(|end| *end > 0)?;
+        text[end..].strip_prefix([')', '#']).map(str::trim_start)
+    }
+    let mut items = Vec::new();
+    for (at, line) in text.lines().map(str::trim).enumerate().filter(|(_, line)| !line.is_empty()) {
+        let rest = std::iter::successors(without_number(line), |rest| without_number(rest)).last()?;
+        match rest.split_once(" => ").filter(|_| rest.starts_with('"')) {
+            Some((name, value)) => items.extend([(words(name)?.concat(), at), (words(value)?.concat(), at)]),
+            None => items.push((words(rest)?.join(" "), at)),
+        }
+    }
+    Some(items)
+}
+
+/// `--json` prints a list or an object, and `--csv` prints the items of a list without its brackets.
+fn json_or_csv(text: &str) -> Option<Vec<Item>> {
+    fn flatten(value: Value, items: &mut Vec<Item>) -> Option<()> {
+        match value {
+            Value::String(text) => items.push((text, 0)),
+            Value::Array(all) => all.into_iter().try_for_each(|item| flatten(item, items))?,
+            Value::Object(mut fields) => {
+                // The field `name` begins each instance that a sentinel lists.
+                for (name, value) in fields.remove_entry("name").into_iter().chain(fields) {
+                    items.extend([(name, 0), (value.as_str()?.to_owned(), 0)]);
+                }
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+    let text = text.trim();
+    // A reply has a few hundred values. A much longer text is left to the YAML parser, which has limits.
+    if !text.starts_with(['[', '{', '"']) || text.len() > 1 << 20 {
         return None;
     }
-    let value = |name: &str| fields.iter().find(|(field, _)| *field == name).map(|(_, value)| *value);
-    let line = |words: &[&str]| Line(words.iter().map(|word| (*word).to_owned()).collect());
-    let mut lines = vec![line(&[PRINTED])];
-    let same = FIELDS.iter().map(|(field, _)| (*field, *field));
-    let others = [
-        (USED_MEMORY, USED_MEMORY),
-        ("slave_priority", "replica-priority"),
-        ("maxmemory", "maxmemory"),
-        ("maxmemory_policy", "maxmemory-policy"),
-    ];
-    lines.extend(same.chain(others).filter_map(|(field, option)| Some(line(&[option, value(field)?]))));
-    let yes_no = [("aof_enabled", "appendonly"), ("cluster_enabled", "cluster-enabled")];
-    lines.extend(yes_no.into_iter().filter_map(|(field, option)| {
-        Some(line(&[option, if value(field)? == "1" { "yes" } else { "no" }]))
-    }));
-    match (value("role"), value("master_host"), value("master_port"), value(CONNECTED)) {
-        (Some("slave"), Some(host), Some(port), _) => lines.push(line(&["replicaof", host, port])),
-        (Some("master"), _, _, Some(count)) => lines.push(line(&[CONNECTED, count])),
-        _ => {}
-    }
-    let groups =
-        fields.iter().filter(|(name, value)| name.starts_with("master") && value.starts_with("name="));
-    groups.for_each(|(_, group)| lines.extend(watched(&of_group(group))));
-    Some(lines)
+    let mut items = Vec::new();
+    flatten(serde_json::from_str(&format!("[{text}]")).ok()?, &mut items).map(|()| items)
 }
 
-/// `name=mymaster,status=ok,address=10.0.0.1:6379,slaves=2,sentinels=3` in the words of SENTINEL MASTERS.
-fn of_group(text: &str) -> Vec<String> {
-    let mut entry = Vec::new();
-    let mut say = |name: &str, value: &str| entry.extend([name.to_owned(), value.to_owned()]);
-    for (name, value) in text.split(',').filter_map(|field| field.split_once('=')) {
-        match name {
-            "name" => say(name, value),
-            "address" => {
-                let (host, port) = value.rsplit_once(':').unwrap_or((value, ""));
-                say("ip", host);
-                say("port", port);
-            }
-            "slaves" => say("num-slaves", value),
-            "sentinels" => {
-                let all: u32 = value.parse().unwrap_or(1);
-                say("num-other-sentinels", &all.saturating_sub(1).to_string());
-            }
-            _ => {}
-        }
+/// In a pipe, names and values stand alone on their lines, and an empty value is an empty line.
+fn bare(text: &str) -> Option<Vec<Item>> {
+    let lines = text.lines().take(limits::ENTRIES).enumerate().map(|(at, line)| (line.trim().to_owned(), at));
+    let mut items: Vec<Item> = lines.skip_while(|(line, _)| line.is_empty()).collect();
+    while items.last().is_some_and(|(line, _)| line.is_empty()) {
+        items.pop();
     }
-    entry
-}
-
-/// What `redis-cli` printed, as lines of a configuration file; `None` if the text is something else. People paste the commands with it.
-pub(crate) fn printed(text: &str) -> Option<Vec<Line>> {
-    let mut outputs = vec![String::new()];
-    for line in text.lines() {
-        match outputs.last_mut() {
-            Some(output) if !is_command(line) => *output += &format!("{line}\n"),
-            _ => outputs.push(String::new()),
-        }
-    }
-    let outputs = outputs.iter().filter(|output| !output.trim().is_empty());
-    let lines: Vec<Vec<Line>> =
-        outputs.map(|output| info(output).or_else(|| listed(output))).collect::<Option<_>>()?;
-    // Several commands tell the same of a group.
-    let mut said: Vec<Line> = Vec::new();
-    for line in lines.concat() {
-        if line.0[0] != "sentinel" || !said.contains(&line) {
-            said.push(line);
-        }
-    }
-    (!said.is_empty()).then_some(said)
-}
-
-/// Whether the line is a command behind a prompt, of a shell or of `redis-cli` itself.
-fn is_command(line: &str) -> bool {
-    let mut words = line.split_whitespace();
-    let first = words.next().unwrap_or_default();
-    let is_prompt = first.ends_with('>') && (first.contains(':') || first == "redis>");
-    is_prompt || words.any(|word| ["redis-cli", "valkey-cli"].contains(&word)) || first == "redis-cli"
-}
-
-/// Names and values.
-fn listed(text: &str) -> Option<Vec<Line>> {
-    let values = numbered(text).or_else(|| bare(text))?;
-    if values.iter().any(|value| value == "master-link-status") {
-        let priorities = values.iter().zip(values.iter().skip(1));
-        let priorities =
-            priorities.filter(|(name, _)| ["slave-priority", "replica-priority"].contains(&&***name));
-        return Some(vec![Line(
-            [LISTED.to_owned()].into_iter().chain(priorities.map(|(_, value)| value.clone())).collect(),
-        )]);
-    }
-    if !values.iter().any(|value| value == "num-other-sentinels") {
-        let pairs = values.chunks(2).map(|pair| {
-            let value = pair.get(1).map_or("", String::as_str);
-            let words: Vec<String> = value.split_whitespace().map(str::to_owned).collect();
-            let words = if words.is_empty() { vec![String::new()] } else { words };
-            Line(std::iter::once(pair[0].to_lowercase()).chain(words).collect())
-        });
-        return Some([Line(vec![PRINTED.to_owned()])].into_iter().chain(pairs).collect());
-    }
-    let begins: Vec<usize> = (0..values.len()).step_by(2).filter(|at| values[*at] == "name").collect();
-    let ends = begins.iter().skip(1).copied().chain([values.len()]);
-    Some(begins.iter().zip(ends).flat_map(|(from, to)| watched(&values[*from..to])).collect())
-}
-
-/// An entry of SENTINEL MASTERS in the words of `sentinel.conf`.
-fn watched(entry: &[String]) -> Vec<Line> {
-    let value =
-        |name: &str| entry.chunks(2).find(|pair| pair[0] == name).and_then(|pair| pair.get(1)).cloned();
-    let name = value("name").unwrap_or_default();
-    let line = |words: &[&str]| Line(words.iter().map(|word| (*word).to_owned()).collect());
-    let text = |name: &str| value(name).unwrap_or_default();
-    let mut lines = vec![line(&["sentinel", "monitor", &name, &text("ip"), &text("port"), &text("quorum")])];
-    for option in ["down-after-milliseconds", "failover-timeout", "parallel-syncs"] {
-        if let Some(value) = value(option) {
-            lines.push(line(&["sentinel", option, &name, &value]));
-        }
-    }
-    let count =
-        |names: [&str; 2]| names.iter().find_map(|name| value(name)?.parse::<u32>().ok()).unwrap_or(0);
-    let replicas = (0..count(["num-slaves", "num-replicas"])).map(|n| ("known-replica", n));
-    let sentinels = (0..count(["num-other-sentinels", "num-other-sentinels"])).map(|n| ("known-sentinel", n));
-    lines.extend(replicas.chain(sentinels).map(|(what, n)| line(&["sentinel", what, &name, &n.to_string()])));
-    lines
-}
-
-/// On a terminal values are numbered and quoted: `1) "maxmemory"`, in nested lists ` 1)  1) "name"`, in RESP3 `1# "maxmemory" => "0"`.
-fn numbered(text: &str) -> Option<Vec<String>> {
-    let mut values = Vec::new();
-    for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
-        let mut rest = line;
-        while let Some(after) = without_number(rest) {
-            rest = after;
-        }
-        if rest.len() == line.len() {
-            return None;
-        }
-        match rest.split_once(" => ") {
-            Some((name, value)) if rest.starts_with('"') => {
-                values.extend([words(name)?.concat(), words(value)?.concat()]);
-            }
-            _ => values.push(words(rest)?.join(" ")),
-        }
-    }
-    (!values.is_empty()).then_some(values)
-}
-
-fn without_number(text: &str) -> Option<&str> {
-    let end = text.find(|c: char| !c.is_ascii_digit()).filter(|end| *end > 0)?;
-    text[end..].strip_prefix([')', '#']).map(str::trim_start)
-}
-
-/// In a pipe names and values stand alone on their lines. An empty value is an empty line.
-fn bare(text: &str) -> Option<Vec<String>> {
-    let mut lines: Vec<String> = text.lines().map(|line| line.trim().to_owned()).collect();
-    while lines.len() % 2 == 1 && lines.last().is_some_and(String::is_empty) {
-        lines.pop();
-    }
-    let is_name = |line: &String| {
+    let is_name = |(line, _): &Item| {
         line.starts_with(|c: char| c.is_ascii_lowercase())
-            && line.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c))
+            && line.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
     };
-    let all = lines.len() >= 4 && lines.len().is_multiple_of(2) && lines.iter().step_by(2).all(is_name);
-    all.then_some(lines)
+    let is_whole = text.lines().nth(limits::ENTRIES).is_none();
+    (is_whole && items.len() >= 2 && items.iter().step_by(2).all(is_name)).then_some(items)
+}
+
+/// `redis-cli config get '*' | paste - -` puts a tab between each name and its value.
+fn pasted_in_pairs(text: &str) -> Option<Vec<Item>> {
+    let pair = |(at, line): (usize, &str)| {
+        line.split_once('\t').map(|(name, value)| [(name.to_owned(), at), (value.to_owned(), at)])
+    };
+    let items =
+        text.lines().enumerate().map(pair).take(limits::ENTRIES + 1).collect::<Option<Vec<_>>>()?.concat();
+    // A configuration file may use tabs too, but it has no option without a value.
+    items.iter().skip(1).step_by(2).any(|(value, _)| value.is_empty()).then_some(items)
 }
 
 #[cfg(test)]
@@ -193,42 +290,48 @@ mod tests {
     use super::*;
 
     fn lines(text: &str) -> Vec<String> {
-        printed(text).expect("it was printed").into_iter().map(|Line(words)| words.join("|")).collect()
+        assert!(is_output(text), "{text}");
+        let lines = parse(&Ledger::default(), text, &Place::default()).expect("it is below the limits");
+        lines.iter().skip(1).map(|line| line.join("|")).collect()
     }
 
     #[test]
-    fn commands_that_were_pasted_with_their_output_do_not_matter() {
-        let text = "laptop:~ me$ redis-cli -p 26379 sentinel master m\n 1) \"name\"\n 2) \"m\"\n 3) \"ip\"\n 4) \"10.0.0.1\"\n\
-                    \x20 5) \"port\"\n 6) \"6379\"\n 7) \"num-other-sentinels\"\n 8) \"1\"\n 9) \"quorum\"\n10) \"2\"\n127.0.0.1:26379> info sentinel\n\
-                    # Sentinel\nsentinel_masters:1\nmaster0:name=m,status=ok,address=10.0.0.1:6379,slaves=1,sentinels=2\n";
-        let wanted = [
-            "sentinel|monitor|m|10.0.0.1|6379|2",
-            "sentinel|known-sentinel|m|0",
-            "printed",
-            "sentinel|monitor|m|10.0.0.1|6379|",
-            "sentinel|known-replica|m|0",
-        ];
-        assert_eq!(lines(text), wanted);
-        assert!(printed("# `redis-cli ping` asks it\nport 6379\n").is_none());
+    fn options_are_read_in_each_format_of_the_client() {
+        for text in [
+            "1) \"appendonly\"\n2) \"no\"\n3) \"logfile\"\n4) \"\"\n5) \"save\"\n6) \"3600 1\"\n",
+            "1# \"appendonly\" => \"no\"\n2# \"logfile\" => \"\"\n3# \"save\" => \"3600 1\"\n",
+            "appendonly\nno\nlogfile\n\nsave\n3600 1\n",
+            "appendonly\tno\nlogfile\t\nsave\t3600 1\n",
+            r#""appendonly","no","logfile","","save","3600 1""#,
+            r#"{"appendonly":"no","logfile":"","save":"3600 1"}"#,
+        ] {
+            assert_eq!(lines(text), ["appendonly|no", "logfile|", "save|3600|1"]);
+        }
     }
 
     #[test]
     fn info_says_what_configuration_files_say() {
-        let replica =
-            "# Replication\r\nrole:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\nslave_priority:0\r\n";
-        assert_eq!(lines(replica), ["printed", "replica-priority|0", "replicaof|10.0.0.1|6379"]);
-        let primary = "role:master\nconnected_slaves:2\naof_enabled:1\n";
-        assert_eq!(lines(primary), ["printed", "appendonly|yes", "connected_slaves|2"]);
-        assert!(info("role: master\n").is_none(), "that is YAML");
+        let replica = "# Replication\nrole:slave\nmaster_host:10.0.0.1\nmaster_port:6380\nslave_priority:0\n";
+        assert_eq!(lines(replica), ["slaveof|10.0.0.1|6380", "slave-priority|0"]);
+        assert_eq!(
+            lines("role:master\nconnected_slaves:2\naof_enabled:1\n"),
+            ["connected_slaves|2", "appendonly|yes"]
+        );
+        assert!(!is_output("role: master\n"), "that is YAML");
     }
 
     #[test]
-    fn sentinels_tell_the_priorities_of_all_replicas() {
-        let entry = |ip: &str| {
-            format!(
-                "1) 1) \"ip\"\n2) \"{ip}\"\n3) \"master-link-status\"\n4) \"ok\"\n5) \"slave-priority\"\n6) \"0\"\n"
-            )
-        };
-        assert_eq!(lines(&(entry("a") + &entry("b"))), ["replicas|0|0"]);
+    fn what_a_sentinel_lists_becomes_lines_of_its_file() {
+        let group = "name\nm\nip\n10.0.0.1\nport\n6379\nnum-slaves\n1\nnum-other-sentinels\n0\nquorum\n2\nfailover-timeout\n9\n";
+        let wanted = [
+            "sentinel|monitor|m|10.0.0.1|6379|2",
+            "sentinel|failover-timeout|m|9",
+            "sentinel|known-replica|m|0",
+        ];
+        assert_eq!(lines(group), wanted);
+        assert_eq!(
+            lines(&"name\na\nmaster-link-status\nok\nslave-priority\n0\n".repeat(2)),
+            ["replicas|0|0"]
+        );
     }
 }

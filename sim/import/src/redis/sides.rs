@@ -1,26 +1,23 @@
 //! Which files are those of data nodes and which those of sentinels. Both have options such as `requirepass`, `user` and `bind`, and each
 //! sets them only for its own process.
 
-use crate::deployment::Deployment;
-use crate::deployment::release::FIELDS;
-use crate::redis::options::{is_bookkeeping, is_option};
+use crate::redis::line::Line;
 use crate::redis::printed::{LISTED, PRINTED};
-use crate::redis::source::Line;
-use std::collections::BTreeMap;
+use crate::redis::release::FIELDS;
 
 /// Stands before an option that a sentinel sets for its own process.
 pub(crate) const OWN: &str = "of-a-sentinel";
+
+/// A line that only marks a file as that of a data node, even if it sets no option.
+pub(crate) const OF_SERVER: &str = "of-a-server";
 
 /// Lines which say that the files have all options of the data nodes, and all of the sentinels. Charts, scripts and files that are not
 /// here add options that nobody sees.
 pub(crate) const ALL_OF_SERVERS: &str = "all-of-the-servers";
 pub(crate) const ALL_OF_SENTINELS: &str = "all-of-the-sentinels";
 
-/// Options that mean the same to a sentinel as to a data node, and on which a failover can depend.
-const OF_PROCESS: [&str; 5] = ["bind-source-addr", "include", "loadmodule", "tls-port", "tls-replication"];
-
 fn has(file: &[Line], option: &str) -> bool {
-    file.iter().any(|Line(words)| words[0] == option)
+    file.iter().any(|words| words[0] == option)
 }
 
 /// A data node does not start with a `sentinel` line.
@@ -34,10 +31,10 @@ pub(crate) fn is_printed(file: &[Line]) -> bool {
 
 /// Whether it is an `aclfile`.
 pub(crate) fn is_acl(file: &[Line]) -> bool {
-    file.iter().all(|Line(words)| words[0] == "user")
+    !file.is_empty() && file.iter().all(|words| words[0] == "user")
 }
 
-fn is_release(Line(words): &Line) -> bool {
+fn is_release(words: &Line) -> bool {
     FIELDS.iter().any(|(name, _)| words[0] == *name)
 }
 
@@ -70,7 +67,8 @@ pub(crate) fn arranged(files: Vec<Vec<Line>>) -> Vec<Vec<Line>> {
     // Sentinels may have another release than the data nodes.
     if files.iter().any(|file| !is_of_sentinel(file) && file.iter().any(is_release)) {
         for file in files.iter_mut().filter(|file| is_of_sentinel(file)) {
-            file.retain(|line| !is_release(line));
+            file.extract_if(.., |line| is_release(line))
+                .for_each(|line| line.ignore("sentinels are simulated in the release of the servers"));
         }
     }
     files.sort_by_cached_key(|file| (!file.iter().any(Line::is_of_replica), is_printed(file), file.clone()));
@@ -79,13 +77,13 @@ pub(crate) fn arranged(files: Vec<Vec<Line>>) -> Vec<Vec<Line>> {
 
 /// People paste what a data node and a sentinel print into one file. Of the options of data nodes a sentinel prints only its release.
 fn split(file: Vec<Line>) -> Vec<Vec<Line>> {
-    let is_watched = |Line(words): &Line| ["sentinel", LISTED].contains(&&*words[0]);
-    let is_of_server = |line: &Line| !is_watched(line) && !is_release(line) && line.0[0] != PRINTED;
+    let is_watched = |words: &Line| ["sentinel", LISTED].contains(&&*words[0]);
+    let is_of_server = |line: &Line| !is_watched(line) && !is_release(line) && line[0] != PRINTED;
     if !is_printed(&file) || !file.iter().any(is_watched) || !file.iter().any(is_of_server) {
         return vec![file];
     }
     let (mut watched, server): (Vec<Line>, Vec<Line>) = file.into_iter().partition(is_watched);
-    watched.insert(0, Line(vec![PRINTED.to_owned()]));
+    watched.insert(0, Line::new(vec![PRINTED.to_owned()]));
     vec![server, watched]
 }
 
@@ -107,36 +105,20 @@ pub(crate) fn complete(files: &[Vec<Line>]) -> Vec<Line> {
         files.iter().partition(|file| is_of_sentinel(file));
     let has_users = !sets(&data, "aclfile") || data.iter().any(|file| is_acl(file));
     let of_servers = !servers(files).is_empty() && has_users && !data.iter().any(|file| is_printed(file));
-    let monitors =
-        |Line(words): &Line| words.get(1).is_some_and(|option| option.eq_ignore_ascii_case("monitor"));
+    let monitors = |words: &Line| words.get(1).is_some_and(|option| option.eq_ignore_ascii_case("monitor"));
     let of_sentinels = watchers.iter().any(|file| !is_printed(file) && file.iter().any(monitors));
     // An `include` is still there only if its file was not found.
     let all = [
         (ALL_OF_SERVERS, of_servers && !sets(&data, "include")),
         (ALL_OF_SENTINELS, of_sentinels && !sets(&watchers, "include")),
     ];
-    all.into_iter().filter(|(_, is_all)| *is_all).map(|(word, _)| Line(vec![word.to_owned()])).collect()
+    all.into_iter().filter(|(_, is_all)| *is_all).map(|(word, _)| Line::new(vec![word.to_owned()])).collect()
 }
 
 /// The lines of a sentinel's configuration, with its own options marked.
 pub(crate) fn of_sentinel(mut lines: Vec<Line>) -> Vec<Line> {
-    lines.retain(|Line(words)| words[0] != PRINTED);
-    let is_own = |line: &&mut Line| !["sentinel", LISTED].contains(&&*line.0[0]) && !is_release(line);
-    lines.iter_mut().filter(is_own).for_each(|Line(words)| words.insert(0, OWN.to_owned()));
+    lines.retain(|words| words[0] != PRINTED);
+    let is_own = |line: &&mut Line| !["sentinel", LISTED].contains(&&*line[0]) && !is_release(line);
+    lines.iter_mut().filter(is_own).for_each(|words| words.insert(0, OWN.to_owned()));
     lines
-}
-
-/// Says what becomes of the sentinels' own options, and returns those that are treated as the data nodes' are.
-pub(crate) fn own_options(own: Vec<(String, String)>, found: &mut Deployment) -> BTreeMap<String, String> {
-    let mut rest = BTreeMap::new();
-    for (name, value) in own {
-        match name.as_str() {
-            "rename-command" => found.cannot.push(format!("{name} in sentinel.conf")),
-            option if OF_PROCESS.contains(&option) || !is_option(option) => drop(rest.insert(name, value)),
-            "bind" | "protected-mode" => found.ignored.push(name),
-            option if is_bookkeeping(option) => found.ignored.push(name),
-            _ => found.ignored.push(format!("{name} in sentinel.conf")),
-        }
-    }
-    rest
 }

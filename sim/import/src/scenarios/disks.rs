@@ -25,7 +25,7 @@ pub(super) fn drill_for(deployment: &Deployment, recovery: u64) -> Option<Drill>
 }
 
 /// Why there is no drill with a slow disk, if there is none.
-pub(crate) fn note(deployment: &Deployment) -> Option<String> {
+pub(super) fn note(deployment: &Deployment) -> Option<String> {
     let instead = match drill_for(deployment, 0) {
         Some(drill) if drill.name == NAME => return None,
         Some(drill) => format!("; {} takes its place", drill.name),

@@ -23,6 +23,8 @@ pub(super) enum Expect {
     /// At most this many acknowledged writes are lost.
     LostWrites(u64),
     NoFailover,
+    /// There are never two primaries.
+    OnePrimary,
     /// All nodes have the same data at the end.
     Converged,
 }
@@ -67,6 +69,7 @@ impl Objectives {
             (Expect::LostWrites(_), Some(rpo)) => format!("{window} <= {}", ms(rpo)),
             (Expect::LostWrites(limit), None) => format!("{writes} <= {limit}"),
             (Expect::NoFailover, _) => "failovers == 0".to_owned(),
+            (Expect::OnePrimary, _) => "split_brain.grade == 0".to_owned(),
             (Expect::Converged, _) => "converged".to_owned(),
         }
     }

@@ -1,6 +1,6 @@
 //! The drills that replace pods: an eviction, and an upgrade of the chart.
 
-use super::expect::Expect::{Converged, LostWrites, WriteGapWithin};
+use super::expect::Expect::{Converged, LostWrites, OnePrimary, RecoveryWithin, WriteGapWithin};
 use super::{AT, Drill, ms};
 use crate::deployment::pods::{HookFailover, Pods};
 use crate::deployment::{Deployment, Kind};
@@ -9,6 +9,9 @@ use serde_json::{Value, json};
 
 /// Between two pods of an upgrade, at least.
 const TURN_MS: u64 = 20_000;
+
+/// How long all pods are away when they start together.
+const DOWN_MS: u64 = 15_000;
 
 /// When a pod ends.
 #[derive(Clone, Copy)]
@@ -79,6 +82,43 @@ pub(super) fn upgrade(deployment: &Deployment, pods: Pods) -> Drill {
     if deployment.has_sentinels() { when_ready(deployment, pods) } else { by_time(deployment, pods) }
 }
 
+/// The name of the drill in which all pods start together.
+pub(super) const TOGETHER: &str = "pods-start-together";
+
+/// All pods end at the same moment, and their successors start together.
+pub(super) fn start_together(deployment: &Deployment, recovery: u64) -> Option<Drill> {
+    let names = |name: &'static str, count: u64| (1..=count).map(move |number| format!("{name}-{number}"));
+    let data = names(if deployment.kind == Kind::Cluster { "node" } else { "data" }, deployment.nodes.into());
+    let coordinators =
+        names("coordinator", deployment.system["memgraph"]["coordinators"].as_u64().unwrap_or(0));
+    let all: Vec<String> =
+        data.chain(names("sentinel", deployment.sentinels())).chain(coordinators).collect();
+    if deployment.pods.is_none() && !deployment.in_kubernetes || all.len() < 2 {
+        return None;
+    }
+    let back = DOWN_MS + deployment.pods.map_or(0, Pods::unseen_ms);
+    let mut fault = json!({ "target": all.join("+"), "at": AT, "grace": "10s", "restart_after": ms(back) });
+    let mut expect = vec![RecoveryWithin(back + recovery + 10_000), OnePrimary, LostWrites(0), Converged];
+    let mut story = "All pods end at the same moment and start together, as after a restart of the whole Kubernetes cluster.".to_owned();
+    if deployment.loses_volumes {
+        fault["data"] = json!("volume_lost");
+        story += " What they had stored is lost with them.";
+    }
+    if deployment.start_script.is_some() {
+        // The model can only show that the servers themselves would come together. Whether they get the chance is up to the script.
+        expect.retain(|expect| !deployment.loses_volumes || !matches!(expect, LostWrites(_)));
+    } else if deployment.pods.is_some_and(|pods| !pods.keeps_address) {
+        fault["new_address"] = json!(true);
+    }
+    Some(Drill {
+        name: TOGETHER,
+        story,
+        faults: json!([{ "terminate": fault }]),
+        lasts_ms: back + recovery + 10_000,
+        expect,
+    })
+}
+
 /// What follows after the hook.
 fn then(pods: Pods) -> String {
     let comes = |span| {
@@ -114,7 +154,7 @@ fn replace_primary(pods: Pods, first: Moment) -> Vec<Value> {
     let failover = "sentinel failover mymaster".to_owned();
     let term = || first.then(pods.failover.lasts_ms());
     let mut faults = match pods.failover {
-        HookFailover::Paused(ms) => vec![
+        HookFailover::Paused(ms) | HookFailover::Hurried(ms) => vec![
             command("data-1", first.json(), format!("client pause {ms} write")),
             command("sentinel-1", first.then(0), failover),
             replace_both(pods, 1, term()),

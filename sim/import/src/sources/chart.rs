@@ -9,102 +9,96 @@ mod redis_ha;
 mod valkey;
 mod values;
 
-use crate::deployment::Deployment;
-use crate::deployment::release::{self, Release};
-use crate::deployment::tls;
+use super::memgraph;
+use crate::deployment::{Deployment, tls};
 use crate::error::Error;
-use crate::redis::source::is_of_pika;
-use crate::redis::text;
-use crate::sources::memgraph;
-use crate::sources::yaml;
+use crate::formats::yaml::Cursor;
+use crate::input::Ledger;
+use crate::redis::release::Release;
+pub(super) use bitnami::with_known_faults;
 use known::{Chart, Found, Kind, MEMGRAPH, recognise};
 pub(crate) use known::{Named, parse};
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::cell::RefCell;
-use std::path::Path;
 use values::Values;
-use yaml_rust2::{Yaml, YamlLoader};
 
 /// Charts whose names are no values: below them stand the values that an umbrella chart hands on.
-const HANDED_ON: [&str; 4] = ["redis-cluster", "valkey-cluster", "redis-ha", MEMGRAPH];
+const HANDED_ON: [&str; 4] = ["redis-cluster", "valkey-cluster", "redis-ha", MEMGRAPH[0]];
 
-/// The values of a file; `None` if it is no YAML.
-pub(crate) fn read(path: &Path) -> Result<Option<Value>, Error> {
-    let shown = path.display();
-    let text = text::read(path)?;
-    let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
-    // Options of the servers never end with a colon.
-    let is_yaml =
-        first.is_some_and(|line| line == "---" || line.split(' ').next().unwrap_or("").ends_with(':'));
-    if !is_yaml || is_of_pika(&text) {
-        return Ok(None);
-    }
-    let documents = YamlLoader::load_from_str(&text).map_err(|error| {
-        let why = yaml::cause(&text).unwrap_or_else(|| error.to_string());
-        Error::BadInput(format!("{shown}: {why}\n  help: `helm template` finds such errors too"))
-    })?;
-    Ok(documents.first().map(json))
-}
+/// The error for an unknown chart names this many of the keys.
+const KEYS_NAMED: usize = 20;
 
-fn json(yaml: &Yaml) -> Value {
-    match yaml {
-        Yaml::Integer(number) => Value::from(*number),
-        Yaml::Boolean(value) => Value::from(*value),
-        Yaml::Real(text) | Yaml::String(text) => Value::from(text.as_str()),
-        Yaml::Array(items) => items.iter().map(json).collect(),
-        Yaml::Hash(pairs) => {
-            let name = |key: &Yaml| json(key).as_str().map_or_else(|| json(key).to_string(), str::to_owned);
-            let mut found = Map::new();
-            // `<<` takes over what another mapping has; what stands beside it counts more.
-            let merged = pairs.iter().filter(|(key, _)| name(key) == "<<").map(|(_, value)| json(value));
-            for base in merged.flat_map(|base| if let Value::Array(all) = base { all } else { vec![base] }) {
-                base.as_object().into_iter().flatten().for_each(|(key, value)| {
-                    found.entry(key.clone()).or_insert_with(|| value.clone());
-                });
-            }
-            found.extend(
-                pairs.iter().map(|(key, value)| (name(key), json(value))).filter(|(key, _)| key != "<<"),
-            );
-            Value::Object(found)
-        }
-        Yaml::Alias(_) | Yaml::Null | Yaml::BadValue => Value::Null,
-    }
-}
+const UNKNOWN: &str = "give the rendered manifests, which work for any chart: `helm template NAME CHART -f values.yaml | firedrill new --from - ..`. \
+    If this is a chart of Bitnami, CloudPirates, Valkey or Memgraph, or redis-ha, name it as `helm list` shows it: `--chart redis-23.1.1`";
 
-/// The deployment that a chart makes of these values.
-pub(crate) fn deployment(
-    values: &Value,
-    path: &Path,
+/// Returns the deployment that a chart makes of these values.
+pub(super) fn deployment(
+    ledger: &Ledger,
+    root: Cursor<'_>,
     release: Release,
     named: Option<&Named>,
 ) -> Result<Deployment, Error> {
-    refuse_resource(values, path)?;
-    let is_on = |inner: &&Value| inner.is_object() && inner["enabled"] != false;
-    let handed_on = HANDED_ON.iter().find_map(|name| Some((name, values.get(name).filter(is_on)?)));
-    if let Some((name, inner)) = handed_on {
+    let given = root.peek_json();
+    let is_on = |name: &&&str| given[**name].is_object() && given[**name]["enabled"] != false;
+    if let Some(name) = HANDED_ON.iter().find(is_on) {
         let of_name = parse(name).ok();
-        let mut found = deployment(inner, path, release, named.or(of_name.as_ref()))?;
-        found.assumed.push(format!("only what stands below `{name}` counts, as for the chart of that name"));
-        return Ok(found);
+        let found = deployment(ledger, root.get(name), release, named.or(of_name.as_ref()))?;
+        return Ok(as_dependency(root, name, found));
     }
-    if named.map_or_else(|| is_of_memgraph(values, release), |named| named.name == MEMGRAPH) {
-        return match release.version {
-            Some(other) => Err(Error::Usage(format!(
-                "--version {other}: these are the values of Memgraph's chart\n  help: `--version memgraph-3.12`, or none"
-            ))),
-            None => memgraph::deployment(values, release.memgraph),
-        };
+    let of_memgraph = named.map(|named| MEMGRAPH.iter().position(|name| *name == named.name));
+    if of_memgraph
+        .map_or_else(|| release.memgraph.is_some() || memgraph::chart::is_one(&given), |at| at.is_some())
+    {
+        return memgraph::chart::deployment(ledger, root, release, of_memgraph.flatten().map(|at| at == 1));
     }
-    let Some((values, Found { chart, other, .. })) = chart_of(values, release.is_valkey, named) else {
-        return Err(unknown(path));
-    };
+    match chart_of(&given, release.is_valkey, named) {
+        Some((Some(name), chart)) => {
+            Ok(as_dependency(root, name, read(ledger, root.get(name), chart, release, named)?))
+        }
+        Some((None, chart)) => read(ledger, root, chart, release, named),
+        None => {
+            let keys: Vec<String> =
+                root.fields().filter_map(|(_, value)| Some(value.entry()?.path())).take(KEYS_NAMED).collect();
+            let what = format!(
+                "no chart that is known has these values, so they are not understood: {}",
+                keys.join(", ")
+            );
+            Err(root.place().at(0).error(&what, UNKNOWN))
+        }
+    }
+}
+
+/// Accounts for the values of an umbrella chart, of which only those below `name` reach the servers.
+fn as_dependency(root: Cursor<'_>, name: &str, mut found: Deployment) -> Deployment {
+    let others = root.fields().filter(|(key, _)| *key != name);
+    let others: Vec<&str> = others
+        .inspect(|(_, value)| value.ignore("it belongs to the chart around that of the servers"))
+        .map(|(key, _)| key)
+        .collect();
+    if !others.is_empty() {
+        found.assumed.push(format!(
+            "only what stands below `{name}` counts, as for a dependency of that name, and not {}",
+            others.join(", ")
+        ));
+    }
+    found
+}
+
+fn read(
+    ledger: &Ledger,
+    root: Cursor<'_>,
+    Found { chart, other, .. }: Found,
+    release: Release,
+    named: Option<&Named>,
+) -> Result<Deployment, Error> {
     let release_of_chart = named.and_then(|named| named.release);
-    let (given, has_past) = (values, chart.kind == Kind::Bitnami && !chart.is_valkey);
-    let meant = if has_past { bitnami_older::release(given, release_of_chart) } else { release_of_chart };
-    let renamed = bitnami_older::renamed(given, meant.filter(|_| has_past));
-    let values = Values { values: &renamed, path, chart, named: meant, asked: RefCell::default() };
-    // Behind it may stand a digest.
-    let tag = release::tag(values.values).split('@').next().unwrap_or_default();
+    let has_past = chart.kind == Kind::Bitnami && !chart.is_valkey;
+    let meant =
+        if has_past { bitnami_older::release(&root.peek_json(), release_of_chart) } else { release_of_chart };
+    let has_old_names = has_past && bitnami_older::has_old_names(meant);
+    let values = Values { ledger, root, chart, named: meant, has_old_names, asked: RefCell::default() };
+    // A digest may follow the tag.
+    let tag = root.at("image/tag").text().and_then(|tag| tag.split('@').next()).unwrap_or_default();
     let told = Release { is_valkey: chart.is_valkey, ..release }.or_tag(tag);
     let is_told = told.version.is_some();
     let mut found = of_chart(&values, told.or_tag(chart.installs))?;
@@ -116,7 +110,7 @@ pub(crate) fn deployment(
         say_release(&mut found, chart, named, tag);
     }
     if has_past {
-        bitnami_older::say(given, release_of_chart, &mut found);
+        bitnami_older::say(root, release_of_chart, &mut found);
     }
     if let Some(other) = other {
         let Chart { maker, name, release, .. } = other;
@@ -126,35 +120,18 @@ pub(crate) fn deployment(
         ));
     }
     found.cannot.push("liveness probes, which end a server that is frozen for some 30 s".to_owned());
-    found.cannot.extend(values.misspelt());
+    root.apply_rules(&chart.kind.rules());
+    values.explain_misspelt();
     Ok(found)
 }
 
-/// A resource of Kubernetes looks like the values of a chart, but for its `kind`.
-fn refuse_resource(values: &Value, path: &Path) -> Result<(), Error> {
-    let Some(kind) = values["kind"].as_str() else { return Ok(()) };
-    let help = "of resources, only `RedisFailover` is known: for others give the redis.conf of a pod, or what `redis-cli config get '*'` prints there";
-    Err(Error::BadInput(format!("{}: `kind: {kind}` is not known\n  help: {help}", path.display())))
-}
-
-fn unknown(path: &Path) -> Error {
-    let help = "charts for Redis and Valkey (Bitnami's, CloudPirates', Valkey's own, redis-ha) and Memgraph's for high availability are known; for \
-                    others give the redis.conf and sentinel.conf of a pod. \
-                    Does the file name nothing of the chart? `--chart redis-23.1.1` does, as `helm list` shows it, or `--version memgraph-3.12`";
-    Error::BadInput(format!("{}: no chart that is known has these values\n  help: {help}", path.display()))
-}
-
-fn is_of_memgraph(values: &Value, release: Release) -> bool {
-    release.memgraph.is_some()
-        || values["data"].is_array()
-        || values.get("commonArgs").is_some()
-        || image(values).contains("memgraph")
-        || memgraph::is_one(values)
-}
-
-/// The chart of these values. In those of a chart that has it as a dependency, they stand below its name.
-fn chart_of<'v>(values: &'v Value, is_valkey: bool, named: Option<&Named>) -> Option<(&'v Value, Found)> {
-    let own = recognise(values, is_valkey, named).map(|found| (values, found));
+/// Returns the chart of these values. If another chart has it as a dependency, they stand below a name, which is returned too.
+fn chart_of<'v>(
+    values: &'v Value,
+    is_valkey: bool,
+    named: Option<&Named>,
+) -> Option<(Option<&'v str>, Found)> {
+    let own = recognise(values, is_valkey, named).map(|found| (None, found));
     let fits = own.as_ref().map_or(0, |(_, found)| found.fits);
     let is_server =
         |name: &str| ["redis", "valkey"].iter().any(|server| name.to_lowercase().contains(server));
@@ -162,7 +139,7 @@ fn chart_of<'v>(values: &'v Value, is_valkey: bool, named: Option<&Named>) -> Op
     let mut below = below.filter(|(name, below)| is_server(name) && below.is_object());
     let dependency = below.find_map(|(name, below)| {
         let found = recognise(below, is_valkey || name.contains("valkey"), named)?;
-        (found.fits > fits).then_some((below, found))
+        (found.fits > fits).then_some((Some(&**name), found))
     });
     dependency.or(own)
 }

@@ -3,10 +3,10 @@
 
 use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;
-use crate::redis::source::Line;
+use crate::input::{Ledger, Place, limits};
+use crate::redis::line::Line;
 use firedrill_reports::text::{count, plural};
 use std::collections::BTreeMap;
-use std::path::Path;
 
 /// A cluster has so many slots.
 const SLOTS: u32 = 16_384;
@@ -44,26 +44,53 @@ pub(crate) struct ClusterNodes {
     machines: Vec<Vec<String>>,
 }
 
-/// The cluster that a file describes; `None` if it is no such output.
-pub(crate) fn read(path: &Path) -> Result<Option<ClusterNodes>, Error> {
-    let shown = path.display().to_string();
-    let text = crate::redis::text::read(path)?;
-    let damaged = |why| {
-        let help = "copy the output again, as the server prints it";
-        Error::BadInput(format!("{shown}: {why}\n  help: {help}"))
+/// The beginnings of the lines that `--cluster check` prints beside its nodes, and of the last line of a `nodes.conf`.
+const REMARKS: [&str; 9] =
+    [">>>", "[OK]", "[ERR]", "[WARNING]", "M: ", "S: ", "slots:", "replicates ", "vars "];
+
+/// Whether a text is the output of one of these commands.
+pub(super) fn is_output(text: &str) -> bool {
+    let is_node = |line: &str| {
+        let words: Vec<&str> =
+            line.split_whitespace().take(12).map(|word| word.trim_matches(['"', '\''])).collect();
+        (0..words.len()).any(|at| begins(&words[at..]))
     };
-    let mut members = members(&text).map_err(damaged)?;
-    if members.is_empty() {
-        members = checked(&text).map_err(damaged)?;
+    text.lines().any(|line| is_node(line) || line.starts_with("cluster_known_nodes:"))
+}
+
+/// Returns the cluster that an output describes. `first` is the place of its first line.
+pub(super) fn read(ledger: &Ledger, text: &str, first: &Place) -> Result<ClusterNodes, Error> {
+    if text.lines().count() + text.matches("\\n").count() > 4 * limits::REPLICAS as usize {
+        return Err(limits::exceeded(first, &format!("{} nodes", limits::REPLICAS)));
     }
+    for (at, line) in
+        text.lines().map(str::trim).enumerate().filter(|(_, line)| !line.trim_matches('"').is_empty())
+    {
+        let field = line
+            .split_once(':')
+            .map(|(name, _)| name)
+            .filter(|name| name.starts_with("cluster_") || name.starts_with("total_cluster"));
+        let entry = ledger
+            .add(first.at(first.line + at), field.unwrap_or("a line that is no node of the cluster"))?;
+        let is_remark = REMARKS.iter().any(|start| line.starts_with(start))
+            || line.contains("replica(s)")
+            || line.contains(" keys ");
+        if is_output(line) || field.is_some() || is_remark {
+            entry.mark_used();
+        }
+    }
+    let (file, numbered) = (first.at(0), "\n".repeat(first.line.saturating_sub(1)) + text);
+    let damaged = |why: String| file.error(&why, "copy the output again, as the server prints it");
+    let mut members = members(&numbered).map_err(damaged)?;
     if members.is_empty() {
-        return Ok(ClusterNodes::of_info(&text));
+        members = checked(&numbered).map_err(damaged)?;
     }
     let complaints = text.lines().filter_map(|line| line.trim().strip_prefix("[ERR] ")).map(complaint);
-    ClusterNodes::of(&members).map(|found| Some(found.with(complaints.collect()))).ok_or_else(|| {
-        let help = "give all lines that a node of the cluster prints";
-        Error::BadInput(format!("{shown}: no primary of this cluster has slots\n  help: {help}"))
-    })
+    let found = if members.is_empty() { ClusterNodes::of_info(text) } else { ClusterNodes::of(&members) };
+    let found = found.ok_or_else(|| {
+        file.error("no primary of this cluster has slots", "give all lines that a node of the cluster prints")
+    })?;
+    Ok(found.with(complaints.collect()))
 }
 
 /// The nodes that a text lists, each once. Terminals and logs put a prompt, a time or a quote before a line, and some programs print `\n`.
@@ -178,7 +205,7 @@ impl Member {
     fn own<'r>(&mut self, ranges: impl Iterator<Item = &'r str>) -> Result<(), String> {
         for range in ranges {
             let (first, last) = slots_of(range)?;
-            self.slots += last + 1 - first;
+            self.slots = (self.slots + last + 1 - first).min(SLOTS);
             self.first_slot = self.first_slot.min(first);
         }
         Ok(())
@@ -197,13 +224,10 @@ fn slots_of(range: &str) -> Result<(u32, u32), String> {
     }
 }
 
-fn line(text: &str) -> Line {
-    Line(text.split(' ').map(str::to_owned).collect())
-}
-
 impl ClusterNodes {
     fn of(members: &[Member]) -> Option<ClusterNodes> {
-        let mut found = ClusterNodes { lines: vec![line("cluster-enabled yes")], ..ClusterNodes::default() };
+        let mut found =
+            ClusterNodes { lines: vec![Line::of("cluster-enabled yes")], ..ClusterNodes::default() };
         let (mut primaries, others): (Vec<&Member>, Vec<&Member>) =
             members.iter().partition(|node| node.slots > 0);
         primaries.sort_by_key(|primary| primary.first_slot);
@@ -231,7 +255,7 @@ impl ClusterNodes {
         found.look_at_failures(&primaries);
         found.share_machines(&shards, least);
         let named = members.iter().find(|node| !node.name.is_empty());
-        found.lines.extend(named.map(|node| line(&format!("cluster-announce-hostname {}", node.name))));
+        found.lines.extend(named.map(|node| Line::of(&format!("cluster-announce-hostname {}", node.name))));
         Some(found)
     }
 
@@ -240,13 +264,13 @@ impl ClusterNodes {
         let number = |name: &str| {
             let value =
                 |line: &str| line.trim().strip_prefix(name)?.strip_prefix(':')?.trim().parse::<u32>().ok();
-            text.lines().find_map(value)
+            text.lines().find_map(value).filter(|number| *number <= SLOTS)
         };
         let (primaries, all) = (number("cluster_size")?.max(1), number("cluster_known_nodes")?);
         let nodes = Nodes { primaries, replicas: (all / primaries).max(1) - 1, ..Nodes::default() };
         let mut found = ClusterNodes {
             nodes,
-            lines: vec![line("cluster-enabled yes")],
+            lines: vec![Line::of("cluster-enabled yes")],
             only_counts: true,
             ..ClusterNodes::default()
         };
@@ -358,7 +382,7 @@ mod tests {
         ]);
         assert_eq!((found.nodes.primaries, found.nodes.replicas), (2, 1));
         assert_eq!(found.machines, [["node-1", "node-4"], ["node-2", "node-3"]]);
-        assert_eq!(found.lines[1], line("cluster-announce-hostname one"));
+        assert_eq!(found.lines[1], Line::of("cluster-announce-hostname one"));
         assert!(found.assumed.len() == 1 && found.warnings.is_empty(), "{found:?}");
         assert_eq!(
             found.used,

@@ -1,18 +1,24 @@
 //! `haproxy.cfg`: clients that dial a proxy, which decides by its own checks which server is the primary.
 
+mod account;
 mod cfg;
 
+use crate::containers::Launch;
 use crate::deployment::Deployment;
 use crate::error::Error;
+use crate::input::Ledger;
+use crate::redis::conf::TextLine;
 use cfg::Section;
 use firedrill_engine::scenario::Span;
 use firedrill_reports::text::plural;
 use serde_json::{Map, Value, json};
-use std::path::Path;
 
 /// Where HAProxy is not told how often it checks, and how many results count.
 const INTER_MS: u64 = 2_000;
 const RISE: u64 = 2;
+
+/// The drills wait at most this long for a proxy.
+const NOTICES_MAX_MS: u64 = 3_600_000;
 
 /// Times of a section that are used.
 const TIMEOUTS: [&str; 5] = ["check", "connect", "client", "server", "tunnel"];
@@ -21,67 +27,6 @@ const TIMEOUTS: [&str; 5] = ["check", "connect", "client", "server", "tunnel"];
 const OF_SERVER: [&str; 7] =
     ["inter", "fastinter", "downinter", "rise", "fall", "on-marked-down", "resolvers"];
 
-/// Beginnings of lines on which no failover depends.
-const HARMLESS: [&str; 27] = [
-    "balance",
-    "bind",
-    "compression",
-    "default-server",
-    "default_backend",
-    "description",
-    "errorfile",
-    "errorloc",
-    "fullconn",
-    "hash-type",
-    "http-",
-    "id",
-    "log",
-    "log-",
-    "maxconn",
-    "mode",
-    "monitor",
-    "no",
-    "option",
-    "retries",
-    "server",
-    "stats",
-    "tcp-check",
-    "timeout",
-    "unique-id",
-    "capture",
-    "cookie",
-];
-
-/// Options of `server` lines on which no failover depends.
-const HARMLESS_OF_SERVER: [&str; 12] = [
-    "check",
-    "backup",
-    "addr",
-    "port",
-    "maxconn",
-    "maxqueue",
-    "minconn",
-    "weight",
-    "id",
-    "init-addr",
-    "resolve-prefer",
-    "cookie",
-];
-
-/// Options of `server` lines that stand alone; after others follows a value.
-const ALONE: [&str; 10] = [
-    "check",
-    "backup",
-    "disabled",
-    "ssl",
-    "check-ssl",
-    "send-proxy",
-    "send-proxy-v2",
-    "check-send-proxy",
-    "agent-check",
-    "non-stick",
-];
-
 /// The proxy of a deployment.
 #[derive(Debug, Default)]
 pub(crate) struct HaProxy {
@@ -89,6 +34,8 @@ pub(crate) struct HaProxy {
     settings: Map<String, Value>,
     /// The section that leads to the primary.
     name: String,
+    /// The frontends that lead to that section.
+    frontends: Vec<String>,
     /// How many servers it has.
     pub servers: usize,
     /// How long it takes at most until it has noticed a new primary.
@@ -99,14 +46,44 @@ pub(crate) struct HaProxy {
     ignored: Vec<String>,
 }
 
-/// The proxy that a file describes; `None` if it is no `haproxy.cfg`.
-pub(crate) fn read(path: &Path) -> Result<Option<HaProxy>, Error> {
-    let shown = path.display().to_string();
-    let Some(sections) = cfg::sections(&crate::redis::text::read(path)?) else { return Ok(None) };
-    HaProxy::of(&sections).map(Some).ok_or_else(|| {
-        let help = "give the file whose `listen` or `backend` has the data nodes as its servers";
-        Error::BadInput(format!("{shown}: no section leads to Redis or Valkey\n  help: {help}"))
-    })
+/// Whether a text is a `haproxy.cfg`.
+pub(super) fn is_config(text: &str) -> bool {
+    text.lines()
+        .map(str::trim)
+        .find(|line| !line.is_empty() && !line.starts_with(['#', '.']))
+        .is_some_and(cfg::begins_section)
+}
+
+/// Returns the proxy that a configuration describes, or `None` if no section leads to the servers.
+pub(super) fn read(ledger: &Ledger, lines: &[TextLine]) -> Result<Option<HaProxy>, Error> {
+    let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
+    if let Some(first) = lines.first() {
+        // Each section gets a copy of the defaults, and a template stands for many servers.
+        let sections = lines.iter().filter(|line| cfg::begins_section(&line.text)).count();
+        ledger.charge_text(
+            (sections + text.matches("server-template").count() * 20) * (text.len() + 100 * lines.len()),
+            &first.place,
+        )?;
+    }
+    let Some(mut proxy) = cfg::sections(&text).and_then(|sections| HaProxy::of(&sections)) else {
+        return Ok(None);
+    };
+    account::lines(ledger, lines, &mut proxy)?;
+    Ok(Some(proxy))
+}
+
+/// Puts the proxy that a container starts in front of the servers. Returns whether it belongs to the deployment.
+pub(super) fn apply_launch(ledger: &Ledger, launch: &Launch, found: &mut Deployment) -> Result<bool, Error> {
+    if let Some((place, why)) = &launch.config.missing {
+        ledger.add(place.clone(), "the configuration of HAProxy")?.reject(why);
+        return Ok(true);
+    }
+    apply_text(ledger, &launch.config.lines(), found)
+}
+
+/// Puts the proxy of a configuration in front of the servers. Returns whether it leads to them.
+pub(super) fn apply_text(ledger: &Ledger, lines: &[TextLine], found: &mut Deployment) -> Result<bool, Error> {
+    Ok(read(ledger, lines)?.map(|proxy| proxy.apply(found)).is_some())
 }
 
 /// What a section's checks tell of a server.
@@ -127,7 +104,7 @@ impl Asks {
         let says =
             |what: &str| rules.iter().any(|rule| rule.iter().any(|word| word.to_lowercase().contains(what)));
         let sends = |command: &str| {
-            let sent = |rule: &&[String]| rule[0].starts_with("send") && rule.len() > 1;
+            let sent = |rule: &&[String]| rule.len() > 1 && rule[0].starts_with("send");
             rules.iter().copied().filter(sent).any(|rule| rule[1].to_lowercase().starts_with(command))
         };
         // Without a colon: the answer to ROLE.
@@ -195,6 +172,7 @@ impl HaProxy {
         for front in sections.iter().filter(|front| front.kind == "frontend") {
             if front.lines.iter().any(|line| line.get(1) == Some(&section.name)) {
                 section.add_client_side(front);
+                found.frontends.push(front.name.clone());
             }
         }
         found.take_servers(&section);
@@ -284,7 +262,9 @@ impl HaProxy {
         let rise = self.settings.get("rise").and_then(Value::as_u64).unwrap_or(RISE);
         let (down, fast) = (span("downinter").unwrap_or(inter), span("fastinter").unwrap_or(inter));
         // A check that waits for another answer ends before the next one begins.
-        span("timeout check").unwrap_or(inter) + down + fast * rise.saturating_sub(1)
+        (span("timeout check").unwrap_or(inter) + down)
+            .saturating_add(fast.saturating_mul(rise.saturating_sub(1)))
+            .min(NOTICES_MAX_MS)
     }
 
     fn set(&mut self, name: &str, text: &str, written: Option<Value>) {
@@ -297,34 +277,13 @@ impl HaProxy {
         }
     }
 
-    /// Lines and options that have no setting.
+    /// Names the checks that have no setting.
     fn name_the_rest(&mut self, section: &Section) {
-        for line in &section.lines {
-            let harmless = HARMLESS
-                .iter()
-                .any(|start| line[0] == *start || start.ends_with('-') && line[0].starts_with(start));
-            // Without a condition it is a `default_backend`.
-            let harmless = harmless || line[0] == "use_backend" && line.len() == 2;
-            let place = if harmless { &mut self.ignored } else { &mut self.cannot };
-            place.push(format!("haproxy: {}", line[0]));
-        }
         if section.check() == Some("httpchk") {
             self.cannot.push("haproxy: option httpchk (the servers are asked for their role)".to_owned());
         }
         if section.is_on("external-check") {
             self.cannot.push("haproxy: option external-check".to_owned());
-        }
-        let defaults = section.all(&["default-server"]).into_iter().flatten();
-        let servers = section.all(&["server"]).into_iter().flat_map(|server| server.iter().skip(2));
-        let mut options = defaults.chain(servers);
-        while let Some(option) = options.next() {
-            let is_alone = ALONE.contains(&&**option);
-            if !is_alone {
-                options.next();
-            }
-            if !OF_SERVER.contains(&&**option) && !HARMLESS_OF_SERVER.contains(&&**option) {
-                self.cannot.push(format!("haproxy: {option} of a server"));
-            }
         }
     }
 

@@ -2,16 +2,17 @@
 
 use super::bitnami_older::HOST_NAMES_SINCE;
 use super::values::{Values, dial_service, dotted};
-use crate::deployment::pods::{HookFailover, NEW_POD_MS, Pods};
-use crate::deployment::release::Release;
+use crate::deployment::known_bugs::{Number, number};
+use crate::deployment::pods::{HookFailover, NEW_POD_MS, Pods, parallel_start};
 use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;
+use crate::redis::directives;
+use crate::redis::line::Line;
+use crate::redis::release::Release;
 use crate::redis::sides::of_sentinel;
-use crate::redis::source::Line;
-use serde_json::{Map, Value, json};
 
 /// `commonConfiguration`.
-const COMMON: &str = "appendonly yes\nsave \"\"";
+const COMMON: [&str; 2] = ["appendonly yes", "save "];
 
 /// The preStop hook of these releases compares names of which one is always empty, and so finds another primary at once.
 const BROKEN_HOOK: [[u32; 3]; 2] = [[21, 2, 13], [23, 0, 3]];
@@ -28,39 +29,49 @@ const HOOK_MARGIN_S: u32 = 10;
 
 const SERVICE: &str = "a script of the sentinels points the Service of the primary to its pod";
 
-/// Values that change more than is simulated.
-const UNREAD: [(&str, &str); 8] = [
-    ("/existingConfigmap", "options that the files do not show: give the redis.conf of a pod instead"),
-    ("/replica/externalMaster/enabled", "the primary is elsewhere"),
+/// The switches whose effect is known but not simulated.
+const NOT_SIMULATED: [(&str, &str); 3] = [
     ("/replica/autoscaling/enabled", "simulated with `replica.replicaCount`"),
-    ("/replica/command", "simulated as if the chart's own script started the servers"),
-    ("/sentinel/externalMaster/enabled", "the first primary is elsewhere"),
     ("/sentinel/externalAccess/enabled", "clients are simulated inside of Kubernetes"),
     ("/sentinel/automateClusterRecovery", "a pod that starts asks for a failover if the primary is down"),
-    ("/sentinel/args", "simulated as if the chart's own script started the sentinels"),
+];
+
+/// The switches of the Service that follows the primary.
+const PRIMARY_SERVICE: [&str; 4] = [
+    "/sentinel/masterService/enabled",
+    "/sentinel/primaryService/enabled",
+    "/sentinel/service/createMaster",
+    "/sentinel/service/createPrimary",
 ];
 
 pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deployment, Error> {
-    let is_standalone = values.text("/architecture").is_some_and(|text| text == "standalone");
-    let mut found = match values.is_on("/sentinel/enabled") {
+    let architecture = values.text("/architecture");
+    if architecture.as_ref().is_some_and(|text| text != "standalone" && text != "replication") {
+        return Err(values
+            .at("/architecture")
+            .error("the chart refuses this value", "write `standalone` or `replication`"));
+    }
+    // Old releases started sentinels only beside replicas.
+    let is_single = values.has_old_names && !values.stays_on("/cluster/enabled");
+    let is_standalone = is_single || architecture.is_some_and(|text| text == "standalone");
+    let mut found = match values.is_on("/sentinel/enabled") && !is_single {
         true if is_standalone => {
             let help = "set `architecture: replication`, or leave out `sentinel.enabled`";
-            return Err(Error::BadInput(format!(
-                "{}: the chart refuses sentinels with `architecture: standalone`\n  help: {help}",
-                values.path.display()
-            )));
+            return Err(values
+                .at("/architecture")
+                .error("the chart refuses sentinels with `architecture: standalone`", help));
         }
         true => with_sentinels(values, release)?,
         false => without_sentinels(values, release, is_standalone)?,
     };
-    values.say_unread(&mut found, &UNREAD);
+    values.say_not_simulated(&mut found, &NOT_SIMULATED);
     Ok(found)
 }
 
 /// Until version 13 of the chart `cluster` meant a primary with replicas.
 fn replicas(values: &Values<'_>) -> Result<u32, Error> {
-    let cluster = &values.values["cluster"];
-    let is_older = cluster["slaveCount"].is_number() || cluster["enabled"].is_boolean();
+    let is_older =
+        values.at("/cluster/slaveCount").exists() || values.at("/cluster/enabled").switch().is_some();
     let default = if is_older { values.count("/cluster/slaveCount", 2)? } else { 3 };
     values.count("/replica/replicaCount", default)
 }
@@ -68,7 +79,7 @@ fn replicas(values: &Values<'_>) -> Result<u32, Error> {
 /// The primary's own options, by both names that it has.
 fn of_primary(values: &Values<'_>, option: &str) -> String {
     let newer = format!("/primary/{option}");
-    if values.values.pointer(&newer).is_some() { newer } else { format!("/master/{option}") }
+    if values.root.at(&newer).exists() { newer } else { format!("/master/{option}") }
 }
 
 /// All nodes are simulated with the options of the primary.
@@ -77,16 +88,22 @@ fn without_sentinels(
     release: Release,
     is_standalone: bool,
 ) -> Result<Deployment, Error> {
-    let common = values.text("/commonConfiguration").or_else(|| Some(COMMON.to_owned()));
-    let own = values.text(&of_primary(values, "configuration"));
-    let mut lines = values.options(&[common, values.text("/replica/configuration"), own])?;
-    lines.extend(values.disabled(&of_primary(values, "disableCommands")));
-    lines.extend(values.flags(&of_primary(values, "extraFlags")));
+    let mut lines = values.options("/commonConfiguration", &COMMON)?;
+    let mut of_replicas = values.options("/replica/configuration", &[])?;
+    of_replicas.extend(values.flags("/replica/extraFlags")?);
+    // A replica is never promoted here, so its own options do not decide what clients see.
+    directives::accepted(of_replicas, release)?
+        .iter()
+        .for_each(|line| line.ignore("it is an option of replicas that nothing promotes"));
+    values.at("/replica/disableCommands").ignore("it is an option of replicas that nothing promotes");
+    lines.extend(values.options(&of_primary(values, "configuration"), &[])?);
+    lines.extend(values.disabled(&of_primary(values, "disableCommands"))?);
+    lines.extend(values.flags(&of_primary(values, "extraFlags"))?);
     lines.extend(values.password("/auth/password"));
     let probe = of_primary(values, "readinessProbe");
     let ready = values.ready_after_ms(&[(&*probe, [20, 5, 1])], &of_primary(values, "minReadySeconds"))?;
     let pods = Pods { primary_apart: true, ..Pods::behind_service(ready) };
-    let replicas = if is_standalone { 0 } else { replicas(values)? };
+    let replicas = replicas(values)? * u32::from(!is_standalone);
     let probe = format!("{}.initialDelaySeconds", dotted(&probe));
     let found = values.unwatched(lines, release, replicas, (pods, &*probe))?;
     // What replicas lose they copy again.
@@ -95,24 +112,25 @@ fn without_sentinels(
 
 /// `start-node.sh` includes replica.conf, then redis.conf with the common options, which so count more; master.conf is never loaded.
 fn with_sentinels(values: &Values<'_>, release: Release) -> Result<Deployment, Error> {
-    let mut lines = values.options(&[values.text("/replica/configuration")])?;
-    lines.extend(values.disabled("/replica/disableCommands"));
-    let common = values.text("/commonConfiguration").or_else(|| Some(COMMON.to_owned()));
-    lines.extend(values.options(&[common])?);
-    lines.extend(values.flags("/replica/extraFlags"));
+    let mut lines = values.options("/replica/configuration", &[])?;
+    lines.extend(values.disabled("/replica/disableCommands")?);
+    lines.extend(values.options("/commonConfiguration", &COMMON)?);
+    lines.extend(values.flags("/replica/extraFlags")?);
     lines.extend(values.password("/auth/password"));
     let failover_timeout =
         if values.is_before([17, 1, 2]) && !values.chart.is_valkey { 18_000 } else { 180_000 };
-    lines.extend(values.sentinels([
-        ("down-after-milliseconds", "/sentinel/downAfterMilliseconds", 60_000),
-        ("failover-timeout", "/sentinel/failoverTimeout", failover_timeout),
-        ("parallel-syncs", "/sentinel/parallelSyncs", 1),
-    ])?);
+    lines.extend(values.sentinels(
+        if values.chart.is_valkey { "/sentinel/primarySet" } else { "/sentinel/masterSet" },
+        &[
+            ("down-after-milliseconds", "/sentinel/downAfterMilliseconds", 60_000),
+            ("failover-timeout", "/sentinel/failoverTimeout", failover_timeout),
+            ("parallel-syncs", "/sentinel/parallelSyncs", 1),
+        ],
+    )?);
     if values.stays_on("/useHostnames") && (values.chart.is_valkey || !values.is_before(HOST_NAMES_SINCE)) {
-        let names = "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes";
-        lines.extend(values.options(&[Some(names.to_owned())])?);
+        lines.extend(["sentinel resolve-hostnames yes", "sentinel announce-hostnames yes"].map(Line::of));
     }
-    lines.extend(of_sentinel(values.options(&[values.text("/sentinel/configuration")])?));
+    lines.extend(of_sentinel(values.options("/sentinel/configuration", &[])?));
     let pods = hook(values)?;
     let mut found = values.watched(lines, release, replicas(values)?, (pods, "asks_sentinels"))?;
     if values.named.is_none() && !values.chart.is_valkey {
@@ -123,7 +141,10 @@ fn with_sentinels(values: &Values<'_>, release: Release) -> Result<Deployment, E
         );
     }
     say_unloaded(values, &mut found);
-    if values.is_on("/sentinel/masterService/enabled") || values.is_on("/sentinel/service/createMaster") {
+    if values.text("/replica/podManagementPolicy").is_some_and(|policy| policy == "Parallel") {
+        found.warnings.push(parallel_start("replica.podManagementPolicy: Parallel"));
+    }
+    if PRIMARY_SERVICE.iter().any(|path| values.is_on(path)) {
         dial_service(&mut found, SERVICE, 2);
     }
     Ok(found.on_volumes(values.stays_on("/replica/persistence/enabled")))
@@ -135,11 +156,13 @@ fn hook(values: &Values<'_>) -> Result<Pods, Error> {
     let waits_ms = u64::from(grace.saturating_sub(HOOK_MARGIN_S)) * 1_000;
     let probes = ["/replica/readinessProbe", "/sentinel/readinessProbe"].map(|at| (at, [20, 5, 1]));
     let pods = Pods::without_hook(values.ready_after_ms(&probes, "/replica/minReadySeconds")?);
-    let [first, last] = BROKEN_HOOK;
-    let is_broken =
-        !values.chart.is_valkey && values.named.is_some_and(|named| (first..=last).contains(&named));
-    Ok(if is_broken {
-        Pods { failover: HookFailover::Missed(MOVES_NOTHING), primary_back_ms: NEW_POD_MS + waits_ms, ..pods }
+    let waits = ["redis", "valkey"]
+        .iter()
+        .all(|server| values.stays_on(&format!("/sentinel/{server}ShutdownWaitFailover")));
+    Ok(if !values.chart.is_valkey && values.named.is_some_and(has_broken_hook) {
+        with_broken_hook(pods, waits_ms)
+    } else if !waits {
+        Pods { failover: HookFailover::Hurried(waits_ms + 2_000), ..pods }
     } else if !values.chart.is_valkey && values.is_before(PAUSES_SINCE) {
         Pods { failover: HookFailover::Unpaused(UNPAUSED_MS), ..pods }
     } else {
@@ -147,41 +170,59 @@ fn hook(values: &Values<'_>) -> Result<Pods, Error> {
     })
 }
 
-/// Options that a file never reaches.
-fn say_unloaded(values: &Values<'_>, found: &mut Deployment) {
-    for (option, is_default) in [
-        ("configuration", Value::from("")),
-        ("extraFlags", json!([])),
-        ("disableCommands", json!(["FLUSHDB", "FLUSHALL"])),
-    ] {
-        let at = of_primary(values, option);
-        if values.values.pointer(&at).is_some_and(|value| *value != is_default && !value.is_null()) {
-            found.warnings.push(format!(
-                "{}: without effect, because no server loads it where `sentinel.enabled` is true (replica.{option} is for all)",
-                dotted(&at)
-            ));
-        }
+fn has_broken_hook(release: Number) -> bool {
+    (BROKEN_HOOK[0]..=BROKEN_HOOK[1]).contains(&release)
+}
+
+fn with_broken_hook(pods: Pods, waits_ms: u64) -> Pods {
+    Pods { failover: HookFailover::Missed(MOVES_NOTHING), primary_back_ms: NEW_POD_MS + waits_ms, ..pods }
+}
+
+/// Returns the pods of rendered manifests with the faults of the release that their label `helm.sh/chart` names.
+pub(crate) fn with_known_faults(pods: Pods, label: &str) -> Pods {
+    match label.strip_prefix("redis-").and_then(number).is_some_and(has_broken_hook) {
+        true => with_broken_hook(pods, u64::from(30 - HOOK_MARGIN_S) * 1_000),
+        false => pods,
     }
 }
 
-/// What the charts for clusters have at the top of their values, beside `common*`; `enabled` is for the chart around them.
-const OF_CLUSTERS: &str = "cluster clusterDomain containerSecurityContext defaultInitContainers diagnosticMode enabled existingSecret \
-    existingSecretPasswordKey extraDeploy fullnameOverride global image kubeVersion maxUnavailable metrics minAvailable nameOverride \
-    namespaceOverride networkPolicy password pdb persistence persistentVolumeClaimRetentionPolicy podDisruptionBudget podSecurityContext \
-    podSecurityPolicy rbac redis service serviceAccount serviceBindings sysctlImage tls updateJob usePassword usePasswordFile \
-    usePasswordFiles valkey volumePermissions";
+/// Accounts for the values of the primary, which has no StatefulSet of its own where there are sentinels.
+fn say_unloaded(values: &Values<'_>, found: &mut Deployment) {
+    for option in ["configuration", "extraFlags", "disableCommands"] {
+        let path = of_primary(values, option);
+        if !values.at(&path).is_empty()
+            && values.list(&path).is_none_or(|list| list != ["FLUSHDB", "FLUSHALL"])
+        {
+            found.warnings.push(format!(
+                "{}: without effect, because no server loads it where `sentinel.enabled` is true (replica.{option} is for all)",
+                dotted(&path)
+            ));
+        }
+    }
+    for name in ["master", "primary"] {
+        values
+            .root
+            .get(name)
+            .ignore("with sentinels, the chart builds all pods from the values of `replica`");
+    }
+}
 
 /// `save` of redis-default.conf.
-const SNAPSHOTS: &str = "save 900 1\nsave 300 10\nsave 60 10000";
+const SNAPSHOTS: [&str; 3] = ["save 900 1", "save 300 10", "save 60 10000"];
 
 pub(super) fn cluster(values: &Values<'_>, release: Release) -> Result<Deployment, Error> {
     let server = if values.chart.is_valkey { "valkey" } else { "redis" };
     let at = |name: &str| format!("/{server}/{name}");
     let has_log = values.text(&at("useAOFPersistence")).is_none_or(|text| text == "yes" || text == "true");
-    let kept = if has_log { "appendonly yes".to_owned() } else { format!("appendonly no\n{SNAPSHOTS}") };
-    let mut lines = values.options(&[Some(format!("cluster-enabled yes\n{kept}"))])?;
-    let own = ["configmap", "defaultConfigOverride"].map(|name| values.text(&at(name)));
-    lines.extend(values.options(&own)?);
+    // The image changes its default file, and then includes `configmap`.
+    let mut lines = values.options(&at("defaultConfigOverride"), if has_log { &[] } else { &SNAPSHOTS })?;
+    lines
+        .extract_if(.., |line| ["bind", "protected-mode"].contains(&&*line[0]))
+        .for_each(|line| line.ignore("the image replaces it"));
+    lines.extend(
+        ["cluster-enabled yes", if has_log { "appendonly yes" } else { "appendonly no" }].map(Line::of),
+    );
+    lines.extend(values.options(&at("configmap"), &[])?);
     // A load balancer in front of each pod keeps its address.
     let is_external = values.is_on("/cluster/externalAccess/enabled");
     lines.extend(announced(values, server, is_external)?);
@@ -194,28 +235,25 @@ pub(super) fn cluster(values: &Values<'_>, release: Release) -> Result<Deploymen
     if is_external {
         found.assumed.push("cluster.externalAccess: nodes and clients reach each pod by its load balancer, whose address stays".to_owned());
     }
-    let names = values.values.as_object().into_iter().flat_map(Map::keys);
-    let is_known =
-        |name: &str| name.starts_with("common") || OF_CLUSTERS.split_whitespace().any(|known| known == name);
-    let unknown = names.filter(|name| !is_known(name));
-    found.cannot.extend(unknown.map(|name| format!("{name} (the chart has no such value, and ignores it)")));
+    found.start_script =
+        Some("the image's start script, which writes the new addresses into nodes.conf".to_owned());
     Ok(found.on_volumes(values.stays_on("/persistence/enabled")))
 }
 
 /// What the images write into the configuration of each node: the address of its pod, and what variables of the environment say of names
 /// (`librediscluster.sh`).
 fn announced(values: &Values<'_>, server: &str, is_external: bool) -> Result<Vec<Line>, Error> {
-    let variables = values.values.pointer(&format!("/{server}/extraEnvVars")).and_then(Value::as_array);
     let prefix = format!("{}_CLUSTER_", server.to_uppercase());
-    let set = |variable: &str| {
-        let named = |entry: &&Value| entry["name"].as_str() == Some(&format!("{prefix}{variable}"));
-        variables.into_iter().flatten().find(named).and_then(|entry| entry["value"].as_str())
-    };
-    let option = |option: &str, value: Option<&str>| value.map(|value| format!("{option} '{value}'"));
-    let options = [
-        (!is_external).then(|| "cluster-announce-ip $POD_IP".to_owned()),
-        option("cluster-announce-hostname", set("ANNOUNCE_HOSTNAME")),
-        option("cluster-preferred-endpoint-type", set("PREFERRED_ENDPOINT_TYPE")),
-    ];
-    values.options(&options)
+    let mut lines = Vec::from_iter((!is_external).then(|| Line::of("cluster-announce-ip $POD_IP")));
+    for variable in values.at(&format!("/{server}/extraEnvVars")).items() {
+        let name = variable.get("name").peek().and_then(|name| name.strip_prefix(&prefix));
+        let option = match name {
+            Some("ANNOUNCE_HOSTNAME") => "cluster-announce-hostname",
+            Some("PREFERRED_ENDPOINT_TYPE") => "cluster-preferred-endpoint-type",
+            _ => continue,
+        };
+        variable.get("name").mark_used();
+        lines.extend(values.option(option, variable.get("value"))?);
+    }
+    Ok(lines)
 }

@@ -3,9 +3,8 @@
 use super::values::dotted;
 use crate::deployment::Deployment;
 use crate::deployment::known_bugs::{Number, number};
-use crate::deployment::release::tag;
-use firedrill_engine::scenario::merge;
-use serde_json::{Value, json};
+use crate::formats::yaml::Cursor;
+use serde_json::Value;
 
 const RENAMED_IN: Number = [14, 0, 0];
 pub(super) const HOST_NAMES_SINCE: Number = [15, 4, 0];
@@ -25,32 +24,28 @@ const OTHER_SCRIPTS: &str = "releases before 15.4.0 of the chart know pods by ad
 pub(super) fn release(values: &Value, named: Option<Number>) -> Option<Number> {
     let has = |at: &str| values.pointer(at).is_some();
     // Charts around it often keep a `password` for their own use, and no such release ran a Redis 7.
-    let is_new_server = number(tag(values)).is_some_and(|server| server >= [7, 0, 0]);
+    let is_new_server =
+        values["image"]["tag"].as_str().and_then(number).is_some_and(|server| server >= [7, 0, 0]);
     let is_old = RENAMED.iter().any(|(old, _)| has(old) && *old != "/password")
         && !is_new_server
         && !["/replica", "/auth", "/architecture", "/commonConfiguration"].into_iter().any(has);
     named.or(is_old.then_some([13, 0, 1]))
 }
 
-/// The values of that release under today's names.
-pub(super) fn renamed(values: &Value, release: Option<Number>) -> Value {
-    let mut values = values.clone();
-    if release.is_none_or(|release| release >= RENAMED_IN) {
-        return values;
-    }
-    for (old, new) in RENAMED {
-        let Some(value) = values.as_object_mut().and_then(|all| all.remove(&old[1..])) else { continue };
-        merge(&mut values, &new[1..].rsplit('/').fold(value, |inner, name| json!({ name: inner })));
-    }
-    if values.pointer("/cluster/enabled") == Some(&json!(false)) {
-        // Sentinels were started only beside replicas.
-        merge(&mut values, &json!({ "architecture": "standalone", "sentinel": { "enabled": false } }));
-    }
-    values
+/// Whether a release has the old names.
+pub(super) fn has_old_names(release: Option<Number>) -> bool {
+    release.is_some_and(|release| release < RENAMED_IN)
 }
 
-/// Says what an old release does otherwise, and which old names a new one ignores. `values`: as they were given.
-pub(super) fn say(values: &Value, named: Option<Number>, found: &mut Deployment) {
+/// Returns the path that old releases have for one of today's.
+pub(super) fn old_path(path: &str) -> String {
+    let renamed = RENAMED.iter().find_map(|(old, new)| Some(format!("{old}{}", path.strip_prefix(new)?)));
+    renamed.unwrap_or_else(|| path.to_owned())
+}
+
+/// Says what an old release does otherwise, and which old names a new one ignores.
+pub(super) fn say(root: Cursor<'_>, named: Option<Number>, found: &mut Deployment) {
+    let values = &root.peek_json();
     let release = release(values, named);
     if release != named {
         found.assumed.insert(
@@ -70,5 +65,8 @@ pub(super) fn say(values: &Value, named: Option<Number>, found: &mut Deployment)
             format!("{}: without effect since 14.0.0 of the chart, where it is {}", dotted(old), dotted(new))
         };
         found.warnings.extend(given.map(ignored));
+        RENAMED
+            .iter()
+            .for_each(|(old, _)| root.at(old).ignore("the chart has another name for it since 14.0.0"));
     }
 }

@@ -2,17 +2,13 @@
 
 use super::values::{Values, dial_service, lead_to_pods};
 use crate::deployment::known_bugs::Number;
-use crate::deployment::pods::{HookFailover, NEW_POD_MS, NO_HOOK, Pods};
-use crate::deployment::release::Release;
+use crate::deployment::pods::{ASKS_IN_VAIN, HookFailover, NEW_POD_MS, NO_HOOK, Pods};
 use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;
-use crate::redis::source::Line;
+use crate::redis::line::Line;
+use crate::redis::release::Release;
 use crate::sources::haproxy;
 use serde_json::json;
-
-/// Why nothing moves the role of a primary whose pod ends.
-const ASKS_IN_VAIN: &str =
-    "the preStop hook moves no role, because the sentinel that it asks ends at the same time";
 
 const SERVICE: &str =
     "a pod of the chart asks a sentinel each `checkInterval` for the primary, and points a Service to it";
@@ -24,14 +20,8 @@ const PAUSE_MS: u64 = 22_000;
 const HOOK_SINCE: [Number; 2] = [[0, 20, 0], [0, 24, 0]];
 const SIGTERM_SINCE: [Number; 2] = [[0, 34, 10], [0, 24, 1]];
 
-const UNREAD: [(&str, &str); 6] = [
-    ("/config/existingConfigmap", "options that the files do not show: give the redis.conf of a pod instead"),
-    ("/externalMaster/enabled", "the primary is elsewhere"),
-    ("/externalReplica/enabled", "the primary is elsewhere"),
-    ("/cluster/externalAccess/enabled", "clients are simulated inside of Kubernetes"),
-    ("/customScripts/preStop/enabled", "the chart's own hook is simulated"),
-    ("/customScripts/postStart/enabled", "no such hook is simulated"),
-];
+const NOT_SIMULATED: [(&str, &str); 1] =
+    [("/cluster/externalAccess/enabled", "clients are simulated inside of Kubernetes")];
 
 pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deployment, Error> {
     let is_kept = values.stays_on("/persistence/enabled");
@@ -49,28 +39,29 @@ pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deploy
         Some("replication") => values.unwatched(lines, release, pods.saturating_sub(1), service),
         _ => values.unwatched(lines, release, 0, service),
     }?;
-    values.say_unread(&mut found, &UNREAD);
+    values.say_not_simulated(&mut found, &NOT_SIMULATED);
     Ok(found.on_volumes(is_kept))
 }
 
 /// Options of the servers; the last ones count.
 fn options(values: &Values<'_>, is_kept: bool) -> Result<Vec<Line>, Error> {
     if values.chart.is_valkey {
-        let option = |option: &str, at: &str, default: &str| {
-            let value = values.text(at).unwrap_or_else(|| default.to_owned());
-            format!("{option} {}", if value.is_empty() { "\"\"".to_owned() } else { value })
+        let option = |name: &str, path: &str, default: &str| match values.at(path).exists() {
+            true => values.option(name, values.at(path)),
+            false => Ok(vec![Line::of(&format!("{name} {default}"))]),
         };
-        let mut all = vec![option("save", "/config/save", "900 1 300 10 60 10000")];
-        if values.text("/config/maxMemory").is_some_and(|limit| !limit.is_empty()) {
-            all.push(option("maxmemory", "/config/maxMemory", ""));
-            all.push(option("maxmemory-policy", "/config/maxMemoryPolicy", "allkeys-lru"));
+        let mut lines = option("save", "/config/save", "900 1 300 10 60 10000")?;
+        if values.is_on("/config/maxMemory") {
+            lines.extend(option("maxmemory", "/config/maxMemory", "0")?);
+            lines.extend(option("maxmemory-policy", "/config/maxMemoryPolicy", "allkeys-lru")?);
         }
-        all.extend(values.list("/config/extraConfig").unwrap_or_default());
-        return values.options(&[Some(all.join("\n"))]);
+        lines.extend(values.options("/config/extraConfig", &[])?);
+        return Ok(lines);
     }
-    let saves = (!is_kept).then(|| "save \"\"".to_owned());
-    let mut lines = values.options(&[values.text("/config/content"), saves, values.text("/extraConfig")])?;
-    lines.extend(values.flags("/extraFlags"));
+    let mut lines = values.options("/config/content", &[])?;
+    lines.extend((!is_kept).then(|| Line::of("save ")));
+    lines.extend(values.options("/extraConfig", &[])?);
+    lines.extend(values.flags("/extraFlags")?);
     Ok(lines)
 }
 
@@ -90,11 +81,14 @@ fn cluster(
     let own = format!(
         "cluster-enabled yes\nappendonly yes\ncluster-node-timeout {timeout}\ncluster-require-full-coverage {covers}\n{names}"
     );
-    lines.extend(values.options(&[Some(own)])?);
+    // The chart writes its own options first, so those of the user count.
+    lines.splice(..0, own.lines().map(Line::of));
+    values.at("/sentinel").ignore("a cluster has no sentinels");
     let replicas = values.count("/clusterReplicaCount", 0)?;
     let nodes = Nodes { primaries: pods / (replicas + 1), replicas, ..Nodes::default() };
     let pods = Some(Pods::without_hook(ready));
-    Ok(Deployment { pods, ..Deployment::of(lines, release, Some(nodes))? })
+    let start_script = Some("the chart's job that repairs the cluster".to_owned());
+    Ok(Deployment { pods, start_script, ..Deployment::of(lines, release, Some(nodes))? })
 }
 
 fn watched(
@@ -103,14 +97,16 @@ fn watched(
     release: Release,
     (count, ready): (u32, u64),
 ) -> Result<Deployment, Error> {
-    lines.extend(values.sentinels([
-        ("down-after-milliseconds", "/sentinel/downAfterMilliseconds", 1_500),
-        ("failover-timeout", "/sentinel/failoverTimeout", 15_000),
-        ("parallel-syncs", "/sentinel/parallelSyncs", 1),
-    ])?);
+    lines.extend(values.sentinels(
+        "/sentinel/masterName",
+        &[
+            ("down-after-milliseconds", "/sentinel/downAfterMilliseconds", 1_500),
+            ("failover-timeout", "/sentinel/failoverTimeout", 15_000),
+            ("parallel-syncs", "/sentinel/parallelSyncs", 1),
+        ],
+    )?);
     if values.stays_on("/sentinel/config/announceHostnames") {
-        let names = "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes";
-        lines.extend(values.options(&[Some(names.to_owned())])?);
+        lines.extend(["sentinel resolve-hostnames yes", "sentinel announce-hostnames yes"].map(Line::of));
     }
     let ready =
         ready.max(values.ready_after_ms(&[("/sentinel/readinessProbe", [5, 10, 1])], "/minReadySeconds")?);
@@ -141,11 +137,13 @@ fn hook(values: &Values<'_>, ready: u64) -> Result<Pods, Error> {
     let of_chart = |since: [Number; 2]| values.is_before(since[usize::from(values.chart.is_valkey)]);
     let grace = u64::from(values.number("/terminationGracePeriodSeconds", 30)?) * 1_000;
     let waits = ["/sentinel/redisShutdownWaitFailover", "/sentinel/valkeyShutdownWaitFailover"];
+    let (waits, has_hook) =
+        (waits.map(|path| values.stays_on(path)), values.stays_on("/sentinel/preStop/enabled"));
     let failover = if of_chart(HOOK_SINCE) {
         HookFailover::Killed(grace)
-    } else if !waits.iter().all(|at| values.stays_on(at)) {
+    } else if waits.contains(&false) {
         HookFailover::Missed(NO_HOOK)
-    } else if !values.stays_on("/sentinel/preStop/enabled") {
+    } else if !has_hook {
         HookFailover::Missed(ASKS_IN_VAIN)
     } else {
         HookFailover::Paused(PAUSE_MS)

@@ -26,8 +26,8 @@ pub(super) struct Chart {
     pub is_valkey: bool,
 }
 
-/// Its values have nothing in common with those of the others.
-pub(super) const MEMGRAPH: &str = "memgraph-high-availability";
+/// Their values have nothing in common with those of the others.
+pub(super) const MEMGRAPH: [&str; 2] = ["memgraph-high-availability", "memgraph"];
 
 /// The more popular ones first: they are meant where the values fit several.
 const CHARTS: [Chart; 8] = [
@@ -53,6 +53,17 @@ const fn chart(kind: Kind, name: &'static str, release: &'static str, installs: 
 }
 
 impl Kind {
+    /// Returns the reviewed lists of the values that its reader does not need.
+    pub fn rules(self) -> [&'static str; 2] {
+        let own = match self {
+            Kind::Bitnami | Kind::BitnamiCluster => include_str!("../../../rules/bitnami.txt"),
+            Kind::CloudPirates => include_str!("../../../rules/cloudpirates.txt"),
+            Kind::RedisHa => include_str!("../../../rules/redis-ha.txt"),
+            Kind::Valkey => include_str!("../../../rules/valkey.txt"),
+        };
+        [include_str!("../../../rules/charts.txt"), own]
+    }
+
     /// Names of values, with those below them where several charts have the first one.
     fn names(self) -> &'static str {
         match self {
@@ -197,12 +208,15 @@ pub(crate) fn parse(text: &str) -> Result<Named, String> {
         _ => (text, None),
     };
     let named = Named { name: name.to_owned(), release };
-    let names: Vec<&str> = CHARTS.iter().map(|chart| chart.name).chain([MEMGRAPH]).collect();
+    let names: Vec<&str> = CHARTS.iter().map(|chart| chart.name).chain(MEMGRAPH).collect();
     if !names.contains(&name) {
         let mut names = names;
         names.sort_unstable();
         names.dedup();
-        return Err(format!("only these charts are known: {}", names.join(", ")));
+        return Err(format!(
+            "only these charts are known: {}; for another, give the output of `helm template`",
+            names.join(", ")
+        ));
     }
     Ok(named)
 }

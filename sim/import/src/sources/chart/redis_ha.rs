@@ -1,23 +1,18 @@
 //! DandyDeveloper's chart redis-ha, whose options stand in mappings.
 
-use super::values::Values;
+use super::values::{Values, text_lines};
 use crate::deployment::Deployment;
-use crate::deployment::pods::{HookFailover, NEW_POD_MS, Pods};
-use crate::deployment::release::Release;
+use crate::deployment::pods::{ASKS_IN_VAIN, HookFailover, NEW_POD_MS, NO_HOOK, Pods, UNPAUSED_HOOK_MS};
 use crate::error::Error;
+use crate::redis::line::Line;
+use crate::redis::release::Release;
 use crate::redis::sides::of_sentinel;
-use crate::redis::source::Line;
 use crate::sources::haproxy;
 use firedrill_reports::text::plural;
-use serde_json::{Map, Value, json};
+use serde_json::json;
 
-/// `trigger-failover-if-master.sh` asks the sentinel of its own pod. Kubernetes ends all containers of a pod together, and only a hook of
-/// its own keeps the sentinel there (issues 207 and 375 of the charts).
-const ASKS_IN_VAIN: &str =
-    "the preStop hook moves no role, because the sentinel that it asks ends at the same time";
-
-/// Until that hook sees its own server as a replica, which a sentinel makes of it some ten seconds after the failover.
-const HOOK_MS: u64 = 12_000;
+/// The script of the chart's own preStop hook.
+const HOOK: &str = "trigger-failover-if-master.sh";
 
 /// `find_master` of `config-init.sh` pings the primary that the sentinels name three times: at once, 4 s later and 5 s after that. If another
 /// one was promoted meanwhile, it writes the address that it had first into the server's file, which is the pod's own.
@@ -37,9 +32,10 @@ pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deploy
     let mut lines = servers(values)?;
     lines.extend(sentinels(values)?);
     let probes = [("/redis/readinessProbe", [30, 15, 1]), ("/sentinel/readinessProbe", [30, 15, 3])];
-    let waits = values.values.pointer("/sentinel/lifecycle/preStop").is_some();
+    let failover = hook(values);
+    let waits = matches!(failover, HookFailover::Unpaused(_));
     let pods = Pods {
-        failover: if waits { HookFailover::Unpaused(HOOK_MS) } else { HookFailover::Missed(ASKS_IN_VAIN) },
+        failover,
         // `redis-ha-announce-service.yaml`.
         keeps_address: true,
         ..Pods::without_hook(values.ready_after_ms(&probes, "/redis/minReadySeconds")?)
@@ -51,8 +47,10 @@ pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deploy
     }
     if values.is_on("/haproxy/enabled") {
         proxy(values, &mut found)?;
+    } else {
+        values.at("/haproxy").ignore("the chart starts no proxy");
     }
-    let is_kept = values.stays_on("/persistentVolume/enabled") || values.text("/hostPath/path").is_some();
+    let is_kept = values.is_on("/hostPath/path") | values.stays_on("/persistentVolume/enabled");
     Ok(found.on_volumes(is_kept))
 }
 
@@ -68,44 +66,84 @@ fn after_the_loss(values: &Values<'_>, pods: Pods, detection: u64) -> Result<Pod
     Ok(Pods { primary_back_ms: NEW_POD_MS + LAST_PING_MS, follows_itself_ms: Some(fixed), ..pods })
 }
 
-fn servers(values: &Values<'_>) -> Result<Vec<Line>, Error> {
-    let custom = values.text("/redis/customConfig");
-    if custom.is_some() {
-        return values.options(&[custom]);
+/// Returns what becomes of the primary's role when its pod ends. The user's `lifecycle` is merged into the chart's.
+fn hook(values: &Values<'_>) -> HookFailover {
+    let command = values.at("/redis/lifecycle/preStop/exec/command");
+    let is_removed =
+        ["/redis/lifecycle", "/redis/lifecycle/preStop"].iter().any(|path| values.at(path).is_null());
+    let is_replaced = command.exists() && !command.texts().iter().any(|word| word.contains(HOOK));
+    if is_replaced {
+        command.reject("only the chart's own hook is known; give the output of `helm template` instead");
     }
-    let defaults = "save 900 1\nmin-replicas-to-write 1\nmin-replicas-max-lag 5";
-    let mut lines = values.options(&[Some(defaults.to_owned())])?;
-    let own = values.values.pointer("/redis/config").and_then(Value::as_object);
-    for name in own.into_iter().flat_map(Map::keys) {
-        let at = format!("/redis/config/{name}");
-        let given = values.list(&at).or_else(|| values.text(&at).map(|value| vec![value]));
-        lines.retain(|Line(words)| words[0] != *name);
-        for value in given.unwrap_or_else(|| vec![String::new()]) {
-            let value = if value.is_empty() { "''" } else { &value };
-            lines.extend(values.options(&[Some(format!("{name} {value}"))])?);
+    let of_sentinel = values.at("/sentinel/lifecycle/preStop");
+    of_sentinel.ignore("any hook keeps the sentinel alive while the server's hook asks it");
+    match (is_removed || is_replaced, of_sentinel.is_map()) {
+        (true, _) => HookFailover::Missed(NO_HOOK),
+        (false, true) => HookFailover::Unpaused(UNPAUSED_HOOK_MS),
+        (false, false) => HookFailover::Missed(ASKS_IN_VAIN),
+    }
+}
+
+fn servers(values: &Values<'_>) -> Result<Vec<Line>, Error> {
+    if values.is_on("/redis/customConfig") {
+        ["/redis/config", "/redis/disableCommands"]
+            .iter()
+            .for_each(|path| values.at(path).ignore("`customConfig` replaces it"));
+        return values.options("/redis/customConfig", &[]);
+    }
+    let mut lines =
+        Vec::from(["save 900 1", "min-replicas-to-write 1", "min-replicas-max-lag 5"].map(Line::of));
+    for (name, value) in values.at("/redis/config").fields() {
+        lines.retain(|line| line.entry.is_some() || line[0] != name);
+        for value in if value.is_list() { value.items().collect() } else { vec![value] } {
+            lines.extend(values.option(name, value)?);
         }
     }
-    lines.extend(values.disabled("/redis/disableCommands"));
+    lines.extend(values.disabled("/redis/disableCommands")?);
     Ok(lines)
 }
 
 fn sentinels(values: &Values<'_>) -> Result<Vec<Line>, Error> {
-    let custom = values.text("/sentinel/customConfig").filter(|custom| !custom.is_empty());
-    if custom.is_none() {
-        return values.sentinels([
-            ("down-after-milliseconds", "/sentinel/config/down-after-milliseconds", 10_000),
-            ("failover-timeout", "/sentinel/config/failover-timeout", 180_000),
-            ("parallel-syncs", "/sentinel/config/parallel-syncs", 5),
-        ]);
+    let config = values.at("/sentinel/config");
+    if values.is_on("/sentinel/customConfig") {
+        config.ignore("`customConfig` replaces it");
+        // The start script adds the line that names the primary.
+        return Ok([
+            values.sentinels("/redis/masterGroupName", &[])?,
+            of_sentinel(values.options("/sentinel/customConfig", &[])?),
+        ]
+        .concat());
     }
-    // The start script adds the line that names the primary.
-    let quorum = values.number("/sentinel/quorum", 2)?;
-    let group = values.text("/redis/masterGroupName").unwrap_or_else(|| "mymaster".to_owned());
-    values.options(&[Some(format!("sentinel monitor {group} chart 6379 {quorum}")), custom]).map(of_sentinel)
+    let known = [
+        ("down-after-milliseconds", "/sentinel/config/down-after-milliseconds", 10_000),
+        ("failover-timeout", "/sentinel/config/failover-timeout", 180_000),
+        ("parallel-syncs", "/sentinel/config/parallel-syncs", 5),
+    ];
+    let mut lines = values.sentinels("/redis/masterGroupName", &known)?;
+    let group = lines[0][2].clone();
+    for (name, value) in config.fields().filter(|(name, _)| known.iter().all(|(option, ..)| option != name)) {
+        let option = if name == "maxclients" { name.to_owned() } else { format!("sentinel {name} {group}") };
+        lines.extend(of_sentinel(values.option(&option, value)?));
+    }
+    let names = [
+        ("/sentinel/resolveHostnames", "sentinel resolve-hostnames yes"),
+        ("/sentinel/announceHostnames", "sentinel announce-hostnames yes"),
+    ];
+    lines.extend(names.iter().filter(|(path, _)| values.is_on(path)).map(|(_, line)| Line::of(line)));
+    Ok(lines)
 }
 
 /// HAProxy between clients and servers, as `config-haproxy.cfg` has it.
 fn proxy(values: &Values<'_>, found: &mut Deployment) -> Result<(), Error> {
+    let custom = values.at("/haproxy/customConfig");
+    if !custom.is_empty() {
+        if !haproxy::apply_text(values.ledger, &text_lines(custom), found)? {
+            custom.reject("no section in it leads to the servers");
+        }
+        values.at("/haproxy").ignore("`customConfig` replaces the proxy's configuration");
+        return Ok(());
+    }
+    custom.mark_used();
     let time = |pointer: &str, default: &str| {
         let text = values.text(pointer).unwrap_or_else(|| default.to_owned());
         haproxy::time(&text).unwrap_or(text)
@@ -125,6 +163,7 @@ fn proxy(values: &Values<'_>, found: &mut Deployment) -> Result<(), Error> {
         "timeout connect": time("/haproxy/timeout/connect", "4s"),
         "timeout client": time("/haproxy/timeout/client", "330s"),
         "timeout server": time("/haproxy/timeout/server", "330s"),
+        "timeout tunnel": time("/haproxy/timeout/tunnel", "1h"),
     }});
     haproxy::keep_connections(found);
     Ok(())

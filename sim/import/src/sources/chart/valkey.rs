@@ -3,22 +3,26 @@
 use super::values::Values;
 use crate::deployment::Deployment;
 use crate::deployment::pods::Pods;
-use crate::deployment::release::Release;
 use crate::error::Error;
+use crate::redis::line::Line;
+use crate::redis::release::Release;
 
 /// The first try of its probe comes before the server listens, and the second one so much later.
 const READY_AFTER_MS: u64 = 10_000;
 
 pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deployment, Error> {
-    let mut lines = values.options(&[values.text("/valkeyConfig")])?;
+    let mut lines = Vec::new();
     let is_replicated = values.is_on("/replica/enabled");
-    if is_replicated {
-        let least = values.number("/replica/minReplicasToWrite", 0)?;
+    let least = values.number("/replica/minReplicasToWrite", 0)?;
+    if is_replicated && least > 0 {
         let lag = values.number("/replica/minReplicasMaxLag", 10)?;
         lines.extend(
-            values.options(&[Some(format!("min-replicas-to-write {least}\nmin-replicas-max-lag {lag}"))])?,
+            [format!("min-replicas-to-write {least}"), format!("min-replicas-max-lag {lag}")]
+                .map(|text| Line::of(&text)),
         );
     }
+    // The user's options come last, so they count.
+    lines.extend(values.options("/valkeyConfig", &[])?);
     let replicas = if is_replicated { values.count("/replica/replicas", 2)? } else { 0 };
     let pods = Pods::behind_service(READY_AFTER_MS);
     let found = values.unwatched(lines, release, replicas, (pods, "startupProbe.periodSeconds"))?;

@@ -1,27 +1,27 @@
 //! The values of a chart: which were given, what was asked for, and options of the servers among them.
 
+use super::bitnami_older;
 use super::known::{Chart, Kind};
+use crate::containers::files::Chunk;
 use crate::deployment::known_bugs::Number;
-use crate::deployment::pods::{HookFailover, Pods};
-use crate::deployment::release::Release;
-use crate::deployment::{Deployment, Nodes, millis};
+use crate::deployment::pods::{Pods, READY_AFTER_MAX_S};
+use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;
-use crate::redis::source::{Line, options, words};
-use crate::sources::compose::on_command_line;
+use crate::formats::yaml::Cursor;
+use crate::input::Ledger;
+use crate::redis::conf::{self, TextLine};
+use crate::redis::line::{Line, Origin};
+use crate::redis::release::Release;
 use crate::sources::haproxy;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::path::Path;
-
-/// No deployment has more.
-const PODS_MAX: u32 = 1_000;
-
-/// A drill does not wait longer for a pod.
-const READY_AFTER_MAX_S: u64 = 600;
 
 /// Wrong letters in the path of a misspelt value.
 const SLIPS_MAX: usize = 2;
+
+/// Only this many unread values are compared with the names of the chart.
+const MISSPELT_MAX: usize = 1_000;
 
 /// A warning names so many values at most.
 const NAMED_MAX: usize = 3;
@@ -30,104 +30,137 @@ const NAMED_MAX: usize = 3;
 const COPIED_MIN: usize = 20;
 
 pub(super) struct Values<'v> {
-    pub values: &'v Value,
-    pub path: &'v Path,
+    pub ledger: &'v Ledger,
+    pub root: Cursor<'v>,
     pub chart: Chart,
     /// The release of the chart, if it was named.
     pub named: Option<Number>,
-    /// The values that were looked for.
+    /// Whether the values have the names of Bitnami's chart before 14.0.0.
+    pub has_old_names: bool,
+    /// The paths that were looked for.
     pub asked: RefCell<BTreeSet<String>>,
 }
 
-impl Values<'_> {
+impl<'v> Values<'v> {
     /// Whether the chart was said to be older than this release.
     pub fn is_before(&self, release: Number) -> bool {
         self.named.is_some_and(|named| named < release)
     }
 
-    /// Values that no chart reads, each a slip away from one that was looked for and is not there. Helm ignores them in silence.
-    pub fn misspelt(&self) -> Vec<String> {
+    /// Returns the value at a path such as `/sentinel/quorum`.
+    pub fn at(&self, path: &str) -> Cursor<'v> {
+        self.asked.borrow_mut().insert(path.to_owned());
+        self.root.at(&if self.has_old_names { bitnami_older::old_path(path) } else { path.to_owned() })
+    }
+
+    /// Explains each unread value that is one slip away from a missing one. Helm ignores such values in silence.
+    pub fn explain_misspelt(&self) {
         let asked = self.asked.borrow();
-        let absent: Vec<&String> = asked.iter().filter(|at| self.values.pointer(at).is_none()).collect();
+        let absent: Vec<&String> = asked.iter().filter(|path| !self.root.at(path).exists()).collect();
         let mut given = Vec::new();
-        pointers(self.values, "", &mut given);
-        given.retain(|at| !asked.contains(at));
-        let meant = |at: &String| {
-            absent
-                .iter()
-                .find(|name| strsim::damerau_levenshtein(at, name) <= SLIPS_MAX)
-                .map(|name| dotted(name))
-        };
-        let told = |at: &String| Some(format!("{} (did you mean {}?)", dotted(at), meant(at)?));
-        given.iter().filter_map(told).collect()
-    }
-
-    /// The value at a path; helm takes numbers and texts alike.
-    pub fn text(&self, pointer: &str) -> Option<String> {
-        self.asked.borrow_mut().insert(pointer.to_owned());
-        text(self.values.pointer(pointer)?)
-    }
-
-    /// The texts of a list.
-    pub fn list(&self, pointer: &str) -> Option<Vec<String>> {
-        self.asked.borrow_mut().insert(pointer.to_owned());
-        Some(self.values.pointer(pointer)?.as_array()?.iter().filter_map(text).collect())
-    }
-
-    pub fn number(&self, pointer: &str, default: u32) -> Result<u32, Error> {
-        let Some(text) = self.text(pointer) else { return Ok(default) };
-        text.parse().map_err(|_| {
-            let name = dotted(pointer);
-            Error::BadInput(format!("{}: {name}: `{text}` is not a number", self.path.display()))
-        })
-    }
-
-    /// How many pods.
-    pub fn count(&self, pointer: &str, default: u32) -> Result<u32, Error> {
-        let count = self.number(pointer, default)?;
-        if count > PODS_MAX {
-            return Err(Error::BadInput(format!("{}: {count} are more than {PODS_MAX}", dotted(pointer))));
+        leaves(self.root, "", &mut given);
+        let unread = given.iter().filter(|(_, value)| value.entry().is_some_and(|entry| !entry.is_marked()));
+        for (path, value) in unread.take(MISSPELT_MAX) {
+            let is_near = |name: &&&String| {
+                name.len().abs_diff(path.len()) <= SLIPS_MAX
+                    && strsim::damerau_levenshtein(path, name) <= SLIPS_MAX
+            };
+            if let Some(meant) = absent.iter().find(is_near) {
+                value.reject(&format!("the chart has no such value; did you mean {}?", dotted(meant)));
+            }
         }
-        Ok(count)
     }
 
-    pub fn is_on(&self, pointer: &str) -> bool {
-        // As YAML 1.1 has it, which Helm reads.
-        self.text(pointer).is_some_and(|text| ["true", "yes", "on"].contains(&text.to_lowercase().as_str()))
+    /// Takes a value as a template prints it. Helm reads `yes` and `no` without quotes as booleans.
+    pub fn text(&self, path: &str) -> Option<String> {
+        printed(self.at(path))
     }
 
-    /// Whether nothing turns this off that is on by default.
-    pub fn stays_on(&self, pointer: &str) -> bool {
-        self.text(pointer).is_none() || self.is_on(pointer)
+    /// Takes a list of texts.
+    pub fn list(&self, path: &str) -> Option<Vec<String>> {
+        let list = self.at(path);
+        (list.is_list() || list.is_null()).then(|| list.texts())
     }
 
-    /// Options of the servers that stand in values as text.
-    pub fn options(&self, texts: &[Option<String>]) -> Result<Vec<Line>, Error> {
-        let texts: Vec<&str> = texts.iter().flatten().map(String::as_str).collect();
-        options(&texts.join("\n"), self.path)
+    pub fn number(&self, path: &str, default: u32) -> Result<u32, Error> {
+        Ok(self.or_default(path).number()?.unwrap_or(default))
     }
 
-    /// `disableCommands`: commands without a name.
-    pub fn disabled(&self, pointer: &str) -> Vec<Line> {
-        let all = self.list(pointer).unwrap_or_else(|| vec!["FLUSHDB".to_owned(), "FLUSHALL".to_owned()]);
-        all.into_iter()
-            .map(|command| Line(vec!["rename-command".to_owned(), command, String::new()]))
+    /// Takes a number of pods.
+    pub fn count(&self, path: &str, default: u32) -> Result<u32, Error> {
+        Ok(self.or_default(path).count()?.unwrap_or(default))
+    }
+
+    /// Returns a value that the templates cannot do without.
+    fn or_default(&self, path: &str) -> Cursor<'v> {
+        let value = self.at(path);
+        if value.is_null() {
+            value.reject("`null` removes the chart's default, and the chart then writes no value");
+        }
+        value
+    }
+
+    pub fn is_on(&self, path: &str) -> bool {
+        self.at(path).switch().unwrap_or(false)
+    }
+
+    /// Whether nothing turns off a switch that is on by default.
+    pub fn stays_on(&self, path: &str) -> bool {
+        self.at(path).switch().unwrap_or(true)
+    }
+
+    /// Takes configuration lines. `default` is the chart's own text, which any given value replaces, even `null`.
+    pub fn options(&self, path: &str, default: &[&str]) -> Result<Vec<Line>, Error> {
+        let value = self.at(path);
+        if !value.exists() {
+            return Ok(default.iter().map(|text| Line::of(text)).collect());
+        }
+        let texts = if value.is_list() { value.items().collect() } else { vec![value] };
+        self.parse(&texts.into_iter().flat_map(text_lines).collect::<Vec<_>>())
+    }
+
+    /// Takes a value that the chart writes behind the name of an option.
+    pub fn option(&self, name: &str, value: Cursor<'_>) -> Result<Vec<Line>, Error> {
+        let Some(text) = printed(value) else { return Ok(Vec::new()) };
+        let text = format!("{name} {}", if text.is_empty() { "''" } else { &text });
+        self.parse(&conf::text_lines(&text, &value.place(), false))
+    }
+
+    fn parse(&self, lines: &[TextLine]) -> Result<Vec<Line>, Error> {
+        conf::parse(self.ledger, lines, &|_, _| Ok(None))
+    }
+
+    /// Takes `disableCommands`, a list of commands that get no name.
+    pub fn disabled(&self, path: &str) -> Result<Vec<Line>, Error> {
+        let place = self.at(path).place();
+        // Old releases have the commands in one text.
+        let given =
+            self.list(path).or_else(|| Some(self.text(path)?.split(',').map(str::to_owned).collect()));
+        let line = |command: &str| vec!["rename-command".to_owned(), command.to_owned(), String::new()];
+        match given {
+            Some(all) => all
+                .iter()
+                .filter(|name| !name.is_empty())
+                .map(|name| Line::read(self.ledger, place.clone(), line(name), Origin::Written))
+                .collect(),
+            None => Ok(["FLUSHDB", "FLUSHALL"].map(|command| Line::new(line(command))).into()),
+        }
+    }
+
+    /// Takes `extraFlags`, options on the command line, which count more than those in files.
+    pub fn flags(&self, path: &str) -> Result<Vec<Line>, Error> {
+        let arguments: Vec<TextLine> =
+            self.at(path).items().filter_map(Chunk::take).map(|word| word.as_line()).collect();
+        self.parse(&conf::from_arguments(&arguments))
+    }
+
+    /// Takes the password of servers and clients, if it is among the values.
+    pub fn password(&self, path: &str) -> Vec<Line> {
+        let password = self.text(path).filter(|password| !password.is_empty());
+        password
+            .iter()
+            .flat_map(|password| ["requirepass", "masterauth"].map(|option| Line::new([option, password])))
             .collect()
-    }
-
-    /// `extraFlags`: options on the command line, which count more than those in files.
-    pub fn flags(&self, pointer: &str) -> Vec<Line> {
-        let all = self.list(pointer).unwrap_or_default().join(" ");
-        on_command_line(&words(&all).unwrap_or_default())
-    }
-
-    /// The password of servers and clients, if it is among the values.
-    pub fn password(&self, pointer: &str) -> Vec<Line> {
-        let password = self.text(pointer).filter(|password| !password.is_empty());
-        let lines = |password: String| {
-            ["requirepass", "masterauth"].map(|option| Line(vec![option.to_owned(), password.clone()]))
-        };
-        password.map(lines).into_iter().flatten().collect()
     }
 
     /// From a pod's start to the moment when it is ready, at the earliest. Each of its containers has a probe; of that the chart's
@@ -140,22 +173,37 @@ impl Values<'_> {
             }
             let number =
                 |name: &str, default| self.number(&format!("{probe}/{name}"), default).map(u64::from);
+            let startup = probe.replace("readinessProbe", "startupProbe");
+            if self.is_on(&format!("{startup}/enabled")) {
+                after = after.max(u64::from(self.number(&format!("{startup}/initialDelaySeconds"), 0)?));
+            }
             let again = number("successThreshold", *successes)?.saturating_sub(1);
-            after =
-                after.max(number("initialDelaySeconds", *delay)? + again * number("periodSeconds", *period)?);
+            after = after.max(
+                number("initialDelaySeconds", *delay)?
+                    + (again * number("periodSeconds", *period)?).min(READY_AFTER_MAX_S),
+            );
         }
         Ok((after + u64::from(self.number(least, 0)?)).min(READY_AFTER_MAX_S) * 1_000)
     }
 
-    /// The group that the sentinels watch, with these options: where each stands, and the chart's default.
-    pub fn sentinels(&self, options: [(&str, &str, u32); 3]) -> Result<Vec<Line>, Error> {
-        let line = |words: &[&str]| Line(words.iter().map(|word| (*word).to_owned()).collect());
+    /// Returns the group that the sentinels watch. `name` is the path of its name, and each option has its path and the chart's default.
+    pub fn sentinels(&self, name: &str, options: &[(&str, &str, u32)]) -> Result<Vec<Line>, Error> {
+        let group =
+            self.text(name).filter(|name| !name.contains("{{")).unwrap_or_else(|| "mymaster".to_owned());
         let quorum = self.number("/sentinel/quorum", 2)?.to_string();
-        let mut lines = vec![line(&["sentinel", "monitor", "mymaster", "chart", "6379", &quorum])];
-        for (option, pointer, default) in options {
-            lines.push(line(&["sentinel", option, "mymaster", &self.number(pointer, default)?.to_string()]));
+        let mut all = vec![("/sentinel/quorum", vec!["monitor", &group, "chart", "6379"], quorum)];
+        for (option, path, default) in options {
+            all.push((path, vec![option, &group], self.number(path, *default)?.to_string()));
         }
-        Ok(lines)
+        let line = |(path, words, value): (&str, Vec<&str>, String)| {
+            let line = Line::new(["sentinel"].into_iter().chain(words).chain([&*value]));
+            if self.at(path).exists() {
+                Line::read(self.ledger, self.at(path).place(), line.to_vec(), Origin::Written)
+            } else {
+                Ok(line)
+            }
+        };
+        all.into_iter().map(line).collect()
     }
 
     /// Each pod has a server and a sentinel. Its start script asks the sentinels for the primary, and clients know these by the name of a
@@ -169,16 +217,10 @@ impl Values<'_> {
     ) -> Result<Deployment, Error> {
         let nodes =
             Nodes { replicas: count.saturating_sub(1), sentinels: count, together: true, ..Nodes::default() };
-        let mut found = Deployment { pods: Some(pods), ..Deployment::of(lines, release, Some(nodes))? };
-        if let HookFailover::Missed(why) = pods.failover {
-            found.assumed.push(why.to_owned());
-        }
-        let sentinel = &mut found.system["sentinel"];
-        sentinel["data"]["start_script"] = json!(script);
-        if !pods.keeps_address && sentinel["announce-hostnames"] != true {
-            sentinel["client"]["sentinels_by_name"] = json!(true);
-            let repaired_after_ms = millis(sentinel.get("failover-timeout")).unwrap_or(0);
-            found.pods = Some(Pods { repaired_after_ms, ..pods });
+        let mut found = Deployment::of(lines, release, Some(nodes))?;
+        if found.has_sentinels() {
+            found.under_sentinels(pods, Some(script));
+            found.start_script = Some("the chart's start script".to_owned());
         }
         Ok(found)
     }
@@ -192,11 +234,8 @@ impl Values<'_> {
         (pods, probe): (Pods, &str),
     ) -> Result<Deployment, Error> {
         let nodes = Nodes { replicas, ..Nodes::default() };
-        let mut found = Deployment { pods: Some(pods), ..Deployment::of(lines, release, Some(nodes))? };
-        let ready = pods.unseen_ms() / 1_000;
-        found.assumed.push(format!(
-            "clients dial the Service of the primary, which leads to its pod only when that is ready: {ready} s after each start ({probe})"
-        ));
+        let mut found = Deployment::of(lines, release, Some(nodes))?;
+        found.behind_service(pods, probe);
         if let Some(ignored) = self.ignored_sentinels() {
             found.warnings.push(ignored);
         }
@@ -206,8 +245,10 @@ impl Values<'_> {
     /// Values of sentinels that the chart does not start. In a copy of all its defaults they mean nothing.
     fn ignored_sentinels(&self) -> Option<String> {
         let mut given = Vec::new();
-        pointers(self.values.get("sentinel")?, "/sentinel", &mut given);
+        leaves(self.root.get("sentinel"), "/sentinel", &mut given);
+        let mut given: Vec<String> = given.into_iter().map(|(path, _)| path).collect();
         let is_on = self.is_on("/sentinel/enabled");
+        self.root.get("sentinel").ignore("the chart starts no sentinels");
         given.retain(|at| at != "/sentinel/enabled");
         if given.len() > COPIED_MIN || given.is_empty() && !is_on {
             return None;
@@ -222,27 +263,16 @@ impl Values<'_> {
         Some(format!("{why}{and}{}: no replica is promoted", names.join(", ")))
     }
 
-    /// Says what these values change that is not simulated: each with its consequence, if it is set.
-    pub fn say_unread(&self, found: &mut Deployment, values: &[(&str, &str)]) {
-        for (pointer, comes) in values {
-            self.asked.borrow_mut().insert((*pointer).to_owned());
-            let is_set = self.values.pointer(pointer).is_some_and(|value| match value {
-                Value::Bool(is_on) => *is_on,
-                Value::Null => false,
-                Value::String(text) => !text.is_empty(),
-                Value::Array(all) => !all.is_empty(),
-                Value::Object(all) => !all.is_empty(),
-                Value::Number(_) => true,
-            });
-            if is_set {
-                found.cannot.push(format!("{} ({comes})", dotted(pointer)));
-            }
-        }
+    /// Lists the switches that are on and whose effect is known but not simulated, each with its consequence.
+    pub fn say_not_simulated(&self, found: &mut Deployment, switches: &[(&str, &str)]) {
+        let on = switches.iter().filter(|(path, _)| self.is_on(path));
+        found.cannot.extend(on.map(|(path, comes)| format!("{} ({comes})", dotted(path))));
     }
 }
 
 /// Clients dial a Service of the primary, which changes so many seconds after a failover.
 pub(super) fn dial_service(found: &mut Deployment, how: &str, after_s: u64) {
+    let after_s = after_s.min(READY_AFTER_MAX_S);
     let sentinel = &mut found.system["sentinel"];
     sentinel["client"]["finds_primary_by"] = json!("name");
     sentinel["client-reconfig-script"] = json!({ "takes": format!("{after_s}s"), "moves_name": true });
@@ -270,20 +300,28 @@ pub(super) fn dotted(pointer: &str) -> String {
     pointer[1..].replace('/', ".")
 }
 
-fn text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Null => None,
-        value => Some(value.to_string()),
-    }
+fn printed(value: Cursor<'_>) -> Option<String> {
+    let text = value.text()?;
+    let typed = value.peek_json();
+    Some(if typed.is_string() { text.to_owned() } else { typed.to_string() })
 }
 
-/// The paths of all single values, as JSON pointers.
-fn pointers(value: &Value, at: &str, found: &mut Vec<String>) {
-    match value {
-        Value::Object(fields) => {
-            fields.iter().for_each(|(name, value)| pointers(value, &format!("{at}/{name}"), found));
-        }
-        _ => found.push(at.to_owned()),
+/// Takes the lines of a text.
+pub(super) fn text_lines(value: Cursor<'_>) -> Vec<TextLine> {
+    conf::text_lines(
+        &crate::input::text::with_line_feeds(value.text().unwrap_or_default()),
+        &value.text_place(),
+        value.is_block(),
+    )
+}
+
+/// Collects all values that are no mappings, with their paths.
+fn leaves<'v>(value: Cursor<'v>, path: &str, found: &mut Vec<(String, Cursor<'v>)>) {
+    if value.is_map() {
+        value.fields().for_each(|(name, value)| {
+            leaves(value, &format!("{path}/{}", name.get(..name.len().min(80)).unwrap_or_default()), found)
+        });
+    } else if value.exists() {
+        found.push((path.to_owned(), value));
     }
 }

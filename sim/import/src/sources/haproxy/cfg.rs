@@ -104,6 +104,11 @@ pub(super) fn sections(text: &str) -> Option<Vec<Section>> {
     Some(found)
 }
 
+/// Whether a line begins a section.
+pub(super) fn begins_section(line: &str) -> bool {
+    line.split_whitespace().next().is_some_and(|word| SECTIONS.contains(&word))
+}
+
 /// The lines that a `server-template` stands for; others as they are.
 fn servers(line: Vec<String>) -> Vec<Vec<String>> {
     let [word, prefix, range, rest @ ..] = line.as_slice() else { return vec![line] };
@@ -125,7 +130,7 @@ fn keep(section: Option<Section>, defaults: &mut Vec<Section>, found: &mut Vec<S
 }
 
 /// The words of a line: `\ ` is a space in a word, quotes join words, and `#` begins a comment. Other escapes stay, as `\r\n` in checks.
-fn words(line: &str) -> Vec<String> {
+pub(super) fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let (mut word, mut quote) = (None::<String>, None);
     let mut chars = line.chars().peekable();

@@ -3,10 +3,12 @@
 //! Coordinators send clients to registered names. The chart (`cluster-setup.yaml`) registers an external one only if an annotation for
 //! external-dns tells it; else the one that Kubernetes gives, which means nothing elsewhere.
 
+use super::chart::Values;
 use crate::deployment::Deployment;
 use crate::deployment::known_bugs::Number;
 use crate::error::Error;
-use serde_json::{Map, Value, json};
+use crate::formats::yaml::Cursor;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 const HOSTNAME: &str = "external-dns.alpha.kubernetes.io/hostname";
@@ -53,10 +55,9 @@ const INTERNAL_NAME: &str = "coordinator 1 tells clients its internal name, what
     Kubernetes drivers can fail when their routing table expires, after 5 minutes, or when MAIN changes";
 
 /// Writes the names into the system, and says what follows. `release`: of the image.
-pub(crate) fn apply(
-    values: &Value,
+pub(super) fn apply(
+    values: Values<'_>,
     release: Option<Number>,
-    system: &mut Map<String, Value>,
     found: &mut Deployment,
 ) -> Result<(), Error> {
     let (data, coordinators) = (way(values, DATA)?, way(values, COORDINATORS)?);
@@ -100,13 +101,14 @@ pub(crate) fn apply(
         names["self_bolt_address"] = json!("hostname");
         found.warnings.push(INTERNAL_NAME.to_owned());
     }
-    system.insert("names".to_owned(), names);
+    let system = &mut found.system["memgraph"];
+    system["names"] = names;
     if shared {
-        system.insert("service".to_owned(), probe(values));
+        system["service"] = probe(values)?;
     }
     if coordinators == Way::Closed {
         let count = system["coordinators"].as_u64().unwrap_or_default();
-        system.insert("policies".to_owned(), refused_outside(count));
+        system["policies"] = refused_outside(count);
     }
     found.warnings.extend(consequence(coordinators, data_named, coordinators_named));
     Ok(())
@@ -138,10 +140,10 @@ fn consequence(coordinators: Way, data: bool, by_table: bool) -> Option<String> 
     }
 }
 
-fn way(values: &Value, tier: Tier) -> Result<Way, Error> {
-    let config = &values["externalAccessConfig"];
-    let service = |tier: Tier| config[tier.0]["serviceType"].as_str().unwrap_or_default();
-    let gateway = config["gateway"]["enabled"] == true;
+fn way(values: Values<'_>, tier: Tier) -> Result<Way, Error> {
+    let config = values.at("externalAccessConfig");
+    let service = |tier: Tier| config.get(tier.0).get("serviceType").text().unwrap_or_default();
+    let gateway = config.at("gateway/enabled").switch() == Some(true);
     let refused =
         |why: String| Err(Error::BadInput(format!("externalAccessConfig: {why}, and Helm refuses it")));
     if gateway && !service(DATA).is_empty() && !service(COORDINATORS).is_empty() {
@@ -161,26 +163,26 @@ fn way(values: &Value, tier: Tier) -> Result<Way, Error> {
 }
 
 /// Whether annotations give these servers names outside of Kubernetes, and whether it is one name where each needs its own.
-fn hostname(values: &Value, tier: Tier, way: Way) -> (bool, bool) {
-    let config = &values["externalAccessConfig"];
-    let name = |annotations: &Value| {
-        annotations[HOSTNAME].as_str().filter(|name| !name.is_empty()).map(str::to_owned)
+fn hostname(values: Values<'_>, tier: Tier, way: Way) -> (bool, bool) {
+    let config = values.at("externalAccessConfig");
+    let name = |annotations: Cursor<'_>| {
+        annotations.get(HOSTNAME).text().filter(|name| !name.is_empty()).map(str::to_owned)
     };
-    let of_tier = |tier: Tier| name(&config[tier.0]["annotations"]);
+    let of_tier = |tier: Tier| name(config.get(tier.0).get("annotations"));
     let is_named = match way {
         Way::Closed | Way::NodePort => false,
         Way::CommonLoadBalancer => of_tier(tier).is_some(),
-        Way::Gateway => name(&config["gateway"]["annotations"]).is_some(),
+        Way::Gateway => name(config.at("gateway/annotations")).is_some(),
         // One controller for both kinds: the name of either leads to it.
-        Way::Ingress => [DATA, COORDINATORS]
-            .into_iter()
-            .any(|other| config[other.0]["serviceType"] == "IngressNginx" && of_tier(other).is_some()),
+        Way::Ingress => [DATA, COORDINATORS].into_iter().any(|other| {
+            config.get(other.0).get("serviceType").peek() == Some("IngressNginx") && of_tier(other).is_some()
+        }),
         Way::LoadBalancer if of_tier(tier).is_some() => return (true, true),
         // Each server has a load balancer of its own, so it needs a name of its own.
         Way::LoadBalancer => {
-            let servers = values[tier.1].as_array().map_or(&[][..], Vec::as_slice);
+            let servers = Vec::from_iter(values.at(tier.1).items());
             let names: BTreeSet<String> =
-                servers.iter().filter_map(|server| name(&server["externalAccessAnnotations"])).collect();
+                servers.iter().filter_map(|server| name(server.get("externalAccessAnnotations"))).collect();
             !servers.is_empty() && names.len() == servers.len()
         }
     };
@@ -188,12 +190,12 @@ fn hostname(values: &Value, tier: Tier, way: Way) -> (bool, bool) {
 }
 
 /// The readiness probe of coordinators, which decides where their common load balancer leads.
-fn probe(values: &Value) -> Value {
-    let own = &values["container"]["coordinators"]["readinessProbe"];
+fn probe(values: Values<'_>) -> Result<Value, Error> {
+    let own = values.at("container/coordinators/readinessProbe");
     let defaults = [("periodSeconds", 5), ("timeoutSeconds", 10), ("failureThreshold", 20)];
     defaults
-        .iter()
-        .map(|(name, value)| ((*name).to_owned(), json!(own[name].as_u64().unwrap_or(*value))))
+        .into_iter()
+        .map(|(name, default)| Ok((name, own.get(name).number()?.unwrap_or(default))))
         .collect()
 }
 
@@ -204,10 +206,13 @@ mod tests {
     fn of(config: Value, release: Number) -> (Value, Vec<String>) {
         let server = |name: &str| json!({ "externalAccessAnnotations": { HOSTNAME: name } });
         let values = json!({ "externalAccessConfig": config, "data": [server("a"), server("b")], "coordinators": [{}] });
-        let mut system = Map::from_iter([("coordinators".to_owned(), json!(3))]);
-        let mut found = Deployment::default();
-        apply(&values, Some(release), &mut system, &mut found).expect("Helm takes it");
-        (system.remove("names").unwrap_or_default(), found.warnings)
+        let documents =
+            crate::formats::yaml::documents(&Default::default(), &values.to_string(), &Default::default())
+                .expect("JSON is YAML");
+        let mut found =
+            Deployment { system: json!({ "memgraph": { "coordinators": 3 } }), ..Deployment::default() };
+        apply(Values(documents[0].cursor()), Some(release), &mut found).expect("Helm takes it");
+        (found.system["memgraph"]["names"].take(), found.warnings)
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Why a text is no YAML. Parsers name the place where they gave up, which is often far below the line that is wrong.
 
 /// What is wrong with the first line whose indentation cannot be right; `None` if that is not the cause.
-pub(crate) fn cause(text: &str) -> Option<String> {
+pub(super) fn cause(text: &str) -> Option<String> {
     // The indentations to which a line can go back.
     let mut open: Vec<usize> = Vec::new();
     let (mut begins, mut block) = (0, None);

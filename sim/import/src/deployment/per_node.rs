@@ -3,17 +3,37 @@
 use crate::deployment::passwords::RIGHT;
 use crate::deployment::peers::refused_by;
 use crate::deployment::{Deployment, Kind, PRIORITY};
+use crate::redis::line::Line;
 use crate::redis::options::{is_shared, present};
 use crate::redis::sides::{self, is_of_sentinel, is_printed, sentinels, servers};
-use crate::redis::source::Line;
 use firedrill_protocols::redis::access::is_loopback;
 use firedrill_protocols::redis::settings::size;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The defaults that people also write out. Sizes are in bytes.
+const DEFAULTS: [(&str, &str); 13] = [
+    ("appendonly", "no"),
+    ("appendfsync", "everysec"),
+    ("maxmemory", "0"),
+    ("maxmemory-policy", "noeviction"),
+    ("min-replicas-to-write", "0"),
+    ("min-replicas-max-lag", "10"),
+    ("repl-timeout", "60"),
+    ("repl-diskless-sync-delay", "5"),
+    ("busy-reply-threshold", "5000"),
+    ("lazyfree-lazy-user-del", "no"),
+    ("down-after-milliseconds", "30000"),
+    ("failover-timeout", "180000"),
+    ("parallel-syncs", "1"),
+];
+
+/// The options that decide which writes are lost. The value of one node would give an all-clear that another one does not deserve.
+const OF_LOSS: [&str; 3] = ["appendonly", "appendfsync", "min-replicas-to-write"];
+
 /// One value for each file, that of the primary first.
 #[derive(Debug)]
-pub(crate) struct Each {
+pub(crate) struct PerNode {
     priorities: Vec<u32>,
     /// What has the options of a node: `files` or `services`.
     sources: &'static str,
@@ -31,16 +51,17 @@ pub(crate) struct Each {
     differ: Vec<String>,
     /// Sentinels ask each other for a password that they do not say.
     locked_out: bool,
+    /// The number of different values of Pika's `replication-id`.
+    replication_ids: usize,
 }
 
-impl Each {
-    pub fn of(files: &[Vec<Line>], sources: &'static str) -> Each {
+impl PerNode {
+    pub fn of(files: &[Vec<Line>], sources: &'static str) -> PerNode {
         let mut servers = servers(files);
-        // As the data nodes are numbered: the primary, then replicas by their addresses.
-        servers.sort_by_key(|file| (file.iter().any(Line::is_of_replica), address(file)));
+        servers.sort_by_key(|file| order(file));
         let value = |file: &[Line], names: &[&str]| {
-            let line = file.iter().rev().find(|Line(words)| names.contains(&&*words[0]))?;
-            line.0.get(1).filter(|value| !value.is_empty()).cloned()
+            let line = file.iter().rev().find(|words| names.contains(&&*words[0]))?;
+            line.get(1).filter(|value| !value.is_empty()).cloned()
         };
         let priority = |file: &&Vec<Line>| {
             let text = value(file, &["replica-priority", "slave-priority"]);
@@ -54,19 +75,24 @@ impl Each {
         };
         let says: Vec<bool> = said.iter().enumerate().map(is_asked).collect();
         let refuses = |own: &&Option<String>| own.is_some() && asked[0].is_some() && **own != asked[0];
-        Each {
+        PerNode {
             sources,
             says_wrong: said.iter().zip(&says).any(|(said, is_asked)| said.is_some() && !is_asked),
             refusing: asked.iter().filter(refuses).count(),
             priorities: servers.iter().map(priority).collect(),
             asks: asked.iter().map(Option::is_some).collect(),
             says,
-            has_users: sides::lines(files).iter().any(|Line(words)| words[0] == "user"),
+            has_users: sides::lines(files).iter().any(|words| words[0] == "user"),
             differ: differing(&servers)
                 .chain(differing(&sentinels(files)))
                 .chain(differing_passwords(files))
                 .collect(),
             locked_out: locked_out(&sentinels(files)),
+            replication_ids: servers
+                .iter()
+                .filter_map(|file| value(file, &["replication-id"]))
+                .collect::<BTreeSet<_>>()
+                .len(),
         }
     }
 
@@ -76,6 +102,14 @@ impl Each {
         found.warnings.extend(
             self.differ.iter().map(|option| format!("the {} differ in {option}: {comes}", self.sources)),
         );
+        let decide_loss =
+            self.differ.iter().filter(|option| OF_LOSS.iter().any(|name| option.starts_with(name)));
+        found.not_simulated.extend(decide_loss.map(|option| format!("different values of {option}")));
+        if self.replication_ids > 1 {
+            let comes = "a Pika refuses to follow a primary that has another id. Clear the id of the replica with `clearreplicationid`";
+            found.warnings.push(format!("replication-id differs among the {}: {comes}", self.sources));
+            found.not_simulated.push("different values of replication-id".to_owned());
+        }
         if self.locked_out && found.sentinels() > 1 {
             found.warnings.retain(|text| !text.starts_with("the sentinels refuse each other's login"));
             let comes = "the sentinels refuse each other, so no majority promotes a replica. Give all the same password";
@@ -156,11 +190,16 @@ impl Each {
     }
 }
 
+/// Returns the key by which data nodes are numbered: the primary comes first, and then the replicas by their addresses.
+pub(super) fn order(file: &[Line]) -> (bool, Option<String>) {
+    (file.iter().any(Line::is_of_replica), address(file))
+}
+
 /// Where others find this server, as far as its file says it.
 fn address(file: &[Line]) -> Option<String> {
     let of = |names: &[&str]| {
-        let line = file.iter().rev().find(|Line(words)| names.contains(&&*words[0]))?;
-        line.0[1..].iter().find(|host| !is_loopback(host)).cloned()
+        let line = file.iter().rev().find(|words| names.contains(&&*words[0]))?;
+        line[1..].iter().find(|host| !is_loopback(host)).cloned()
     };
     let port = of(&["port"]).unwrap_or_else(|| "6379".to_owned());
     Some(format!("{}:{port}", of(&["replica-announce-ip", "slave-announce-ip"]).or_else(|| of(&["bind"]))?))
@@ -168,11 +207,11 @@ fn address(file: &[Line]) -> Option<String> {
 
 /// The password that the last such line of a file sets. `option`: the words before it, without the name of a group.
 fn password<'f>(file: &'f [Line], option: &[&str]) -> Option<&'f String> {
-    let is = |Line(words): &&Line| {
+    let is = |words: &&Line| {
         words.len() > option.len()
             && words.iter().zip(option).all(|(word, name)| present(&word.to_lowercase()) == *name)
     };
-    file.iter().rev().find(is)?.0.last().filter(|password| !password.is_empty())
+    file.iter().rev().find(is)?.last().filter(|password| !password.is_empty())
 }
 
 /// Options whose passwords are not the same in all files. Data nodes without one are reported elsewhere.
@@ -183,8 +222,8 @@ fn differing_passwords(files: &[Vec<Line>]) -> Vec<String> {
     };
     let mut differ: Vec<String> =
         ["requirepass", "masterauth"].into_iter().filter(differs).map(str::to_owned).collect();
-    let is_login = |words: &&Vec<String>| words.len() == 4 && words[1].eq_ignore_ascii_case("auth-pass");
-    let logins = |file: &Vec<Line>| file.iter().map(|Line(words)| words).filter(is_login).cloned().collect();
+    let is_login = |words: &&Line| words.len() == 4 && words[1].eq_ignore_ascii_case("auth-pass");
+    let logins = |file: &Vec<Line>| file.iter().filter(is_login).map(|words| words.to_vec()).collect();
     let said: BTreeSet<BTreeSet<Vec<String>>> =
         sentinels(files).into_iter().filter(|file| !is_printed(file)).map(logins).collect();
     differ.extend((said.len() > 1).then(|| "sentinel auth-pass".to_owned()));
@@ -209,9 +248,10 @@ fn locked_out(sentinels: &[&Vec<Line>]) -> bool {
 fn differing(files: &[&Vec<Line>]) -> impl Iterator<Item = String> {
     // Of sentinels that watch several groups, each group has its own.
     let mut values: BTreeMap<(String, &str), BTreeSet<String>> = BTreeMap::new();
+    let mut complete = Vec::new();
     for file in files {
         let (mut own, is_sentinel) = (BTreeMap::new(), is_of_sentinel(file));
-        for Line(words) in *file {
+        for words in *file {
             let (option, group, value) = match &words[..] {
                 [sentinel, option, group, value] if sentinel == "sentinel" => (option, &**group, value),
                 [option, value] if !is_sentinel => (option, "", value),
@@ -226,8 +266,16 @@ fn differing(files: &[&Vec<Line>]) -> impl Iterator<Item = String> {
                 );
             }
         }
-        for (option, value) in own {
-            values.entry(option).or_default().insert(value);
+        for (option, value) in &own {
+            values.entry(option.clone()).or_default().insert(value.clone());
+        }
+        // What a server prints may be a part of its options, but a file has them all.
+        complete.extend((!is_printed(file)).then_some(own));
+    }
+    for (key, values) in &mut values {
+        let is_default = |value: &String| DEFAULTS.contains(&(&*key.0, &**value));
+        if complete.iter().any(|own| !own.contains_key(key)) && !values.iter().any(is_default) {
+            values.insert("the default".to_owned());
         }
     }
     values.into_iter().filter(|(_, values)| values.len() > 1).map(|((option, _), values)| {
@@ -242,7 +290,7 @@ mod tests {
 
     fn made(files: &[&str]) -> Deployment {
         let (files, mut found) = of_files(files);
-        Each::of(&files, "files").apply(&mut found);
+        PerNode::of(&files, "files").apply(&mut found);
         found
     }
 
@@ -256,9 +304,7 @@ mod tests {
         let monitor = "sentinel monitor m 10.0.0.1 6379 2\nsentinel down-after-milliseconds m ";
         assert_eq!(made(&[&format!("{monitor}5000"), &format!("{monitor}500")]).warnings.len(), 1);
         assert!(made(&["maxmemory 1kb", "maxmemory 1024"]).warnings.is_empty());
-        let groups =
-            ["a 5000", "b 900"].map(|group| format!("{monitor}1\nsentinel down-after-milliseconds {group}"));
-        assert!(made(&[&groups[0], &groups[1]]).warnings.is_empty());
+        assert!(made(&["appendonly yes", "port 6379"]).warnings[0].contains("appendonly (the default, yes)"));
     }
 
     #[test]

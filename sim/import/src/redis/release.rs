@@ -1,11 +1,10 @@
 //! Which server and release the files are of: an option says it, the output of INFO, or the tag of an image.
 
-use crate::deployment::known_bugs::{self, Number};
-use crate::redis::source::Line;
-use firedrill_engine::systems::release::Simulated;
+use crate::redis::line::Line;
+use firedrill_engine::systems::release::{Number, Simulated};
 use firedrill_protocols::memgraph::version as memgraph;
 use firedrill_protocols::redis::version::{Product, Version};
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// What is known of it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,15 +35,19 @@ impl Release {
             _ => Product::Redis,
         };
         let number = tag.trim_start_matches('v');
+        // The tag `7` follows the newest release of Redis 7.
+        let number =
+            if product == Product::Redis && number.split('-').next() == Some("7") { "7.4" } else { number };
         let told = number.starts_with(|c: char| c.is_ascii_digit()).then(|| Version::of(product, number));
         Release { is_newest: true, ..self }.or(told, number)
     }
 
     /// Takes the fields of INFO out of the lines.
     pub fn or_info(self, lines: &mut Vec<Line>) -> Release {
-        let value = |name: &str| lines.iter().rev().find(|Line(words)| words[0] == name)?.0.get(1).cloned();
+        let value = |name: &str| lines.iter().rev().find(|words| words[0] == name)?.get(1).cloned();
         let told = FIELDS.iter().find_map(|(name, product)| Some((value(name)?, *product)));
-        lines.retain(|Line(words)| !FIELDS.iter().any(|(name, _)| words[0] == *name));
+        let is_release = |line: &Line| FIELDS.iter().any(|(name, _)| line[0] == *name);
+        lines.extract_if(.., |line| is_release(line)).for_each(|line| line.mark_used());
         let Some((number, product)) = told else { return self };
         self.or(Some(Version::of(product, &number)), &number)
     }
@@ -53,8 +56,20 @@ impl Release {
     fn or(self, version: Option<Version>, number: &str) -> Release {
         match self.version {
             Some(_) => self,
-            None => Release { version, number: known_bugs::number(number), ..self },
+            None => Release { version, number: firedrill_engine::systems::release::number(number), ..self },
         }
+    }
+
+    /// Whether it may have options that we do not know, because it is newer or older than the releases that were examined.
+    pub fn has_unknown_options(self) -> bool {
+        let examined = match self.version() {
+            _ if self.version.is_none() => return self.is_newest,
+            Version::Redis6_2 => return self.number.is_some_and(|number| number < [6, 2, 0]),
+            Version::Redis8 => [8, 9, 0],
+            Version::Valkey9 => [9, 2, 0],
+            _ => return false,
+        };
+        self.number.is_none_or(|number| number >= examined)
     }
 
     pub fn version(self) -> Version {
@@ -121,28 +136,31 @@ fn numbered(text: &str) -> Option<Named> {
     if major.is_some_and(|major| major < ONLY_OF_REDIS) {
         return None;
     }
+    // Pika's releases are simulated in groups, and 3.5.5 belongs to that of 4.0.1.
+    let pika = text
+        .strip_prefix("pika-")
+        .and_then(|digits| Some((digits, firedrill_engine::systems::release::number(digits)?)));
+    if let Some((digits, number)) = pika.filter(|(_, number)| ([3, 5, 0]..[4, 1, 0]).contains(number)) {
+        return Some(Named::Server(Version::of(Product::Pika, digits), Some(number)));
+    }
     Version::numbered(text).map(|release| Named::Server(release.simulated, release.number()))
-}
-
-/// The tag of a chart's image.
-pub(crate) fn tag(values: &Value) -> &str {
-    values["image"]["tag"].as_str().unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::redis::printed::info;
+    use crate::input::{Ledger, Place};
+    use crate::redis::printed;
 
     #[test]
     fn the_output_of_info_tells_the_release_of_each_server() {
         let of = |text: &str| {
-            let mut lines = info(text).expect("it is one");
+            let mut lines = printed::parse(&Ledger::default(), text, &Place::default()).expect("it is small");
             Release::default().or_info(&mut lines).version()
         };
         assert_eq!(of("# Server\r\nredis_version:6.2.16\r\nredis_mode:standalone\r\n"), Version::Redis6_2);
         assert_eq!(of("redis_version:7.2.4\r\nvalkey_version:8.1.3\r\n"), Version::Valkey8);
-        assert!(info("port 6379\nmaxmemory 0\n").is_none());
+        assert!(!printed::is_output("port 6379\nmaxmemory 0\n"));
     }
 
     #[test]

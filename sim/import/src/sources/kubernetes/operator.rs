@@ -1,15 +1,20 @@
 //! The resource `RedisFailover` of Spotahome's operator for Kubernetes.
 
 use crate::deployment::pods::{HookFailover, Pods};
-use crate::deployment::release::Release;
 use crate::deployment::{Deployment, Nodes, millis};
 use crate::error::Error;
-use crate::redis::source::{Line, options};
-use serde_json::{Value, json};
-use std::path::Path;
+use crate::formats::yaml::Cursor;
+use crate::input::Ledger;
+use crate::redis::line::{Line, Origin};
+use crate::redis::release::Release;
+use crate::redis::{conf, foreign};
+use serde_json::json;
+
+const RULES: [&str; 2] =
+    [include_str!("../../../rules/charts.txt"), include_str!("../../../rules/operator.txt")];
 
 /// What the operator writes into redis.conf (`generator.go`); the resource adds to it.
-const DATA: &str = "save 900 1\nsave 300 10\n";
+const DATA: [&str; 2] = ["save 900 1", "save 300 10"];
 
 /// What the sentinels have once there is a primary. The operator makes them watch it anew (`SENTINEL REMOVE`, `SENTINEL MONITOR`), which drops
 /// what the file said, and then sets the options of the resource, or these if it has none (`defaults.go`).
@@ -19,7 +24,7 @@ const OPTIONS: [&str; 2] = ["down-after-milliseconds 5000", "failover-timeout 10
 const FAILOVER_TIMEOUT_MS: u64 = 180_000;
 
 /// `defaultRedisNumber` and `defaultSentinelNumber`.
-const PODS: u64 = 3;
+const PODS: u32 = 3;
 
 /// Its release, and `defaultImage`.
 const OPERATOR: &str = "Spotahome's redis-operator 1.3.0";
@@ -31,43 +36,56 @@ const GRACE_MS: u64 = 30_000;
 /// A pod is asked whether it is ready after this time.
 const READY_AFTER_MS: u64 = 30_000;
 
-pub(crate) fn is_one(values: &Value) -> bool {
-    values["kind"] == "RedisFailover"
-}
-
-pub(crate) fn deployment(values: &Value, path: &Path, release: Release) -> Result<Deployment, Error> {
-    let spec = &values["spec"];
-    let pods = |of: &str| spec[of]["replicas"].as_u64().unwrap_or(PODS).clamp(1, 1_000) as u32;
-    let own = |of: &str| -> Vec<&str> {
-        spec[of]["customConfig"].as_array().into_iter().flatten().filter_map(Value::as_str).collect()
+pub(super) fn deployment(
+    ledger: &Ledger,
+    resource: Cursor<'_>,
+    release: Release,
+) -> Result<Deployment, Error> {
+    let spec = resource.get("spec");
+    foreign::check_values(&spec.peek_json(), &format!("{}: ", resource.place().file))?;
+    // The operator takes 0 for a missing number.
+    let pods = |of: &str| {
+        spec.get(of).get("replicas").count().map(|count| count.filter(|count| *count > 0).unwrap_or(PODS))
     };
-    let mut lines = options(&format!("{DATA}{}", own("redis").join("\n")), path)?;
-    let sentinels = pods("sentinel");
-    let quorum = sentinels / 2 + 1;
-    lines.extend(options(&format!("sentinel monitor mymaster operator 6379 {quorum}"), path)?);
-    let own_options = own("sentinel");
-    let set = if own_options.is_empty() { OPTIONS.join("\n") } else { own_options.join("\n") };
-    for Line(mut words) in options(&set, path)? {
-        // `SENTINEL SET mymaster` has the option without them.
-        words.splice(1..1, ["mymaster".to_owned()]);
-        words.insert(0, "sentinel".to_owned());
-        lines.push(Line(words));
+    let (servers, sentinels) = (pods("redis")?, pods("sentinel")?);
+    let mut lines = Vec::from(DATA.map(Line::of));
+    for item in spec.at("redis/customConfig").items() {
+        let text = conf::text_lines(item.text().unwrap_or_default(), &item.place(), false);
+        lines.extend(conf::parse(ledger, &text, &|_, _| Ok(None))?);
+    }
+    lines.push(Line::of(&format!("sentinel monitor mymaster operator 6379 {}", sentinels / 2 + 1)));
+    // The operator sends each as `SENTINEL SET mymaster OPTION VALUE`.
+    let in_file = |text: &str| text.trim().replacen(' ', " mymaster ", 1);
+    let own = spec.at("sentinel/customConfig");
+    lines.extend(
+        OPTIONS
+            .iter()
+            .filter(|_| own.is_empty())
+            .map(|text| Line::of(&format!("sentinel {}", in_file(text)))),
+    );
+    for item in own.items() {
+        let text = format!("sentinel {}", in_file(item.text().unwrap_or_default()));
+        lines.extend(conf::parse(ledger, &conf::text_lines(&text, &item.place(), false), &|_, _| Ok(None))?);
     }
     // The operator writes them into redis.conf, and nothing into sentinel.conf.
-    for renamed in spec["redis"]["customCommandRenames"].as_array().into_iter().flatten() {
-        let word = |name: &str| renamed[name].as_str().unwrap_or_default().to_owned();
-        lines.push(Line(vec!["rename-command".to_owned(), word("from"), word("to")]));
+    for renamed in spec.at("redis/customCommandRenames").items() {
+        let words = [
+            "rename-command",
+            renamed.get("from").text().unwrap_or_default(),
+            renamed.get("to").text().unwrap_or_default(),
+        ];
+        lines.push(Line::read(ledger, renamed.place(), words.map(str::to_owned).into(), Origin::Written)?);
     }
-    let image = spec["redis"]["image"].as_str().unwrap_or_default();
+    let image = spec.at("redis/image").text().unwrap_or_default();
     let tag = image.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag);
     // Its first releases had the tag in a field of its own.
-    let tag = tag.or(spec["redis"]["version"].as_str()).unwrap_or_default();
+    let tag = tag.or(spec.at("redis/version").text()).unwrap_or_default();
     let is_valkey = release.is_valkey || image.contains("valkey");
-    let nodes = Nodes { replicas: pods("redis") - 1, sentinels, ..Nodes::default() };
+    let nodes = Nodes { replicas: servers - 1, sentinels, ..Nodes::default() };
     let told = Release { is_valkey, ..release }.or_tag(tag);
     let release = told.or_tag(INSTALLS);
     // `getRedisDataVolume`: an `emptyDir` unless there is a claim.
-    let is_kept = spec["redis"]["storage"]["persistentVolumeClaim"].is_object();
+    let is_kept = spec.at("redis/storage/persistentVolumeClaim").is_map();
     let hook = Pods { failover: HookFailover::Unpaused(GRACE_MS), ..Pods::without_hook(READY_AFTER_MS) };
     let mut found = Deployment { pods: Some(hook), ..Deployment::of(lines, release, Some(nodes))? };
     found.chart = OPERATOR.to_owned();
@@ -88,5 +106,7 @@ pub(crate) fn deployment(values: &Value, path: &Path, release: Release) -> Resul
         "repairs by the operator, which also points replicas that follow a wrong server to the primary"
             .to_owned(),
     );
+    found.start_script = Some("the operator, which chooses a primary when none is left".to_owned());
+    spec.apply_rules(&RULES);
     Ok(found.on_volumes(is_kept))
 }

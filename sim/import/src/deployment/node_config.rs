@@ -1,0 +1,92 @@
+//! The effective configuration of each node, with its secrets replaced.
+
+use super::{Deployment, Kind};
+use crate::redis::conf::quote;
+use crate::redis::line::{Line, last};
+use crate::redis::options::{SECRETS, is_option};
+use crate::redis::{printed, sides};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The configuration lines of nodes that have the same ones.
+///
+/// The lines are in the order in which the server reads them, with included files, variables, start scripts and arguments applied.
+/// Each password becomes `password-N` and each new name of a command `renamed-N`, so values that were equal stay equal. Addresses are
+/// those of the input. If the input has fewer files than nodes, the last file also stands for the remaining nodes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NodeConfig {
+    /// The names of the nodes in scenarios, such as `data-1` or `sentinel-2`.
+    pub nodes: Vec<String>,
+    /// The lines of their `redis.conf` or `sentinel.conf`.
+    pub lines: Vec<String>,
+}
+
+/// Returns the configuration of the data nodes, the primary's first, and then that of the sentinels.
+pub(crate) fn of(deployment: &Deployment) -> Vec<NodeConfig> {
+    let mut servers = sides::servers(&deployment.files);
+    servers.sort_by_key(|file| super::per_node::order(file));
+    let sentinels = sides::sentinels(&deployment.files);
+    let users = deployment.files.iter().filter(|file| sides::is_acl(file)).flatten();
+    let are_users_of_sentinels = sides::acl_is_of_sentinels(&deployment.files);
+    let data = if deployment.kind == Kind::Cluster { "node" } else { "data" };
+    let (mut configs, mut secrets) = (Vec::<NodeConfig>::new(), BTreeMap::new());
+    for (name, count, files) in
+        [(data, deployment.nodes as usize, servers), ("sentinel", deployment.sentinels() as usize, sentinels)]
+    {
+        for (at, file) in files.iter().take(count).enumerate() {
+            let users = users.clone().filter(|_| are_users_of_sentinels == (name == "sentinel"));
+            let required = last(file, &["requirepass"]).map(|line| line.word(1));
+            let lines = file.iter().chain(users).filter(|line| is_directive(line));
+            let lines = lines.map(|line| text(line, required, &mut secrets)).collect();
+            let end = if at + 1 == files.len() { count } else { at + 1 };
+            let nodes = (at + 1..=end).map(|number| format!("{name}-{number}"));
+            match configs.last_mut().filter(|last| at > 0 && last.lines == lines) {
+                Some(last) => last.nodes.extend(nodes),
+                None => configs.push(NodeConfig { nodes: nodes.collect(), lines }),
+            }
+        }
+    }
+    configs
+}
+
+/// Whether a line belongs into a configuration file. A line with an unknown name may consist of a password.
+fn is_directive(line: &Line) -> bool {
+    let is_counted_only = line.entry.is_none() && line.word(1).starts_with("known-");
+    is_option(&line[0])
+        && line.len() > 1
+        && !printed::is_field(&line[0])
+        && line[0] != printed::LISTED
+        && !is_counted_only
+}
+
+/// Returns a line with its secrets replaced. `required` is the `requirepass` of its file, and `secrets` has the number of each secret.
+fn text(line: &Line, required: Option<&str>, secrets: &mut BTreeMap<String, usize>) -> String {
+    let mut replace = |kind: &str, secret: &str| {
+        let next = secrets.len() + 1;
+        format!("{kind}-{}", secrets.entry(format!("{kind} {secret}")).or_insert(next))
+    };
+    let option = line.word(usize::from(line[0] == "sentinel")).to_lowercase();
+    let first_value = if line[0] != "sentinel" {
+        1
+    } else if line.len() > 3 {
+        3
+    } else {
+        2
+    };
+    // CONFIG REWRITE writes `requirepass` a second time, as the hash of the default user.
+    let required = required.filter(|_| line.word(1) == "default");
+    let word = |(at, word): (usize, &String)| match &*option {
+        _ if at < first_value || word.is_empty() => word.clone(),
+        "rename-command" if at > first_value => replace("renamed", &word.to_lowercase()),
+        "loadmodule" if at > first_value => replace("argument", word),
+        "user" if word.starts_with('#') => format!(">{}", replace("password", required.unwrap_or(word))),
+        "user" if word.starts_with('!') => format!("<{}", replace("password", &word.replacen('!', "#", 1))),
+        "user" if word.starts_with(['>', '<']) => {
+            format!("{}{}", &word[..1], replace("password", &word[1..]))
+        }
+        _ if SECRETS.contains(&&*option) => replace("password", word),
+        _ => word.clone(),
+    };
+    line.iter().enumerate().map(word).map(|word| quote(&word)).collect::<Vec<_>>().join(" ")
+}

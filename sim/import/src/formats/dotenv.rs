@@ -1,0 +1,103 @@
+//! `.env` files as Compose reads them. The dotenv crates differ from Compose in comments, escapes and defaults.
+
+use super::interpolation::Interpolation;
+use crate::error::Error;
+use crate::input::{Entry, Ledger, Place};
+use std::collections::BTreeMap;
+
+/// A variable with the place where it is set.
+#[derive(Clone, Debug)]
+pub(crate) struct Variable {
+    pub value: String,
+    /// `None` for a variable that the image or the environment sets.
+    pub entry: Option<Entry>,
+}
+
+pub(crate) type Variables = BTreeMap<String, Variable>;
+
+/// Sets a variable, and accounts for the value that it replaces.
+pub(crate) fn set(variables: &mut Variables, name: &str, value: String, entry: Option<Entry>) {
+    if let Some(entry) = &entry {
+        entry.ledger().secrets().learn_pair(name, &value);
+    }
+    let earlier = variables.insert(name.to_owned(), Variable { value, entry });
+    earlier
+        .and_then(|earlier| earlier.entry)
+        .into_iter()
+        .for_each(|entry| entry.ignore(super::yaml::OVERRIDDEN));
+}
+
+/// Adds the variables of a file. `outer` looks up those of the environment, which take precedence inside `${..}`.
+pub(crate) fn parse(
+    ledger: &Ledger,
+    text: &str,
+    file: &Place,
+    outer: &dyn Fn(&str) -> Option<String>,
+    variables: &mut Variables,
+) -> Result<(), Error> {
+    let (mut rest, mut line) = (text, 1);
+    while !rest.is_empty() {
+        let place = file.at(line);
+        let first = rest.split('\n').next().unwrap_or(rest);
+        let statement = first.trim_start();
+        let mut length = first.len();
+        if !statement.is_empty() && !statement.starts_with('#') {
+            let statement = statement.strip_prefix("export ").unwrap_or(statement);
+            let (name, value) = statement
+                .split_once(['=', ':'])
+                .map_or((statement, None), |(name, value)| (name, Some(value)));
+            let name = name.trim();
+            if name.is_empty() || !name.chars().all(|c| c.is_alphanumeric() || "_.-[]".contains(c)) {
+                return Err(place
+                    .error("this line is not of the form NAME=value", "correct it; Compose refuses it too"));
+            }
+            let lookup = |name: &str| outer(name).or_else(|| Some(variables.get(name)?.value.clone()));
+            let value = match value {
+                Some(value) => {
+                    let start = first.len() - value.trim_start().len();
+                    let (value, used) = parse_value(
+                        &rest[start..],
+                        &Interpolation { ledger, place: &place, lookup: &lookup },
+                    )?;
+                    length = start + used;
+                    Some(value)
+                }
+                None => outer(name),
+            };
+            if let Some(value) = value {
+                set(variables, name, value, Some(ledger.add(place, name)?));
+            }
+        }
+        let length = length + usize::from(rest[length..].starts_with('\n'));
+        line += rest[..length].matches('\n').count();
+        rest = &rest[length..];
+    }
+    Ok(())
+}
+
+/// Parses the value with which a text begins, and returns it with the number of bytes that it takes.
+fn parse_value(text: &str, interpolation: &Interpolation<'_>) -> Result<(String, usize), Error> {
+    let Some(quote) = text.chars().next().filter(|first| ['"', '\''].contains(first)) else {
+        let line = text.split('\n').next().unwrap_or(text);
+        return Ok((interpolation.apply(line.split(" #").next().unwrap_or(line).trim_end())?, line.len()));
+    };
+    let (mut value, mut chars) = (String::new(), text.char_indices().skip(1));
+    while let Some((at, c)) = chars.next() {
+        match c {
+            _ if c == quote => {
+                return Ok((if quote == '"' { interpolation.apply(&value)? } else { value }, at + 1));
+            }
+            '\\' => match (chars.next().map_or('\\', |(_, next)| next), quote) {
+                (next, _) if next == quote => value.push(next),
+                ('n', '"') => value.push('\n'),
+                ('r', '"') => value.push('\r'),
+                ('t', '"') => value.push('\t'),
+                ('\\', '"') => value.push('\\'),
+                ('$', '"') => value.push_str("$$"),
+                (next, _) => value.extend(['\\', next]),
+            },
+            _ => value.push(c),
+        }
+    }
+    Err(interpolation.place.error("a quote is not closed", "close it; Compose refuses this file too"))
+}

@@ -1,0 +1,195 @@
+//! Builds documents from the events of the YAML parser, within the limits on nesting and expansion.
+
+use super::{Node, Style, Value, indentation};
+use crate::error::Error;
+use crate::input::limits::{self, check_depth, exceeded};
+use crate::input::secrets::is_secret_name;
+use crate::input::{Entry, Ledger, Place};
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use yaml_rust2::parser::{Event, Parser, Tag};
+use yaml_rust2::scanner::TScalarStyle;
+
+/// A node as it is written. An alias shares the node of its anchor, so this tree is never larger than the text.
+struct Raw {
+    line: usize,
+    tag: Option<Box<str>>,
+    /// The number of levels below it, with aliases expanded.
+    height: usize,
+    shape: Shape,
+    was_expanded: Cell<bool>,
+}
+
+enum Shape {
+    Scalar(String, Style),
+    List(Vec<Rc<Raw>>),
+    /// Keys and values in turn.
+    Map(Vec<Rc<Raw>>),
+}
+
+/// Parses all documents of a text that are not empty.
+pub(crate) fn documents(ledger: &Ledger, text: &str, file: &Place) -> Result<Vec<Node>, Error> {
+    let raw = raw_documents(text, file)?;
+    let written = raw.iter().filter(|raw| !is_null(raw));
+    written.map(|raw| expand(raw, ledger.add(file.at(raw.line), "")?, "")).collect()
+}
+
+fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
+    let too_many = |place: &Place| exceeded(place, &format!("{} keys and options", limits::ENTRIES));
+    // The parser holds all tokens of a `[..]` or `{..}` in memory before it returns the first one.
+    if text.bytes().filter(|byte| b",:[]{}&*!?\"'".contains(byte)).count() > limits::YAML_MARKS {
+        return Err(exceeded(file, &format!("{} colons, commas, brackets and quotes", limits::YAML_MARKS)));
+    }
+    let mut parser = Parser::new_from_str(text);
+    let (mut documents, mut anchors) = (Vec::new(), BTreeMap::<usize, Rc<Raw>>::new());
+    let mut open: Vec<(usize, Raw)> = Vec::new();
+    // A key and its value are two events, and a collection has a third one.
+    for _ in 0..3 * limits::ENTRIES {
+        let (event, marker) = parser.next_token().map_err(|error| {
+            if error.info().starts_with("recursion limit") {
+                return exceeded(
+                    &file.at(error.marker().line()),
+                    &format!("{} levels of nesting", limits::DEPTH),
+                );
+            }
+            let why = indentation::cause(text).unwrap_or_else(|| error.info().to_owned());
+            let help = match text.contains("{{") {
+                true => "if this is a template of a chart, give the output of `helm template` instead",
+                false => "correct the YAML; `helm template` and `docker compose config` find such errors too",
+            };
+            file.at(error.marker().line()).error(&why, help)
+        })?;
+        let place = file.at(marker.line());
+        let raw = |tag: Option<Tag>, shape| {
+            let tag = tag.filter(|tag| tag.handle == "!").map(|tag| tag.suffix.into());
+            Raw { line: marker.line(), tag, height: 0, shape, was_expanded: Cell::default() }
+        };
+        let (anchor, node) = match event {
+            Event::StreamEnd => return Ok(documents),
+            Event::SequenceStart(anchor, ref tag) | Event::MappingStart(anchor, ref tag) => {
+                let is_list = matches!(event, Event::SequenceStart(..));
+                open.push((
+                    anchor,
+                    raw(tag.clone(), if is_list { Shape::List(Vec::new()) } else { Shape::Map(Vec::new()) }),
+                ));
+                check_depth(open.len(), &place)?;
+                continue;
+            }
+            Event::SequenceEnd | Event::MappingEnd => match open.pop() {
+                Some((anchor, node)) => (anchor, Rc::new(node)),
+                None => continue,
+            },
+            Event::Scalar(text, style, anchor, tag) => {
+                let style = match style {
+                    TScalarStyle::Plain if tag.as_ref().is_none_or(|tag| tag.suffix != "str") => Style::Plain,
+                    // The parser's marker stands on the first line that is not empty.
+                    TScalarStyle::Literal => Style::Block(
+                        marker.line().saturating_sub(text.len() - text.trim_start_matches('\n').len()),
+                    ),
+                    _ => Style::Quoted,
+                };
+                (anchor, Rc::new(raw(tag, Shape::Scalar(text, style))))
+            }
+            Event::Alias(anchor) => {
+                let help = "let the alias name an anchor that ends before it";
+                (
+                    0,
+                    anchors
+                        .get(&anchor)
+                        .cloned()
+                        .ok_or_else(|| place.error("this alias contains itself", help))?,
+                )
+            }
+            _ => continue,
+        };
+        check_depth(open.len() + node.height, &place)?;
+        if anchor != 0 {
+            anchors.insert(anchor, node.clone());
+        }
+        match open.last_mut() {
+            Some((_, Raw { height, shape: Shape::List(all) | Shape::Map(all), .. })) => {
+                *height = (*height).max(node.height + 1);
+                all.push(node);
+            }
+            _ => documents.push(node),
+        }
+    }
+    Err(too_many(file))
+}
+
+fn is_null(raw: &Raw) -> bool {
+    matches!(&raw.shape, Shape::Scalar(text, Style::Plain) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
+}
+
+/// Expands aliases and merge keys. Each use of an anchor gets its own entries, because each is read by itself.
+fn expand(raw: &Raw, entry: Entry, key: &str) -> Result<Node, Error> {
+    let (place, secrets) = (entry.place(), entry.ledger().secrets());
+    let value = match &raw.shape {
+        _ if is_null(raw) => Value::Null,
+        Shape::Scalar(text, style) => {
+            entry.ledger().charge_text(text.len(), &place)?;
+            // An alias has the same text, but may stand under another key.
+            if !raw.was_expanded.replace(true) || is_secret_name(key) {
+                secrets.learn_pair(key, text);
+            }
+            Value::Scalar(text.clone(), *style)
+        }
+        Shape::List(items) => {
+            let item = |(at, item): (usize, &Rc<Raw>)| {
+                expand(item, entry.child(place.at(item.line), &format!("[{at}]"))?, key)
+            };
+            let items: Vec<Node> = items.iter().enumerate().map(item).collect::<Result<_, _>>()?;
+            secrets.learn_words(&items.iter().filter_map(|item| item.cursor().peek()).collect::<Vec<_>>());
+            Value::List(items)
+        }
+        Shape::Map(_) => {
+            let mut fields = BTreeMap::new();
+            add_fields(raw, &entry, &mut fields, false)?;
+            let text = |key: &str| fields.get(key).and_then(|node: &Node| node.cursor().peek());
+            if let Some((name, value)) = text("name").zip(text("value")) {
+                secrets.learn_pair(name, value);
+            }
+            Value::Map(fields)
+        }
+    };
+    Ok(Node { entry, value, tag: raw.tag.clone() })
+}
+
+/// Adds the keys of a mapping. Keys that `<<` brings in (`is_merged`) give way to those that are there already.
+fn add_fields(
+    raw: &Raw,
+    parent: &Entry,
+    fields: &mut BTreeMap<String, Node>,
+    is_merged: bool,
+) -> Result<(), Error> {
+    let place = parent.place().at(raw.line);
+    let all = match &raw.shape {
+        Shape::Map(all) => all,
+        Shape::List(all) => return all.iter().try_for_each(|base| add_fields(base, parent, fields, true)),
+        Shape::Scalar(..) => {
+            return Err(place.error("`<<` needs a mapping", "write `<<: *name` for an anchor `&name`"));
+        }
+    };
+    // Merged keys that give way cost time without making an entry.
+    parent.ledger().charge_text(32 * (all.len() + 1), &place)?;
+    let mut bases = Vec::new();
+    for pair in all.chunks_exact(2) {
+        let place = place.at(pair[0].line);
+        let Shape::Scalar(key, style) = &pair[0].shape else {
+            let help = "if this is a template of a chart, give the output of `helm template` instead";
+            return Err(place.error("this key is not a text", help));
+        };
+        if key == "<<" && *style == Style::Plain {
+            bases.push(&pair[1]);
+        } else if !is_merged || !fields.contains_key(key) {
+            parent.ledger().charge_text(key.len(), &place)?;
+            parent.ledger().secrets().learn_text(key);
+            let node = expand(&pair[1], parent.child(place.clone(), key)?, key)?;
+            if let Some(earlier) = fields.insert(key.clone(), node) {
+                earlier.entry.note(&format!("the same key on line {} replaces it", place.line));
+            }
+        }
+    }
+    bases.into_iter().try_for_each(|base| add_fields(base, parent, fields, true))
+}

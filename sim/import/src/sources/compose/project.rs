@@ -1,0 +1,375 @@
+//! Loads Compose files as `docker compose config` does: variables, `include`, `extends`, override files and profiles.
+//!
+//! The rules are those of the Compose specification and of its reference implementation, compose-go.
+
+use crate::error::Error;
+use crate::formats::dotenv::{self, Variables};
+use crate::formats::interpolation::Interpolation;
+use crate::formats::yaml::{self, Cursor, Node, OVERRIDDEN, Style, Value};
+use crate::input::limits::check_depth;
+use crate::input::rules::is_listed;
+use crate::input::text::normalized;
+use crate::input::{Ledger, Place, text, unknown};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+/// The names under which Compose finds a project by itself. It then also reads the override file beside it.
+const DEFAULT_NAMES: &str = "compose.yaml compose.yml docker-compose.yaml docker-compose.yml";
+const OVERRIDE_NAMES: [&str; 4] = [
+    "compose.override.yml",
+    "compose.override.yaml",
+    "docker-compose.override.yml",
+    "docker-compose.override.yaml",
+];
+
+/// The keys whose value may be a mapping or a list of `NAME=value`.
+const LIST_OR_MAPPING: &str = "environment args labels annotations sysctls depends_on networks extra_hosts";
+/// The lists that a later file replaces. It appends to all others.
+const REPLACED: &str = "command entrypoint test";
+
+/// What relative paths and variables mean in a file.
+struct Scope {
+    folder: PathBuf,
+    variables: BTreeMap<String, String>,
+}
+
+pub(super) struct Loader<'a> {
+    ledger: &'a Ledger,
+    /// The variables of the shell, which take precedence over those in files.
+    shell: &'a BTreeMap<String, String>,
+    scopes: BTreeMap<Rc<str>, Rc<Scope>>,
+    /// The variables of the shell that a file uses.
+    pub from_shell: RefCell<BTreeSet<String>>,
+    /// The override file that was read without being named.
+    pub override_file: Option<PathBuf>,
+    /// `COMPOSE_PROFILES`.
+    pub profiles: Vec<String>,
+}
+
+impl<'a> Loader<'a> {
+    pub fn new(ledger: &'a Ledger, shell: &'a BTreeMap<String, String>) -> Self {
+        Loader {
+            ledger,
+            shell,
+            scopes: BTreeMap::new(),
+            from_shell: RefCell::default(),
+            override_file: None,
+            profiles: Vec::new(),
+        }
+    }
+
+    /// Returns the project that these documents make. There is at least one.
+    pub fn load(
+        &mut self,
+        mut documents: Vec<(PathBuf, Node)>,
+        env_files: &[PathBuf],
+    ) -> Result<Node, Error> {
+        let first = documents[0].0.clone();
+        // Output from a pipe belongs to the working directory.
+        let folder = first.parent().filter(|_| first.is_file()).unwrap_or(Path::new("")).to_owned();
+        let is_default =
+            first.file_name().is_some_and(|name| is_listed(DEFAULT_NAMES, &name.to_string_lossy()));
+        let is_alone = is_default && documents.iter().all(|(path, _)| *path == first);
+        self.override_file =
+            OVERRIDE_NAMES.iter().map(|name| folder.join(name)).find(|path| is_alone && path.is_file());
+        if let Some(path) = &self.override_file {
+            documents.extend(self.documents(path)?);
+        }
+        let scope = self.scope(folder, env_files, None, is_alone)?;
+        let profiles = self.lookup(&scope, "COMPOSE_PROFILES").unwrap_or_default();
+        self.profiles =
+            profiles.split(',').map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
+        self.project(documents, &scope, 0)?
+            .ok_or_else(|| Place::of(&first).error("there is nothing in it", "give a Compose file"))
+    }
+
+    /// Returns the path on this machine that a value names.
+    pub fn path(&self, origin: Cursor<'_>, path: &str) -> PathBuf {
+        normalized(
+            &self
+                .scopes
+                .get(&origin.place().file)
+                .map_or_else(PathBuf::new, |scope| scope.folder.clone())
+                .join(path),
+        )
+    }
+
+    /// Looks up a variable for the file in which a value stands.
+    pub fn variable(&self, origin: Cursor<'_>, name: &str) -> Option<String> {
+        self.lookup(self.scopes.get(&origin.place().file)?, name)
+    }
+
+    fn lookup(&self, scope: &Scope, name: &str) -> Option<String> {
+        let value = self.shell.get(name).inspect(|value| {
+            self.ledger.secrets().learn_pair(name, value);
+            self.from_shell.borrow_mut().insert(name.to_owned());
+        });
+        value.or(scope.variables.get(name)).cloned()
+    }
+
+    fn documents(&self, path: &Path) -> Result<Vec<(PathBuf, Node)>, Error> {
+        let documents =
+            yaml::documents(self.ledger, &text::read_referenced(self.ledger, path)?, &Place::of(path))?;
+        Ok(documents.into_iter().map(|document| (path.to_owned(), document)).collect())
+    }
+
+    /// Reads the variables of a project. Those of the project that includes it take precedence.
+    fn scope(
+        &self,
+        folder: PathBuf,
+        env_files: &[PathBuf],
+        outer: Option<&Scope>,
+        finds_files: bool,
+    ) -> Result<Rc<Scope>, Error> {
+        let default = Some(folder.join(".env")).filter(|path| env_files.is_empty() && path.is_file());
+        let mut variables = Variables::new();
+        for path in env_files.iter().chain(&default) {
+            let lookup = |name: &str| {
+                outer.map_or_else(|| self.shell.get(name).cloned(), |outer| self.lookup(outer, name))
+            };
+            dotenv::parse(
+                self.ledger,
+                &text::read_referenced(self.ledger, path)?,
+                &Place::of(path),
+                &lookup,
+                &mut variables,
+            )?;
+        }
+        for (name, entry) in
+            variables.iter().filter_map(|(name, variable)| Some((name, variable.entry.as_ref()?)))
+        {
+            match name == "COMPOSE_FILE" && finds_files {
+                true => entry.reject("give the files that it names with --from, in the same order"),
+                false => entry.ignore("a variable of .env counts only where a Compose file uses it"),
+            }
+        }
+        let own = variables.into_iter().map(|(name, variable)| (name, variable.value));
+        let outer = outer.into_iter().flat_map(|outer| outer.variables.clone());
+        let variables: BTreeMap<String, String> = own.chain(outer).collect();
+        self.ledger.charge_text(
+            variables.iter().map(|(name, value)| name.len() + value.len() + 64).sum(),
+            &Place::of(&folder),
+        )?;
+        Ok(Rc::new(Scope { folder, variables }))
+    }
+
+    /// Merges the documents of one project, with the projects that they include.
+    fn project(
+        &mut self,
+        documents: Vec<(PathBuf, Node)>,
+        scope: &Rc<Scope>,
+        depth: usize,
+    ) -> Result<Option<Node>, Error> {
+        let mut project: Option<Node> = None;
+        for (_, mut document) in documents {
+            self.prepare(&mut document, scope, depth)?;
+            let included = self.included(document.cursor().get("include"), scope, depth)?;
+            for node in included.into_iter().chain([document]) {
+                match &mut project {
+                    Some(earlier) => merge(earlier, node, "", ""),
+                    None => project = Some(node),
+                }
+            }
+        }
+        project.iter_mut().for_each(|project| drop_resets(project, ""));
+        Ok(project)
+    }
+
+    /// Fills in the variables of a document, gives its values one form, and applies `extends`.
+    fn prepare(&mut self, document: &mut Node, scope: &Rc<Scope>, depth: usize) -> Result<(), Error> {
+        let place = document.entry.place();
+        check_depth(depth, &place)?;
+        self.scopes.insert(place.file, scope.clone());
+        self.interpolate(document, scope)?;
+        let Some(services) =
+            document.fields_mut().and_then(|fields| fields.get_mut("services")?.fields_mut())
+        else {
+            return Ok(());
+        };
+        services.values_mut().try_for_each(|service| normalize(service, ""))?;
+        let names: Vec<String> = services.keys().cloned().collect();
+        names.iter().try_for_each(|name| self.extend(services, name, scope, depth))
+    }
+
+    fn interpolate(&self, node: &mut Node, scope: &Scope) -> Result<(), Error> {
+        match &mut node.value {
+            Value::Scalar(text, _) if text.contains('$') => {
+                let lookup = |name: &str| self.lookup(scope, name);
+                *text = Interpolation { ledger: self.ledger, place: &node.entry.place(), lookup: &lookup }
+                    .apply(text)?;
+                self.ledger.secrets().learn_text(text);
+                Ok(())
+            }
+            Value::List(items) => items.iter_mut().try_for_each(|item| self.interpolate(item, scope)),
+            Value::Map(fields) => fields.values_mut().try_for_each(|field| self.interpolate(field, scope)),
+            _ => Ok(()),
+        }
+    }
+
+    fn included(&mut self, include: Cursor<'_>, scope: &Rc<Scope>, depth: usize) -> Result<Vec<Node>, Error> {
+        let mut projects = Vec::new();
+        for item in include.items() {
+            let paths = |at: Cursor<'_>| -> Vec<PathBuf> {
+                at.text()
+                    .map_or_else(|| at.texts(), |one| vec![one.to_owned()])
+                    .iter()
+                    .map(|path| self.path(item, path))
+                    .collect()
+            };
+            let (files, env_files) =
+                (paths(if item.is_map() { item.get("path") } else { item }), paths(item.get("env_file")));
+            if let Some(missing) = files.iter().chain(&env_files).find(|path| !path.is_file()) {
+                item.reject(&format!("{} is not here, so its services are missing", missing.display()));
+                continue;
+            }
+            let Some(first) = files.first() else { continue };
+            let folder = paths(item.get("project_directory"))
+                .pop()
+                .unwrap_or_else(|| first.parent().unwrap_or(Path::new("")).to_owned());
+            let own = self.scope(folder, &env_files, Some(scope), false)?;
+            let documents = files.iter().map(|path| self.documents(path)).collect::<Result<Vec<_>, _>>()?;
+            projects.extend(self.project(documents.into_iter().flatten().collect(), &own, depth + 1)?);
+        }
+        Ok(projects)
+    }
+
+    /// Applies the `extends` of a service, and first that of its base.
+    fn extend(
+        &mut self,
+        services: &mut BTreeMap<String, Node>,
+        name: &str,
+        scope: &Rc<Scope>,
+        depth: usize,
+    ) -> Result<(), Error> {
+        let Some(extends) =
+            services.get_mut(name).and_then(|service| service.fields_mut()?.remove("extends"))
+        else {
+            return Ok(());
+        };
+        let extends = extends.cursor();
+        check_depth(depth, &extends.place())?;
+        let base_name = extends.text().or_else(|| extends.get("service").text()).unwrap_or_default();
+        let file = extends.get("file").text().map(|file| self.path(extends, file));
+        let file = file.filter(|file| *file != normalized(Path::new(&*extends.place().file)));
+        let other = match file {
+            Some(file) if !file.is_file() => {
+                extends.reject(&format!(
+                    "{} is not here, so what the service takes from it is missing",
+                    file.display()
+                ));
+                return Ok(());
+            }
+            Some(file) => {
+                let own = Rc::new(Scope {
+                    folder: file.parent().unwrap_or(Path::new("")).to_owned(),
+                    variables: scope.variables.clone(),
+                });
+                let mut documents = self.documents(&file)?;
+                for (_, document) in &mut documents {
+                    self.prepare(document, &own, depth + 1)?;
+                    document.cursor().ignore("of a file that `extends` names, only the named service counts");
+                }
+                documents.pop().map(|(_, document)| document)
+            }
+            None => self.extend(services, base_name, scope, depth + 1).map(|()| None)?,
+        };
+        let base = match &other {
+            Some(document) => document.cursor().get("services").get(base_name).node(),
+            None => services.get(base_name).filter(|_| base_name != name),
+        };
+        let base = base.ok_or_else(|| {
+            extends.error("there is no such other service", "correct the name; Compose refuses it too")
+        })?;
+        let mut extended = base.copy(&services[name].entry, "", 0)?;
+        if let Some(mut own) = services.remove(name) {
+            let entry = own.entry.clone();
+            // The service keeps its own entry, below which the copy stands.
+            std::mem::swap(&mut own.entry, &mut extended.entry);
+            merge(&mut extended, own, "", name);
+            services.insert(name.to_owned(), Node { entry, ..extended });
+        }
+        Ok(())
+    }
+}
+
+/// Gives each value that has a short and a long form the long one.
+fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
+    let place = node.entry.place();
+    node.value = match std::mem::replace(&mut node.value, Value::Null) {
+        Value::List(items) if is_listed(LIST_OR_MAPPING, key) => {
+            let mut fields = BTreeMap::new();
+            for item in items {
+                // Anything but a text stays unmarked.
+                let Value::Scalar(text, _) = &item.value else { continue };
+                let (name, value) =
+                    text.split_once('=').map_or((&**text, None), |(name, value)| (name, Some(value)));
+                item.entry.rename(&unknown::shown(name));
+                let (name, value) = (
+                    name.to_owned(),
+                    value.map_or(Value::Null, |value| Value::Scalar(value.to_owned(), Style::Quoted)),
+                );
+                fields
+                    .insert(name, Node { value, ..item })
+                    .into_iter()
+                    .for_each(|earlier| earlier.entry.ignore(OVERRIDDEN));
+            }
+            Value::Map(fields)
+        }
+        value @ Value::Scalar(..) if key == "build" => Value::Map(BTreeMap::from([(
+            "context".to_owned(),
+            Node { entry: node.entry.child(place, "context")?, value, tag: None },
+        )])),
+        value @ Value::Scalar(..) if ["env_file", "tmpfs", "dns", "dns_search"].contains(&key) => {
+            Value::List(vec![Node { entry: node.entry.child(place, "[0]")?, value, tag: None }])
+        }
+        Value::Map(mut fields) if !is_listed(LIST_OR_MAPPING, key) => {
+            fields.iter_mut().try_for_each(|(key, field)| normalize(field, key))?;
+            Value::Map(fields)
+        }
+        value => value,
+    };
+    Ok(())
+}
+
+/// Merges a later value into an earlier one. `key` is their key, and `parent` is the key above it.
+fn merge(earlier: &mut Node, later: Node, parent: &str, key: &str) {
+    let is_replaced = later.tag.is_some()
+        || earlier.tag.as_deref() == Some("reset")
+        || is_listed(REPLACED, key) && parent != "services";
+    match (&mut earlier.value, later.value) {
+        (Value::Map(fields), Value::Map(more)) if !is_replaced => {
+            [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
+            for (name, node) in more {
+                match fields.get_mut(&name) {
+                    Some(field) => merge(field, node, key, &name),
+                    None => drop(fields.insert(name, node)),
+                }
+            }
+        }
+        (Value::List(items), Value::List(more)) if !is_replaced => {
+            [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
+            items.extend(more);
+        }
+        (_, Value::Null) if !is_replaced && !is_listed("environment args", parent) => later.entry.mark_used(),
+        (_, value) => {
+            earlier.cursor().ignore(OVERRIDDEN);
+            *earlier = Node { value, ..later };
+        }
+    }
+}
+
+/// Removes the values that are tagged `!reset`.
+fn drop_resets(node: &mut Node, key: &str) {
+    let Some(fields) = node.fields_mut() else { return };
+    fields.retain(|name, field| {
+        let is_reset = field.tag.as_deref() == Some("reset");
+        match (is_reset, key) {
+            (false, _) => drop_resets(field, name),
+            (true, "environment") => field.entry.reject("Compose resets one variable only if no list and no `extends` has set it; give the output of `docker compose config`"),
+            (true, _) => field.entry.ignore("`!reset` removes it"),
+        }
+        !is_reset
+    });
+}

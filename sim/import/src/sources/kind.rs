@@ -1,0 +1,152 @@
+//! Recognises what a file or a YAML document is. This is the only place that does so.
+
+use super::{cluster_nodes, haproxy, session};
+use crate::error::Error;
+use crate::formats::yaml::Cursor;
+use crate::input::Place;
+use crate::input::rules::is_listed;
+use crate::redis::options::is_option;
+use crate::redis::{foreign, pika, printed};
+use std::path::Path;
+
+const SUPPORTED: &str = "give a redis.conf, sentinel.conf or pika.conf, what `redis-cli` prints, a Compose file, the values of a Helm chart, \
+    or Kubernetes manifests (`firedrill manual importing`)";
+
+/// The keys at the top of a Compose file.
+const OF_COMPOSE: &str = "version name services include networks volumes configs secrets models x-*";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum TextKind {
+    /// Nothing but comments.
+    Empty,
+    /// YAML or JSON, whose documents have kinds of their own.
+    Yaml,
+    /// `NAME=value`, for a Compose file.
+    Variables,
+    HaProxy,
+    RedisConf,
+    PikaConf,
+    /// What `redis-cli` printed for one or more commands.
+    ClientOutput,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum DocumentKind {
+    Compose,
+    /// A Kubernetes object, or a list of them.
+    Resource,
+    /// The values of a Helm chart. They have no mark of their own, so every other mapping counts as values.
+    Values,
+}
+
+/// Recognises a file by its content.
+///
+/// # Errors
+/// It is of a kind that cannot be imported.
+pub(super) fn of_text(path: &Path, text: &str, place: &Place) -> Result<TextKind, Error> {
+    let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let Some(first) = lines().next() else { return Ok(TextKind::Empty) };
+    let first_word = |line: &str| line.split_whitespace().next().unwrap_or_default().to_lowercase();
+    let is_output = |text: &str| printed::is_output(text) || cluster_nodes::is_output(text);
+    // No option of the servers ends with a colon.
+    let begins_as_yaml = first.starts_with(['{', '[', '%'])
+        || first.starts_with("---")
+        || first.starts_with("- ")
+        || first == "null"
+        || first.split_once(':').is_some_and(|(key, rest)| {
+            !key.trim_end().contains(' ') && (rest.is_empty() || rest.starts_with([' ', '\t']))
+        });
+    let is_indented = text.lines().any(|line| line.starts_with([' ', '-']) && line.contains(": "));
+    if pika::is_conf(text) && !is_indented {
+        return Ok(TextKind::PikaConf);
+    }
+    if begins_as_yaml
+        && !first.starts_with("M: ")
+        && (is_indented && !first.starts_with(['{', '[']) || !is_output(text))
+    {
+        return Ok(TextKind::Yaml);
+    }
+    foreign::check_file(path, text)?;
+    let is_assignment = |line: &str| {
+        line.split_once('=').is_some_and(|(name, _)| {
+            name.trim_start_matches("export ").chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+                && !is_option(&name.to_lowercase())
+        })
+    };
+    let options = lines().filter(|line| is_option(&first_word(line))).count();
+    let refused = match () {
+        () if haproxy::is_config(text) => return Ok(TextKind::HaProxy),
+        () if session::outputs(text).iter().any(|(_, output)| is_output(output)) => {
+            return Ok(TextKind::ClientOutput);
+        }
+        () if text.starts_with("#!") => {
+            "this is a script; give the Compose file or manifest that runs it, or the files that it writes"
+        }
+        () if first_word(first) == "from" => "this is a Dockerfile; give the Compose file that builds it",
+        () if first.starts_with("spring.") => {
+            "this configures a client in Spring; set `client.library` in deployment.json instead"
+        }
+        () if first.starts_with("--") => {
+            "these are flags of one process; give the Compose file, chart values or manifests of all servers"
+        }
+        () if options > 0 && options * 3 >= lines().count() => return Ok(TextKind::RedisConf),
+        () if is_assignment(first) => return Ok(TextKind::Variables),
+        // Lines of text before the first key make a parser's error that names them.
+        () if is_indented => return Ok(TextKind::Yaml),
+        () => "this file sets no options of Redis, Valkey or Sentinel, or hardly any",
+    };
+    Err(place.error(refused, SUPPORTED))
+}
+
+/// Recognises a YAML document. `follows_compose` says that an earlier one is a Compose file, which this one may add to.
+///
+/// # Errors
+/// It is of a kind that cannot be imported.
+pub(super) fn of_document(document: Cursor<'_>, follows_compose: bool) -> Result<DocumentKind, Error> {
+    let has = |path: &str| document.at(path).exists();
+    let is_service = |(_, service): (&str, Cursor<'_>)| {
+        service.get("image").peek().is_some()
+            || service.get("build").exists()
+            || service.get("extends").exists()
+    };
+    let mut services = document.get("services").fields();
+    let has_compose_keys = document.fields().all(|(key, _)| is_listed(OF_COMPOSE, key));
+    let refused = match () {
+        () if !document.is_map() => "this document is no mapping of keys to values",
+        () if document
+            .get("apiVersion")
+            .peek()
+            .is_some_and(|version| version.starts_with("chaos-mesh.org/")) =>
+        {
+            "this is an experiment of Chaos Mesh, and these are not read"
+        }
+        () if document.get("kind").peek() == Some("Kustomization") => {
+            "this is a kustomization; give the output of `kubectl kustomize`"
+        }
+        () if document.get("kind").peek().is_some()
+            && (has("apiVersion") || has("spec") || has("metadata") || has("items")) =>
+        {
+            return Ok(DocumentKind::Resource);
+        }
+        () if has_compose_keys && (follows_compose || has("services") || has("include")) => {
+            return Ok(DocumentKind::Compose);
+        }
+        () if services.any(is_service) || follows_compose && has("services") => {
+            return Ok(DocumentKind::Compose);
+        }
+        () if has("bootstrap/dcs") || has("scope") && (has("postgresql") || has("restapi")) => {
+            "this configures Patroni, and there is no model of Patroni"
+        }
+        () if has("apiVersion") && has("name") && has("version") => {
+            "this is the Chart.yaml of a chart; give the output of `helm template`"
+        }
+        () if has("spring") => {
+            "this configures a client in Spring; set `client.library` in deployment.json instead"
+        }
+        () if document.fields().next().is_some() && document.fields().all(is_service) => {
+            "this is a Compose file of format 1, which Compose no longer reads; put the services below `services:`"
+        }
+        () => return Ok(DocumentKind::Values),
+    };
+    Err(document.place().error(refused, SUPPORTED))
+}
