@@ -1,4 +1,14 @@
 //! Tests of the importer through its public interface.
 
+mod accounting;
+mod charts;
+mod compose;
+mod fuzz;
+mod limits;
+mod manifests;
+mod memgraph;
 mod objectives;
 mod project;
+mod redis;
+mod samples;
+mod secrets;

@@ -33,6 +33,22 @@ impl Project {
         options
     }
 
+    /// Imports these files anew. Returns the report as JSON, or the error's message.
+    pub fn import(&self, from: &[&str]) -> Result<Value, String> {
+        self.import_with(&self.options(from))
+    }
+
+    pub fn import_with(&self, options: &Options) -> Result<Value, String> {
+        let _ = std::fs::remove_dir_all(&options.out);
+        import(options).map(|report| report.to_json()).map_err(|error| error.to_string())
+    }
+
+    /// Returns the content of all files that the import wrote.
+    pub fn all_output(&self) -> String {
+        let files = std::fs::read_dir(self.folder.join("out")).into_iter().flatten().flatten();
+        files.map(|file| std::fs::read_to_string(file.path()).expect("it is text")).collect()
+    }
+
     /// Reads a file that the import wrote.
     pub fn output(&self, name: &str) -> Value {
         let text = std::fs::read_to_string(self.folder.join("out").join(name)).expect("it was written");
@@ -49,4 +65,32 @@ impl Drop for Project {
 /// Imports, and returns the report as JSON.
 pub fn report(options: &Options) -> Value {
     import(options).unwrap_or_else(|error| panic!("{error}")).to_json()
+}
+
+/// Imports the first of these files, which may refer to the others.
+pub fn tried(files: &[(&str, &str)]) -> Result<Value, String> {
+    Project::new(files).import(&[files[0].0])
+}
+
+/// Imports one file that must be valid.
+pub fn read(text: &str) -> Value {
+    tried(&[("input", text)]).unwrap_or_else(|error| panic!("{error}\n{text}"))
+}
+
+/// Returns the error for one file that must be invalid.
+pub fn refusal(text: &str) -> String {
+    tried(&[("input", text)]).map(|report| format!("{report}\n{text}")).expect_err("it is refused")
+}
+
+/// Returns the line and name of each entry that is not understood and may matter.
+pub fn not_understood(report: &Value) -> Vec<String> {
+    let all = report["not_understood"].as_array().expect("it is a list").iter();
+    let named = |item: &Value| format!("{}: {}", item["line"], item["name"].as_str().unwrap_or_default());
+    all.filter(|item| item["may_matter"] == true).map(named).collect()
+}
+
+/// Fails unless a field of a report contains a text.
+#[track_caller]
+pub fn assert_says(report: &Value, field: &str, text: &str) {
+    assert!(report[field].to_string().contains(text), "`{field}` lacks {text:?}: {report:#}");
 }

@@ -1,0 +1,170 @@
+//! Nothing in the input is dropped in silence: an unknown key is named wherever it stands.
+
+use crate::project::Project;
+use crate::samples::{SAMPLES, Sample};
+use serde_json::Value;
+use yaml_rust2::{Yaml, YamlEmitter, YamlLoader};
+
+const KEY: &str = "zzunknown";
+
+/// The places below which any key is harmless. Everywhere else an unknown key must keep the scenarios from passing.
+const HARMLESS_BELOW: &str = "/x- /environment/ /build/args/ /healthcheck/ /depends_on/ /services/web/ /services/create/ /services/setup/ \
+    /services/spare/ .yaml:/configs/ .yaml:/volumes/ base.yaml: Secret: ConfigMap: /labels/ /selector/ /ports/ /tcpSocket/ /sleep/ \
+    /volumeClaimTemplates/ /persistentVolumeClaim/ /resources/ /metrics/ /affinity/";
+
+#[derive(Debug, PartialEq, Eq)]
+enum Outcome {
+    /// The import fails, and the message names the key.
+    Refused,
+    /// The key is a warning with its file and line, and stands under `not_simulated`.
+    Blocks,
+    /// The report names the key with the reason why it has no effect.
+    Harmless,
+}
+
+fn outcome(project: &Project, sample: &Sample, file: &str, text: &str) -> Outcome {
+    project.write(file, text);
+    let names_key = |value: &Value| value.to_string().to_lowercase().contains(KEY);
+    let context = format!("{}/{file}:\n{text}", sample.name);
+    let report = match project.import(sample.from) {
+        Ok(report) => report,
+        Err(message) => {
+            assert!(message.to_lowercase().contains(KEY), "{message}\n{context}");
+            return Outcome::Refused;
+        }
+    };
+    let item = report["not_understood"].as_array().and_then(|all| all.iter().find(|item| names_key(item)));
+    match item {
+        Some(item) if item["may_matter"] == true => {
+            let line = item["line"].as_u64().and_then(|line| text.lines().nth(line as usize - 1));
+            assert!(line.is_some_and(|line| line.to_lowercase().contains(KEY)), "{item}\n{context}");
+            assert!(item["file"].as_str().is_some_and(|path| path.ends_with(file)), "{item}\n{context}");
+            assert!(names_key(&report["warnings"]), "{context}");
+            assert!(names_key(&project.output("deployment.json")["not_simulated"]), "{context}");
+            Outcome::Blocks
+        }
+        Some(_) => Outcome::Harmless,
+        None => {
+            assert!(names_key(&report["without_effect"]), "dropped in silence: {context}");
+            Outcome::Harmless
+        }
+    }
+}
+
+/// Returns a copy of a node for each mapping in it, with the key added to that mapping. Each comes with the mapping's path.
+fn with_key(node: &Yaml) -> Vec<(String, Yaml)> {
+    let mut copies = Vec::new();
+    match node {
+        Yaml::Hash(fields) => {
+            let mut copy = fields.clone();
+            copy.insert(Yaml::String(KEY.to_owned()), Yaml::Integer(7));
+            copies.push((String::new(), Yaml::Hash(copy)));
+            for (key, value) in fields {
+                for (path, changed) in with_key(value) {
+                    let mut copy = fields.clone();
+                    copy[key] = changed;
+                    copies.push((format!("/{}{path}", key.as_str().unwrap_or_default()), Yaml::Hash(copy)));
+                }
+            }
+        }
+        Yaml::Array(items) => {
+            for (at, item) in items.iter().enumerate() {
+                for (path, changed) in with_key(item) {
+                    let mut copy = items.clone();
+                    copy[at] = changed;
+                    copies.push((path, Yaml::Array(copy)));
+                }
+            }
+        }
+        _ => {}
+    }
+    copies
+}
+
+fn text_of(documents: &[Yaml]) -> String {
+    let text = |document: &Yaml| {
+        let mut text = String::new();
+        YamlEmitter::new(&mut text).dump(document).expect("it is YAML");
+        // The emitter quotes the merge key, which would make it an ordinary one.
+        text.replace("\"<<\":", "<<:") + "\n"
+    };
+    documents.iter().map(text).collect()
+}
+
+#[test]
+fn an_unknown_key_is_named_at_every_level_of_every_yaml_file() {
+    let (mut blocking, mut too_mild) = (0, Vec::new());
+    for sample in &SAMPLES {
+        for (file, text) in sample.files().iter().filter(|(file, _)| file.ends_with(".yaml")) {
+            let (project, documents) =
+                (sample.project(), YamlLoader::load_from_str(text).expect("it is YAML"));
+            for at in 0..documents.len() {
+                for (path, document) in with_key(&documents[at]) {
+                    let changed = [&documents[..at], &[document], &documents[at + 1..]].concat();
+                    let path = format!("{}:{path}/", documents[at]["kind"].as_str().unwrap_or(file));
+                    let is_allowed = HARMLESS_BELOW.split_whitespace().any(|place| path.contains(place));
+                    match outcome(&project, sample, file, &text_of(&changed)) {
+                        Outcome::Harmless if !is_allowed => too_mild.push(format!("{} {path}", sample.name)),
+                        outcome => blocking += usize::from(outcome == Outcome::Blocks),
+                    }
+                }
+            }
+        }
+    }
+    assert!(too_mild.is_empty(), "{too_mild:#?}");
+    assert!(blocking > 80, "only {blocking} places were tried");
+}
+
+#[test]
+fn an_unknown_line_is_named_wherever_it_stands_in_every_other_file() {
+    for sample in SAMPLES.iter().filter(|sample| sample.name != "client-output") {
+        for (file, text) in sample.files().iter().filter(|(file, _)| !file.ends_with(".yaml")) {
+            let (project, lines) = (sample.project(), text.lines().collect::<Vec<_>>());
+            let line = match &**file {
+                _ if file.ends_with(".env") => format!("{KEY}=7"),
+                "pika.conf" => format!("{KEY} : 7"),
+                _ => format!("{KEY} 7"),
+            };
+            for at in 1..=lines.len() {
+                let changed = [&lines[..at], &[&*line], &lines[at..]].concat().join("\n");
+                // A variable that nothing reads cannot reach a server.
+                let is_harmless = outcome(&project, sample, file, &changed) == Outcome::Harmless;
+                assert_eq!(is_harmless, file.ends_with(".env"), "{}/{file}:\n{changed}", sample.name);
+            }
+        }
+    }
+}
+
+#[test]
+fn an_unknown_line_is_named_in_every_script_and_embedded_file() {
+    let mut tried = 0;
+    // A later file removes the only block of that sample.
+    for sample in SAMPLES.iter().filter(|sample| sample.name != "values-bitnami") {
+        for (file, text) in sample.files().iter().filter(|(file, _)| file.ends_with(".yaml")) {
+            let (project, lines) = (sample.project(), text.lines().collect::<Vec<_>>());
+            for at in (1..lines.len()).filter(|at| lines[at - 1].trim_end_matches('-').ends_with(" |")) {
+                let indent = lines[at].len() - lines[at].trim_start().len();
+                let line = format!("{:indent$}{KEY} 7", "");
+                let changed = [&lines[..at], &[&*line], &lines[at..]].concat().join("\n");
+                assert_ne!(outcome(&project, sample, file, &changed), Outcome::Harmless, "{changed}");
+                tried += 1;
+            }
+        }
+    }
+    assert!(tried > 5, "only {tried} blocks were found");
+}
+
+#[test]
+fn a_further_document_is_named() {
+    let extra = format!("---\napiVersion: example.org/v1\nkind: {KEY}\nmetadata: {{name: {KEY}}}\n");
+    for name in ["compose-sentinel", "manifests", "operator"] {
+        let sample = Sample::named(name);
+        let (file, text) =
+            sample.files().into_iter().find(|(file, _)| file == sample.from[0]).expect("it exists");
+        let project = sample.project();
+        project.write(&file, format!("{text}{extra}"));
+        let report = project.import(sample.from).unwrap_or_else(|error| panic!("{error}"));
+        assert_eq!(report["not_understood"][0]["line"], text.lines().count() + 2, "{report:#}");
+        assert_eq!(report["not_simulated"].as_array().map(Vec::len), Some(1));
+    }
+}

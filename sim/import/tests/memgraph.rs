@@ -1,0 +1,49 @@
+//! Memgraph's Compose files, charts and flags.
+
+use crate::project::{assert_says, not_understood, read};
+use crate::samples::Sample;
+use serde_json::{Value, json};
+
+fn with(old: &str, new: &str) -> Value {
+    Sample::named("compose-memgraph").read_with(old, new)
+}
+
+#[test]
+fn a_flag_that_loses_data_or_roles_at_a_restart_keeps_the_scenarios_from_passing() {
+    for (flag, listed) in [
+        ("--data-recovery-on-startup=false", "--data-recovery-on-startup=false"),
+        ("--nodata_recovery_on_startup", "--data-recovery-on-startup=false"),
+        ("--replication-restore-state-on-startup=0", "--replication-restore-state-on-startup=0"),
+        ("--storage-mode IN_MEMORY_ANALYTICAL", "--storage-mode=IN_MEMORY_ANALYTICAL"),
+    ] {
+        assert_eq!(with("--data-recovery-on-startup=true", flag)["not_simulated"], json!([listed]));
+    }
+}
+
+#[test]
+fn a_release_that_the_model_does_not_describe_never_passes() {
+    for tag in ["2.22.1", "3.4.0", "3.14.0"] {
+        assert_eq!(with("3.12.0", tag)["not_simulated"], json!([format!("Memgraph {tag}")]));
+    }
+}
+
+#[test]
+fn the_flag_for_the_timeout_counts_only_in_the_releases_that_read_it() {
+    let read = |tag: &str| {
+        read(&format!(
+            "image: {{tag: {tag}}}\ncoordinators: [{{args: [--instance-down-timeout-sec=9]}}, {{}}, {{}}]\n"
+        ))
+    };
+    assert_says(&read("3.4.0"), "summary", "down after 9 s");
+    assert_says(&read("3.11.0"), "warnings", "ignore it");
+    assert_says(&read("3.12.0"), "warnings", "do not start with this flag");
+}
+
+#[test]
+fn the_plain_chart_is_read_and_has_no_coordinators() {
+    let report =
+        read("replicaCount: 3\nmemgraphConfig:\n  - --also-log-to-stderr=true\n  - --flag-of-tomorrow\n");
+    assert_says(&report, "summary", "3 data instances and no coordinators");
+    assert_says(&report, "not_simulated", "Memgraph without coordinators");
+    assert_eq!(not_understood(&report), ["4: --flag-of-tomorrow"]);
+}
