@@ -9,6 +9,7 @@ mod manifests;
 mod memgraph;
 mod objectives;
 mod project;
+mod real_tools;
 mod redis;
 mod samples;
 mod secrets;
