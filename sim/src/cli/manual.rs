@@ -5,6 +5,7 @@ use super::{Exit, Failure};
 /// Name and text of every page, in reading order.
 const PAGES: &[(&str, &str)] = &[
     ("first-run", include_str!("../../manual/first-run.md")),
+    ("importing", include_str!("../../manual/importing.md")),
     ("scenarios", include_str!("../../manual/scenarios.md")),
     ("settings", include_str!("../../manual/settings.md")),
     ("failures", include_str!("../../manual/failures.md")),
