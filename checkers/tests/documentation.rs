@@ -34,12 +34,12 @@ fn the_expectations_shown_on_the_page_can_be_read() {
 
 #[test]
 fn the_first_page_shows_what_the_example_prints() {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/porcupine/jepsen/etcd_000.log");
-    let history = import::open(&file, &import::Options::default()).expect("a log of Porcupine's");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/stale-read.jsonl");
+    let history = import::open(&file, &import::Options::default()).expect("it is a history");
     let printed = linear::check_imported(&history, &linear::Options::default()).to_human();
     let page = include_str!("../README.md");
     assert!(
-        page.contains(&format!("etcd_000.log\n{printed}```")),
+        page.contains(&format!("stale-read.jsonl\n{printed}```")),
         "checkers/README.md must show:\n{printed}"
     );
 }
