@@ -53,6 +53,9 @@ pub struct Measurement {
     pub faults: u32,
     /// Faults with a proven effect.
     pub faults_effective: u32,
+    /// The faults of the scenario that `heal_at` or the end of the run cut short, each in a sentence.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shortened: Vec<String>,
     /// The faults in the order in which they struck.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub strikes: Vec<crate::strikes::Strike>,
@@ -69,6 +72,10 @@ pub struct Measurement {
     /// What clients reported in the longest time without an answer, if that was long: why they were not served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients_reported: Option<String>,
+    /// Whether the counts of writes and reads are the workload's alone. It is false in runs that an earlier release stored, whose
+    /// counts include the probes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub probes_apart: bool,
 }
 
 impl Measurement {
@@ -154,10 +161,14 @@ pub struct Clients {
     /// The longest time in which no write probe was acknowledged, in the worst shard, or `all_waited` if that was longer.
     /// `None`: no write probe.
     pub no_answer: Option<Span>,
-    /// How long writes of one client were acknowledged and lost later. `None`: the final state is not known.
+    /// The same as [`Rpo::span_ms`], but 0 if nothing was lost. `None`: the final state is not known.
     pub lost_later_ms: Option<f64>,
     /// The longest time for which one client of the workload waited for an answer. `None`: no workload.
     pub longest_wait: Option<Span>,
+    /// The longest time that a single call of the workload took to succeed or fail, including the retries of the client library.
+    /// `None`: there is no workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_call: Option<Span>,
     /// The longest time without an acknowledged write that began while no fault was active.
     pub unprovoked: Option<Span>,
     /// When that began, from the start of the run.
@@ -208,7 +219,8 @@ impl Phases {
     }
 }
 
-/// Loss of acknowledged writes.
+/// Loss of acknowledged writes. Counts are those of the workload unless their name begins with `probe`. Times also use the probes,
+/// which make them more exact.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Rpo {
     /// Acknowledged writes that are missing from the authoritative final state. `None`: the final state is not known.
@@ -221,9 +233,12 @@ pub struct Rpo {
     pub age_ms: Option<f64>,
     /// Last acknowledgement of a lost write, counted from the fault: how long a stale primary went on.
     pub post_ms: Option<f64>,
-    /// From the first acknowledgement of a lost write to the last.
+    /// The loss as a time: from the first acknowledgement of a lost write to the last, summed over the periods of loss.
     #[serde(default)]
     pub span_ms: Option<f64>,
+    /// The number of separate periods in which lost writes were acknowledged.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub periods: u64,
     /// Surviving writes that were acknowledged after the first lost one: the loss is no clean cut of the newest.
     #[serde(default)]
     pub survived_between: u64,
@@ -251,6 +266,25 @@ pub struct Rpo {
     /// Two primaries of one shard survived unmerged: the loss, were each of them the authoritative one.
     #[serde(default)]
     pub unresolved: Vec<RpoChoice>,
+    /// Acknowledged writes of the probes that are missing. `None`: the final state is not known.
+    #[serde(default)]
+    pub probe_writes: Option<u64>,
+    /// Lost writes of the probes by cause.
+    #[serde(default, skip_serializing_if = "LossCauses::is_empty")]
+    pub probe_causes: LossCauses,
+    /// Writes of the probes that were reported as failed and are in the final state.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub probe_phantom_writes: u64,
+    /// Writes of the probes that were applied twice.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub probe_duplicates: u64,
+}
+
+impl Rpo {
+    /// Whether an acknowledged write of the workload or of the probes is known to be lost.
+    pub fn lost_any(&self) -> bool {
+        self.writes > Some(0) || self.probe_writes > Some(0)
+    }
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for a reference")]
@@ -284,6 +318,12 @@ pub struct LossCauses {
     pub other: u64,
 }
 
+impl LossCauses {
+    fn is_empty(&self) -> bool {
+        *self == LossCauses::default()
+    }
+}
+
 /// Two primaries at once.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SplitBrain {
@@ -291,13 +331,27 @@ pub struct SplitBrain {
     pub grade: u8,
     /// Time at grade 2 or above.
     pub ms: f64,
-    /// Acknowledged writes off the surviving branch.
+    /// Acknowledged writes of the workload that are off the surviving branch.
     pub divergent_writes: u64,
+    /// Acknowledged writes of the probes that are off the surviving branch.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub probe_divergent_writes: u64,
     /// From the first acknowledgement of the new primary to the last of the old one, where positive.
     pub ack_window_ms: Option<f64>,
     /// When there were two writable primaries, in the shard that had them longest; the first sixteen times.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub intervals: Vec<Interval>,
+    /// Whether both primaries took a write while they were writable together. A write counts if it may have had an effect, even
+    /// where its client got an error.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub both_written: bool,
+}
+
+impl SplitBrain {
+    /// Whether two primaries were writable at once, but clients wrote to at most one of them.
+    pub fn is_harmless(&self) -> bool {
+        self.grade == 2 && !self.both_written
+    }
 }
 
 /// A part of a run, in milliseconds from its start.
@@ -399,7 +453,7 @@ pub enum Voters {
     Coordinators,
 }
 
-/// Reads that were older than they may be.
+/// Reads that were older than they may be. The figures are those of the workload unless their name begins with `probe`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ReadQuality {
     /// Reads that were answered.
@@ -418,6 +472,12 @@ pub struct ReadQuality {
     /// Reads that showed a write which is not in the final state: somebody acted on data that is gone.
     #[serde(default)]
     pub dirty: u64,
+    /// Stale reads of the probes.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub probe_stale: u64,
+    /// Dirty reads of the probes.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub probe_dirty: u64,
 }
 
 /// Load offered and how it fared.

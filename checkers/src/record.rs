@@ -289,6 +289,9 @@ pub struct Journal {
     /// Why faults had no effect, by their place in `faults`, as far as it is known: a server refused a command, say.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub without_effect: BTreeMap<u32, String>,
+    /// How faults were cut short by `heal_at` or the end of the run, by their place in the scenario.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub shortened: BTreeMap<u32, String>,
     /// Starts, stops, pauses of processes, in order.
     pub life: Vec<LifeEvent>,
     /// Messages, only when the run is recorded for a drawing or a replay.

@@ -5,7 +5,7 @@ use super::{
     Broken, Evidence, Listed, LogEntry, Shown, Write, archive_gap, broken, chains, difference, drift,
     replaced, state_at, values,
 };
-use crate::record::{Action, Fact, Outcome, Records, Returned, SimTime};
+use crate::record::{Action, Fact, Outcome, Purpose, Records, Returned, SimTime};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,6 +70,12 @@ pub struct Backups {
     pub disaster_writes: Option<u64>,
     /// Their payload.
     pub disaster_bytes: Option<u64>,
+    /// The same as `restore_rpo_writes`, which counts the workload's writes, for the writes of the probes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore_rpo_probe_writes: Option<u64>,
+    /// The same as `disaster_writes`, which counts the workload's writes, for the writes of the probes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disaster_probe_writes: Option<u64>,
 }
 
 /// A broken rule, as it is kept.
@@ -101,7 +107,7 @@ const KEPT: usize = 20;
 /// Judges the backups of a run; `None`: it has none.
 pub fn judge(records: &Records) -> Option<Backups> {
     let evidence = records.backups.as_ref()?;
-    let acknowledged = Acknowledged::of(records);
+    let acknowledged = Acknowledged::of(records, |_| true);
     let mut wrong = chains(&listed_of(evidence));
     wrong.extend(listings(evidence));
     wrong.extend(gaps(evidence));
@@ -119,7 +125,7 @@ pub fn judge(records: &Records) -> Option<Backups> {
     wrong.extend(moments(records, evidence));
     measured.broken_total = wrong.len() as u64;
     measured.broken = wrong.iter().take(KEPT).map(BrokenRule::from).collect();
-    orders(records, evidence, &acknowledged, &mut measured);
+    orders(records, evidence, &mut measured);
     Some(measured)
 }
 
@@ -185,9 +191,9 @@ struct Acknowledged {
 }
 
 impl Acknowledged {
-    fn of(records: &Records) -> Self {
+    fn of(records: &Records, counts: impl Fn(Purpose) -> bool) -> Self {
         let mut told = Acknowledged::default();
-        for op in &records.history.operations {
+        for op in records.history.operations.iter().filter(|op| counts(op.purpose)) {
             let refused = matches!(op.outcome, Outcome::Ok(Returned::Mismatch(_)));
             let Some(at) = op.completed.filter(|_| op.outcome.is_ok() && !refused) else { continue };
             if let Some(value) = op.action.value() {
@@ -303,7 +309,9 @@ fn moments_asked_for(records: &Records) -> BTreeMap<u32, SimTime> {
 }
 
 /// The restores that were ordered, and the disaster that did not come.
-fn orders(records: &Records, evidence: &Evidence, acknowledged: &Acknowledged, measured: &mut Backups) {
+fn orders(records: &Records, evidence: &Evidence, measured: &mut Backups) {
+    let acknowledged = Acknowledged::of(records, |purpose| purpose == Purpose::Workload);
+    let probes = Acknowledged::of(records, |purpose| purpose == Purpose::Probe);
     // A restore that found its backup expired reads the list again: what it lacks counts from the last time.
     let mut reads: BTreeMap<u32, SimTime> = BTreeMap::new();
     for observation in &records.observations {
@@ -324,6 +332,8 @@ fn orders(records: &Records, evidence: &Evidence, acknowledged: &Acknowledged, m
         let gave = |shown: &&Shown| shown.order == order && shown.restore.state.is_some();
         let Some(given) = evidence.restores.iter().find(gave) else { continue };
         let (writes, bytes) = acknowledged.missing(evidence, given, at);
+        let (probe_writes, _) = probes.missing(evidence, given, at);
+        measured.restore_rpo_probe_writes = measured.restore_rpo_probe_writes.max(Some(probe_writes));
         measured.restored += 1;
         measured.restore_rpo_writes = measured.restore_rpo_writes.max(Some(writes));
         measured.restore_rpo_bytes = measured.restore_rpo_bytes.max(Some(bytes));
@@ -332,6 +342,7 @@ fn orders(records: &Records, evidence: &Evidence, acknowledged: &Acknowledged, m
     if let Some(newest) = own.max_by_key(|shown| (shown.term, shown.restore.target)) {
         let (writes, bytes) = acknowledged.missing(evidence, newest, records.end);
         (measured.disaster_writes, measured.disaster_bytes) = (Some(writes), Some(bytes));
+        measured.disaster_probe_writes = Some(probes.missing(evidence, newest, records.end).0);
     }
 }
 
@@ -340,7 +351,7 @@ mod tests {
     use super::*;
     use crate::backup::State;
     use crate::record::backups::{Catalogued, Piece, Restore};
-    use crate::record::{Instant, KeyIndex, NodeIndex, Observation, Operation, Purpose, Shard};
+    use crate::record::{Instant, KeyIndex, NodeIndex, Observation, Operation, Shard};
 
     fn instant(ms: u64) -> Instant {
         Instant { at: SimTime(ms * 1_000), seq: ms }

@@ -1,7 +1,8 @@
 //! Judges an expectation over the runs of a scenario.
 
+use super::probes::{OfProbes, counterpart};
 use super::registry::{Absent, Plain, Unit};
-use super::{Aggregation, ExitClass, Expectation, Operator, Subject};
+use super::{Aggregation, ExitClass, Expectation, Operator, Share, Subject};
 use crate::measure::Measurement;
 use crate::samples::Samples;
 use crate::stats::{Sample, runs_to_see, samples_needed};
@@ -24,7 +25,7 @@ pub enum Verdict {
 pub struct Judged {
     /// Whether it holds.
     pub verdict: Verdict,
-    /// The figure it was judged by, in the metric's unit. `None`: measured in no run.
+    /// The figure it was judged by, in the metric's unit, or from 0 to 1 for a share of runs. `None`: measured in no run.
     pub measured: Option<f64>,
     /// The figure is a lower bound: the run ended before its true value was known.
     pub censored: bool,
@@ -53,13 +54,37 @@ pub struct Judging<'a> {
     of_each: Option<(Verdict, usize)>,
     /// The figures, where one of them alone does not decide.
     samples: Samples,
+    /// For a share of runs: in how many the comparison is true, and in how many it is undecided.
+    met: usize,
+    undecided: usize,
+    /// The probes' counterpart of the metric, if the expectation forbids any.
+    probes: Option<OfProbes>,
+    /// The runs in which only the probes show the anomaly, and their largest count.
+    only_probes: (usize, u64),
+    /// Whether the workload shows it in some run.
+    in_workload: bool,
 }
+
+/// What a run counts as if only its probes show what an expectation forbids: the least amount that breaks the expectation.
+const SOME: Sample = Sample { value: 1.0, censored: false };
 
 impl<'a> Judging<'a> {
     /// Begins with no run.
     pub fn new(expectation: &'a Expectation) -> Self {
-        let samples = Samples::default();
-        Judging { expectation, runs: 0, found: 0, absent: 0, worst: None, of_each: None, samples }
+        Judging {
+            expectation,
+            runs: 0,
+            found: 0,
+            absent: 0,
+            worst: None,
+            of_each: None,
+            samples: Samples::default(),
+            met: 0,
+            undecided: 0,
+            probes: expectation.of_probes(),
+            only_probes: (0, 0),
+            in_workload: false,
+        }
     }
 
     /// Takes one run. Says whether it is the worst so far. Runs with an inert fault do not count, except where safety is concerned: a
@@ -70,12 +95,16 @@ impl<'a> Judging<'a> {
         if run.inert() && self.expectation.class() != ExitClass::Safety {
             return false;
         }
-        let Some(sample) = self.expectation.subject.read(run) else {
+        let Some(sample) = self.read(run) else {
             self.absent += 1;
             return false;
         };
         self.found += 1;
-        if self.expectation.aggregation == Aggregation::EachRun {
+        if self.expectation.share().is_some() {
+            let verdict = self.expectation.compare(sample);
+            self.met += usize::from(verdict == Verdict::Ok);
+            self.undecided += usize::from(verdict == Verdict::Inconclusive);
+        } else if self.expectation.aggregation == Aggregation::EachRun {
             let verdict = self.expectation.compare(sample);
             let (worst, broken) = self.of_each.unwrap_or((verdict, 0));
             self.of_each = Some((worst.max(verdict), broken + usize::from(verdict == Verdict::Broken)));
@@ -84,11 +113,28 @@ impl<'a> Judging<'a> {
         }
         let away = |sample| self.expectation.away(sample);
         // The first of equals.
-        let is_worst = self.worst.is_none_or(|(_, worst)| away(sample) > away(worst));
+        let is_worst = self.worst.is_none_or(|(_, worst)| match self.expectation.share() {
+            Some(Share { at_least: false, .. }) => away(sample) < away(worst),
+            _ => away(sample) > away(worst),
+        });
         if is_worst {
             self.worst = Some((index, sample));
         }
         is_worst
+    }
+
+    /// The figure of a run, which is [`SOME`] if only the probes show what the expectation forbids.
+    fn read(&mut self, run: &Measurement) -> Option<Sample> {
+        let sample = self.expectation.subject.read(run);
+        let in_workload = sample.is_some_and(|sample| sample.value > 0.0);
+        self.in_workload |= in_workload;
+        match self.probes.map(|probes| (probes.count)(run)) {
+            Some(count @ 1..) if !in_workload => {
+                self.only_probes = (self.only_probes.0 + 1, self.only_probes.1.max(count));
+                Some(SOME)
+            }
+            _ => sample,
+        }
     }
 
     /// The verdict over all runs so far.
@@ -106,7 +152,10 @@ impl<'a> Judging<'a> {
                 text,
             };
         };
-        let (sample, maximum_of) = self.aggregate(worst.1);
+        if let Some(share) = expectation.share() {
+            return self.judged_by_share(share, worst.0);
+        }
+        let (mut sample, maximum_of) = self.aggregate(worst.1);
         let mut verdict = self.of_each.map_or_else(|| expectation.compare(sample), |(verdict, _)| verdict);
         if verdict == Verdict::Ok && self.absent > 0 && expectation.absent() == Absent::Inconclusive {
             verdict = Verdict::Inconclusive;
@@ -117,6 +166,17 @@ impl<'a> Judging<'a> {
             verdict = Verdict::Inconclusive;
         }
         let mut text = self.words(sample, maximum_of);
+        if let (Some(probes), (runs @ 1.., most)) = (self.probes, self.only_probes) {
+            let runs = format!("{runs} of {}", plural(self.found, "run"));
+            let seen = format!("in {runs} only the probes had {}, up to {most} in a run", probes.what);
+            if self.in_workload {
+                text.push_str(&format!("; {seen}"));
+            } else {
+                text = format!("{}: {seen}", expectation.text);
+                // The figure that decides is then the probes' count.
+                sample.value = if sample.value > 0.0 { most as f64 } else { 0.0 };
+            }
+        }
         if let Some(needed) = runs_needed {
             text.push_str(&format!("; too few to rule it out, {needed} runs decide"));
         }
@@ -131,6 +191,29 @@ impl<'a> Judging<'a> {
         }
     }
 
+    fn judged_by_share(&self, share: Share, worst_run: usize) -> Judged {
+        let expectation = self.expectation;
+        let absent = if expectation.absent() == Absent::Inconclusive { self.absent } else { 0 };
+        let (unknown, runs) = (self.undecided + absent, self.found + absent);
+        let verdict = share.verdict(self.met, unknown, runs);
+        let mut text = format!("{}: true in {} of {}", expectation.text, self.met, plural(runs, "run"));
+        if unknown > 0 {
+            text.push_str(&format!(", not known in {unknown}"));
+        }
+        if verdict == Verdict::Inconclusive {
+            text.push_str("; that may be chance, so run more seeds");
+        }
+        Judged {
+            verdict,
+            measured: Some(self.met as f64 / runs as f64),
+            censored: false,
+            class: (verdict == Verdict::Broken).then(|| expectation.class()),
+            worst_run: Some(worst_run),
+            runs_needed: None,
+            text,
+        }
+    }
+
     /// The one figure to judge by; and of how many runs it is the maximum, where they are too few for the percentile.
     fn aggregate(&self, worst: Sample) -> (Sample, Option<usize>) {
         if self.expectation.aggregation == Aggregation::EachRun {
@@ -138,7 +221,7 @@ impl<'a> Judging<'a> {
         }
         let distribution = self.samples.distribution();
         let sample = match self.expectation.aggregation {
-            Aggregation::EachRun => None,
+            Aggregation::EachRun | Aggregation::Share(_) => None,
             Aggregation::Min => distribution.min(),
             Aggregation::Max => distribution.max(),
             Aggregation::Mean => distribution.mean(),
@@ -163,7 +246,7 @@ impl<'a> Judging<'a> {
         let figure = figure(sample, unit);
         let runs = plural(self.found, "run");
         let measured = match self.expectation.aggregation {
-            Aggregation::EachRun => self.words_of_each(&figure, unit),
+            Aggregation::EachRun | Aggregation::Share(_) => self.words_of_each(&figure, unit),
             Aggregation::Min => format!("{figure}, the smallest of {runs}"),
             Aggregation::Max => format!("{figure}, the largest of {runs}"),
             Aggregation::Mean => format!("{figure}, the mean of {runs}"),
@@ -236,7 +319,7 @@ impl Expectation {
             // Figures are never negative, so a sum is at least its largest part.
             Aggregation::Max | Aggregation::Sum => upper && self.exceeds(run),
             Aggregation::Min => lower,
-            Aggregation::Mean | Aggregation::Percentile(_) => false,
+            Aggregation::Mean | Aggregation::Percentile(_) | Aggregation::Share(_) => false,
         };
         alone.then(|| self.judge(std::slice::from_ref(run)).class).flatten()
     }
@@ -244,6 +327,12 @@ impl Expectation {
     /// Whether the run lies above the bound, so that no other run can make good for it.
     fn exceeds(&self, run: &Measurement) -> bool {
         self.subject.read(run).is_some_and(|sample| sample.value >= self.bound)
+            || self.of_probes().is_some_and(|probes| (probes.count)(run) > 0)
+    }
+
+    /// The probes' counterpart of its metric, if the probes can break it.
+    fn of_probes(&self) -> Option<OfProbes> {
+        counterpart(&self.subject).filter(|_| self.forbids_any())
     }
 
     /// How far a figure is on the wrong side.

@@ -4,6 +4,7 @@
 //! metric[.aggregation] operator value          rto.p99 <= 12s
 //! flag                                         linearizable
 //! not flag                                     not linearizable
+//! ... in at least|most N% of runs              rto <= 10s in at least 95% of runs
 //! ```
 //!
 //! The metrics are the explicit list in [`registry`]. Aggregations are `min`, `max`, `mean`, `sum` and `p50`, `p90`, `p95`,
@@ -26,17 +27,20 @@
 pub mod aggregate;
 mod judge;
 mod parse;
+mod probes;
 pub mod registry;
+mod share;
 
 #[cfg(test)]
 mod tests;
 
 pub use judge::{Judged, Judging, Verdict};
 pub use parse::{ParseError, parse};
+pub use share::Share;
 
 use crate::measure::Measurement;
 use crate::stats::Sample;
-use registry::Metric;
+use registry::{Metric, Unit};
 use serde::{Deserialize, Serialize};
 
 /// One expectation of a scenario.
@@ -75,6 +79,19 @@ pub enum Subject {
 }
 
 impl Subject {
+    /// The name of the metric, or that of a system's own measure without `extra.`.
+    pub fn name(&self) -> &str {
+        match self {
+            Subject::Known(metric) => metric.0.name,
+            Subject::Extra(name) => name,
+        }
+    }
+
+    /// Whether it counts the workload alone, and counted the probes too in runs without [`Measurement::probes_apart`].
+    pub fn once_counted_probes(&self) -> bool {
+        probes::counterpart(self).is_some()
+    }
+
     /// The figure of one run; `None`: not measured there.
     pub fn read(&self, measurement: &Measurement) -> Option<Sample> {
         match self {
@@ -99,6 +116,8 @@ pub enum Aggregation {
     Sum,
     /// The percentile, in thousandths.
     Percentile(u32),
+    /// The comparison must be true in this share of the runs.
+    Share(Share),
 }
 
 /// A comparison.
@@ -151,20 +170,71 @@ impl Expectation {
                 Gravity::Safety => ExitClass::Safety,
                 Gravity::Target => ExitClass::Target,
                 Gravity::NoProgress => ExitClass::NoProgress,
-                Gravity::SafetyIfForbidden if self.forbids_any() => ExitClass::Safety,
+                Gravity::SafetyIfForbidden if self.forbids_any() && self.share().is_none() => {
+                    ExitClass::Safety
+                }
                 Gravity::SafetyIfForbidden => ExitClass::Target,
             },
         }
     }
 
+    /// The share of runs that it is about, if it states one.
+    pub fn share(&self) -> Option<Share> {
+        match self.aggregation {
+            Aggregation::Share(share) => Some(share),
+            _ => None,
+        }
+    }
+
+    /// The operator and the bound that [`Judged::measured`] is compared with: those of the share, if it states one.
+    pub fn overall(&self) -> (Operator, f64) {
+        self.share().map_or((self.operator, self.bound), |share| (share.operator(), share.ratio()))
+    }
+
+    /// Whether it is an upper limit, which a better system meets more easily: `rto.max <= 10s`, `rpo.writes == 0`, `linearizable`.
+    pub fn is_limit(&self) -> bool {
+        self.demands() == Some(Demand::Less)
+    }
+
+    /// Whether it requires something to show, which a better system may not do: `rpo.writes_min >= 400`, `not linearizable`.
+    pub fn is_lower_bound(&self) -> bool {
+        self.demands() == Some(Demand::Some)
+    }
+
+    fn demands(&self) -> Option<Demand> {
+        let is_flag = matches!(&self.subject, Subject::Known(metric) if metric.0.unit == Unit::Flag);
+        let less = match self.operator {
+            _ if is_flag => {
+                let wanted = (self.bound != 0.0) == (self.operator == Operator::Equal);
+                wanted != (self.subject.name() == "rto.outage")
+            }
+            Operator::AtMost | Operator::Below => true,
+            Operator::Equal => self.bound == 0.0,
+            Operator::Above => false,
+            Operator::AtLeast if self.bound > 0.0 => false,
+            Operator::Unequal if self.bound == 0.0 => false,
+            Operator::AtLeast | Operator::Unequal => return None,
+        };
+        let reversed = self.share().is_some_and(|share| !share.at_least);
+        Some(if less != reversed { Demand::Less } else { Demand::Some })
+    }
+
     /// Whether not a single one is allowed, as by `== 0` or `< 1`.
-    fn forbids_any(&self) -> bool {
+    pub fn forbids_any(&self) -> bool {
         match self.operator {
             Operator::Equal | Operator::AtMost => self.bound == 0.0,
-            Operator::Below => self.bound <= 1.0,
+            // A share of reads is the one count for which 1 is not the least that can occur.
+            Operator::Below => self.bound <= 1.0 && self.subject.name() != "reads.stale_share",
             Operator::AtLeast | Operator::Above | Operator::Unequal => false,
         }
     }
+}
+
+/// The direction in which an expectation points.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Demand {
+    Less,
+    Some,
 }
 
 impl std::fmt::Display for Expectation {

@@ -2,7 +2,7 @@
 //! was probably meant.
 
 use super::registry::{METRICS, Metric, Plain, Unit, find};
-use super::{Aggregation, Expectation, KnownMetric, Operator, Subject};
+use super::{Aggregation, Expectation, KnownMetric, Operator, Share, Subject};
 use thiserror::Error;
 
 /// Why an expectation cannot be read.
@@ -53,6 +53,12 @@ pub fn parse(text: &str) -> Result<Expectation, ParseError> {
     }
     let (subject, aggregation) = subject(name)?;
     let (operator, bound) = comparison(&mut words, name, &subject, negated)?;
+    let share = share(&mut words)?;
+    if share.is_some() && aggregation.is_some() {
+        let what = "a share of runs counts single runs, so the metric takes no aggregation";
+        return Err(wrong(&name, what, Vec::new(), Some(subject.name().to_owned())));
+    }
+    let aggregation = share.map(Aggregation::Share).or(aggregation);
     let rest = words.rest();
     if !rest.text.is_empty() {
         return Err(wrong(&rest, &format!("`{}` is too much", rest.text), Vec::new(), None));
@@ -62,6 +68,33 @@ pub fn parse(text: &str) -> Result<Expectation, ParseError> {
         Subject::Known(_) | Subject::Extra(_) => Aggregation::EachRun,
     });
     Ok(Expectation { text: text.trim().to_owned(), subject, aggregation, operator, bound })
+}
+
+/// The ending `in at least 95% of runs` or `in at most 1% of runs`, if one follows.
+fn share(words: &mut Words) -> Result<Option<Share>, ParseError> {
+    let before = words.at;
+    if !words.word().is("in") {
+        words.at = before;
+        return Ok(None);
+    }
+    let expected = |word: &Word| {
+        let forms = ["in at least 95% of runs", "in at most 1% of runs"].map(str::to_owned);
+        wrong(word, "expected a share of the runs", forms.to_vec(), None)
+    };
+    let next = |words: &mut Words, allowed: &[&str]| {
+        let word = words.word();
+        allowed.iter().position(|text| word.is(text)).ok_or_else(|| expected(&word))
+    };
+    next(words, &["at"])?;
+    let at_least = next(words, &["least", "most"])? == 0;
+    let number = words.take(|c| c.is_ascii_digit() || c == '.');
+    let percent = number.text.parse::<f64>().ok().filter(|percent| *percent <= 100.0);
+    let ppm = (percent.ok_or_else(|| expected(&number))? * 1e4).round() as u32;
+    if ppm == if at_least { 0 } else { 1_000_000 } {
+        return Err(wrong(&number, "any runs would meet this share", Vec::new(), None));
+    }
+    ["%", "of", "runs"].iter().try_for_each(|word| next(words, &[word]).map(drop))?;
+    Ok(Some(Share { at_least, ppm }))
 }
 
 /// The name of a metric with or without an aggregation.

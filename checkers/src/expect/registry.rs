@@ -73,6 +73,9 @@ use Gravity::{NoProgress, Safety, SafetyIfForbidden, Target};
 use Plain::{EachRun, Sum};
 use Unit::{Bytes, Count, Flag, Time};
 
+/// The metric that a scenario must name in an expectation to pass with a fault that was cut short.
+pub const SHORTENED: &str = "faults.shortened";
+
 /// The list.
 #[rustfmt::skip]
 pub const METRICS: &[Metric] = &[
@@ -105,9 +108,11 @@ pub const METRICS: &[Metric] = &[
     metric("clients.no_answer", &["clients.no_answer_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.clients.no_answer),
         "longest time without an acknowledged write, worst shard, or with all clients of the workload waiting; not on the cut side"),
     metric("clients.lost_later", &["clients.lost_later_ms"], Time, Target, Inconclusive, EachRun,
-        |m| exact(m.clients.lost_later_ms), "how long writes of one client were acknowledged and lost later"),
+        |m| exact(m.clients.lost_later_ms), "the same as rpo.span, and 0 if nothing was lost"),
     metric("clients.longest_wait", &["clients.longest_wait_ms"], Time, Target, Inconclusive, EachRun,
         |m| span(m.clients.longest_wait), "longest time that one client of the workload waited for an answer"),
+    metric("clients.longest_call", &["clients.longest_call_ms"], Time, Target, Inconclusive, EachRun,
+        |m| span(m.clients.longest_call), "longest time that a single call of the workload took to succeed or fail"),
     metric("clients.unprovoked", &["clients.unprovoked_ms"], Time, Target, Inconclusive, EachRun,
         |m| span(m.clients.unprovoked), "longest time without an acknowledged write that began while no fault was active"),
     metric("clients.unserved", &["clients.unserved_ms"], Time, Target, LeftOut, EachRun, |m| exact(m.clients.unserved_ms),
@@ -125,17 +130,20 @@ pub const METRICS: &[Metric] = &[
     metric("phases.stabilise", &[], Time, Target, LeftOut, EachRun, |m| span(m.rto.stabilise),
         "from there until service was steady; beyond rto"),
     metric("rpo.writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.writes),
-        "acknowledged writes missing from the authoritative final state"),
+        "acknowledged writes of the workload that are missing from the authoritative final state"),
     metric("rpo.bytes", &[], Bytes, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.bytes),
         "their payload"),
+    metric("rpo.probe_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.probe_writes),
+        "lost writes of the probes; they also break an expectation that forbids any loss"),
     metric("rpo.time", &["rpo.time_ms"], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.rpo.time_ms),
         "age of the oldest lost write at the fault"),
     metric("rpo.age", &["rpo.age_ms"], Time, Target, LeftOut, EachRun, |m| exact(m.rpo.age_ms),
         "age of the oldest lost write when the new primary became writable"),
     metric("rpo.post", &["rpo.post_ms"], Time, Target, LeftOut, EachRun, |m| exact(m.rpo.post_ms),
         "fault to the last acknowledgement of a lost write: how long a stale primary went on"),
-    metric("rpo.span", &["rpo.span_ms"], Time, Target, LeftOut, EachRun, |m| exact(m.rpo.span_ms),
-        "first to last acknowledgement of a lost write"),
+    metric("rpo.span", &["rpo.span_ms"], Time, Target, Inconclusive, EachRun,
+        |m| exact(m.rpo.span_ms.or((m.rpo.writes == Some(0)).then_some(0.0))),
+        "for how long writes were acknowledged that were lost: the loss as a time"),
     metric("rpo.survived_between", &[], Count, Target, LeftOut, EachRun, |m| lost(m, m.rpo.survived_between),
         "surviving writes acknowledged after the first lost one: the loss has holes"),
     metric("rpo.visible_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.visible_writes),
@@ -157,13 +165,13 @@ pub const METRICS: &[Metric] = &[
     metric("rpo.duplicates", &["duplicates"], Count, SafetyIfForbidden, LeftOut, EachRun,
         |m| number(Some(m.rpo.duplicates)), "writes that were applied twice"),
     metric("rpo.runs_with_loss", &[], Count, SafetyIfForbidden, Inconclusive, Sum,
-        |m| count(m.rpo.writes? > 0), "number of runs that lost an acknowledged write"),
+        |m| m.rpo.writes.and(count(m.rpo.lost_any())), "number of runs that lost an acknowledged write of the workload or the probes"),
     metric("split_brain.grade", &[], Count, Safety, LeftOut, EachRun, |m| number(Some(u64::from(m.split_brain.grade))),
         "0 none, 1 two roles, 2 two writable, 3 both acknowledged, 4 diverged"),
     metric("split_brain.ms", &["split_brain.time"], Time, Safety, LeftOut, EachRun, |m| exact(Some(m.split_brain.ms)),
         "time with two writable primaries"),
     metric("split_brain.divergent_writes", &[], Count, Safety, LeftOut, EachRun,
-        |m| number(Some(m.split_brain.divergent_writes)), "acknowledged writes off the surviving branch"),
+        |m| number(Some(m.split_brain.divergent_writes)), "acknowledged writes of the workload off the surviving branch"),
     metric("split_brain.ack_window", &["split_brain.ack_window_ms"], Time, Safety, LeftOut, EachRun,
         |m| exact(m.split_brain.ack_window_ms), "the new primary's first acknowledgement to the old one's last"),
     metric("split_brain.runs", &[], Count, Safety, LeftOut, Sum, |m| count(m.split_brain.grade >= 2),
@@ -187,7 +195,7 @@ pub const METRICS: &[Metric] = &[
     metric("aborted_failovers", &["failovers.aborted"], Count, Target, LeftOut, EachRun,
         |m| number(Some(u64::from(m.failover.aborted))), "failovers begun and given up"),
     metric("reads.stale", &["stale_reads"], Count, SafetyIfForbidden, LeftOut, EachRun,
-        |m| number(Some(m.reads.stale)), "reads that missed a write acknowledged before they began"),
+        |m| number(Some(m.reads.stale)), "reads of the workload that missed a write acknowledged before they began"),
     metric("reads.staleness", &["reads.staleness_ms"], Time, Target, LeftOut, EachRun,
         |m| exact(m.reads.staleness_max_ms), "largest age of such a read"),
     metric("reads.stale_share", &[], Count, Target, LeftOut, EachRun,
@@ -277,6 +285,8 @@ pub const METRICS: &[Metric] = &[
         "faults injected"),
     metric("faults.effective", &[], Count, Target, LeftOut, EachRun, |m| number(Some(u64::from(m.faults_effective))),
         "faults with a proven effect"),
+    metric(SHORTENED, &[], Count, Target, LeftOut, EachRun, |m| number(Some(m.shortened.len() as u64)),
+        "faults that `heal_at` or the end of the run cut short; only an expectation about this metric allows them"),
 ];
 
 #[expect(clippy::too_many_arguments, reason = "one line of the list above, in the order of its columns")]

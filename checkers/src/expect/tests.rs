@@ -345,3 +345,70 @@ fn the_words_count_the_runs_that_break_an_expectation() {
     runs[3].stuck = true;
     assert_eq!(read("stuck == 0").judge(&runs).text, "stuck == 0: 1 of 20 runs");
 }
+
+fn losing(writes: u64, probe_writes: u64) -> Measurement {
+    let mut run = Measurement::default();
+    (run.rpo.writes, run.rpo.bytes) = (Some(writes), Some(writes * 64));
+    run.rpo.probe_writes = Some(probe_writes);
+    run
+}
+
+#[test]
+fn lost_probe_writes_break_an_expectation_of_no_loss_and_no_threshold() {
+    let runs = [losing(0, 0), losing(0, 12)];
+    for text in ["rpo.writes == 0", "rpo.writes_max < 1", "rpo.bytes.sum <= 0"] {
+        let expectation = parse(text).unwrap();
+        let judged = expectation.judge(&runs);
+        assert_eq!((judged.class, judged.worst_run), (Some(ExitClass::Safety), Some(1)), "{text}");
+        assert!(judged.text.ends_with("in 1 of 2 runs only the probes had lost writes, up to 12 in a run"));
+        assert_eq!(expectation.broken_by(&runs[1]), Some(ExitClass::Safety), "{text}");
+        assert_eq!(expectation.broken_by(&runs[0]), None, "{text}");
+    }
+    assert_eq!(parse("rpo.runs_with_loss == 0").unwrap().judge(&runs).verdict, Verdict::Broken);
+    assert_eq!(parse("rpo.writes_max <= 5").unwrap().judge(&runs).verdict, Verdict::Ok);
+    assert_eq!(parse("rpo.writes == 0").unwrap().judge(&[losing(3, 800)]).measured, Some(3.0));
+}
+
+#[test]
+fn a_share_of_runs_is_broken_only_if_chance_cannot_explain_the_miss() {
+    let verdict = |text: &str, lossy: usize, all: usize| {
+        let runs: Vec<Measurement> = (0..all).map(|run| losing(u64::from(run < lossy), 0)).collect();
+        parse(text).unwrap().judge(&runs).verdict
+    };
+    for text in ["rpo.writes == 0 in at least 95% of runs", "rpo.writes >= 1 in at most 5 % of runs"] {
+        assert_eq!(verdict(text, 5, 100), Verdict::Ok, "{text}");
+        assert_eq!(verdict(text, 1, 10), Verdict::Inconclusive, "{text}");
+        assert_eq!(verdict(text, 6, 10), Verdict::Broken, "{text}");
+        assert_eq!(verdict(text, 100, 1_000), Verdict::Broken, "{text}");
+        assert!(parse(text).unwrap().is_limit() && parse(text).unwrap().class() == ExitClass::Target);
+    }
+    let rare = "rpo.writes >= 1 in at least 0.5% of runs";
+    assert_eq!(verdict(rare, 0, 10), Verdict::Inconclusive);
+    assert_eq!(verdict(rare, 2, 300), Verdict::Ok);
+    assert_eq!(verdict(rare, 0, 3_000), Verdict::Broken);
+    assert_eq!(verdict("not converged in at most 1% of runs", 0, 3), Verdict::Inconclusive, "not measured");
+}
+
+#[test]
+fn a_share_of_runs_that_is_written_wrongly_is_refused_with_its_form() {
+    let why = |text: &str| parse(text).unwrap_err().to_string();
+    for text in
+        ["rto <= 1s in 95% of runs", "rto <= 1s in at least 95 of runs", "rto <= 1s in at most 101% of runs"]
+    {
+        assert!(why(text).contains("in at least 95% of runs"), "{}", why(text));
+    }
+    assert!(why("rto.max <= 1s in at least 95% of runs").contains("did you mean `rto`?"));
+    assert!(why("rto <= 1s in at least 0% of runs").starts_with("any runs would meet"));
+}
+
+#[test]
+fn limits_are_told_from_lower_bounds() {
+    let kinds = |text: &str| parse(text).map(|e| (e.is_limit(), e.is_lower_bound())).unwrap();
+    for text in ["rto.max <= 1s", "rpo.writes == 0", "linearizable", "not outage"] {
+        assert_eq!(kinds(text), (true, false), "{text}");
+    }
+    for text in ["rto.min >= 1s", "rpo.writes > 0", "not linearizable", "outage", "failovers == 1"] {
+        assert_eq!(kinds(text), (false, true), "{text}");
+    }
+    assert_eq!(kinds("rpo.writes >= 0"), (false, false));
+}

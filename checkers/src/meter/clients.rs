@@ -2,8 +2,9 @@
 //!
 //! - `no_answer`: from the first write probe that was not acknowledged in time to the next one that was; or a longer time in
 //!   which every client of the workload waited (see `all_waited`).
-//! - `lost_later`: how long one client's probes were acknowledged and are missing at the end. Monitoring shows nothing in that
-//!   time.
+//! - `lost_later`: for how long writes were acknowledged that are missing at the end. This is the time that `rpo` measures, so
+//!   it includes clients that were cut off.
+//! - `longest_call`: the longest time that one call of the workload took to succeed or fail.
 //! - `longest_wait`: the longest time for which a client of the workload asked one shard for the same kind of operation, read
 //!   or write, and got no answer. Pauses in which it asked nothing do not count.
 //! - `unserved`: how long probes got no answer in total, on average over the shards: what it is worth that others go on.
@@ -16,22 +17,24 @@ use super::all_waited::{self, Wait};
 use super::index::Run;
 use super::rto::{Probe, Probes};
 use super::{ms, windows};
-use crate::measure::{AllWaited, Clients, Span};
+use crate::measure::{AllWaited, Clients, Rpo, Span};
 use crate::record::{Fact, FaultRecord, NodeClass, NodeIndex, Operation, Outcome, Purpose, SimTime};
 use std::collections::BTreeMap;
 
 /// Measures what clients noticed.
-pub(crate) fn measure(run: &Run, probes: &Probes) -> Clients {
-    let mut clients =
-        Clients { longest_wait: longest_wait(run), unserved_ms: unserved(probes), ..Clients::default() };
-    let known = (0..run.shards).all(|shard| run.finals.known(run.records, shard));
+pub(crate) fn measure(run: &Run, probes: &Probes, rpo: &Rpo) -> Clients {
+    let mut clients = Clients {
+        lost_later_ms: rpo.writes.map(|_| rpo.span_ms.unwrap_or(0.0)),
+        longest_wait: longest_wait(run),
+        longest_call: longest_call(run),
+        unserved_ms: unserved(probes),
+        ..Clients::default()
+    };
     for shard in &probes.writes {
         let asked: Vec<Probe> = shard.iter().filter(|probe| !probe.cut_side).copied().collect();
         if asked.is_empty() {
             continue;
         }
-        let lost_later = clients.lost_later_ms.unwrap_or(0.0).max(ms(lost_later(&asked)));
-        clients.lost_later_ms = known.then_some(lost_later);
         let nothing = Span { ms: 0.0, censored: false };
         clients.no_answer.get_or_insert(nothing);
         clients.unprovoked.get_or_insert(nothing);
@@ -178,15 +181,16 @@ fn struck_in_flight(run: &Run, probe: &Probe) -> bool {
     run.fault_times().any(|began| (probe.invoked..=probe.completed).contains(&began))
 }
 
-/// The longest time, over the clients, for which probes were acknowledged and lost: each stands for the time until the next.
-fn lost_later(asked: &[Probe]) -> u64 {
-    let mut clients: BTreeMap<NodeIndex, (u64, Option<SimTime>)> = BTreeMap::new();
-    for probe in asked {
-        let (lost, since) = clients.entry(probe.client).or_default();
-        *lost += since.take().map_or(0, |since| probe.invoked.0.saturating_sub(since.0));
-        *since = (probe.acked && !probe.good).then_some(probe.invoked);
-    }
-    clients.values().map(|(lost, _)| *lost).max().unwrap_or(0)
+/// The longest call of the workload, from its invocation to its result. Calls of a client that was cut off meanwhile do not count.
+fn longest_call(run: &Run) -> Option<Span> {
+    let calls = run.records.history.operations.iter().filter(|call| call.purpose == Purpose::Workload);
+    let lengths = calls.filter_map(|call| {
+        let ended = call.completed.map_or(run.records.end, |completed| completed.at);
+        let span =
+            Span { ms: ms(ended.0.saturating_sub(call.invoked.at.0)), censored: call.completed.is_none() };
+        (cut_until(run, call.client, ended) <= call.invoked.at).then_some(span)
+    });
+    lengths.fold(None, longer)
 }
 
 /// What a client asks for that one answer says something about: a shard, and whether it writes.
@@ -318,7 +322,7 @@ mod tests {
         let m = story.measure();
         assert_eq!(m.rto.first, exactly(16_001.0), "until a write that survives");
         assert_eq!(m.clients.no_answer, exactly(5_001.0));
-        assert_eq!(m.clients.lost_later_ms, Some(11_000.0));
+        assert_eq!(m.clients.lost_later_ms, Some(10_900.0));
         assert_eq!(m.clients.unprovoked, exactly(0.0));
     }
 
@@ -396,5 +400,18 @@ mod tests {
         operation(&mut story, 10_000, 41_000, true);
         story.cut_client(CLIENT, 9_000, 40_000);
         assert_eq!(story.measure().clients.longest_wait, exactly(1_000.0));
+    }
+
+    #[test]
+    fn a_single_call_is_measured_apart_from_the_wait_over_several_calls() {
+        let mut story = Story::new(60_000);
+        operation(&mut story, 0, 5, true);
+        operation(&mut story, 1_000, 5_000, false);
+        operation(&mut story, 5_000, 9_000, false);
+        operation(&mut story, 9_000, 9_100, true);
+        operation(&mut story, 20_000, 41_000, true);
+        story.cut_client(CLIENT, 21_000, 40_000);
+        let clients = story.measure().clients;
+        assert_eq!((clients.longest_call, clients.longest_wait), (exactly(4_000.0), exactly(8_100.0)));
     }
 }

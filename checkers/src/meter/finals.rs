@@ -5,7 +5,7 @@
 //! never used to find it, only to confirm it. A write that was still open, or completed, after its key's final read
 //! began can have come too late for that read: its absence proves nothing.
 
-use super::index::{Run, acknowledged_write};
+use super::index::{Run, acknowledged_write, is_probe};
 use super::timeline::Timeline;
 use crate::record::{
     Action, GroundTruth, Instant, KeyIndex, NodeClass, NodeIndex, NodeTruth, Operation, Outcome, Purpose,
@@ -342,7 +342,7 @@ impl Finals {
             && acknowledged_write(&records.history.operations[write.operation as usize])
     }
 
-    /// Acknowledged writes missing from the final reads of one node: their number and payload.
+    /// Acknowledged writes of the workload that are missing from the final reads of one node: their number and payload.
     pub fn loss_on(&self, records: &Records, shard: usize, node: NodeIndex) -> (u64, u64) {
         let (mut writes, mut bytes) = (0, 0);
         for key in 0..self.ranges.len() {
@@ -358,7 +358,8 @@ impl Finals {
                 let acked =
                     acked.filter(|operation| acknowledged_write(operation)).min_by_key(|op| op.completed);
                 let (Some(operation), Some(value)) = (acked, id[0].value) else { continue };
-                if in_time(operation, asked_at) && held.binary_search(&value).is_err() {
+                if !is_probe(operation) && in_time(operation, asked_at) && held.binary_search(&value).is_err()
+                {
                     writes += 1;
                     bytes += u64::from(operation.bytes);
                 }

@@ -65,6 +65,11 @@ pub(crate) fn acknowledged_write(operation: &Operation) -> bool {
         && matches!(&operation.outcome, Outcome::Ok(returned) if !matches!(returned, Returned::Mismatch(_)))
 }
 
+/// Whether the meter itself sent the operation. Counts of what happened to the application leave these out.
+pub(crate) fn is_probe(operation: &Operation) -> bool {
+    operation.purpose == Purpose::Probe
+}
+
 /// Load and probes, not the reads of the end.
 pub(crate) fn by_clients(operation: &Operation) -> bool {
     match operation.purpose {

@@ -46,6 +46,8 @@ pub mod windows;
 #[cfg(test)]
 mod builder;
 #[cfg(test)]
+mod probe_tests;
+#[cfg(test)]
 mod property;
 #[cfg(test)]
 mod tests;
@@ -121,10 +123,12 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
     let (rto, headline) = rto::measure(&run, &probes, &windows);
     let (load, cost) = load::measure(&run);
     let (under_way, given_up) = unfinished::find(&run, &rto);
-    let clients = clients::measure(&run, &probes);
+    let rpo = rpo::measure(&run, &headline);
+    let clients = clients::measure(&run, &probes, &rpo);
     Measurement {
         strikes: crate::strikes::strikes(records),
-        rpo: rpo::measure(&run, &headline),
+        rpo,
+        probes_apart: true,
         split_brain: split_brain::measure(&run),
         clients_reported: clients::reported(&run, &probes, &clients),
         clients,
@@ -142,6 +146,7 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
         never_served: never_served(&run),
         faults: records.journal.faults.len() as u32,
         faults_effective: records.journal.faults.iter().filter(|fault| fault.effects > 0).count() as u32,
+        shortened: records.journal.shortened.values().cloned().collect(),
         truth_agrees: run.finals.agrees_with_truth(&run),
         extra: gauge_maxima(records),
         under_way,

@@ -8,7 +8,7 @@
 //!   itself lasted, so without the failover they would have been served again sooner; or they waited about as long, and it lost
 //!   writes that the old primary still had.
 //! - A failover is *missed* if a shard had no good service for longer than an option says although a candidate ran all that time
-//!   and no node was promoted.
+//!   and no node was promoted in answer to the fault, neither in that time nor before or after it.
 //! - A *wrong candidate* was promoted if another replica that ran, and was not cut off, held more of the writes that clients
 //!   had been told are safe. Only a simulator can look inside; elsewhere it is not known.
 //! - A *flap* is a promotion that follows another one of the same shard within an option's window.
@@ -220,7 +220,12 @@ struct Served {
 
 fn is_missed(run: &Run, window: &BadWindow) -> bool {
     let line = &run.timeline.shards[window.shard as usize];
-    let promoted = line.promotions.iter().any(|p| p.at >= window.from && p.at <= window.until);
+    // A promotion can lie outside the window. Clients may find the new primary before the promotion is announced, and a fault
+    // may harm them only after it.
+    let fault = window.fault.or_else(|| run.fault_before(window.from));
+    let from = fault.map_or(window.from, |fault| run.records.journal.faults[fault].began.at.min(window.from));
+    let until = run.fault_times().find(|began| *began > window.until).unwrap_or(run.records.end);
+    let promoted = line.promotions.iter().any(|promotion| (from..=until).contains(&promotion.at));
     let nodes = run.records.topology.nodes.iter().enumerate();
     let mut candidates = nodes.filter(|(_, node)| {
         node.class == NodeClass::Data && node.shard.is_none_or(|shard| shard.0 == window.shard)

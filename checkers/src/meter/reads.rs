@@ -6,13 +6,13 @@
 //! acknowledgements in order of completion, per key the furthest write acknowledged so far.
 
 use super::finals::{NOWHERE, Survival};
-use super::index::{Run, acknowledged_write, by_clients};
+use super::index::{Run, acknowledged_write, by_clients, is_probe};
 use super::ms;
 use crate::measure::ReadQuality;
 use crate::record::{Action, Instant, Operation, Outcome, Returned};
 use crate::stats::{Distribution, Sample};
 
-/// Counts the stale reads of load and probes.
+/// Counts the stale and dirty reads, those of the workload apart from those of the probes.
 pub(crate) fn measure(run: &Run) -> ReadQuality {
     let operations = &run.records.history.operations;
     let mut acks = acknowledged(run).into_iter().peekable();
@@ -29,9 +29,16 @@ pub(crate) fn measure(run: &Run) -> ReadQuality {
         while let Some((completed, write)) = acks.next_if(|(completed, _)| *completed < read.invoked) {
             advance(run, &mut frontier, completed, write);
         }
+        let is_dirty = has_lost[read.key.0 as usize] && shows_lost(run, read);
+        let missed = missed(run, &frontier[read.key.0 as usize], read);
+        if is_probe(read) {
+            quality.probe_dirty += u64::from(is_dirty);
+            quality.probe_stale += u64::from(missed.is_some());
+            continue;
+        }
         quality.answered += u64::from(read.outcome.is_ok());
-        quality.dirty += u64::from(has_lost[read.key.0 as usize] && shows_lost(run, read));
-        if let Some(missed) = missed(run, &frontier[read.key.0 as usize], read) {
+        quality.dirty += u64::from(is_dirty);
+        if let Some(missed) = missed {
             ages.push(read.invoked.at.0.saturating_sub(missed.first.at.0));
             quality.versions_behind = quality.versions_behind.max(missed.writes);
         }

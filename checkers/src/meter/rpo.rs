@@ -1,12 +1,14 @@
 //! Loss: acknowledged writes that are missing from the authoritative final state.
 //!
-//! Computed from the history and the final reads alone. Probes count like any other write: their clients were told
-//! that the data is safe. Writes of unknown outcome never count as lost; writes reported as failed that are there all the
+//! Computed from the history and the final reads alone. The workload's writes and the probes' are counted apart, because the number
+//! of probes is a setting of the measurement and says nothing about the application. Times use both.
+//!
+//! Writes of unknown outcome never count as lost; writes reported as failed that are there all the
 //! same are *phantoms*. A retried append keeps its value: two acknowledgements of it count once, two copies of it in
 //! the final state are a duplicate. A register hides what a later write covered, so its loss is the visible part only.
 
 use super::finals::{Survival, WriteRef};
-use super::index::{Run, acknowledged_write};
+use super::index::{Run, acknowledged_write, is_probe};
 use super::ms;
 use super::rto::Headline;
 use super::timeline::{Promotion, ShardLine};
@@ -22,53 +24,83 @@ struct Lost<'a> {
 
 /// Measures the loss.
 pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
+    let operations = &run.records.history.operations;
+    let (probe_duplicates, duplicates): (Vec<u32>, Vec<u32>) =
+        run.finals.duplicates.iter().partition(|index| is_probe(&operations[**index as usize]));
     let mut rpo = Rpo {
-        duplicates: run.finals.duplicates.len() as u64,
-        sent_again: sent_again(run),
+        duplicates: duplicates.len() as u64,
+        probe_duplicates: probe_duplicates.len() as u64,
+        sent_again: sent_again(run, &duplicates),
         visible_only: run.finals.writes.iter().any(|write| !run.finals.is_list[write.key as usize]),
         unresolved: unresolved(run),
         ..Rpo::default()
     };
-    let lost = tally(run, &mut rpo);
+    let mut lost = tally(run, &mut rpo);
     if !(0..run.shards).all(|shard| run.finals.known(run.records, shard)) {
         return rpo;
     }
-    rpo.writes = Some(lost.len() as u64);
+    let of_workload = || lost.iter().filter(|lost| !is_probe(lost.operation));
+    rpo.writes = Some(of_workload().count() as u64);
+    rpo.probe_writes = Some((lost.len() - of_workload().count()) as u64);
     rpo.visible_writes = rpo.writes;
-    rpo.bytes = Some(lost.iter().map(|lost| u64::from(lost.operation.bytes)).sum());
+    rpo.bytes = Some(of_workload().map(|lost| u64::from(lost.operation.bytes)).sum());
     rpo.time_ms = Some(0.0);
     for lost in &lost {
-        *cause(run, lost, &mut rpo.causes) += 1;
+        let causes = if is_probe(lost.operation) { &mut rpo.probe_causes } else { &mut rpo.causes };
+        *cause(run, lost, causes) += 1;
     }
-    let (first, last) =
-        (lost.iter().map(|lost| lost.acknowledged).min(), lost.iter().map(|lost| lost.acknowledged).max());
-    if let (Some(first), Some(last), Some(fault)) = (first, last, headline.fault_at) {
+    lost.sort_by_key(|lost| lost.acknowledged);
+    let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return rpo };
+    let (first, last) = (first.acknowledged, last.acknowledged);
+    if let Some(fault) = headline.fault_at {
         rpo.time_ms = Some(ms(fault.0.saturating_sub(first.0)));
         rpo.age_ms = headline.writable_at.map(|writable| ms(writable.0.saturating_sub(first.0)));
         rpo.post_ms = (last > fault).then(|| ms(last.0 - fault.0));
     }
-    if let (Some(first), Some(last)) = (first, last) {
-        rpo.span_ms = Some(ms(last.0 - first.0));
-        rpo.survived_between = survived_after(run, first);
-        rpo.everything = nothing_survived(run, &lost);
-    }
+    let periods = lost.chunk_by(|earlier, later| !loss_paused(run, earlier, later));
+    let lengths: Vec<u64> =
+        periods.map(|period| period[period.len() - 1].acknowledged.0 - period[0].acknowledged.0).collect();
+    rpo.span_ms = Some(ms(lengths.iter().sum()));
+    rpo.periods = lengths.len() as u64;
+    rpo.survived_between = survived_after(run, first);
+    rpo.everything = nothing_survived(run, &lost);
     rpo
 }
 
-/// Duplicates that a client library made.
-fn sent_again(run: &Run) -> u64 {
-    if run.finals.duplicates.is_empty() {
+/// Whether two consecutive lost writes belong to separate periods of loss, such as two failovers a minute apart. A long gap alone
+/// does not show that, because a slow client leaves gaps too. Both clients must have sent a write in the gap that was not lost.
+fn loss_paused(run: &Run, earlier: &Lost, later: &Lost) -> bool {
+    if later.acknowledged.0 - earlier.acknowledged.0 <= run.options.merge.0 {
+        return false;
+    }
+    let operations = &run.records.history.operations;
+    let from = operations.partition_point(|operation| operation.invoked.at <= earlier.acknowledged);
+    let gap = operations[from..].iter().take_while(|operation| operation.invoked.at < later.acknowledged);
+    [earlier, later].into_iter().all(|lost| {
+        gap.clone().any(|operation| {
+            operation.is_write()
+                && operation.client == lost.operation.client
+                && run.shard_of(operation) == lost.shard
+                && operation.completed.is_some_and(|completed| completed.at < later.acknowledged)
+        })
+    })
+}
+
+/// How many of these duplicates a client library made.
+fn sent_again(run: &Run, duplicates: &[u32]) -> u64 {
+    if duplicates.is_empty() {
         return 0;
     }
     let again = run.records.sent_again();
-    run.finals.duplicates.iter().filter(|operation| again.contains(operation)).count() as u64
+    duplicates.iter().filter(|operation| again.contains(operation)).count() as u64
 }
 
-/// Surviving writes acknowledged after `first`.
+/// Surviving writes of the workload that were acknowledged after `first`.
 fn survived_after(run: &Run, first: SimTime) -> u64 {
     let operations = run.records.history.operations.iter().zip(&run.survival);
     let survived = operations.filter(|(operation, survival)| {
         **survival == Survival::Survived
+            && !is_probe(operation)
             && acknowledged_write(operation)
             && operation.completed.is_some_and(|completed| completed.at > first)
     });
@@ -119,7 +151,10 @@ fn tally<'a>(run: &Run<'a>, rpo: &mut Rpo) -> Vec<Lost<'a>> {
             continue;
         }
         let unknown = !operations().all(failed);
+        let by_probe = operations().any(is_probe);
         match (unknown, fate) {
+            (false, Survival::Survived) if by_probe => rpo.probe_phantom_writes += 1,
+            _ if by_probe => {}
             (true, Survival::Survived) => rpo.unknown_survived += 1,
             (true, Survival::Vanished) => rpo.unknown_vanished += 1,
             (false, Survival::Survived) => rpo.phantom_writes += 1,

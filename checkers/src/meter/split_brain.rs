@@ -13,11 +13,11 @@
 //! was a second one, and lost, is loss (`rpo`) and no divergence: there was one branch then.
 
 use super::finals::Survival;
-use super::index::{Run, acknowledged_write};
+use super::index::{Run, acknowledged_write, is_probe};
 use super::ms;
 use super::timeline::{Hold, Reign, ShardLine};
 use crate::measure::{Interval, SplitBrain};
-use crate::record::{Instant, NodeIndex, SimTime};
+use crate::record::{Instant, NodeIndex, Outcome, SimTime};
 
 /// Times with two writable primaries that a measurement lists; the rest is in their sum.
 const INTERVALS_LISTED: usize = 16;
@@ -32,13 +32,32 @@ pub(crate) fn measure(run: &Run) -> SplitBrain {
     for (shard, line) in run.timeline.shards.iter().enumerate() {
         let found = judge(shard, line, &acks);
         worst.grade = worst.grade.max(found.grade);
+        worst.both_written |= both_written(run, shard, line);
         if found.ms > worst.ms {
             (worst.ms, worst.intervals) = (found.ms, found.intervals);
         }
         worst.divergent_writes += found.divergent_writes;
+        worst.probe_divergent_writes += found.probe_divergent_writes;
         worst.ack_window_ms = larger(worst.ack_window_ms, found.ack_window_ms);
     }
     worst
+}
+
+/// Whether two nodes each took a write while both were writable. Only a definite failure shows that a write was not taken.
+fn both_written(run: &Run, shard: usize, line: &ShardLine) -> bool {
+    let operations = &run.records.history.operations;
+    overlaps(&line.writable).iter().any(|overlap| {
+        let from = operations.partition_point(|operation| operation.invoked.at < overlap.from);
+        let during = operations[from..].iter().take_while(|operation| operation.invoked.at < overlap.until);
+        [overlap.nodes.0, overlap.nodes.1].into_iter().all(|node| {
+            during.clone().any(|operation| {
+                operation.answered_by == Some(node)
+                    && operation.is_write()
+                    && !matches!(operation.outcome, Outcome::Fail(_))
+                    && run.shard_of(operation) == shard
+            })
+        })
+    })
 }
 
 /// How many nodes were ever primary or writable.
@@ -68,6 +87,7 @@ struct Ack {
     invoked: SimTime,
     completed: Instant,
     lost: bool,
+    by_probe: bool,
 }
 
 impl Acks {
@@ -78,10 +98,11 @@ impl Acks {
             if let (Some(node), Some(completed), true) =
                 (operation.answered_by, operation.completed, acknowledged_write(operation))
             {
+                let by_probe = is_probe(operation);
                 let (operation, invoked) = (index as u32, operation.invoked.at);
                 let lost = run.survival[index] == Survival::Vanished;
                 let shard = run.shard_of(&run.records.history.operations[index]);
-                by_node[shard][node.0 as usize].push(Ack { operation, invoked, completed, lost });
+                by_node[shard][node.0 as usize].push(Ack { operation, invoked, completed, lost, by_probe });
             }
         }
         Acks { by_node }
@@ -121,8 +142,10 @@ fn judge(shard: usize, line: &ShardLine, acks: &Acks) -> SplitBrain {
     if both_acked || found.ack_window_ms.is_some() {
         found.grade = 3;
     }
-    found.divergent_writes = divergent(shard, line, &writable, acks);
-    if found.divergent_writes > 0 {
+    let divergent = divergent(shard, line, &writable, acks);
+    found.probe_divergent_writes = divergent.iter().filter(|ack| ack.by_probe).count() as u64;
+    found.divergent_writes = divergent.len() as u64 - found.probe_divergent_writes;
+    if !divergent.is_empty() {
         found.grade = 4;
     }
     found
@@ -191,8 +214,8 @@ fn is_newer(new: &Reign, old: &Reign) -> bool {
 
 /// Acknowledged writes off the surviving branch after the fork: lost ones that were invoked while another node was
 /// writable too, or later by the same primary in the same go, where that other node acknowledged writes as well.
-fn divergent(shard: usize, line: &ShardLine, overlaps: &[Overlap], acks: &Acks) -> u64 {
-    let mut off_branch = Vec::new();
+fn divergent(shard: usize, line: &ShardLine, overlaps: &[Overlap], acks: &Acks) -> Vec<Ack> {
+    let mut off_branch: Vec<Ack> = Vec::new();
     for overlap in overlaps {
         for (node, other) in [overlap.nodes, (overlap.nodes.1, overlap.nodes.0)] {
             let until = line.writable.iter().filter(|hold| hold.node == node && hold.from <= overlap.from);
@@ -200,11 +223,11 @@ fn divergent(shard: usize, line: &ShardLine, overlaps: &[Overlap], acks: &Acks) 
             let theirs = acks.within(shard, other, overlap.from, SimTime(u64::MAX));
             if theirs.iter().any(|ack| !ack.lost) {
                 let lost = acks.within(shard, node, overlap.from, until).iter().filter(|ack| ack.lost);
-                off_branch.extend(lost.map(|ack| ack.operation));
+                off_branch.extend(lost);
             }
         }
     }
-    off_branch.sort_unstable();
-    off_branch.dedup();
-    off_branch.len() as u64
+    off_branch.sort_unstable_by_key(|ack| ack.operation);
+    off_branch.dedup_by_key(|ack| ack.operation);
+    off_branch
 }

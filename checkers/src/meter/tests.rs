@@ -151,8 +151,8 @@ fn acknowledgements_that_do_not_survive_do_not_end_an_outage() {
     story.survives_all_but(&[B, C], &all);
     let m = story.measure();
     assert_eq!(m.rto.first, exactly(6_001.0));
-    assert_eq!(m.rpo.writes, Some(50));
-    assert_eq!(m.rpo.causes, LossCauses { stale_primary: 50, ..LossCauses::default() });
+    assert_eq!(m.rpo.probe_writes, Some(50));
+    assert_eq!(m.rpo.probe_causes, LossCauses { stale_primary: 50, ..LossCauses::default() });
     assert_eq!((m.rpo.time_ms, m.rpo.post_ms), (Some(0.0), Some(4_901.0)));
     assert_eq!(m.rpo.age_ms, Some(4_999.0), "the first lost one was acknowledged at 10.001 s");
 }
@@ -287,7 +287,7 @@ fn what_a_successor_forgot_when_it_was_restarted_was_replicated() {
         story.promote(29_000, B);
         story.good_probes(30_000, 50_000, 100, B);
         story.survives_all_but(&[B], &lost);
-        let causes = story.measure().rpo.causes;
+        let causes = story.measure().rpo.probe_causes;
         (causes.storage, causes.unreplicated)
     };
     assert_eq!(causes(10_000, false), (50, 0));
@@ -373,7 +373,7 @@ fn acknowledged_before_a_second_fault(replaced: bool) -> Story {
 fn an_acknowledged_write_that_only_a_later_fault_lost_is_no_outage_of_the_earlier_one() {
     for replaced in [true, false] {
         let m = acknowledged_before_a_second_fault(replaced).measure();
-        assert_eq!(m.rpo.writes, Some(3));
+        assert_eq!(m.rpo.probe_writes, Some(3));
         assert_eq!((m.rto.first, m.rto.fault), (exactly(6_001.0), Some(1)), "replaced: {replaced}");
         assert_eq!(m.rto.stable, exactly(6_001.0));
     }
@@ -627,7 +627,7 @@ fn unknown_outcomes_never_count_as_lost() {
     let m = story.measure();
     assert_eq!(m.rpo.writes, Some(2));
     // The 50 unanswered probes vanished as well.
-    assert_eq!((m.rpo.unknown_vanished, m.rpo.unknown_survived), (51, 0));
+    assert_eq!((m.rpo.unknown_vanished, m.rpo.unknown_survived), (1, 0), "the 50 probes do not count");
 }
 
 #[test]
@@ -883,6 +883,20 @@ fn a_planted_overlap_is_measured_exactly() {
     let mut story = overlap_of(0);
     story.survives_all_but(&[B, C], &[]);
     assert_eq!(story.measure().split_brain, SplitBrain::default(), "taking turns is no overlap");
+}
+
+#[test]
+fn two_primaries_are_not_harmless_when_the_second_answers_a_write_with_an_error_after_taking_it() {
+    let is_harmless = |outcome| {
+        let mut story = overlap_of(5_000);
+        story.probe(16_210, Some(16_213), A).outcome = outcome;
+        story.survives_all_but(&[B, C], &[]);
+        let found = story.measure().split_brain;
+        assert_eq!(found.grade, 2);
+        found.is_harmless()
+    };
+    assert!(is_harmless(Outcome::Fail(Failure::NotPrimary)));
+    assert!(!is_harmless(Outcome::Info(Failure::Timeout)));
 }
 
 #[test]

@@ -81,6 +81,7 @@ pub fn unprovoked(twin: &Measurement) -> Vec<String> {
     say(u64::from(twin.faults), "faults in the twin");
     say(u64::from(twin.failover.count), "failovers without a fault");
     say(twin.rpo.writes.unwrap_or(0), "acknowledged writes lost without a fault");
+    say(twin.rpo.probe_writes.unwrap_or(0), "acknowledged probe writes lost without a fault");
     say(u64::from(twin.split_brain.grade), "grade of a split brain without a fault");
     say(u64::from(twin.converged == Some(false)), "runs that did not converge without a fault");
     say(u64::from(twin.stuck), "runs that never served without a fault");
