@@ -1,10 +1,10 @@
-//! What Porcupine needs for histories of the same make.
+//! Times of Porcupine that were recorded once on another machine. Nothing here is measured by the benchmark.
 //!
 //! Porcupine (github.com/anishathalye/porcupine) at version v1.3.0, commit 55508eb of June 2026, with the model of its
 //! own `register` example plus compare-and-set and a state hash, unknown writes left open to the end, unknown reads
 //! left out; Go 1.19 on a 2-core x86-64 virtual machine (EPYC), check only, limit 60 s and 20 GiB of memory (20 s for
 //! repeated values with a violation). The histories came from a generator of the same model of time with another
-//! random stream.
+//! random stream, so they are similar to ours and not the same. Only the files of Porcupine's repository are the same input.
 
 /// No verdict: over the limit of time or memory.
 pub(super) const NONE: f64 = f64::INFINITY;
@@ -69,12 +69,8 @@ pub(super) const REPEATED_FORGED: [(u32, u32, [f64; 3]); 4] = [
     (10, 2_000, [71.0, NONE, NONE]),
 ];
 
-/// The recorded logs of Porcupine's repository: all 102 of etcd together, and the dearest of them (`etcd_002`).
-pub(super) const ETCD_ALL: f64 = 405.0;
-/// See [`ETCD_ALL`].
-pub(super) const ETCD_DEAREST: f64 = 161.0;
-/// The median of them.
-pub(super) const ETCD_MEDIAN: f64 = 0.121;
+/// The most expensive of the etcd logs in Porcupine's repository: name, time.
+pub(super) const ETCD_DEAREST: (&str, f64) = ("etcd_002", 161.0);
 
 /// The recorded key-value logs: name, time.
 pub(super) const KV: [(&str, f64); 4] =

@@ -3,9 +3,11 @@
 
 mod baseline;
 pub mod generate;
+#[doc(hidden)]
+pub mod memory;
 pub mod proof;
 pub mod rng;
 pub mod strings;
 mod table;
 
-pub use table::{Extent, run, summary};
+pub use table::{Extent, PORCUPINE, run, summary};

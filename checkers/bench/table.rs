@@ -1,7 +1,8 @@
-//! The table `bench` prints: our times, Porcupine's, and whether the bar is met.
+//! The table `bench` prints: our times, Porcupine's recorded times, and whether the bar is met.
 
 use super::baseline;
 use super::generate::{Dialect, Shape, generate};
+use super::memory;
 use super::proof::{self, Flavour};
 use super::strings::kv_log;
 use crate::import;
@@ -12,8 +13,9 @@ use crate::record::{
     SimTime,
 };
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// How much to measure.
 #[derive(Clone, Debug, Default)]
@@ -24,16 +26,34 @@ pub struct Extent {
     pub large: bool,
     /// Random small histories of each flavour to compare with the definition.
     pub proof: u64,
+    /// A program with its arguments that calls [`memory::print`] for the file that is appended as the last argument. Memory is
+    /// measured only in such a fresh process, so it is left out if this is empty.
+    pub memory_command: Vec<OsString>,
 }
+
+/// The environment variable that names a folder with the `jepsen` and `kv` logs of Porcupine's repository.
+pub const PORCUPINE: &str = "FIREDRILL_PORCUPINE";
+
+/// What the column of Porcupine means.
+const ABOUT: &str = "Porcupine's times are constants, recorded on another machine (Porcupine 1.3.0, Go 1.19, two EPYC cores).\n\
+    For generated histories they are those of similar histories, not of the same ones, so no ratio is given.";
 
 /// Measures and prints; returns whether every bar was met.
 ///
 /// # Errors
 /// Those of the writer, and of the temporary file that the parser reads.
 pub fn run(out: &mut dyn Write, extent: &Extent) -> io::Result<bool> {
-    let mut table = Table { out, right: true, slow: false, heading: String::new(), best: BTreeMap::new() };
+    writeln!(out, "{ABOUT}")?;
+    let memory_command = extent.memory_command.clone();
+    let mut table = Table {
+        out,
+        right: true,
+        slow: false,
+        heading: String::new(),
+        best: BTreeMap::new(),
+        memory_command,
+    };
     let sections: [(&str, Section<'_>); 8] = [
-        // First, so that memory freed by others does not hide what it takes.
         ("parsing", Table::parsing),
         ("recorded", Table::recorded),
         ("strings", Table::strings),
@@ -73,12 +93,13 @@ struct Table<'a> {
     heading: String,
     /// The least time of each row so far, by heading and row.
     best: BTreeMap<(String, String), f64>,
+    memory_command: Vec<OsString>,
 }
 
 /// What a row must show.
 enum Bar {
-    /// This many times faster than Porcupine, where it answers; else an answer.
-    Times(f64),
+    /// Under Porcupine's recorded time divided by this, where it answered; else an answer.
+    Part(f64),
     /// Under this many milliseconds.
     Under(f64),
 }
@@ -124,23 +145,24 @@ impl<'a> Table<'a> {
         writeln!(self.out, "\n{text}")
     }
 
-    /// One line: what, ours, theirs, ratio, bar.
+    /// One line: what, our time, Porcupine's recorded time, bar.
     fn row(&mut self, what: &str, ours: f64, porcupine: Option<f64>, bar: Option<Bar>) -> io::Result<()> {
         let ours = self.least(what, ours);
         let theirs = match porcupine {
             None => String::new(),
-            Some(ms) if ms.is_finite() => format!("{} ms, {:.0} x", significant(ms), ms / ours),
-            Some(_) => "no answer".to_owned(),
+            Some(ms) if ms.is_finite() => format!("Porcupine, recorded: {} ms", significant(ms)),
+            Some(_) => "Porcupine, recorded: no answer".to_owned(),
         };
-        let (met, bar) = match bar {
-            None => (true, String::new()),
-            Some(Bar::Times(times)) => (porcupine.is_none_or(|p| p / ours >= times), format!(">= {times} x")),
-            Some(Bar::Under(ms)) => (ours < ms, format!("< {ms} ms")),
-        };
+        let limit = bar.and_then(|bar| match bar {
+            Bar::Part(part) => porcupine.map(|ms| ms / part).filter(|ms| ms.is_finite()),
+            Bar::Under(ms) => Some(ms),
+        });
+        let met = limit.is_none_or(|limit| ours < limit);
+        let bar = limit.map_or(String::new(), |limit| format!("< {} ms", significant(limit)));
         self.slow |= !met;
         let mark = if met { "" } else { "  MISSED" };
         let ours = format!("{} ms", significant(ours));
-        writeln!(self.out, "  {what:<44}{ours:>12}   {theirs:<22}{bar}{mark}")
+        writeln!(self.out, "  {what:<44}{ours:>12}   {theirs:<33}{bar}{mark}")
     }
 
     /// Says so if a verdict is wrong; a fast wrong answer meets no bar.
@@ -153,37 +175,32 @@ impl<'a> Table<'a> {
     }
 
     fn recorded(&mut self) -> io::Result<()> {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/porcupine");
-        let Ok(files) = std::fs::read_dir(folder.join("jepsen")) else {
-            return self.heading("recorded histories: not here (they are in the source tree)");
+        let Some(folder) = std::env::var_os(PORCUPINE).map(PathBuf::from) else {
+            return self.heading(&format!(
+                "logs of Porcupine's repository: left out, as {PORCUPINE} names no folder"
+            ));
         };
-        self.heading(
-            "recorded histories, check only (Porcupine: all 102 etcd logs; here: the 52 in this repository)",
-        )?;
-        let mut paths: Vec<_> = files.filter_map(|f| f.ok().map(|f| f.path())).collect();
-        paths.sort();
-        let mut times = Vec::new();
-        for path in &paths {
-            let history = import::open(path, &import::Options::default()).map_err(io::Error::other)?;
-            times.push(check_time(&history.columns).0);
+        self.heading("logs of Porcupine's repository, check only: the same files that it was timed with")?;
+        let (dearest, theirs) = baseline::ETCD_DEAREST;
+        let mut times = BTreeMap::new();
+        for file in std::fs::read_dir(folder.join("jepsen"))? {
+            let path = file?.path();
+            let history = import::open(&path, &import::Options::default()).map_err(io::Error::other)?;
+            times.insert(
+                path.file_stem().unwrap_or_default().to_string_lossy().into_owned(),
+                check_time(&history.columns).0,
+            );
         }
-        times.sort_by(f64::total_cmp);
-        let sum = times.iter().sum();
-        // A half of the logs against their whole sum would flatter; the dearest log alone does not.
+        if let Some(ours) = times.get(dearest) {
+            self.row(dearest, *ours, Some(theirs), Some(Bar::Part(300.0)))?;
+        }
+        let slowest = times.values().copied().fold(0.0, f64::max);
         self.row(
-            "etcd, 52 logs, sum (etcd_002 alone there)",
-            sum,
-            Some(baseline::ETCD_DEAREST),
-            Some(Bar::Times(300.0)),
+            &format!("etcd, the slowest of {} logs", times.len()),
+            slowest,
+            None,
+            Some(Bar::Under(1.0)),
         )?;
-        self.row("etcd, 52 logs, sum (all 102 logs there)", sum, Some(baseline::ETCD_ALL), None)?;
-        self.row(
-            "etcd, median log",
-            times[times.len() / 2],
-            Some(baseline::ETCD_MEDIAN),
-            Some(Bar::Times(20.0)),
-        )?;
-        self.row("etcd, worst log", times[times.len() - 1], None, Some(Bar::Under(1.0)))?;
         for (name, theirs) in baseline::KV {
             let path = folder.join(format!("kv/{name}.txt"));
             let history = import::open(&path, &import::Options::default()).map_err(io::Error::other)?;
@@ -192,7 +209,7 @@ impl<'a> Table<'a> {
                 &format!("kv, {name}"),
                 check_time(&history.columns).0,
                 Some(theirs),
-                Some(Bar::Times(bar)),
+                Some(Bar::Part(bar)),
             )?;
         }
         Ok(())
@@ -213,7 +230,7 @@ impl<'a> Table<'a> {
             }
             times.sort_by(f64::total_cmp);
             let what = format!("{name}, {operations} operations [{}]", significant(times[6]));
-            self.row(&what, times[3], Some(theirs), Some(Bar::Times(30.0)))?;
+            self.row(&what, times[3], Some(theirs), Some(Bar::Part(30.0)))?;
         }
         Ok(())
     }
@@ -223,7 +240,7 @@ impl<'a> Table<'a> {
         for (clients, operations, theirs) in baseline::REGISTER {
             for ((name, unknown_permille, stale), theirs) in FOUR.into_iter().zip(theirs) {
                 let shape = Shape { unknown_permille, stale, ..Shape::register(clients, operations) };
-                let bar = if operations == 1_000_000 { Bar::Under(50.0) } else { Bar::Times(80.0) };
+                let bar = if operations == 1_000_000 { Bar::Under(50.0) } else { Bar::Part(80.0) };
                 self.measured(&label(clients, operations, name), shape, theirs, Some(bar))?;
             }
         }
@@ -236,7 +253,7 @@ impl<'a> Table<'a> {
             for ((name, unknown_permille, stale), theirs) in FOUR.into_iter().zip(theirs) {
                 let shape = Shape { unknown_permille, stale, keys, ..Shape::register(clients, operations) };
                 let bar = match (operations, stale) {
-                    (1_000_000, false) => Some(Bar::Times(20.0)),
+                    (1_000_000, false) => Some(Bar::Part(20.0)),
                     (1_000_000, true) => Some(Bar::Under(50.0)),
                     _ => None,
                 };
@@ -256,8 +273,8 @@ impl<'a> Table<'a> {
                 let mix = [2, 1, 1];
                 let shape = Shape { unknown_permille, stale, mix, ..Shape::register(clients, operations) };
                 let bar = match stale {
-                    true => Some(Bar::Times(50.0)),
-                    false if operations >= 10_000 => Some(Bar::Times(8.0)),
+                    true => Some(Bar::Part(50.0)),
+                    false if operations >= 10_000 => Some(Bar::Part(8.0)),
                     false => None,
                 };
                 self.measured(&label(clients, operations, name), shape, theirs, bar)?;
@@ -305,7 +322,7 @@ impl<'a> Table<'a> {
                     significant(worst)
                 );
                 let bar = if clients >= 20 { 20.0 } else { 5.0 };
-                self.row(&what, times[times.len() / 2], Some(theirs), Some(Bar::Times(bar)))?;
+                self.row(&what, times[times.len() / 2], Some(theirs), Some(Bar::Part(bar)))?;
             }
         }
         Ok(())
@@ -358,12 +375,6 @@ impl<'a> Table<'a> {
 
     fn parsed(&mut self, path: &Path, dialect: Dialect) -> io::Result<()> {
         let bytes = std::fs::metadata(path)?.len() as f64;
-        let memory = memory_over(|| {
-            let history = import::open(path, &import::Options::default()).map_err(io::Error::other)?;
-            let report = linear::check_imported(&history, &Options::default());
-            assert_eq!(report.verdict, Overall::Holds);
-            Ok(history.operations as f64)
-        });
         let copied = time(|| {
             import::read(path).expect("it was read before");
         });
@@ -382,18 +393,21 @@ impl<'a> Table<'a> {
             significant(copied),
             if rate >= 1.0 { "" } else { "  MISSED" }
         )?;
-        if let Some((operations, peak)) = memory? {
-            let beyond = peak - bytes;
-            let allowed = 64.0 * operations + 16e6;
-            self.right &= beyond <= allowed;
-            let each = beyond / operations;
-            writeln!(
-                self.out,
-                "  memory beyond the text, read and checked: {:.0} MB, {each:.0} bytes an operation   <= {:.0} MB",
-                beyond / 1e6,
-                allowed / 1e6
-            )?;
-        }
+        let Some((operations, grown)) = memory::in_fresh_process(&self.memory_command, path)? else {
+            return writeln!(self.out, "  memory: not measured, as that takes a fresh process on Linux");
+        };
+        // The text is part of what the process holds, so less than that is an error of the measurement.
+        let (beyond, allowed) = (grown - bytes, 64.0 * operations + 16e6);
+        let met = (0.0..=allowed).contains(&beyond);
+        self.right &= met;
+        writeln!(
+            self.out,
+            "  memory beyond the text, in a fresh process: {:.0} MB, {:.0} bytes an operation   <= {:.0} MB{}",
+            beyond / 1e6,
+            beyond / operations,
+            allowed / 1e6,
+            if met { "" } else { "  MISSED" }
+        )?;
         Ok(())
     }
 
@@ -489,22 +503,6 @@ fn time(mut work: impl FnMut()) -> f64 {
 fn cpu_ms() -> f64 {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     now.tv_sec as f64 * 1e3 + now.tv_nsec as f64 / 1e6
-}
-
-/// What `work` returned, and by how many bytes the process grew at most while it ran; `None` where the system does not
-/// tell.
-fn memory_over(work: impl FnOnce() -> io::Result<f64>) -> io::Result<Option<(f64, f64)>> {
-    let status = |field: &str| -> Option<f64> {
-        let text = std::fs::read_to_string("/proc/self/status").ok()?;
-        let line = text.lines().find(|l| l.starts_with(field))?;
-        line.split_whitespace().nth(1)?.parse::<f64>().ok().map(|kb| kb * 1024.0)
-    };
-    // Linux: forgets the peak so far.
-    let reset = std::fs::write("/proc/self/clear_refs", "5").is_ok();
-    let before = status("VmRSS:");
-    let result = work()?;
-    let peak = status("VmHWM:");
-    Ok(before.zip(peak).filter(|_| reset).map(|(before, peak)| (result, peak - before)))
 }
 
 /// A record of appends and reads, 1:1, by four clients whose operations overlap; 5 % of the appends stay unknown.

@@ -1,4 +1,4 @@
-//! The checkers, beside what Porcupine needs, and beside the runs that they judge.
+//! The checkers, beside recorded times of Porcupine, and beside the runs that they judge.
 
 use super::figure::{Bar, Table, median};
 use super::{Args, Cli, Failure, speed};
@@ -21,7 +21,8 @@ pub(super) fn measure<W: Write>(cli: &Cli, args: &Args, table: &mut Table<W>) ->
         table.figure(name, share(&loaded, args.runs), "%", Bar::AtMost(SHARE_MAX))?;
     }
     table.heading("checkers")?;
-    let extent = Extent { large: args.large, proof: args.proof, only: None };
+    let memory_command = vec![std::env::current_exe()?.into(), "bench".into(), "--memory-of".into()];
+    let extent = Extent { large: args.large, proof: args.proof, only: None, memory_command };
     let met = firedrill_checkers::bench::run(&mut table.out, &extent)?;
     table.judged("the checkers", met);
     Ok(())

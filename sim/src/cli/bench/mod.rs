@@ -39,6 +39,9 @@ pub(super) struct Args {
     /// `fuzz`: inputs for each parser.
     #[arg(long, default_value_t = 1_000_000, value_name = "COUNT")]
     inputs: u64,
+    /// Measure only the memory that checking this history takes; `checkers` calls the program so, to get a fresh process.
+    #[arg(long, hide = true, value_name = "FILE")]
+    memory_of: Option<std::path::PathBuf>,
 }
 
 /// A group of figures.
@@ -52,7 +55,7 @@ enum Section {
     Reports,
     /// The cluster bus: speed and memory from 6 to 200 nodes.
     Gossip,
-    /// The checkers beside Porcupine.
+    /// The checkers, beside times of Porcupine that were recorded on another machine.
     Checkers,
     /// A restore drill over a long chain, and a year of nightly backups.
     Backups,
@@ -67,6 +70,10 @@ enum Section {
 }
 
 pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    if let Some(file) = &args.memory_of {
+        firedrill_checkers::bench::memory::print(file, &mut std::io::stdout())?;
+        return Ok(Exit::Holds);
+    }
     let sections = if args.sections.is_empty() { Section::value_variants() } else { &args.sections };
     let mut table = Table::new(std::io::stdout());
     for section in sections {
