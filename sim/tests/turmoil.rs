@@ -104,11 +104,23 @@ fn digests(threads: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Some of them: `.ci/run` does it with all, in the release build.
+/// Some of them: `.ci/nightly` does it with all, in the release build.
 #[test]
 fn a_scenario_is_one_run_in_every_process_and_on_every_thread() {
     let alone = std::thread::spawn(|| digests("1"));
     let crowded = digests("3");
     assert!(crowded.len() >= 3, "{crowded:?}");
     assert_eq!(alone.join().expect("it ends"), crowded);
+}
+
+#[test]
+fn a_final_state_that_exceeds_the_output_buffer_of_a_server_is_read() {
+    let folder = crate::user::Folder::new("large-state");
+    let load = serde_json::json!({"append": {"rate": "80/s", "value": "64KiB", "reads": "0%"}});
+    let expect = ["converged", "rpo.writes == 0"];
+    folder.scenario(
+        "large",
+        &serde_json::json!({"workload": load, "duration": "12s", "faults": [], "expect": expect}),
+    );
+    folder.run("run large.json --backend turmoil --seeds 1", 0);
 }

@@ -14,7 +14,7 @@ use firedrill_checkers::record::{Action, KeyIndex, NodeIndex, Purpose, Shard, Si
 use firedrill_protocols::contract::{self as node, Key, Op, RequestId};
 use generator::{Generator, Prober};
 use recorder::Asked;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -55,6 +55,8 @@ pub struct Clients<'a> {
     open_reads: usize,
     /// Final reads that were asked a second time.
     read_again: BTreeSet<usize>,
+    /// Final reads that are asked a third time, one after the other. The first one is under way.
+    read_singly: VecDeque<(NodeIndex, usize)>,
     loading: bool,
     ended: bool,
 }
@@ -86,6 +88,7 @@ impl<'a> Clients<'a> {
             pending: Vec::new(),
             open_reads: 0,
             read_again: BTreeSet::new(),
+            read_singly: VecDeque::new(),
             loading: true,
             ended: false,
         }
@@ -208,13 +211,10 @@ impl<'a> Clients<'a> {
         if recorded.completed.is_some() {
             return;
         }
-        if let (Purpose::FinalRead { node }, node::Outcome::Fail(why) | node::Outcome::Unknown(why)) =
-            (recorded.purpose, &outcome)
-            && *why == node::Failure::Disconnected
-            && self.read_again.insert(operation)
+        if let Purpose::FinalRead { node } = recorded.purpose
+            && self.retries_final_read(node, operation, &outcome, world, view)
         {
-            // The operator still had a connection from before the machine was lost: what survived is asked on a new one.
-            return self.read_at(node, operation, world, view);
+            return;
         }
         self.recorder.complete(now, operation, outcome, by);
         if let Some(watch) = &mut self.watch {
@@ -260,6 +260,39 @@ impl<'a> Clients<'a> {
             }
         }
         self.ended |= self.open_reads == 0;
+    }
+
+    /// Asks again for a final read whose connection broke, and tells whether it does.
+    fn retries_final_read(
+        &mut self,
+        node: NodeIndex,
+        operation: usize,
+        outcome: &node::Outcome,
+        world: &mut dyn World,
+        view: &View,
+    ) -> bool {
+        if self.read_singly.front() == Some(&(node, operation)) {
+            self.read_singly.pop_front();
+            self.read_singly
+                .front()
+                .into_iter()
+                .for_each(|(node, next)| self.read_at(*node, *next, world, view));
+            return false;
+        }
+        if !matches!(outcome, node::Outcome::Fail(why) | node::Outcome::Unknown(why) if *why == node::Failure::Disconnected)
+        {
+            return false;
+        }
+        // At first the operator may have had a connection from before the machine was lost. If a new one breaks too, the answers to
+        // all reads together may exceed what a server buffers for one client.
+        let is_second = self.read_again.insert(operation);
+        if is_second || self.read_singly.is_empty() {
+            self.read_at(node, operation, world, view);
+        }
+        if !is_second {
+            self.read_singly.push_back((node, operation));
+        }
+        true
     }
 
     fn read_at(&self, node: NodeIndex, operation: usize, world: &mut dyn World, view: &View) {
