@@ -5,7 +5,7 @@ pub use crate::result::ClientsSummary;
 
 use crate::result::{Figure, LeftUndone, ScenarioSummary};
 use crate::text::{count, ms, plural};
-use firedrill_checkers::measure::{AllWaited, Hindrance, Measurement, Span, Step, Voters};
+use firedrill_checkers::measure::{AllWaited, Hindrance, LossCauses, Measurement, Span, Step, Voters};
 
 /// Differences below this (the usual deadline of a probe) are not worth a sentence.
 pub(crate) const WORTH_SAYING_MS: f64 = 500.0;
@@ -90,6 +90,26 @@ pub fn cause_of(m: &Measurement, expectation: &str) -> Option<String> {
     about_loss.then(lost).flatten().or_else(|| cause(m))
 }
 
+/// How most of the lost writes of a run were lost: those of the workload, or else those of the probes.
+pub(crate) fn why_lost_in(m: &Measurement) -> Option<String> {
+    let rpo = &m.rpo;
+    let by_workload = why_lost(rpo.writes?, rpo.causes.storage, rpo.everything);
+    let by_failover =
+        by_failover(rpo.writes?, &rpo.causes).or(by_failover(rpo.probe_writes?, &rpo.probe_causes));
+    by_workload.or(by_failover.map(str::to_owned))
+}
+
+/// How a failover lost most of these writes, if it did.
+fn by_failover(lost: u64, causes: &LossCauses) -> Option<&'static str> {
+    match () {
+        () if causes.stale_primary * 2 > lost => Some(STALE_PRIMARY),
+        () if causes.unreplicated * 2 > lost => Some("the promoted replica had not got these writes yet"),
+        () => None,
+    }
+}
+
+const STALE_PRIMARY: &str = "the old primary went on acknowledging writes while it was replaced";
+
 /// What the storage of the servers had to do with lost writes, if it lost most of them.
 pub(crate) fn why_lost(lost: u64, by_storage: u64, everything: bool) -> Option<String> {
     let by_storage = (by_storage * 2 > lost).then_some(by_storage)?;
@@ -154,9 +174,9 @@ pub fn answered_earlier(s: &ScenarioSummary) -> Option<&Figure> {
     (recovery - no_answer.max > WORTH_SAYING_MS.max(recovery / 10.0)).then_some(no_answer)
 }
 
-/// For how long writes were acknowledged that were lost later, if that is worth a sentence.
-pub(crate) fn lost_later(clients: &ClientsSummary) -> Option<&Figure> {
-    clients.lost_later_ms.as_ref().filter(|lost| lost.max >= WORTH_SAYING_MS)
+/// Whether writes were acknowledged and lost for so long that a short time without answers says little.
+pub(crate) fn answers_did_not_last(s: &ScenarioSummary) -> bool {
+    s.rpo.span_ms_max.is_some_and(|span| span >= WORTH_SAYING_MS)
 }
 
 /// What a reader of the recovery time alone would get wrong, a sentence each; as a rule nothing.
@@ -164,8 +184,14 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
     let clients = &s.clients;
     let mut out = Vec::new();
     let counted = s.runs - s.inert.min(s.runs);
-    if let Some(lost) = lost_later(clients) {
-        out.push(format!("for up to {} writes were acknowledged that were lost later", ms(lost.max)));
+    if !s.shortened.is_empty() && !s.unproven.iter().any(|why| why.starts_with(&s.shortened)) {
+        out.push(format!("{}; the scenario allows that", s.shortened));
+    }
+    if s.rpo.includes_probes {
+        out.push(
+            "an earlier release stored these runs, and its counts of writes and reads include the probes"
+                .to_owned(),
+        );
     }
     let why_lost = |everything| why_lost(s.rpo.writes_total, s.rpo.causes.storage, everything);
     out.extend(nothing_left(s));
@@ -227,22 +253,14 @@ pub(crate) fn nothing_left(s: &ScenarioSummary) -> Option<String> {
 
 /// Where most lost writes went, unless the storage lost them.
 pub(crate) fn lost_by_failover(s: &ScenarioSummary) -> Option<String> {
-    let is_most = |writes: u64| writes * 2 > s.rpo.writes_total;
     let helps = match &*s.system {
         "sentinel" | "cluster" => {
             "; `min-replicas-to-write` shortens that, and `client pause` before a planned failover prevents it"
         }
         _ => "",
     };
-    match () {
-        () if is_most(s.rpo.causes.stale_primary) => {
-            Some(format!("the old primary went on acknowledging writes while it was replaced{helps}"))
-        }
-        () if is_most(s.rpo.causes.unreplicated) => {
-            Some("the promoted replica had not got these writes yet".to_owned())
-        }
-        () => None,
-    }
+    let why = by_failover(s.rpo.writes_total, &s.rpo.causes)?;
+    Some(format!("{why}{}", if why == STALE_PRIMARY { helps } else { "" }))
 }
 
 /// `given up in 1 of 3 runs (seed 7): resharder: 2 slots not moved`
@@ -296,6 +314,7 @@ mod tests {
         line.measurement.rto.first = Some(Span { ms: 17_200.0, censored: false });
         line.measurement.rto.outage = true;
         line.measurement.failover.count = 1;
+        line.measurement.probes_apart = true;
         change(&mut line.measurement);
         vec![line; 3]
     }
@@ -305,13 +324,21 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_did_not_last_are_named_beside_the_time_without_any() {
+    fn answers_that_did_not_last_are_told_from_the_time_without_any() {
         let s = summarise(&runs(|m| {
             m.clients.no_answer = span(5_700.0, false);
-            m.clients.lost_later_ms = Some(11_050.0);
+            m.rpo.span_ms = Some(11_050.0);
         }));
         assert_eq!(answered_earlier(&s).map(largest).as_deref(), Some("5.70 s"));
-        assert_eq!(remarks(&s), ["for up to 11.1 s writes were acknowledged that were lost later"]);
+        assert!(answers_did_not_last(&s));
+    }
+
+    #[test]
+    fn counts_that_include_the_probes_are_named_as_such() {
+        let said = |probes_apart| {
+            remarks(&summarise(&runs(|m| (m.rpo.writes, m.probes_apart) = (Some(9), probes_apart)))).concat()
+        };
+        assert!(said(false).contains("include the probes") && said(true).is_empty());
     }
 
     #[test]

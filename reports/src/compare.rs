@@ -5,12 +5,15 @@
 //! more than an absolute floor (50 ms for times, one probe interval as a rule; one for counts). A metric is
 //! *improved* or *regressed* when, among the changed pairs, one direction outnumbers the other by a two-sided sign
 //! test at 1 %; otherwise it is *within noise*. A shift of every run by more than the floor is caught, and so is a tail
-//! of 3 % of 300 runs that all became slower. A seed that passed and now fails is a regression by itself.
+//! of 3 % of 300 runs that all became slower. A seed that passed and now breaks a limit is a regression by itself.
+//! [`Gate`] says which worse figures are regressions, and which are the cost of an improvement.
 
+mod gate;
 mod parting;
 mod sides;
 mod unpaired;
 
+pub use gate::Gate;
 pub use parting::{PartsAt, parts_at};
 pub use sides::{SideMetric, Sides, page};
 pub use unpaired::Unpaired;
@@ -19,9 +22,10 @@ pub use crate::result::comparison::{Change, Comparison, MetricComparison, Scenar
 
 use crate::result::{RunLine, Seed};
 use crate::text::{count, of_metric, plural};
+use firedrill_checkers::expect::{KnownMetric, Subject, parse, registry};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::stats::{Distribution, Sample};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Relative part of the noise rule.
 pub const NOISE_RATIO: f64 = 0.05;
@@ -44,6 +48,10 @@ const LEANS_NEITHER_WAY: f64 = 0.5;
 /// Fewer pairs cannot show a regression: a sign test over seven never reaches the level.
 pub(crate) const PAIRS_MIN: usize = 8;
 
+/// The note for runs that an earlier release stored.
+const COUNTED_DIFFERENTLY: &str = "One side counted losses the old way: an earlier release counted the probes as part of the \
+    workload. Lost writes, divergent writes and stale reads are therefore not compared.";
+
 /// Flipped seeds that are named; the rest is counted.
 const FLIPS_SHOWN: usize = 10;
 
@@ -55,6 +63,7 @@ impl Change {
             Change::WithinNoise => "EQUAL    ",
             Change::Regressed => "REGRESSED",
             Change::Unpaired => "UNSURE   ",
+            Change::TradeOff => "COST     ",
         }
     }
 
@@ -65,6 +74,7 @@ impl Change {
             Change::WithinNoise => "within noise",
             Change::Regressed => "regressed",
             Change::Unpaired => "not enough to compare, too few seeds are on both sides",
+            Change::TradeOff => "a trade-off",
         }
     }
 }
@@ -82,7 +92,7 @@ struct Metric {
 pub const NEVER_MS: f64 = 1e9;
 
 /// The compared metrics.
-const METRICS: [Metric; 11] = [
+const METRICS: [Metric; 12] = [
     Metric { name: "rto", label: "recovery", floor: NOISE_MS, get: |m| span(m.rto.first) },
     Metric {
         name: "rto.stable",
@@ -113,6 +123,12 @@ const METRICS: [Metric; 11] = [
         label: "lost writes",
         floor: NOISE_COUNT,
         get: |m| m.rpo.writes.map(|w| w as f64),
+    },
+    Metric {
+        name: "rpo.span",
+        label: "time in which lost writes were acknowledged",
+        floor: NOISE_MS,
+        get: |m| m.rpo.span_ms.or((m.rpo.writes == Some(0)).then_some(0.0)),
     },
     Metric {
         name: "failovers.unwanted",
@@ -152,6 +168,11 @@ fn span(span: Option<firedrill_checkers::measure::Span>) -> Option<f64> {
 
 /// Compares `now` with `baseline`, paired by scenario, backend and seed. Inert runs are left out on both sides.
 pub fn compare(baseline: &[RunLine], now: &[RunLine]) -> Comparison {
+    compare_gated(baseline, now, &Gate::Auto)
+}
+
+/// The same with another rule for what counts as a regression.
+pub fn compare_gated(baseline: &[RunLine], now: &[RunLine], gate: &Gate) -> Comparison {
     let (before, after) = (by_scenario(baseline), by_scenario(now));
     let mut out = Comparison::default();
     for (key, runs) in &after {
@@ -161,7 +182,14 @@ pub fn compare(baseline: &[RunLine], now: &[RunLine]) -> Comparison {
         }
     }
     out.unpaired.extend(before.keys().filter(|key| !after.contains_key(*key)).map(|key| key.0.to_owned()));
-    out.verdict = worst(out.scenarios.iter().map(|s| s.verdict));
+    gate.apply(&mut out.scenarios);
+    for scenario in &mut out.scenarios {
+        let failures = scenario.failures_count.then_some(Change::Regressed);
+        scenario.verdict =
+            worst(scenario.metrics.iter().map(|m| m.verdict).chain([scenario.verdict]).chain(failures));
+    }
+    let lacking = gate.lacks_a_figure(&out.scenarios).then_some(Change::Unpaired);
+    out.verdict = worst(out.scenarios.iter().map(|s| s.verdict).chain(lacking));
     out
 }
 
@@ -176,46 +204,61 @@ fn by_scenario(lines: &[RunLine]) -> BTreeMap<(&str, &str), Runs<'_>> {
 }
 
 fn worst(verdicts: impl Iterator<Item = Change> + Clone) -> Change {
-    if verdicts.clone().any(|v| v == Change::Regressed) {
-        Change::Regressed
-    } else if verdicts.clone().next().is_none() || verdicts.clone().any(|v| v == Change::Unpaired) {
-        Change::Unpaired
-    } else if verdicts.clone().any(|v| v == Change::Improved) {
-        Change::Improved
-    } else {
-        Change::WithinNoise
-    }
+    let by_weight =
+        [Change::Regressed, Change::Unpaired, Change::TradeOff, Change::Improved, Change::WithinNoise];
+    by_weight.into_iter().find(|worst| verdicts.clone().any(|v| v == *worst)).unwrap_or(Change::Unpaired)
 }
 
+/// Whether only one of two runs counts the probes as part of the workload.
+fn are_counted_differently(a: &RunLine, b: &RunLine) -> bool {
+    a.measurement.probes_apart != b.measurement.probes_apart
+}
+
+/// The expectations that a run breaks, without those whose verdict depends on a way of counting that its partner does not share.
+fn failures<'a>(line: &'a RunLine, partner: &RunLine) -> Vec<&'a String> {
+    let is_recounted =
+        |text: &str| parse(text).is_ok_and(|e| e.subject.once_counted_probes() && !e.forbids_any());
+    let differs = are_counted_differently(line, partner);
+    line.failures.iter().filter(|text| !(differs && is_recounted(text))).collect()
+}
+
+/// A scenario before the gate is applied: its verdict says only what the seeds that pass or are missing show.
 fn scenario((name, backend): (&str, &str), old: &Runs<'_>, new: &Runs<'_>) -> ScenarioComparison {
     let pairs: Vec<(&RunLine, &RunLine)> =
         new.iter().filter_map(|(seed, line)| old.get(seed).map(|before| (*before, *line))).collect();
-    let flipped = |to: bool| {
-        let flips = pairs.iter().filter(|(a, b)| a.failed() != to && b.failed() == to);
-        flips.map(|(_, line)| line.seed).collect::<Vec<Seed>>()
-    };
+    let (mut newly_failing, mut newly_passing, mut newly_broken) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for (a, b) in &pairs {
+        let (before, now) = (failures(a, b), failures(b, a));
+        match (before.is_empty(), now.is_empty()) {
+            (true, false) => newly_failing.push(b.seed),
+            (false, true) => newly_passing.push(b.seed),
+            _ => {}
+        }
+        newly_broken.extend(now.into_iter().filter(|text| !before.contains(text)).cloned());
+    }
     let effective: Vec<(&RunLine, &RunLine)> =
         pairs.iter().copied().filter(|(a, b)| !a.inert && !b.inert).collect();
     let metrics: Vec<MetricComparison> = METRICS.iter().filter_map(|m| metric(m, &effective)).collect();
-    let (newly_failing, newly_passing) = (flipped(true), flipped(false));
     let without_partner = new.len() - pairs.len();
     // The runs would have been enough, but for the baseline.
     let thinned_out = pairs.len() < PAIRS_MIN && new.len() >= PAIRS_MIN;
-    let flips = match (newly_failing.is_empty(), newly_passing.is_empty()) {
-        (false, _) => Change::Regressed,
+    let verdict = match newly_passing.is_empty() {
         _ if pairs.is_empty() || thinned_out => Change::Unpaired,
-        (true, false) => Change::Improved,
-        (true, true) => Change::WithinNoise,
+        false => Change::Improved,
+        true => Change::WithinNoise,
     };
     ScenarioComparison {
         name: name.to_owned(),
         backend: backend.to_owned(),
-        verdict: worst(metrics.iter().map(|m| m.verdict).chain([flips])),
+        verdict,
         pairs: pairs.len() as u64,
         without_partner: without_partner as u64,
         identical: pairs.iter().filter(|(a, b)| a.trace_hash == b.trace_hash).count() as u64,
         newly_failing,
         newly_passing,
+        newly_broken: newly_broken.into_iter().collect(),
+        failures_count: false,
+        counted_differently: pairs.iter().any(|(a, b)| are_counted_differently(a, b)),
         metrics,
     }
 }
@@ -259,11 +302,23 @@ impl Metric {
     fn of(&self, line: &RunLine) -> Option<f64> {
         (self.get)(&line.measurement).filter(|value| value.is_finite())
     }
+
+    /// Whether it means the same in two runs, of which an earlier release may have stored one.
+    fn is_comparable(&self, a: &RunLine, b: &RunLine) -> bool {
+        if !are_counted_differently(a, b) {
+            return true;
+        }
+        // Earlier releases included the time between two periods of loss.
+        let has_gaps = self.name == "rpo.span" && a.measurement.rpo.periods + b.measurement.rpo.periods > 1;
+        let subject = registry::find(self.name).map(|metric| Subject::Known(KnownMetric(metric)));
+        !has_gaps && !subject.is_some_and(|subject| subject.once_counted_probes())
+    }
 }
 
 fn metric(metric: &Metric, pairs: &[(&RunLine, &RunLine)]) -> Option<MetricComparison> {
     let figure = |line: &RunLine| metric.of(line);
-    let figures: Vec<(f64, f64)> = pairs.iter().filter_map(|(a, b)| Some((figure(a)?, figure(b)?))).collect();
+    let pairs = pairs.iter().filter(|(a, b)| metric.is_comparable(a, b));
+    let figures: Vec<(f64, f64)> = pairs.filter_map(|(a, b)| Some((figure(a)?, figure(b)?))).collect();
     if figures.is_empty() {
         return None;
     }
@@ -334,16 +389,21 @@ fn thinned(of: &Distribution, limit: usize) -> Vec<f64> {
 impl Comparison {
     /// The rule, for the foot of every report that shows a comparison.
     pub const RULE: &'static str = "A pair of equal seeds counts as changed beyond 5 % and 50 ms (counts: beyond 5 % \
-        and at least 1). Improved or regressed: a sign test over the changed pairs at 1 %. A seed that newly fails is \
-        a regression by itself.";
+        and at least 1). Improved or regressed: a sign test over the changed pairs at 1 %. A seed that newly breaks a \
+        limit is a regression by itself. Trade-off: recovery time, data loss or split-brain improved, none of the three got worse, \
+        and no limit is newly broken.";
 
     /// The verdict as people read it.
     pub fn phrase(&self) -> &'static str {
         let leans = self.scenarios.iter().flat_map(|s| &s.metrics).any(MetricComparison::leans_to_worse);
-        if leans && self.verdict == Change::WithinNoise {
-            "may have regressed, but too few runs show it"
-        } else {
-            self.verdict.phrase()
+        let gains = self.scenarios.iter().flat_map(|s| &s.metrics).any(|m| m.verdict == Change::Improved);
+        let are_paired =
+            !self.scenarios.is_empty() && self.scenarios.iter().all(|s| s.verdict != Change::Unpaired);
+        match self.verdict {
+            Change::WithinNoise if leans => "may have regressed, but too few runs show it",
+            Change::TradeOff if !gains => "worse only in figures that are not gated",
+            Change::Unpaired if are_paired => "not enough to compare, a gated figure is missing on one side",
+            verdict => verdict.phrase(),
         }
     }
 
@@ -357,6 +417,10 @@ impl Comparison {
             let pairs = self.scenarios.iter().map(|s| s.pairs).sum();
             out.push(format!("{}, nothing beyond noise.", plural(pairs, "paired run")));
         }
+        if self.scenarios.iter().any(|scenario| scenario.counted_differently) {
+            // It comes first, because a screen shows only some lines.
+            out.insert(0, format!("{COUNTED_DIFFERENTLY} Store a new baseline with --save-baseline."));
+        }
         out
     }
 }
@@ -365,12 +429,18 @@ impl ScenarioComparison {
     /// What changed, a sentence for each.
     pub fn lines(&self) -> Vec<String> {
         let mut out = Vec::new();
-        let flips = [
-            (&self.newly_failing, Change::Regressed, "newly failing"),
-            (&self.newly_passing, Change::Improved, "newly passing"),
-        ];
-        for (seeds, change, what) in flips.into_iter().filter(|(seeds, ..)| !seeds.is_empty()) {
-            out.push(format!("{}  {}: {what}: {}", change.label(), self.name, seed_list(seeds)));
+        let (name, failing) = (&self.name, seed_list(&self.newly_failing));
+        if self.failures_count {
+            out.push(format!("{}  {name}: newly failing: {failing}", Change::Regressed.label()));
+        } else if !self.newly_failing.is_empty() {
+            let broken = self.newly_broken.join("`, `");
+            out.push(format!(
+                "CHANGED    {name}: `{broken}` is no upper limit and no longer holds: {failing}"
+            ));
+        }
+        if !self.newly_passing.is_empty() {
+            let passing = seed_list(&self.newly_passing);
+            out.push(format!("{}  {name}: newly passing: {passing}", Change::Improved.label()));
         }
         let changed = self.metrics.iter().filter(|m| m.verdict != Change::WithinNoise);
         out.extend(changed.map(|m| format!("{}  ({})", m.sentence(), self.name)));
@@ -434,17 +504,22 @@ impl MetricComparison {
     /// One line: what changed, by how much, in how many pairs.
     pub fn sentence(&self) -> String {
         let (before, now) = self.typical();
-        let better = match self.better {
-            0 => String::new(),
-            better => format!(", better in {}", count(better)),
+        let (mut most, mut others) = (("worse", self.worse), ("better", self.better));
+        if self.verdict == Change::Improved {
+            std::mem::swap(&mut most, &mut others);
+        }
+        let others = match others {
+            (_, 0) => String::new(),
+            (word, runs) => format!(", {word} in {}", count(runs)),
         };
         format!(
-            "{}  {} {} -> {}, worse in {} of {}{better}",
+            "{}  {} {} -> {}, {} in {} of {}{others}",
             if self.leans_to_worse() { Change::Unpaired } else { self.verdict }.label(),
             self.label(),
             self.show(before),
             self.show(now),
-            count(self.worse),
+            most.0,
+            count(most.1),
             plural(self.pairs, "run"),
         )
     }
@@ -458,7 +533,7 @@ impl MetricComparison {
         let both_ways = self.worse.min(self.better) > 0 || self.worse + self.better == 0;
         match self.verdict {
             Change::Improved => "better",
-            Change::Regressed => "worse",
+            Change::Regressed | Change::TradeOff => "worse",
             _ if both_ways
                 && low >= -noise
                 && high <= noise

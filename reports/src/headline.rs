@@ -4,11 +4,14 @@
 pub use crate::text::Mood;
 
 use crate::clients::{answered_earlier, hung, largest, waited};
+use crate::damage;
 use crate::result::comparison::Change;
 use crate::result::{
     Campaign, Figure, PhaseSummary, RpoSummary, RtoSummary, ScenarioResult, ScenarioSummary, Verdict,
 };
-use crate::text::{applied_twice, bytes, count, ms, percent, percentile, percentile_label, plural};
+use crate::text::{
+    applied_twice, bytes, capitalised, count, ms, percent, percentile, percentile_label, plural,
+};
 use firedrill_checkers::expect::Verdict as Judgement;
 use firedrill_checkers::measure::Span;
 use std::cmp::Ordering;
@@ -40,6 +43,24 @@ pub fn mood(verdict: Verdict) -> Mood {
     }
 }
 
+impl ScenarioSummary {
+    /// Its verdict in words, and their colour.
+    pub(crate) fn outcome(&self) -> (String, Mood) {
+        match self.expected_damage() {
+            Some(damage) => (damage::as_expected(damage), Mood::Plain),
+            None => (self.verdict.phrase().to_owned(), mood(self.verdict)),
+        }
+    }
+
+    /// The same for a column of a table.
+    pub(crate) fn short_outcome(&self) -> (String, Mood) {
+        match self.expected_damage() {
+            Some(damage) => (format!("as expected: shows {damage}"), Mood::Plain),
+            None => self.outcome(),
+        }
+    }
+}
+
 /// What was asked for and what became of it, of a scenario that states how much may be lost.
 pub fn asked_for(s: &ScenarioSummary) -> Option<String> {
     let (asked, lost) = (s.loss_target?, s.rpo.bytes_max?);
@@ -51,10 +72,15 @@ pub fn asked_for(s: &ScenarioSummary) -> Option<String> {
     out.push_str(&format!(
         ", at most {} lost ({}: up to {} in a run)",
         bytes(asked),
-        word(lost <= asked),
+        word(keeps_loss_target(s)),
         bytes(lost)
     ));
     Some(out)
+}
+
+/// Whether no run lost more than the scenario's target. Lost probe writes miss a target of nothing too.
+pub(crate) fn keeps_loss_target(s: &ScenarioSummary) -> bool {
+    s.rpo.bytes_max <= s.loss_target && (s.loss_target != Some(0) || s.rpo.runs_with_probe_loss_only == 0)
 }
 
 /// The four answers.
@@ -69,6 +95,15 @@ pub fn tally(scenarios: &[&ScenarioSummary]) -> Vec<(Verdict, u64)> {
     Verdict::BY_WEIGHT.iter().rev().map(|verdict| of(*verdict)).filter(|(_, n)| *n > 0).collect()
 }
 
+/// `2 scenarios show a loss`, if some scenarios passed with damage that they require.
+pub(crate) fn expected_damage(scenarios: &[&ScenarioSummary]) -> Option<String> {
+    let all: Vec<&str> = scenarios.iter().filter_map(|s| s.expected_damage()).collect();
+    let first = all.first()?;
+    let damage = if all.iter().all(|damage| damage == first) { first } else { "a loss or other damage" };
+    let show = if all.len() == 1 { "shows" } else { "show" };
+    Some(format!("{} {show} {damage}", plural(all.len() as u64, "scenario")))
+}
+
 fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
     let total = scenarios.len() as u64;
     let ok = scenarios.iter().filter(|s| s.verdict == Verdict::Ok).count() as u64;
@@ -76,11 +111,15 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
     let compared = campaign.comparison.as_ref().map(|comparison| comparison.verdict);
     let (regressed, unpaired) = (compared == Some(Change::Regressed), compared == Some(Change::Unpaired));
     let only_measured = scenarios.iter().all(|s| s.only_measured());
+    let expected = expected_damage(scenarios);
+    let all_damage = scenarios.iter().all(|s| s.expected_damage().is_some());
     let short = match (total, mood(verdict)) {
         (0, _) => "Nothing was run".to_owned(),
         (_, Mood::Good) if only_measured => "Nothing had to hold".to_owned(),
         (_, Mood::Good) if regressed => "All passed, but worse than the baseline".to_owned(),
         (_, Mood::Good) if unpaired => "All passed, but too little was compared with the baseline".to_owned(),
+        (1, Mood::Good) if all_damage => capitalised(&scenarios[0].outcome().0),
+        (_, Mood::Good) if all_damage => format!("As expected: {}", expected.as_deref().unwrap_or_default()),
         (1, Mood::Good) => "Yes".to_owned(),
         (1, Mood::Unsure) => "Inconclusive".to_owned(),
         (1, Mood::Bad | Mood::Plain) => "No".to_owned(),
@@ -93,6 +132,7 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         .filter(|(verdict, _)| *verdict != Verdict::Ok)
         .map(|(verdict, n)| format!("{} {}: {}", count(n), verdict.phrase(), names(scenarios, verdict)))
         .collect();
+    lines.extend(expected.iter().filter(|_| !all_damage).map(|damage| format!("As expected, {damage}.")));
     if let Some(comparison) = &campaign.comparison {
         lines.push(format!("Against the baseline: {}.", comparison.phrase()));
     }
@@ -104,6 +144,7 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         Verdict::Ok if regressed => Mood::Bad,
         Verdict::Ok if only_measured => Mood::Unsure,
         Verdict::Ok if campaign.partial || unpaired => Mood::Unsure,
+        Verdict::Ok if expected.is_some() => Mood::Plain,
         verdict => mood(verdict),
     };
     Answer { question: "Did it pass?", short, lines, mood }
@@ -231,14 +272,14 @@ fn all_clients_hung(scenarios: &[&ScenarioSummary]) -> Option<(String, String)> 
 
 /// Where clients were answered again long before their writes were safe: monitoring shows the first figure only.
 fn answers_that_did_not_last(scenarios: &[&ScenarioSummary]) -> Option<String> {
-    let lost = |s: &ScenarioSummary| s.clients.lost_later_ms.map_or(0.0, |lost| lost.max);
+    let lost = |s: &ScenarioSummary| s.rpo.span_ms_max.unwrap_or(0.0);
     let apart = scenarios.iter().copied().filter_map(|s| Some((s, answered_earlier(s)?)));
     let (worst, no_answer) = apart.max_by(|(a, _), (b, _)| lost(a).total_cmp(&lost(b)))?;
     Some(format!(
-        "In {}, clients were answered again within {}, but for up to {} writes were acknowledged that were lost later.",
+        "In {}, clients were answered again within {}, but {}.",
         worst.name,
         largest(no_answer),
-        ms(lost(worst))
+        damage::largest_loss(&worst.rpo)?
     ))
 }
 
@@ -297,21 +338,28 @@ fn lost(scenarios: &[&ScenarioSummary]) -> Answer {
     let runs: u64 = scenarios.iter().map(|s| s.runs).sum();
     let with_loss: u64 = scenarios.iter().map(|s| s.rpo.runs_with_loss).sum();
     let known = scenarios.iter().any(|s| s.rpo.writes_max.is_some());
-    let worst = scenarios.iter().max_by_key(|s| s.rpo.writes_max.unwrap_or(0));
-    let short = match worst.and_then(|s| s.rpo.writes_max) {
+    let worst = scenarios.iter().max_by_key(|s| (s.rpo.writes_max, s.rpo.probe_writes_max));
+    let span = |s: &ScenarioSummary| s.rpo.span_ms_max.unwrap_or(0.0);
+    let short = match worst.map(|s| (s.rpo.writes_max.unwrap_or(0), span(s))) {
         _ if !known => "Not measured".to_owned(),
-        Some(writes) if writes > 0 => format!("Up to {} a run", plural(writes, "write")),
+        Some((writes @ 1.., 0.0)) => format!("Up to {} a run", plural(writes, "write")),
+        Some((writes @ 1.., span)) => format!("Up to {} a run, during {}", plural(writes, "write"), ms(span)),
+        _ if with_loss > 0 => "Only writes of the probes".to_owned(),
         _ => "No acknowledged write".to_owned(),
     };
     let mut lines = Vec::new();
     if let Some(worst) = worst.filter(|_| with_loss > 0) {
         lines.push(format!(
-            "Acknowledged writes were lost in {} of {}; most in {} ({}).",
+            "Acknowledged writes were lost in {} of {}.",
             count(with_loss),
-            plural(runs, "run"),
-            worst.name,
-            loss_age(&worst.rpo)
+            plural(runs, "run")
         ));
+        let longest =
+            scenarios.iter().filter(|s| span(s) > span(worst)).max_by(|a, b| span(a).total_cmp(&span(b)));
+        let said = |s: &&ScenarioSummary| {
+            Some(format!("In {}, {} at worst.", s.name, damage::largest_loss(&s.rpo)?))
+        };
+        lines.extend([worst].into_iter().chain(longest).filter_map(said));
     } else if known {
         lines.push(format!("Every acknowledged write of {} was there at the end.", plural(runs, "run")));
     }
@@ -362,11 +410,17 @@ fn split_brain_line(scenarios: &[&ScenarioSummary], runs: u64) -> String {
     }
     let longest = scenarios.iter().map(|s| s.split_brain.ms_max).fold(0.0, f64::max);
     let divergent = scenarios.iter().map(|s| s.split_brain.divergent_writes_max).max().unwrap_or(0);
+    let harmless: u64 = scenarios.iter().map(|s| damage::harmless_runs(&s.split_brain)).sum();
     let harm = match divergent {
-        0 => "without a divergent write".to_owned(),
+        _ if harmless == split => format!("harmless: {}", damage::HARMLESS),
+        0 => "without a divergent write of the workload".to_owned(),
         writes => format!("with up to {}", plural(writes, "divergent write")),
     };
-    format!("Two writable primaries in {}, for up to {}, {harm}.", plural(split, "run"), ms(longest))
+    let some = match (1..split).contains(&harmless) {
+        true => format!(" That was harmless in {} of them: {}.", count(harmless), damage::HARMLESS),
+        false => String::new(),
+    };
+    format!("Two writable primaries in {}, for up to {}, {harm}.{some}", plural(split, "run"), ms(longest))
 }
 
 // ------------------------------------------------------------------------------------------------------- evidence
@@ -471,12 +525,14 @@ mod tests {
         for line in &mut campaign.scenarios[0].lines {
             line.measurement.rto.first = Some(Span { ms: 17_200.0, censored: false });
             line.measurement.clients.no_answer = Some(Span { ms: 5_700.0, censored: false });
-            line.measurement.clients.lost_later_ms = Some(11_000.0);
+            (line.measurement.rpo.writes, line.measurement.rpo.span_ms) = (Some(9), Some(11_000.0));
         }
         campaign.scenarios[0].summary = crate::summarise::summarise(&campaign.scenarios[0].lines);
         let outage = &answers(&campaign)[1];
         assert_eq!(outage.short, "Up to 17.2 s, 5.70 s of it without an answer");
-        assert!(outage.lines.iter().any(|line| line.contains("for up to 11.0 s writes were acknowledged")));
+        assert!(
+            outage.lines.iter().any(|line| line.contains("but writes acknowledged during 11.0 s were lost"))
+        );
     }
 
     #[test]

@@ -2,12 +2,13 @@
 
 use crate::Report;
 use crate::clients;
-use crate::headline::{Mood, mood, over_target, tally};
+use crate::damage;
+use crate::headline::{Mood, expected_damage, mood, over_target, tally};
 use crate::result::{BackupSummary, Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::side_by_side;
 use crate::table::{Cell, Table, wrap};
 use crate::targets;
-use crate::text::{Style, count, ms, percentile, plural, printable};
+use crate::text::{Style, count, ms, percentile, plural, printable, write_harmless};
 use firedrill_checkers::expect::Verdict as Judgement;
 use std::io;
 
@@ -32,6 +33,10 @@ impl Human {
     /// # Errors
     /// Only those of `out`.
     pub fn write_within(&self, width: usize, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
+        write_harmless(out, self.style, |out| self.table(width, campaign, out))
+    }
+
+    fn table(&self, width: usize, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
         for line in &campaign.heading {
             writeln!(out, "{}", self.style.dim(&printable(line)))?;
         }
@@ -41,7 +46,14 @@ impl Human {
             let s = &scenario.summary;
             table.row(row(s));
             let backup = s.backup.iter().map(BackupSummary::words);
-            for note in backup.chain(clients::remarks(s)).chain(complaints(s)) {
+            let lost = damage::largest_loss(&s.rpo).map(|loss| format!("{loss} at worst"));
+            let call = s
+                .clients
+                .longest_call_ms
+                .as_ref()
+                .map(|call| format!("longest call {}", clients::largest(call)));
+            let figures = s.expected_damage().map(damage::as_expected).into_iter().chain(lost).chain(call);
+            for note in figures.chain(backup).chain(clients::remarks(s)).chain(complaints(s)) {
                 table.note(note);
             }
         }
@@ -79,7 +91,10 @@ fn row(s: &ScenarioSummary) -> [Cell; COLUMNS] {
     [
         s.name.as_str().into(),
         runs(s).into(),
-        Cell::new(word(s.verdict), paint(s.verdict)),
+        match s.expected_damage() {
+            Some(_) => Cell::from("expected"),
+            None => Cell::new(word(s.verdict), paint(s.verdict)),
+        },
         recovery(s).into(),
         no_answer(s).into(),
         loss(s).into(),
@@ -113,12 +128,10 @@ fn no_answer(s: &ScenarioSummary) -> String {
 }
 
 fn loss(s: &ScenarioSummary) -> String {
-    let lost = match s.rpo.writes_max {
+    let lost = match damage::most_lost(&s.rpo) {
         None => "loss not measured".to_owned(),
-        Some(0) => "lost 0".to_owned(),
-        Some(writes) => {
-            format!("lost up to {} in each of {}", count(writes), plural(s.rpo.runs_with_loss, "run"))
-        }
+        Some(_) if s.rpo.runs_with_loss == 0 => "lost 0".to_owned(),
+        Some(most) => format!("most lost: {most} ({})", plural(s.rpo.runs_with_loss, "run")),
     };
     match s.rpo.duplicates {
         0 => lost,
@@ -129,7 +142,10 @@ fn loss(s: &ScenarioSummary) -> String {
 fn split_brain(s: &ScenarioSummary) -> String {
     match s.split_brain.runs {
         0 => "split-brain 0".to_owned(),
-        runs => format!("split-brain {}, up to {}", plural(runs, "run"), ms(s.split_brain.ms_max)),
+        runs => {
+            let harmless = if damage::is_harmless(&s.split_brain) { ", harmless" } else { "" };
+            format!("split-brain {}, up to {}{harmless}", plural(runs, "run"), ms(s.split_brain.ms_max))
+        }
     }
 }
 
@@ -198,9 +214,13 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
         .map(|(verdict, n)| format!("{} {}", count(n), verdict.phrase()))
         .collect();
     let only_measured = scenarios.iter().all(|s| s.only_measured());
+    let damage = expected_damage(&scenarios);
+    let all_damage = scenarios.iter().all(|s| s.expected_damage().is_some());
     let word = match campaign.exit() {
         0 if scenarios.is_empty() => style.unsure("NOTHING"),
         0 if only_measured => style.unsure("MEASURED"),
+        0 if all_damage => "AS EXPECTED".to_owned(),
+        0 if damage.is_some() => "PASS".to_owned(),
         0 => style.good("PASS"),
         6 => style.unsure("INCONCLUSIVE"),
         129 | 130 | 143 => style.unsure("STOPPED"),
@@ -211,7 +231,11 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
     let result = match parts.as_slice() {
         [] => format!("{total}: nothing was run"),
         _ if only_measured => format!("{total}, and nothing had to hold"),
-        [_] if campaign.verdict() == Verdict::Ok => format!("{total} passed"),
+        [_] if campaign.verdict() == Verdict::Ok => match damage {
+            Some(damage) if all_damage => damage,
+            Some(damage) => format!("{total} passed; as expected, {damage}"),
+            None => format!("{total} passed"),
+        },
         parts => format!("{total}: {}", parts.join(", ")),
     };
     format!("{word}  {result}   exit {}{partial}", campaign.exit())

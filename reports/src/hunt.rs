@@ -3,7 +3,7 @@
 use crate::html::document;
 use crate::result::Seed;
 use crate::svg::{Drawing, Scale, round_ticks};
-use crate::text::{Style, count, escape, ms, plural, printable, shell_word};
+use crate::text::{Style, count, escape, ms, plural, printable, shell_word, with_changes};
 use serde::Serialize;
 use std::fmt::Write as _;
 
@@ -43,6 +43,8 @@ pub struct Worst {
     pub faults: Vec<String>,
     /// What its load has that the scenario's has not.
     pub load: Vec<String>,
+    /// Everything in which it differs from the scenario, such as `cut.with_clients 4 instead of 1`.
+    pub changes: Vec<String>,
 }
 
 /// A bad run beside the worst one.
@@ -69,6 +71,8 @@ pub struct Band {
     pub value: f64,
     /// Every length that was tried.
     pub tried: Vec<Tried>,
+    /// In what else these runs differ from the scenario. The figures hold only with these changes.
+    pub changes: Vec<String>,
 }
 
 /// Runs with one length of a fault.
@@ -140,14 +144,25 @@ impl Hunt {
     /// The result in a sentence.
     pub fn headline(&self) -> String {
         match self.bands.first().filter(|band| band.edges() != (false, false)) {
-            Some(band) => format!("Most dangerous: {}: {}", band.words(), self.figure(band.value)),
-            None => format!("The worst run: {}", self.figure(self.worst.value)),
+            Some(band) => {
+                format!(
+                    "Most dangerous: {}{}: {}",
+                    band.words(),
+                    with_changes(&band.changes),
+                    self.figure(band.value)
+                )
+            }
+            None => format!(
+                "The worst run{}: {}",
+                with_changes(&self.worst.changes),
+                self.figure(self.worst.value)
+            ),
         }
     }
 
     /// What a terminal shows.
     pub fn to_text(&self, style: Style) -> String {
-        let mut out = format!("{}\n\n", style.bold(&self.headline()));
+        let mut out = format!("{}\n\n", style.bold(&printable(&self.headline())));
         for (name, text) in self.facts() {
             let _ = writeln!(out, "{name:<10} {}", printable(&text));
         }
@@ -165,7 +180,7 @@ impl Hunt {
                 let _ =
                     writeln!(out, "{}", if band.is_inside(tried) { style.bad(&line) + "  *" } else { line });
             }
-            let _ = writeln!(out, "* {}", band.words());
+            let _ = writeln!(out, "* {}{}", band.words(), printable(&with_changes(&band.changes)));
         }
         if self.partial {
             let _ = writeln!(out, "\n{}", style.unsure("interrupted: worse may exist"));
@@ -186,7 +201,7 @@ impl Hunt {
     }
 
     fn facts(&self) -> Vec<(&'static str, String)> {
-        let Worst { scenario, seed, value, before, faults, load, .. } = &self.worst;
+        let Worst { scenario, seed, value, before, faults, load, changes, .. } = &self.worst;
         let before = before.map_or(String::new(), |before| format!(" (unchanged: {})", self.short(before)));
         let mut facts = vec![
             ("worst run", format!("{}{before}", self.figure(*value))),
@@ -194,6 +209,9 @@ impl Hunt {
         ];
         facts.extend(faults.iter().map(|fault| ("fault", fault.clone())));
         facts.extend(load.iter().map(|load| ("load", load.clone())));
+        facts.extend(
+            changes.iter().filter(|change| !load.contains(change)).map(|change| ("changed", change.clone())),
+        );
         facts.extend(self.others.iter().map(|other| {
             (
                 "also",
@@ -215,8 +233,9 @@ impl Hunt {
             let _ = writeln!(
                 body,
                 "<figure><div class=\"chart insight\" tabindex=\"0\">{}</div><figcaption>Each point is the median of the \
-                 runs with this length, the line their range. Red: as dangerous as the worst run.</figcaption></figure>",
-                self.drawing(at, band)
+                 runs with this length, the line their range. Red: as dangerous as the worst run{}.</figcaption></figure>",
+                self.drawing(at, band),
+                escape(&with_changes(&band.changes))
             );
         }
         body.push_str("<h2>The worst run</h2>\n<table><tbody>");
@@ -278,7 +297,14 @@ mod tests {
         Hunt {
             runs: 100,
             looked_for: "rto".to_owned(),
-            bands: vec![Band { field: "cut.for".to_owned(), from, to, value: 17_000.0, tried }],
+            bands: vec![Band {
+                changes: Vec::new(),
+                field: "cut.for".to_owned(),
+                from,
+                to,
+                value: 17_000.0,
+                tried,
+            }],
             worst: Worst { scenario: "a/<b>".to_owned(), value: 17_000.0, ..Worst::default() },
             ..Hunt::default()
         }

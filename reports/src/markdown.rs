@@ -2,10 +2,13 @@
 
 use crate::Report;
 use crate::clients;
+use crate::damage;
 use crate::headline::{answers, longest_phase};
 use crate::result::comparison::Comparison;
 use crate::result::{Campaign, ScenarioSummary, Verdict, judgement_word};
-use crate::text::{count, count_or, measured, ms, percent, percentile, percentile_label, plural, printable};
+use crate::text::{
+    Style, count, harmless, measured, ms, percent, percentile, percentile_label, plural, printable,
+};
 use firedrill_checkers::expect::Verdict as Judgement;
 use std::fmt::Write as _;
 use std::io;
@@ -21,7 +24,7 @@ pub struct Markdown;
 
 impl Report for Markdown {
     fn write(&self, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
-        out.write_all(render(campaign).as_bytes())
+        out.write_all(harmless(&render(campaign), Style::Plain).as_bytes())
     }
 }
 
@@ -37,6 +40,10 @@ fn render(campaign: &Campaign) -> String {
     if let Some(comparison) = &campaign.comparison {
         add_all(&mut page, "", std::iter::once(compared(comparison)), "comparison left out");
     }
+    let allowed = campaign.scenarios.iter().map(|s| &s.summary).filter(|s| s.verdict == Verdict::Ok);
+    let shortened = allowed.filter(|s| !s.shortened.is_empty());
+    let shortened = shortened.map(|s| format!("{}: {}\n\n", text(&s.name), text(&s.shortened)));
+    add_all(&mut page, "", shortened, "scenarios with a fault that was cut short are not shown here");
     let bad = campaign.scenarios.iter().filter(|s| s.summary.verdict != Verdict::Ok);
     add_all(&mut page, "", bad.map(|s| card(&s.summary)), "failing scenarios are not shown here");
     page
@@ -86,19 +93,23 @@ fn row(s: &ScenarioSummary) -> String {
         .map_or("–".to_owned(), |(name, p)| format!("{name} {}", p.share.map_or(String::new(), percent)));
     let split = match s.split_brain.runs {
         0 => format!("grade {}", s.split_brain.grade_max),
-        n => format!("grade {}, {}, {}", s.split_brain.grade_max, plural(n, "run"), ms(s.split_brain.ms_max)),
+        n => {
+            let harmless = if damage::is_harmless(&s.split_brain) { ", harmless" } else { "" };
+            let (grade, longest) = (s.split_brain.grade_max, ms(s.split_brain.ms_max));
+            format!("grade {grade}, {}, {longest}{harmless}", plural(n, "run"))
+        }
     };
     format!(
         "| {} | {} | {} ({}) | {} | {}{few} | {} | {} | {phase} | {} | {split} |\n",
         text(&s.name),
-        verdict(s.verdict),
+        s.expected_damage().map_or_else(|| verdict(s.verdict), damage::as_expected),
         count(s.runs),
         count(s.inert),
         percentile(rto, "p50"),
         percentile(rto, "p99"),
         rto.target.map_or("–".to_owned(), ms),
         s.clients.no_answer_ms.as_ref().map_or("–".to_owned(), clients::largest),
-        count_or(s.rpo.writes_max),
+        damage::in_a_cell(&s.rpo),
     )
 }
 

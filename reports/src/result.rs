@@ -8,7 +8,7 @@ pub mod comparison;
 pub mod gathered;
 
 use firedrill_checkers::expect::registry::Unit;
-use firedrill_checkers::expect::{Aggregation, ExitClass, Expectation, Judged, Operator, Subject};
+use firedrill_checkers::expect::{Aggregation, ExitClass, Expectation, Judged, Operator, Share, Subject};
 use firedrill_checkers::measure::{AllWaited, LossCauses, Measurement};
 use firedrill_checkers::record::{Failure, Records, SimTime};
 use firedrill_checkers::stats::{Distribution, Frequency, Rate};
@@ -62,6 +62,12 @@ pub struct RunLine {
     pub backend: String,
     /// Digest of the run's records, in hexadecimal.
     pub trace_hash: String,
+    /// Digest of the scenario with all its settings, in hexadecimal; empty in runs that an earlier release stored.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub scenario_hash: String,
+    /// A fault of the run was cut short, and the scenario does not allow that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut_short: bool,
     /// A fault of the run had no effect: the run is counted, but kept out of percentiles.
     pub inert: bool,
     /// What the judges measured.
@@ -284,6 +290,15 @@ pub struct ScenarioSummary {
     pub tags: Vec<String>,
     /// What a reader must know to weigh the numbers: skipped faults, early stop, assumptions.
     pub notes: Vec<String>,
+    /// Those of the notes that keep the runs from proving anything, such as a fault without effect.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unproven: Vec<String>,
+    /// How faults were cut short, whether the scenario allows it or not; empty if none was.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub shortened: String,
+    /// The damage that the scenario requires and shows, such as `a loss`, if it passed with that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shows: Option<String>,
     /// What was under way when runs ended; `null`: nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub under_way: Option<LeftUndone>,
@@ -353,7 +368,7 @@ impl ExpectationResult {
             verdict: judged.verdict,
             measured: judged.measured,
             censored: judged.censored,
-            bound: (!flag).then_some(expectation.bound),
+            bound: (!flag).then_some(expectation.overall().1).or(expectation.share().map(Share::ratio)),
             runs_needed: judged.runs_needed.map(|runs| runs as u64),
             class: judged.class,
             text: judged.text.clone(),
@@ -490,11 +505,23 @@ pub struct RpoSummary {
     pub writes_max: Option<u64>,
     /// Most payload bytes lost in a run.
     pub bytes_max: Option<u64>,
+    /// Longest time in a run during which writes were acknowledged that were lost.
+    pub span_ms_max: Option<f64>,
+    /// The largest loss in a sentence, such as `writes acknowledged during 32.1 s were lost (820 writes)`; empty without a loss.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub text: String,
+    /// Most acknowledged writes of the probes lost in a run. All other counts of writes are those of the workload.
+    pub probe_writes_max: Option<u64>,
+    /// Runs in which only writes of the probes were lost.
+    pub runs_with_probe_loss_only: u64,
+    /// An earlier release stored the runs, and its counts of writes and reads include the probes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub includes_probes: bool,
     /// Largest age, at the fault, of a lost write.
     pub time_ms_max: Option<f64>,
     /// Longest time after the fault at which a write was acknowledged that was lost: how long a stale primary went on.
     pub post_ms_max: Option<f64>,
-    /// Runs that lost at least one acknowledged write.
+    /// Runs that lost at least one acknowledged write of the workload or the probes.
     pub runs_with_loss: u64,
     /// Runs in which a shard lost all that it had been given until then.
     pub runs_with_nothing_left: u64,
@@ -535,6 +562,8 @@ pub struct SplitBrainSummary {
     pub runs: u64,
     /// Runs by grade, 0 to 4.
     pub runs_by_grade: [u64; 5],
+    /// Runs of grade 2 in which both primaries took writes, although at most one of them acknowledged any.
+    pub runs_written_without_acknowledgement: u64,
 }
 
 /// Verdicts of the linearizability checker, in runs.
@@ -849,10 +878,12 @@ pub struct ViolationAt {
 pub struct ClientsSummary {
     /// Longest time without an acknowledged write, or in which all clients of the workload waited.
     pub no_answer_ms: Option<Figure>,
-    /// How long writes of one client were acknowledged and lost later.
+    /// For how long writes were acknowledged that were lost; its largest value is [`RpoSummary::span_ms_max`].
     pub lost_later_ms: Option<Figure>,
     /// Longest time that one client of the workload waited for an answer.
     pub longest_wait_ms: Option<Figure>,
+    /// Longest time that a single call of the workload took to succeed or fail.
+    pub longest_call_ms: Option<Figure>,
     /// Longest time without an acknowledged write that began while no fault was active.
     pub unprovoked_ms: Option<Figure>,
     /// Runs in which that took 5 s or more.
@@ -904,7 +935,7 @@ pub fn recovery_target<'a>(expectations: impl Iterator<Item = &'a Expectation>) 
         Aggregation::Percentile(990) => Some(0),
         Aggregation::Max | Aggregation::EachRun => Some(1),
         Aggregation::Percentile(per_mille) if per_mille > 900 => Some(2),
-        Aggregation::Percentile(_) | Aggregation::Min | Aggregation::Mean | Aggregation::Sum => None,
+        _ => None,
     };
     let targets = expectations.filter(of_rto).filter(upper).filter_map(|e| Some((rank(e)?, e.bound)));
     targets.min_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))).map(|(_, bound)| bound)

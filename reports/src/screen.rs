@@ -2,16 +2,19 @@
 
 use crate::Report;
 use crate::clients::{
-    WORTH_SAYING_MS, given_up, largest, lost_by_failover, lost_later, not_promoted, nothing_left, remarks,
-    reported,
+    WORTH_SAYING_MS, answers_did_not_last, given_up, largest, lost_by_failover, not_promoted, nothing_left,
+    remarks, reported,
 };
+use crate::damage;
 use crate::headline::{longest_phase, over_target};
 use crate::human::{begun, complaints, paint, verdict};
 use crate::result::{Campaign, FailureLine, Figure, ScenarioResult, ScenarioSummary, Verdict};
 use crate::side_by_side;
 use crate::table::{Cell, Table, wrap};
 use crate::targets;
-use crate::text::{Style, applied_twice, count, ms, ms_or, percent, percentile, plural, printable};
+use crate::text::{
+    Mood, Style, applied_twice, count, ms, ms_or, percent, percentile, plural, printable, write_harmless,
+};
 use firedrill_checkers::expect::Verdict as Judgement;
 use firedrill_checkers::stats::{Distribution, Sample};
 use std::io;
@@ -39,6 +42,12 @@ pub struct Screen {
 
 impl Report for Screen {
     fn write(&self, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
+        write_harmless(out, self.style, |out| self.screen(campaign, out))
+    }
+}
+
+impl Screen {
+    fn screen(&self, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
         for line in campaign.heading.iter().flat_map(|line| wrap(&printable(line), self.width)) {
             writeln!(out, "{}", self.style.dim(&line))?;
         }
@@ -49,6 +58,7 @@ impl Report for Screen {
             self.failures(&begun, out)?;
             let table = if begun.len() <= LINES { by_scenario(&begun) } else { by_system(&begun) };
             write!(out, "{}", table.text(self.width, self.style))?;
+            self.shortened(&begun, out)?;
         }
         self.tables_of_all(campaign, begun.len(), out)?;
         self.baseline(campaign, out)?;
@@ -88,9 +98,10 @@ fn looks_at_losses(s: &ScenarioSummary) -> bool {
 impl Screen {
     /// Everything that clients noticed in one scenario.
     fn describe(&self, s: &ScenarioSummary, out: &mut dyn io::Write) -> io::Result<()> {
+        let (outcome, mood) = s.outcome();
         let result = match s.verdict {
             Verdict::Ok if s.only_measured() => format!("measured, {}", plural(s.runs, "run")),
-            Verdict::Ok => format!("passed, {}", plural(s.runs, "run")),
+            Verdict::Ok => format!("{outcome}, {}", plural(s.runs, "run")),
             verdict if s.failures_total == 0 => format!("{}, {}", verdict.phrase(), plural(s.runs, "run")),
             verdict => {
                 format!(
@@ -101,19 +112,17 @@ impl Screen {
                 )
             }
         };
-        writeln!(
-            out,
-            "{}  {}",
-            self.style.bold(&printable(&s.name)),
-            self.style.of(paint(s.verdict), &result)
-        )?;
+        writeln!(out, "{}  {}", self.style.bold(&printable(&s.name)), self.style.of(mood, &result))?;
         let mut table = Table::new(&["", ""]);
         table.row(["recovery", &recovery(s)]);
         // Time before the first answer is part of the recovery only.
         let is_known =
             |longest: &&Figure| longest.max > 0.0 || s.rto_ms.max.is_none_or(|slowest| slowest == 0.0);
         if let Some(longest) = s.clients.no_answer_ms.as_ref().filter(is_known) {
-            table.row(["no answer", &no_answer(longest, lost_later(&s.clients).is_some())]);
+            table.row(["no answer", &no_answer(longest, answers_did_not_last(s))]);
+        }
+        if let Some(call) = &s.clients.longest_call_ms {
+            table.row(["longest call", &format!("{} until it succeeded or failed", largest(call))]);
         }
         table.row(["lost writes", &loss(s)]);
         if let Some(twice) = applied_twice(&s.rpo) {
@@ -128,7 +137,7 @@ impl Screen {
         }
         if s.only_measured() {
             table.row(["note", UNCLAIMED]);
-        } else if s.verdict == Verdict::Ok && s.rpo.writes_max > Some(0) && !looks_at_losses(s) {
+        } else if s.verdict == Verdict::Ok && s.rpo.runs_with_loss > 0 && !looks_at_losses(s) {
             table.row(["note", UNJUDGED]);
         }
         for complaint in complaints(s) {
@@ -164,6 +173,20 @@ impl Screen {
             writeln!(out, "{more} did not pass; --full shows all")?;
         }
         if bad.is_empty() { Ok(()) } else { writeln!(out) }
+    }
+
+    /// Names the scenarios with a fault that was cut short, for which a table has no room.
+    fn shortened(&self, begun: &[&ScenarioResult], out: &mut dyn io::Write) -> io::Result<()> {
+        let all = begun.iter().map(|scenario| &scenario.summary).filter(|s| !s.shortened.is_empty());
+        let mut table = Table::default();
+        all.clone().take(FAILURES).for_each(|s| table.note(format!("{}: {}", s.name, s.shortened)));
+        if let more @ 1.. = all.skip(FAILURES).count() {
+            table.note(format!(
+                "faults are cut short in {}; --full shows all",
+                plural(more as u64, "more scenario")
+            ));
+        }
+        write!(out, "{}", table.text(self.width, self.style))
     }
 
     /// Tables that compare scenarios, where they have all of these scenarios: then they are what was asked for.
@@ -231,36 +254,42 @@ fn recovery(s: &ScenarioSummary) -> String {
 }
 
 fn loss(s: &ScenarioSummary) -> String {
-    match s.rpo.writes_max {
+    let lossy = format!("in {} of {}", count(s.rpo.runs_with_loss), plural(s.runs, "run"));
+    match damage::largest_loss(&s.rpo) {
+        Some(loss) if s.runs == 1 => loss,
+        Some(loss) => format!("{loss} at worst; {lossy}"),
+        None if s.rpo.writes_max.is_some() => "none".to_owned(),
         None => format!("not measured: no final state in {}", plural(s.rpo.runs_unknown, "run")),
-        Some(0) => "none".to_owned(),
-        Some(writes) => {
-            format!("up to {} in a run, in {}", count(writes), plural(s.rpo.runs_with_loss, "run"))
-        }
     }
 }
 
 fn two_primaries(s: &ScenarioSummary) -> String {
     match s.split_brain.runs {
         0 => "never".to_owned(),
-        runs => format!("in {}, for up to {}", plural(runs, "run"), ms(s.split_brain.ms_max)),
+        _ => damage::two_primaries(&s.split_brain),
     }
 }
 
 /// A line each.
 fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
     let mut table =
-        Table::new(&["scenario", "result", "runs", "recovery", "slowest", "lost", "two primaries"])
-            .right(&[2, 3, 4, 5, 6]);
+        Table::new(&["scenario", "result", "runs", "recovery", "slowest", "lost", "during", "two primaries"])
+            .right(&[2, 3, 4, 5, 6, 7]);
     for s in scenarios.iter().map(|scenario| &scenario.summary) {
-        let brain = if s.split_brain.runs > 0 { ms(s.split_brain.ms_max) } else { "-".to_owned() };
+        let brain = match s.split_brain.runs {
+            0 => "-".to_owned(),
+            _ if damage::is_harmless(&s.split_brain) => "harmless".to_owned(),
+            _ => ms(s.split_brain.ms_max),
+        };
+        let (outcome, mood) = s.short_outcome();
         table.row([
             Cell::from(s.name.as_str()),
-            Cell::new(s.verdict.phrase(), paint(s.verdict)),
+            Cell::new(&outcome, mood),
             count(s.runs).into(),
             known(s.rto_ms.samples, percentile(&s.rto_ms, "p50")).into(),
             known(s.rto_ms.samples, percentile(&s.rto_ms, "max")).into(),
-            s.rpo.writes_max.map_or_else(|| "?".to_owned(), count).into(),
+            damage::most_lost(&s.rpo).unwrap_or_else(|| "?".to_owned()).into(),
+            s.rpo.span_ms_max.filter(|span| *span > 0.0).map_or_else(|| "-".to_owned(), ms).into(),
             brain.into(),
         ]);
     }
@@ -298,10 +327,14 @@ fn by_system(scenarios: &[&ScenarioResult]) -> Table {
         };
         let median = recoveries.quantile(500).map(|q| Sample { value: q.value, censored: q.censored });
         let lost = own.iter().filter_map(|s| s.summary.rpo.writes_max).max();
-        let all_passed = if passed == own.len() { Verdict::Ok } else { Verdict::TargetMissed };
+        let mood = match own.iter().any(|s| s.summary.expected_damage().is_some()) {
+            _ if passed < own.len() => Mood::Bad,
+            true => Mood::Plain,
+            false => Mood::Good,
+        };
         table.row([
             Cell::from(system),
-            Cell::new(&format!("{passed} of {}", own.len()), paint(all_passed)),
+            Cell::new(&format!("{passed} of {}", own.len()), mood),
             count(sum(|s| s.runs)).into(),
             show(median).into(),
             show(recoveries.max()).into(),

@@ -2,7 +2,7 @@
 
 use crate::html::document;
 use crate::result::Seed;
-use crate::text::{Style, escape, ms, printable, shell_word};
+use crate::text::{Style, escape, ms, printable, shell_word, with_changes};
 use serde::Serialize;
 use std::fmt::Write as _;
 
@@ -23,6 +23,8 @@ pub struct Shrink {
     pub kept: Vec<String>,
     /// The faults without which it fails too.
     pub not_needed: Vec<String>,
+    /// What else the smallest run changes in the scenario, such as `replicas 1 instead of 2`. The result holds only with these.
+    pub changes: Vec<String>,
     /// The file that replays the smallest run.
     pub capsule: String,
     /// The scenario file of the smallest run.
@@ -113,13 +115,13 @@ impl Shrink {
             (some, all, length) if some == all => format!("All {all} faults are needed{}", in_all(length)),
             (some, all, length) => format!("{some} of {all} faults are enough{}", in_all(length)),
         };
-        format!("{what} to break `{}`", self.promise)
+        format!("{what} to break `{}`{}", self.promise, with_changes(&self.changes))
     }
 
     /// What a terminal shows.
     pub fn to_text(&self, style: Style) -> String {
         let mut out = format!("{}, seed {}\n", printable(&self.scenario), self.seed);
-        let _ = writeln!(out, "{}\n", style.bold(&self.headline()));
+        let _ = writeln!(out, "{}\n", style.bold(&printable(&self.headline())));
         let wide = self.faults.iter().map(|fault| fault.label.chars().count()).max().unwrap_or(0).min(60);
         for fault in &self.faults {
             let line = format!("{:<wide$}  {}", printable(&fault.label), fault.verdict(self.partial));

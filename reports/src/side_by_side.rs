@@ -71,7 +71,7 @@ fn row(scenario: &ScenarioResult, metric: &Metric) -> Option<Row> {
         min: show(min, 1),
         median: show(p50, samples.div_ceil(2)),
         max: show(max, samples),
-        lost: scenario.summary.rpo.writes_max.map_or_else(|| "?".to_owned(), count),
+        lost: crate::damage::most_lost(&scenario.summary.rpo).unwrap_or_else(|| "?".to_owned()),
     })
 }
 

@@ -1,11 +1,13 @@
 //! The timeline of one run in numbered lines: faults, role changes, steps of the failover, first bad and first good
 //! probe, violations, in order. What `replay` prints.
 
+pub(crate) mod votes;
+
 use crate::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::lanes::{failure_word, lanes, node_name, role_word};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
-use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::measure::{Measurement, Step};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
     Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Operation, Outcome, Purpose, Records, Role,
@@ -43,6 +45,23 @@ pub struct Line {
     /// How much it matters.
     pub weight: Weight,
     order: (SimTime, u64),
+    /// A client said it.
+    by_client: bool,
+}
+
+impl Line {
+    /// Whether it reports what clients or checks noticed, which follows from an event of the system and decides nothing.
+    pub fn is_symptom(&self) -> bool {
+        let symptoms = [
+            "first bad probe",
+            "first refused probe",
+            "first acknowledged probe",
+            "first good probe",
+            "no good probe",
+        ];
+        let others = ["clients get ", "still no answer", "no request ever", "VIOLATION"];
+        self.by_client || symptoms.iter().chain(&others).any(|symptom| self.text.starts_with(symptom))
+    }
 }
 
 /// A story: its lines in order, and how many were left out.
@@ -82,9 +101,10 @@ fn told(records: &Records, measured: Option<&Measurement>, violations: &[Violati
     teller.faults();
     teller.life();
     teller.observations();
-    teller.conflicts();
+    teller.conflicts(measured);
     teller.probes(measured);
     teller.storage(measured);
+    teller.split_votes(measured);
     for violation in violations {
         teller.add(after_all(violation.at), Weight::Key, format!("VIOLATION  {}", violation.what));
     }
@@ -159,7 +179,13 @@ struct Teller<'a> {
 
 impl Teller<'_> {
     fn add(&mut self, instant: Instant, weight: Weight, text: String) {
-        self.lines.push(Line { at: instant.at, text, weight, order: (instant.at, instant.seq) });
+        self.lines.push(Line {
+            at: instant.at,
+            text,
+            weight,
+            order: (instant.at, instant.seq),
+            by_client: false,
+        });
     }
 
     fn name(&self, node: NodeIndex) -> String {
@@ -213,6 +239,9 @@ impl Teller<'_> {
                 self.add(healed, Weight::Key, format!("HEALED  {}", fault.label));
             }
         }
+        for how in self.records.journal.shortened.values() {
+            self.add(after_all(self.records.healed), Weight::Key, format!("SHORTENED  {how}"));
+        }
     }
 
     /// Process life, where no fault has told it already: a fault and its effect on its target share their moment.
@@ -250,7 +279,7 @@ impl Teller<'_> {
         let mut primaries: BTreeMap<u16, NodeIndex> = BTreeMap::new();
         let mut said: BTreeSet<&str> = BTreeSet::new();
         for o in &self.records.observations {
-            let name = self.name(o.node);
+            let (name, before) = (self.name(o.node), self.lines.len());
             match &o.fact {
                 Fact::Role(role) => {
                     let before = roles.insert((o.node, o.shard.0), *role);
@@ -292,6 +321,8 @@ impl Teller<'_> {
                 }
                 Fact::Gauge { .. } => {}
             }
+            let by_client = self.records.topology.nodes[usize::from(o.node.0)].class.is_client();
+            self.lines[before..].iter_mut().for_each(|line| line.by_client = by_client);
         }
     }
 
@@ -354,11 +385,16 @@ impl Teller<'_> {
         }
     }
 
-    fn conflicts(&mut self) {
+    fn conflicts(&mut self, measured: Option<&Measurement>) {
+        let is_harmless = measured.is_some_and(|m| m.split_brain.is_harmless());
         for conflict in lanes(self.records).conflicts {
             let from = after_all(conflict.from);
             let length = ms((conflict.until.0 - conflict.from.0) as f64 / 1_000.0);
-            self.add(from, Weight::Key, format!("TWO PRIMARIES accept writes for {length}"));
+            let text = match is_harmless {
+                true => format!("two primaries for {length}, harmless: {}", crate::damage::HARMLESS),
+                false => format!("TWO PRIMARIES accept writes for {length}"),
+            };
+            self.add(from, Weight::Key, text);
             if conflict.until < self.records.end {
                 self.add(
                     after_all(conflict.until),
@@ -414,6 +450,18 @@ impl Teller<'_> {
             let out = ms((completed.at.0 - fault.0) as f64 / 1_000.0);
             let text = format!("first good probe: {}, {out} after the fault", self.outcome(good));
             self.add(completed, Weight::Key, text);
+        }
+    }
+
+    /// The first split vote is a cause, unless no candidate could have won. Further ones only repeat it.
+    fn split_votes(&mut self, measured: Option<&Measurement>) {
+        let hindrance = measured.and_then(|m| m.failover.hindrance);
+        if hindrance.is_some_and(|hindrance| hindrance.at == Step::Majority) {
+            return;
+        }
+        for (nth, split) in votes::split_votes(self.records).into_iter().enumerate() {
+            let weight = if nth == 0 { Weight::Key } else { Weight::Repeated };
+            self.add(after_all(split.at.at), weight, format!("CAUSE  {}", split.text));
         }
     }
 

@@ -92,9 +92,13 @@ pub(crate) fn add_loss(mut sum: RpoSummary, m: &Measurement) -> RpoSummary {
     let writes = m.rpo.writes.unwrap_or(0);
     sum.writes_max = sum.writes_max.max(m.rpo.writes);
     sum.bytes_max = sum.bytes_max.max(m.rpo.bytes);
+    sum.span_ms_max = larger(sum.span_ms_max, m.rpo.span_ms);
+    sum.probe_writes_max = sum.probe_writes_max.max(m.rpo.probe_writes);
+    sum.runs_with_probe_loss_only += u64::from(writes == 0 && m.rpo.lost_any());
+    sum.includes_probes |= !m.probes_apart && writes + m.reads.stale + m.rpo.duplicates > 0;
     sum.time_ms_max = larger(sum.time_ms_max, m.rpo.time_ms);
     sum.post_ms_max = larger(sum.post_ms_max, m.rpo.post_ms);
-    sum.runs_with_loss += u64::from(writes > 0);
+    sum.runs_with_loss += u64::from(m.rpo.lost_any());
     sum.runs_with_nothing_left += u64::from(m.rpo.everything);
     sum.writes_total += writes;
     add_causes(&mut sum.causes, &m.rpo.causes);
@@ -124,6 +128,7 @@ pub(crate) fn add_split_brain(mut sum: SplitBrainSummary, m: &Measurement) -> Sp
     sum.divergent_writes_max = sum.divergent_writes_max.max(m.split_brain.divergent_writes);
     sum.runs += u64::from(grade >= 2);
     sum.runs_by_grade[usize::from(grade)] += 1;
+    sum.runs_written_without_acknowledgement += u64::from(grade == 2 && m.split_brain.both_written);
     sum
 }
 

@@ -211,7 +211,7 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let width = width.max(1);
     let mut lines = Vec::new();
     let mut line = String::new();
-    for mut word in text.split(' ') {
+    for mut word in printable(text).split(' ') {
         if !line.is_empty() && length(&line) + 1 + length(word) <= width {
             line.push(' ');
         } else if !line.is_empty() {

@@ -1,7 +1,7 @@
 //! What was asked for beside what was measured, for all scenarios that state how much may be lost: which variants of a
 //! plan keep both targets, and why the others cannot.
 
-use crate::headline::{Mood, over_target};
+use crate::headline::{Mood, keeps_loss_target, over_target};
 use crate::result::{Campaign, ScenarioResult};
 use crate::table::{Cell, Table, wrap};
 use crate::text::{Style, bytes, count, ms, percentile, printable};
@@ -54,7 +54,7 @@ pub fn rows(campaign: &Campaign) -> Vec<Row> {
 fn row(result: &ScenarioResult) -> Option<Row> {
     let s = &result.summary;
     let (asked, worst) = (s.loss_target?, s.rpo.bytes_max?);
-    let over = result.gathered().lost_bytes.iter().filter(|lost| **lost > asked).count();
+    let over = result.gathered().lost_bytes.iter().filter(|lost| **lost > asked || asked == 0).count();
     let over = match over as u64 {
         0 => String::new(),
         runs => format!(" ({} of {} runs over)", count(runs), count(s.runs)),
@@ -66,8 +66,10 @@ fn row(result: &ScenarioResult) -> Option<Row> {
         }
         None => Kept { met: None, words: measured },
     };
-    let loss =
-        Kept { met: Some(worst <= asked), words: format!("{} of {}{over}", bytes(worst), bytes(asked)) };
+    let loss = Kept {
+        met: Some(keeps_loss_target(s)),
+        words: format!("{} of {}{over}", bytes(worst), bytes(asked)),
+    };
     Some(Row { scenario: s.name.clone(), recovery, loss, why: s.remark.clone() })
 }
 
@@ -135,7 +137,7 @@ mod tests {
     fn scenario(name: &str, p99: f64, lost: &[u64]) -> ScenarioResult {
         let line = |lost: &u64| {
             let mut line = RunLine::default();
-            line.measurement.rpo.bytes = Some(*lost);
+            (line.measurement.rpo.writes, line.measurement.rpo.bytes) = (Some(lost / 64), Some(*lost));
             line
         };
         let mut summary = ScenarioSummary {

@@ -164,6 +164,21 @@ pub fn bytes(value: u64) -> String {
     }
 }
 
+/// `, with a, b and c`: the ending of a sentence that holds only with these changes to a scenario. Empty without any.
+pub(crate) fn with_changes(changes: &[String]) -> String {
+    match changes {
+        [] => String::new(),
+        [only] => format!(", with {only}"),
+        [first @ .., last] => format!(", with {} and {last}", first.join(", ")),
+    }
+}
+
+/// The text with a capital first letter.
+pub(crate) fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+}
+
 /// A ratio (0 to 1) as a percentage with as many digits as a small one needs.
 pub fn percent(ratio: f64) -> String {
     let value = ratio * 100.0;
@@ -214,10 +229,54 @@ pub fn escape(text: &str) -> String {
             '\'' => out.push_str("&#39;"),
             '\t' | '\n' | '\r' => out.push(c),
             '\u{0}'..'\u{20}' | '\u{7f}'..='\u{9f}' | '\u{fffe}' | '\u{ffff}' => out.push('\u{fffd}'),
+            // A page that is printed into a CI log must not contain the log's commands. See `harmless`.
+            ':' if out.trim_end_matches([' ', '\t']).ends_with(['\n', '\r']) => out.push_str("&#58;"),
+            '[' if COMMAND_MARKS.iter().any(|mark| out.ends_with(mark)) => out.push_str("&#91;"),
             _ => out.push(c),
         }
     }
     out
+}
+
+/// Followed by `[`, these begin a command of GitHub Actions or Azure Pipelines anywhere in a line of the log.
+const COMMAND_MARKS: [&str; 2] = ["##", "##vso"];
+
+/// The escape sequences that [`Style`] writes.
+const COLOURS: [&str; 6] = ["\x1b[0m", "\x1b[1m", "\x1b[2m", "\x1b[32m", "\x1b[33m", "\x1b[1;31m"];
+
+/// Whole lines of output, changed so that no text from a user's file acts on a terminal or a CI service.
+///
+/// Control characters become visible, except line ends, tabs and the colours of `style`. A backslash disarms `::` at the beginning
+/// of a line and `##[` anywhere, which CI services read as commands.
+pub fn harmless(text: &str, style: Style) -> String {
+    let mut out = String::with_capacity(text.len());
+    let mut begins_line = true;
+    for (at, c) in text.char_indices() {
+        let rest = &text[at..];
+        let is_command = match c {
+            ':' => begins_line && rest.starts_with("::"),
+            '[' => COMMAND_MARKS.iter().any(|mark| out.ends_with(mark)),
+            _ => false,
+        };
+        if is_command {
+            out.push('\\');
+        }
+        let is_colour = || style == Style::Colour && COLOURS.iter().any(|colour| rest.starts_with(colour));
+        out.push(if !c.is_control() || matches!(c, '\n' | '\t') || is_colour() { c } else { '\u{fffd}' });
+        begins_line = c == '\n' || (begins_line && c.is_whitespace());
+    }
+    out
+}
+
+/// Writes what `write` produces, after [`harmless`].
+pub(crate) fn write_harmless(
+    out: &mut dyn std::io::Write,
+    style: Style,
+    write: impl FnOnce(&mut dyn std::io::Write) -> std::io::Result<()>,
+) -> std::io::Result<()> {
+    let mut bytes = Vec::new();
+    write(&mut bytes)?;
+    out.write_all(harmless(&String::from_utf8_lossy(&bytes), style).as_bytes())
 }
 
 /// Text for a terminal or a log: control characters (escape codes among them) become visible.
@@ -256,7 +315,12 @@ pub fn anchor(index: usize, name: &str) -> String {
 
 /// A value of an expectation's metric in its unit. What is no expectation of this program is shown as a number.
 pub fn measured(expect: &str, value: Option<f64>) -> String {
-    let unit = parse(expect).ok().and_then(|e| match e.subject {
+    let parsed = parse(expect).ok();
+    if parsed.as_ref().is_some_and(|e| e.share().is_some()) {
+        return value
+            .map_or_else(|| NOT_MEASURED.to_owned(), |share| format!("{} % of runs", number(share * 100.0)));
+    }
+    let unit = parsed.and_then(|e| match e.subject {
         Subject::Known(metric) => Some(metric.0.unit),
         Subject::Extra(_) => None,
     });
@@ -362,5 +426,17 @@ mod tests {
         assert_eq!(measured("linearizable", Some(0.0)), "no");
         assert_eq!(measured("rto.p99 <= 12s", None), NOT_MEASURED);
         assert_eq!(of_metric("rpo.bytes", 64.0), "64 B");
+    }
+
+    #[test]
+    fn no_text_acts_on_a_terminal_or_a_ci_service() {
+        let text = "::warning::a\n  ::error::b ::1\r\x1b[2J\u{9b}##[group]c ##vso[task]\n";
+        let shown =
+            "\\::warning::a\n  \\::error::b ::1\u{fffd}\u{fffd}[2J\u{fffd}##\\[group]c ##vso\\[task]\n";
+        assert_eq!(harmless(text, Style::Colour), shown);
+        assert_eq!(harmless(shown, Style::Plain), shown);
+        let red = Style::Colour.bad("x");
+        assert!(harmless(&red, Style::Colour) == red && !harmless(&red, Style::Plain).contains('\x1b'));
+        assert_eq!(escape("a\n ::b ##[c"), "a\n &#58;:b ##&#91;c");
     }
 }

@@ -1,9 +1,13 @@
 //! When a failure was decided: the share of runs that fail when they go on differently from a moment.
 
+use crate::clients::{self, why_lost_in, why_unserved};
 use crate::html::document;
 use crate::result::Seed;
+use crate::story::votes;
 use crate::svg::{Drawing, Scale, round_ticks, unit};
-use crate::text::{Style, escape, ms, percent, printable};
+use crate::text::{Style, capitalised, escape, ms, percent, printable};
+use firedrill_checkers::measure::{Measurement, Step};
+use firedrill_checkers::record::Records;
 use serde::Serialize;
 use std::fmt::Write as _;
 
@@ -16,7 +20,7 @@ pub struct Why {
     pub seed: Seed,
     /// The expectation that it broke.
     pub promise: String,
-    /// Why nobody took over, where that is the reason.
+    /// The cause of the failure, such as a split vote, where the run shows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// What the continuations did differently.
@@ -72,6 +76,42 @@ pub struct TurningPoint {
     pub event: String,
 }
 
+/// Why a run broke this expectation, if its records show that.
+pub fn cause(records: &Records, m: &Measurement, expectation: &str) -> Option<String> {
+    let about = |metrics: &[&str]| metrics.iter().any(|metric| expectation.trim_start().starts_with(metric));
+    if about(&["rpo", "linearizable"]) && m.rpo.lost_any() {
+        return why_lost_in(m);
+    }
+    if !about(&[
+        "rto",
+        "write_gap",
+        "unavail",
+        "clients.",
+        "phases.",
+        "stuck",
+        "converged",
+        "failover",
+        "missed",
+        "aborted",
+    ]) {
+        return None;
+    }
+    // A failed attempt is the cause only if the attempts took much of the outage.
+    let phases = m.rto.phases;
+    let attempts = phases
+        .elect
+        .zip(m.rto.first)
+        .map(|(elect, outage)| (elect + phases.promote.unwrap_or(0.0)) / outage.ms.max(1.0));
+    let took_long = attempts.is_none_or(|share| share >= MUCH);
+    let can_win = m.failover.hindrance.is_none_or(|hindrance| hindrance.at != Step::Majority);
+    let split = votes::split_votes(records).into_iter().next().filter(|_| took_long && can_win);
+    let given_up = || votes::given_up(records).filter(|_| took_long);
+    split.map(|split| split.text).or_else(|| why_unserved(m)).or_else(given_up).or_else(|| clients::cause(m))
+}
+
+/// The share of an outage from which a phase counts as its cause.
+const MUCH: f64 = 0.25;
+
 const WIDTH: f64 = 560.0;
 const HEIGHT: f64 = 300.0;
 
@@ -89,13 +129,14 @@ impl Why {
         pairs.reduce(|a, b| if rise(&b) > rise(&a) { b } else { a })
     }
 
-    /// The result in a sentence.
+    /// The result in a sentence: the cause if it is known, and else the deciding event.
     pub fn headline(&self) -> String {
+        self.cause.as_deref().map_or_else(|| self.decided(), capitalised)
+    }
+
+    /// When the failure was decided, in a sentence.
+    fn decided(&self) -> String {
         match (&self.turning_point, self.curve.first()) {
-            // That the promise was broken is what the user asked about.
-            (Some(point), _) if point.event.starts_with("VIOLATION") && self.cause.is_some() => {
-                self.cause.as_deref().map(capitalised).unwrap_or_default()
-            }
             (Some(point), _) => {
                 // Where nothing happens between the neighbours, the event is the next one: what was decided shows there.
                 let later = self.jump().is_some_and(|(_, after)| point.ms > after.ms);
@@ -145,10 +186,10 @@ impl Why {
         let mut out = format!("{}, seed {}\n", printable(&self.scenario), self.seed);
         let headline = self.headline();
         let _ = writeln!(out, "{}", style.bold(&printable(&headline)));
-        if let Some(cause) = self.cause.as_deref().map(capitalised).filter(|cause| *cause != headline) {
-            let _ = writeln!(out, "{}", printable(&cause));
+        if self.cause.is_some() {
+            let _ = writeln!(out, "{}", printable(&self.decided()));
         }
-        let _ = writeln!(out, "{}\n", self.meaning());
+        let _ = writeln!(out, "{}\n", printable(&self.meaning()));
         for share in &self.curve {
             let bar = "#".repeat((share.part() * 40.0).round() as usize);
             let _ = writeln!(
@@ -178,13 +219,12 @@ impl Why {
     /// One self-contained page.
     pub fn to_html(&self) -> String {
         let headline = self.headline();
-        let cause = self.cause.as_deref().map(capitalised).filter(|cause| *cause != headline);
-        let cause = cause.map_or_else(String::new, |cause| cause + ". ");
+        let decided = if self.cause.is_some() { self.decided() + ". " } else { String::new() };
         let mut body = format!(
             "<p class=\"product\">Firedrill why</p><h1>{}</h1>\n<p>{}</p>\n<p class=\"soft\">{}, seed {}; {} runs.</p>\n\
              <figure><div class=\"chart insight\" tabindex=\"0\">{}</div></figure>\n",
             escape(&headline),
-            escape(&(cause + &self.meaning()).replace('`', "")),
+            escape(&(decided + &self.meaning()).replace('`', "")),
             escape(&self.scenario),
             self.seed,
             self.runs,
@@ -246,11 +286,6 @@ impl Why {
         }
         drawing.finish()
     }
-}
-
-fn capitalised(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
 
 /// An event in a sentence: without the word in capitals that heads its line.

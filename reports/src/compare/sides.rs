@@ -3,17 +3,17 @@
 mod picture;
 
 use super::{
-    Comparison, MetricComparison, NEVER_MS, PAIRS_MIN, PartsAt, ScenarioComparison, Unpaired, figure,
-    seed_list, unpaired,
+    COUNTED_DIFFERENTLY, Change, Comparison, MetricComparison, NEVER_MS, PAIRS_MIN, PartsAt,
+    ScenarioComparison, Unpaired, figure, seed_list, unpaired,
 };
 use crate::headline::Mood;
 use crate::html::document;
 use crate::result::{RunLine, Seed};
 use crate::table::{Cell, Table, wrap};
-use crate::text::{Style, count, escape, percent, plural};
+use crate::text::{Style, count, escape, percent, plural, printable};
 use firedrill_checkers::measure::LossCauses;
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The result of comparing A with B. Its JSON is a public interface: fields keep name, type and unit; more may be added.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -22,7 +22,7 @@ pub struct Sides {
     pub a: String,
     /// What B is.
     pub b: String,
-    /// Whether B is `better`, `worse`, `equal`, or `unsure`; `worse` if it is in any figure.
+    /// Whether B is `better`, `worse`, `equal`, a `trade-off`, or `unsure`. [`super::Gate`] says when it is `worse`.
     pub verdict: &'static str,
     /// Runs with the same scenario and seed on both sides; nothing else is compared.
     pub pairs: u64,
@@ -40,6 +40,12 @@ pub struct Sides {
     pub newly_failing: Vec<NewlyFailing>,
     /// Why writes were lost, where the two sides lost different numbers of them.
     pub losses: Vec<Losses>,
+    /// Why the runs do not prove what the verdict says, such as a fault without effect.
+    pub unproven: Vec<String>,
+    /// Upper limits that B misses, with what was measured and whether A misses them too.
+    pub missed: Vec<String>,
+    /// What else a reader must know to weigh the figures.
+    pub notes: Vec<String>,
 }
 
 /// The lost writes of all runs of one side by cause.
@@ -85,21 +91,26 @@ pub struct NewlyFailing {
     pub seeds: Vec<Seed>,
     /// The expectations that they break in B.
     pub expectations: Vec<String>,
+    /// Whether that makes B worse. A lower bound that a better system breaks does not.
+    pub counts: bool,
 }
 
 impl NewlyFailing {
-    /// Of a comparison and the runs of B.
-    fn of(comparison: &ScenarioComparison, b: &[RunLine]) -> Option<NewlyFailing> {
+    fn of(comparison: &ScenarioComparison) -> Option<NewlyFailing> {
         let (scenario, seeds) = (comparison.name.clone(), comparison.newly_failing.clone());
-        let fails = |line: &&RunLine| line.scenario == scenario && seeds.contains(&line.seed);
-        let broken: BTreeSet<&String> = b.iter().filter(fails).flat_map(|line| &line.failures).collect();
-        let expectations = broken.into_iter().cloned().collect();
-        (!seeds.is_empty()).then_some(NewlyFailing { scenario, seeds, expectations })
+        let (expectations, counts) = (comparison.newly_broken.clone(), comparison.failures_count);
+        (!seeds.is_empty()).then_some(NewlyFailing { scenario, seeds, expectations, counts })
     }
 
     fn sentence(&self) -> String {
-        let Self { scenario, seeds, expectations } = self;
-        format!("Only B breaks `{}`: {scenario}, {}", expectations.join("`, `"), seed_list(seeds))
+        let Self { scenario, seeds, expectations, counts } = self;
+        let (broken, seeds) = (expectations.join("`, `"), seed_list(seeds));
+        match counts {
+            true => format!("Only B breaks `{broken}`: {scenario}, {seeds}"),
+            false => format!(
+                "`{broken}` describes A and is no upper limit; it does not hold for B: {scenario}, {seeds}"
+            ),
+        }
     }
 }
 
@@ -151,10 +162,11 @@ impl Sides {
             }
         }
         let newly_failing: Vec<NewlyFailing> =
-            comparison.scenarios.iter().filter_map(|scenario| NewlyFailing::of(scenario, b)).collect();
+            comparison.scenarios.iter().filter_map(NewlyFailing::of).collect();
         let any = |word: &str| metrics.iter().any(|metric| metric.verdict == word);
         let verdict = match () {
-            () if any("worse") || !newly_failing.is_empty() => "worse",
+            () if comparison.verdict == Change::Regressed => "worse",
+            () if any("worse") => "trade-off",
             // A few runs that lose data count for more than many that are faster.
             () if metrics.iter().any(SideMetric::may_be_worse) => "unsure",
             () if any("better") => "better",
@@ -167,7 +179,9 @@ impl Sides {
         let pairs = comparison.scenarios.iter().map(|scenario| scenario.pairs).sum();
         let unpaired = unpaired::of(a, b);
         let (a, b) = names;
-        Sides { a, b, verdict, pairs, metrics, unpaired, newly_failing, losses, ..Sides::default() }
+        let differs = comparison.scenarios.iter().any(|scenario| scenario.counted_differently);
+        let notes = differs.then(|| COUNTED_DIFFERENTLY.to_owned()).into_iter().collect();
+        Sides { a, b, verdict, pairs, metrics, unpaired, newly_failing, losses, notes, ..Sides::default() }
     }
 
     /// The figures that changed or may have.
@@ -182,13 +196,13 @@ impl Sides {
         for metric in self.changed() {
             let (label, a, b) = metric.in_tables();
             let numbers = [metric.worse, metric.better, metric.equal].map(count);
-            let mut row = vec![Cell::new(metric.first_word(), mood(metric.verdict))];
+            let mut row = vec![Cell::new(metric.first_word(), metric.mood())];
             row.extend([label, metric.metric.show(a), metric.metric.show(b)].map(Cell::from));
             row.extend(numbers.map(Cell::from));
             row.push(Cell::from(metric.scenario.clone()));
             table.row(row);
         }
-        let mut out = format!("A  {}\nB  {}\n", self.a, self.b);
+        let mut out = format!("A  {}\nB  {}\n", printable(&self.a), printable(&self.b));
         if !self.settings.is_empty() {
             let settings = format!("differ in {}", self.settings.join(", "));
             wrap(&settings, width).iter().for_each(|line| out += &format!("{line}\n"));
@@ -204,6 +218,7 @@ impl Sides {
         let left_out = self.left_out().map(Unpaired::sentence);
         for line in [self.sentence()]
             .into_iter()
+            .chain(self.caveats())
             .chain(self.interval())
             .chain(left_out)
             .chain(fails)
@@ -213,6 +228,35 @@ impl Sides {
             wrap(&line, width).iter().for_each(|line| out += &format!("{line}\n"));
         }
         out
+    }
+
+    /// What weakens or limits the verdict, a sentence each.
+    fn caveats(&self) -> impl Iterator<Item = String> {
+        let unproven = self.unproven.iter().map(|why| format!("Inconclusive: {why}"));
+        unproven.chain(self.missed.iter().chain(&self.notes).cloned())
+    }
+
+    /// What B gains and what that costs: `lost writes 900 -> 50, at the cost of failed requests 0 -> 700`.
+    fn trade_off(&self) -> String {
+        let list = |word: &str| {
+            let mut figures: Vec<&SideMetric> = Vec::new();
+            for metric in self.metrics.iter().filter(|metric| metric.verdict == word) {
+                if figures.iter().all(|named| named.name != metric.name) {
+                    figures.push(metric);
+                }
+            }
+            let change = |figure: &&SideMetric| {
+                let (a, b) = figure.metric.typical();
+                format!("{} {} -> {}", figure.label, figure.metric.show(a), figure.metric.show(b))
+            };
+            figures.iter().map(change).collect::<Vec<_>>().join(", ")
+        };
+        match list("better") {
+            gains if gains.is_empty() => {
+                format!("B is worse only in figures that are not gated: {}", list("worse"))
+            }
+            gains => format!("B is a trade-off: {gains}, at the cost of {}", list("worse")),
+        }
     }
 
     /// How large the difference is in the figure that decides, or else in the first one.
@@ -242,6 +286,8 @@ impl Sides {
             _ if self.pairs == 0 => {
                 return "Nothing was compared: A and B have no seed of a scenario in common".to_owned();
             }
+            ("trade-off", ..) => return self.trade_off(),
+            ("unsure", ..) if !self.unproven.is_empty() => "The runs do not prove which of A and B is better",
             ("worse", 0, _) => "B breaks expectations that A meets",
             ("worse", worse, better @ 1..) => {
                 let figures = plural(worse, "figure");
@@ -273,7 +319,8 @@ impl Sides {
     /// The verdict in a sentence, with the figure that decides it.
     pub fn sentence(&self) -> String {
         let what = self.what();
-        let decides = || self.changed().filter(|metric| metric.verdict == self.verdict);
+        let is_cost = |metric: &SideMetric| metric.metric.verdict == Change::TradeOff;
+        let decides = || self.changed().filter(|metric| metric.verdict == self.verdict && !is_cost(metric));
         let decides = decides().find(|metric| metric.may_be_worse()).or_else(|| decides().next());
         let shown = decides.map_or(String::new(), |decides| {
             let SideMetric { metric, label, worse, better, .. } = decides;
@@ -329,10 +376,20 @@ impl SideMetric {
     /// The words of a comparison with a baseline.
     fn first_word(&self) -> &'static str {
         match self.verdict {
+            _ if self.metric.verdict == Change::TradeOff => "COST",
             "worse" => "REGRESSED",
             "better" => "IMPROVED",
             "equal" => "EQUAL",
             _ => "UNSURE",
+        }
+    }
+
+    fn mood(&self) -> Mood {
+        match self.first_word() {
+            "REGRESSED" => Mood::Bad,
+            "IMPROVED" => Mood::Good,
+            "EQUAL" => Mood::Plain,
+            _ => Mood::Unsure,
         }
     }
 
@@ -357,15 +414,6 @@ fn until_the_end(metric: &SideMetric, lines: &[RunLine]) -> Option<f64> {
         _ => line.measurement.rto.first,
     });
     spans.filter(|span| span.censored).map(|span| span.ms).reduce(f64::max)
-}
-
-fn mood(verdict: &str) -> Mood {
-    match verdict {
-        "worse" => Mood::Bad,
-        "better" => Mood::Good,
-        "unsure" => Mood::Unsure,
-        _ => Mood::Plain,
-    }
 }
 
 /// The figures of both sides, by seed.
@@ -394,6 +442,9 @@ pub fn page(sides: &Sides, about: &[String]) -> String {
     );
     if !sides.settings.is_empty() {
         body += &format!("<p>They differ in {}</p>\n", escape(&sides.settings.join(", ")));
+    }
+    for caveat in sides.caveats() {
+        body += &format!("<p>{}</p>\n", escape(&caveat));
     }
     for unpaired in sides.left_out() {
         body += &format!("<p>{}</p>\n", escape(&unpaired.sentence()));

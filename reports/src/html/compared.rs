@@ -45,6 +45,7 @@ fn rows(scenario: &ScenarioComparison) -> Vec<String> {
             Change::Improved => (Mood::Good, m.verdict.phrase()),
             _ if m.leans_to_worse() => (Mood::Unsure, "unsure"),
             Change::WithinNoise | Change::Unpaired => (Mood::Plain, m.verdict.phrase()),
+            Change::TradeOff => (Mood::Unsure, "a cost"),
             Change::Regressed => (Mood::Bad, m.verdict.phrase()),
         };
         let word = format!("{} {phrase}", super::overview::sign(mood));

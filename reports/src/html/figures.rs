@@ -138,7 +138,9 @@ pub fn budget(rto: &RtoSummary) -> String {
 /// Every measure of the registry that some run has, and the system's own.
 pub fn all(result: &ScenarioResult) -> String {
     let gathered = result.gathered();
+    // `clients.lost_later` repeats `rpo.span`, and is too short in runs that an earlier release stored.
     let known = gathered.figures.iter().map(|(metric, figure)| (metric.0, figure));
+    let known = known.filter(|(metric, _)| metric.name != "clients.lost_later");
     let (zero, some): (Vec<_>, Vec<_>) = known.partition(|(_, f)| f.min == 0.0 && f.max == 0.0);
     let known = some.iter().map(|(metric, figure)| row(metric.name, metric.meaning, figure));
     let own = result.summary.extra.iter().map(|(name, figure)| row(name, "a measure of this system", figure));

@@ -1,8 +1,9 @@
 //! One run as an incident: alert, grade, diagnosis, plan, the wait for an operator, recovery, replay; the time of each.
 
 use super::{cell, number_cell, table};
+use crate::damage;
 use crate::result::StoredRun;
-use crate::text::{bytes, count, ms};
+use crate::text::ms;
 use firedrill_checkers::measure::{Measurement, Span};
 
 /// The stages of the incident of a run; empty where there was no outage.
@@ -37,13 +38,14 @@ fn alert(m: &Measurement) -> Stage {
 }
 
 fn grade(m: &Measurement) -> Stage {
-    let lost = m.rpo.writes.unwrap_or(0);
+    let lost = damage::loss(&m.rpo);
+    let two = format!("two writable primaries for {}", ms(m.split_brain.ms));
     let words = match (m.split_brain.grade, lost) {
-        (2.., _) => {
-            format!("two writable primaries for {}, {} writes lost", ms(m.split_brain.ms), count(lost))
-        }
-        (_, 1..) => format!("data lost: {} writes, {}", count(lost), bytes(m.rpo.bytes.unwrap_or(0))),
-        (_, 0) => "outage without loss".to_owned(),
+        (3.., Some(lost)) => format!("{two}; {lost}"),
+        (2, None) if m.split_brain.is_harmless() => format!("{two}, harmless: {}", damage::HARMLESS),
+        (2.., None) => format!("{two}, without loss"),
+        (_, Some(lost)) => format!("data lost: {lost}"),
+        (_, None) => "outage without loss".to_owned(),
     };
     ("grade", None, words)
 }
@@ -117,7 +119,7 @@ mod tests {
         let page = of_run(&run);
         assert!(
             page.contains("from the failure to the order: command struck")
-                && page.contains("data lost: 3 writes"),
+                && page.contains("data lost: acknowledged writes were lost (3 writes)"),
             "{page}"
         );
         run.records.journal.faults.pop();

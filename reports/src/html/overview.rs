@@ -2,10 +2,11 @@
 
 use super::{Details, SECTIONS_MAX, number_cell, systems, table};
 use crate::clients::largest;
+use crate::damage;
 use crate::headline::{Answer, Mood, answers, longest_phase, mood};
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::svg::ranges::{axis_end, range};
-use crate::text::{count, count_or, escape, ms, percent, percentile, plural};
+use crate::text::{count, escape, ms, percent, percentile, plural};
 use firedrill_checkers::expect::Verdict as Judgement;
 
 /// Everything above the first scenario: the verdict, the failures, then the figures. Figures of unlike systems are not added up.
@@ -67,7 +68,7 @@ fn failure(index: usize, s: &ScenarioSummary, details: Details) -> String {
     format!(
         "<div class=\"failure {}\">{} {}{unmet}{replay}</div>\n",
         class(mood(s.verdict)),
-        badge(s.verdict),
+        badge(s),
         linked(index, s, details)
     )
 }
@@ -120,10 +121,10 @@ pub fn sign(mood: Mood) -> &'static str {
     }
 }
 
-/// A verdict as a badge.
-pub fn badge(verdict: Verdict) -> String {
-    let mood = mood(verdict);
-    format!("<span class=\"badge {}\">{} {}</span>", class(mood), sign(mood), verdict.phrase())
+/// A scenario's verdict as a badge.
+pub fn badge(s: &ScenarioSummary) -> String {
+    let (outcome, mood) = s.outcome();
+    format!("<span class=\"badge {}\">{} {outcome}</span>", class(mood), sign(mood))
 }
 
 fn scenarios(campaign: &Campaign, details: Details) -> String {
@@ -131,14 +132,14 @@ fn scenarios(campaign: &Campaign, details: Details) -> String {
     let headings = [
         "scenario",
         "verdict",
-        "#runs (without effect)",
+        "runs (without effect)",
         "#p50",
         "#p99",
         "#target",
         "#no answer",
         "recovery, shared axis",
         "longest phase",
-        "#lost writes",
+        "lost writes",
         "split-brain",
     ];
     let rows = campaign.scenarios.iter().enumerate().map(|(index, result)| row(index, result, end, details));
@@ -159,7 +160,7 @@ fn row(index: usize, result: &ScenarioResult, end: f64, details: Details) -> Str
         .map_or("–".to_owned(), |(name, p)| format!("{name} {}", p.share.map_or(String::new(), percent)));
     [
         format!("<td>{}{}</td>", linked(index, s, details), escape(&backend)),
-        format!("<td>{}</td>", badge(s.verdict)),
+        format!("<td>{}</td>", badge(s)),
         number_cell(&format!("{} ({})", count(s.runs), count(s.inert))),
         number_cell(&percentile(rto, "p50")),
         number_cell(&format!("{few}{}", percentile(rto, "p99"))),
@@ -167,16 +168,16 @@ fn row(index: usize, result: &ScenarioResult, end: f64, details: Details) -> Str
         number_cell(&s.clients.no_answer_ms.as_ref().map_or("–".to_owned(), largest)),
         format!("<td class=\"range\">{}</td>", range(&format!("r{index}"), rto, end)),
         format!("<td class=\"w\">{}</td>", escape(&phase)),
-        number_cell(&lost(s)),
-        format!("<td class=\"w\">{}</td>", escape(&split_brain(s))),
+        format!("<td>{}</td>", escape(&lost(s))),
+        format!("<td>{}</td>", escape(&split_brain(s))),
     ]
     .concat()
 }
 
 fn lost(s: &ScenarioSummary) -> String {
     match s.rpo.runs_with_loss {
-        0 => count_or(s.rpo.writes_max),
-        runs => format!("{} ({})", count_or(s.rpo.writes_max), plural(runs, "run")),
+        0 => damage::in_a_cell(&s.rpo),
+        runs => format!("{} ({})", damage::in_a_cell(&s.rpo), plural(runs, "run")),
     }
 }
 
@@ -184,6 +185,7 @@ fn split_brain(s: &ScenarioSummary) -> String {
     match s.split_brain.runs {
         0 if s.split_brain.grade_max == 0 => "none".to_owned(),
         0 => "roles only".to_owned(),
+        runs if damage::is_harmless(&s.split_brain) => format!("{}, harmless", plural(runs, "run")),
         runs => format!("{}, {}", plural(runs, "run"), ms(s.split_brain.ms_max)),
     }
 }

@@ -3,7 +3,8 @@
 use super::overview::{badge, class, sign};
 use super::{backups, cell, figure, figures, incident, number_cell, table};
 use crate::clients::{largest, remarks};
-use crate::headline::{Mood, longest_phase, loss_age};
+use crate::damage;
+use crate::headline::{Mood, longest_phase};
 use crate::lanes::outage_fault;
 use crate::result::{
     ExpectationResult, RunLine, ScenarioResult, ScenarioSummary, StoredRun, Verdict, judgement_word,
@@ -42,7 +43,7 @@ pub fn scenario(index: usize, result: &ScenarioResult, drawn_max: usize, alone: 
         "<section id=\"{}\"><details class=\"scenario\"{open}><summary><h2>{}</h2> {}</summary>\n",
         anchor(index, &s.name),
         escape(&s.name),
-        badge(s.verdict)
+        badge(s)
     );
     for part in [
         about(s),
@@ -93,6 +94,7 @@ fn expectations(s: &ScenarioSummary) -> String {
     }
     let rows = s.expectations.iter().map(|e| {
         let mood = match e.verdict {
+            Judgement::Ok if damage::required([&e.expect]).is_some() => Mood::Plain,
             Judgement::Ok => Mood::Good,
             Judgement::Broken => Mood::Bad,
             Judgement::Inconclusive => Mood::Unsure,
@@ -114,7 +116,8 @@ fn margin(e: &ExpectationResult) -> String {
     let (Ok(parsed), Some(bound), Some(value)) = (parse(&e.expect), e.bound, e.measured) else {
         return "–".to_owned();
     };
-    let room = match parsed.operator {
+    let (operator, _) = parsed.overall();
+    let room = match operator {
         Operator::AtMost | Operator::Below => bound - value,
         Operator::AtLeast | Operator::Above => value - bound,
         Operator::Equal if value == bound => return "exact".to_owned(),
@@ -122,7 +125,7 @@ fn margin(e: &ExpectationResult) -> String {
     };
     let part =
         if bound.abs() > 0.0 { format!(" ({})", percent(room.abs() / bound.abs())) } else { String::new() };
-    let word = match (parsed.operator, room < 0.0) {
+    let word = match (operator, room < 0.0) {
         (_, false) => "left",
         (Operator::AtLeast | Operator::Above, true) => "short",
         (Operator::Equal | Operator::Unequal, true) => "off",
@@ -182,9 +185,9 @@ fn noticed(s: &ScenarioSummary) -> String {
             "longest time without an acknowledged write, or with all clients waiting",
         ),
         (
-            &clients.lost_later_ms,
-            "answered, lost later",
-            "writes were acknowledged and are missing at the end",
+            &clients.longest_call_ms,
+            "longest call",
+            "a single call of the workload, until it succeeded or failed",
         ),
         (&clients.longest_wait_ms, "longest wait", "of one client of the workload for an answer"),
     ];
@@ -242,17 +245,16 @@ fn loss(index: usize, s: &ScenarioSummary) -> String {
     let Some(writes) = s.rpo.writes_max else {
         return out + "<p class=\"soft\">The final state is not known: loss was not measured.</p>\n";
     };
-    let rate = Rate::new(s.rpo.runs_with_loss, s.runs).words();
-    if writes == 0 {
-        out.push_str(&format!("<p>No acknowledged write was lost: runs with loss {}.</p>\n", escape(&rate)));
-    } else {
-        out.push_str(&format!(
-            "<p>Up to <strong>{}</strong> in one run ({}; {}); runs with loss {}.</p>\n",
-            plural(writes, "acknowledged write"),
-            s.rpo.bytes_max.map_or_else(|| "size not measured".to_owned(), bytes),
-            escape(&loss_age(&s.rpo)),
-            escape(&rate)
-        ));
+    let rate = escape(&Rate::new(s.rpo.runs_with_loss, s.runs).words());
+    out.push_str(&match damage::largest_loss(&s.rpo) {
+        None => format!("<p>No acknowledged write was lost: runs with loss {rate}.</p>\n"),
+        Some(loss) => format!(
+            "<p>At worst, <strong>{}</strong>. Payload: {}. Runs with loss: {rate}.</p>\n",
+            escape(&loss),
+            s.rpo.bytes_max.map_or_else(|| "not measured".to_owned(), bytes),
+        ),
+    });
+    if writes > 0 {
         let svg = causes::causes(&format!("c{index}"), &s.name, &s.rpo.causes);
         out.push_str(&figure("medium", &svg, "Lost writes of all runs by cause."));
         let total = s.rpo.writes_total.max(1) as f64;
@@ -277,7 +279,10 @@ fn split_brain(s: &ScenarioSummary) -> String {
     let meanings = [
         "one primary at any time",
         "two nodes had the role of primary",
-        "two nodes would have acknowledged a write",
+        match split.runs_written_without_acknowledgement {
+            0 => "harmless: two nodes would have acknowledged a write, but no client wrote to the second one",
+            _ => "two nodes accepted writes, but at most one of them acknowledged any",
+        },
         "both acknowledged writes",
         "their histories diverged",
     ];
@@ -295,9 +300,14 @@ fn split_brain(s: &ScenarioSummary) -> String {
     }
     out.push_str(&format!(
         "<p>Longest time with two writable primaries in a run: <strong>{}</strong>; most divergent writes: \
-         <strong>{}</strong>.</p>\n",
+         <strong>{}</strong>.{harmless}</p>\n",
         ms(split.ms_max),
-        count(split.divergent_writes_max)
+        count(split.divergent_writes_max),
+        harmless = if damage::is_harmless(split) {
+            format!(" Harmless: {}.", damage::HARMLESS)
+        } else {
+            String::new()
+        },
     ));
     out.push_str(&table(&["#grade", "meaning", "#runs that reached it and no higher"], rows));
     out

@@ -16,12 +16,14 @@ pub enum Change {
     Regressed,
     /// Too few seeds of a scenario were run on both sides.
     Unpaired,
+    /// Worse in a figure that does not fail the comparison: the cost of an improvement, or a figure that is not gated.
+    TradeOff,
 }
 
 /// A campaign against its baseline.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Comparison {
-    /// Regressed if any scenario is; improved if some are and none regressed.
+    /// The worst verdict of a scenario: regressed, unpaired, trade-off, improved or within noise.
     pub verdict: Change,
     /// Scenarios that have runs on both sides, by name and backend.
     pub scenarios: Vec<ScenarioComparison>,
@@ -36,7 +38,7 @@ pub struct ScenarioComparison {
     pub name: String,
     /// Backend of both sides.
     pub backend: String,
-    /// Worst of the metrics; regressed if a seed newly fails.
+    /// Worst of the metrics; regressed if a seed newly breaks a limit.
     pub verdict: Change,
     /// Seeds on both sides.
     pub pairs: u64,
@@ -49,6 +51,16 @@ pub struct ScenarioComparison {
     pub newly_failing: Vec<Seed>,
     /// Seeds that failed and now pass.
     pub newly_passing: Vec<Seed>,
+    /// Expectations that some seed met in the baseline and breaks now, in alphabetical order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub newly_broken: Vec<String>,
+    /// Whether the newly failing seeds count as a regression. They do not if they only break a lower bound such as
+    /// `rto.min >= 19s`, which a better system breaks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failures_count: bool,
+    /// One side counted the probes as part of the workload, as earlier releases did, so counts of writes and reads are not compared.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub counted_differently: bool,
     /// The metrics, in a fixed order; metrics without any pair are left out.
     pub metrics: Vec<MetricComparison>,
 }

@@ -81,7 +81,7 @@ impl Gatherer {
         LeftUndone::add(&mut s.under_way, line.seed, &m.under_way);
         LeftUndone::add(&mut s.given_up, line.seed, &m.given_up);
         self.backups.add(m.backup.as_ref());
-        self.gathered.lost_bytes.extend(m.rpo.bytes.filter(|bytes| *bytes > 0));
+        self.gathered.lost_bytes.extend(m.rpo.bytes.filter(|_| m.rpo.lost_any()));
         if self.gathered.violated.is_none() && matches!(m.linearizable, Linearizability::Violated { .. }) {
             self.gathered.violated = Some(line.clone());
         }
@@ -200,8 +200,10 @@ impl Gatherer {
         clients.no_answer_ms = of("clients.no_answer");
         clients.lost_later_ms = of("clients.lost_later");
         clients.longest_wait_ms = of("clients.longest_wait");
+        clients.longest_call_ms = of("clients.longest_call");
         clients.unprovoked_ms = of("clients.unprovoked");
         gathered.recovery = distributions.remove("rto").unwrap_or_default();
+        summary.rpo.text = crate::damage::largest_loss(&summary.rpo).unwrap_or_default();
         summary.rto_ms = rto(&gathered.recovery);
         summary.phases_ms = phases(&distributions, recovery_ms);
         let hours = summary.sim_seconds / 3_600.0;

@@ -1,6 +1,7 @@
 //! What a sweep found: each combination of values with its figures, which of them no other beats, and which one to take.
 
 mod front;
+mod layout;
 mod page;
 mod picture;
 mod target;
@@ -11,9 +12,9 @@ pub use target::{Closest, Standing, Target};
 
 use crate::compare::{NEVER_MS, NOISE_MS, NOISE_RATIO};
 use crate::headline::Mood;
-use crate::result::{RunLine, ScenarioSummary};
-use crate::table::{Cell, Table, wrap};
-use crate::text::{Style, count, ms, ms_or, percent, plural};
+use crate::result::{RunLine, ScenarioSummary, Verdict};
+use crate::table::{Cell, wrap};
+use crate::text::{Style, count, ms, ms_or, percent, plural, printable};
 use firedrill_checkers::stats::Rate;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -118,7 +119,10 @@ impl Tested {
         let first = self.story.split_inclusive(". ").next().unwrap_or_default().trim();
         let faults = if self.faults.is_empty() { String::new() } else { format!("({})", self.faults) };
         let about = [first, &faults].into_iter().filter(|text| !text.is_empty());
-        format!("{}: {}", self.scenario, about.collect::<Vec<_>>().join(" "))
+        match about.collect::<Vec<_>>().join(" ") {
+            about if about.is_empty() => self.scenario.clone(),
+            about => format!("{}: {about}", self.scenario),
+        }
     }
 }
 
@@ -164,6 +168,10 @@ pub struct Sweep {
     pub tested: Vec<Tested>,
     /// What the runs do not show of the best combination, or of the closest one, with the commands that do.
     pub untested: Vec<Untested>,
+    /// Why some runs prove nothing, such as a fault without effect or one that was cut short.
+    pub unproven: Vec<String>,
+    /// Faults that were cut short, as the scenarios allow.
+    pub shortened: Vec<String>,
     #[serde(skip)]
     cells: Vec<Vec<Figures>>,
 }
@@ -174,6 +182,8 @@ struct Figures {
     /// Median, smallest and largest recovery time; [`NEVER_MS`] if it never came.
     recovery: Option<(f64, f64, f64)>,
     lost_max: u64,
+    /// Some runs lost writes of the probes only.
+    probes_lost: bool,
     unwanted: f64,
     /// Runs that never recovered, and all.
     never: (u64, u64),
@@ -248,9 +258,64 @@ impl Sweep {
             sweep.no_difference = grid.makes_no_difference() && standings.windows(2).all(is_alike);
             sweep.only_failures = !sweep.no_difference && grid.only_failures();
         } else {
+            sweep.target = sweep.target_of(&standings, stated).filter(|_| stated);
             sweep.worst = sweep.worst_of();
         }
+        sweep.weigh_evidence();
         sweep
+    }
+
+    /// Collects what keeps runs from proving anything. Nothing is best or worst if its own runs, or those of all others, prove nothing.
+    fn weigh_evidence(&mut self) {
+        for point in &self.points {
+            for s in &point.scenarios {
+                let place = |what: &String| format!("{} with {}: {what}", s.name, point.set);
+                self.unproven.extend(s.unproven.iter().map(place));
+                self.shortened.extend(
+                    [&s.shortened]
+                        .into_iter()
+                        .filter(|how| !how.is_empty() && s.unproven.is_empty())
+                        .map(place),
+                );
+            }
+        }
+        let lacks_its_faults =
+            |s: &ScenarioSummary| !s.unproven.is_empty() && (s.inert == s.runs || !s.shortened.is_empty());
+        let counts = |point: &&Point| !point.scenarios.iter().any(lacks_its_faults);
+        let counted: Vec<&Set> = self.points.iter().filter(counts).map(|point| &point.set).collect();
+        let stands = |set: &Set| counted.contains(&set) && counted.len() >= self.points.len().min(2);
+        self.best = self.best.take().filter(|best| stands(&best.set));
+        self.worst = self.worst.take().filter(|worst| stands(&worst.set));
+        self.no_difference &= counted.len() == self.points.len();
+    }
+
+    /// The verdict that `run` would give: that of the closest values if none meet the target, and inconclusive if the runs prove
+    /// nothing.
+    pub fn verdict(&self) -> Verdict {
+        let missed = self.target.as_ref().map_or(Verdict::Ok, |target| {
+            let closest = self
+                .points
+                .iter()
+                .find(|point| target.closest.as_ref().is_some_and(|near| near.set == point.set));
+            let scenarios = closest.iter().flat_map(|point| &point.scenarios);
+            let results = scenarios.flat_map(|scenario| target::counted(scenario, target.stated));
+            let unknown = if target.met.is_none() { Verdict::Inconclusive } else { Verdict::Ok };
+            results.fold(unknown, |worst, (result, _)| worst.worst(result.asks_for()))
+        });
+        missed.worst(if self.unproven.is_empty() { Verdict::Ok } else { Verdict::Inconclusive })
+    }
+
+    /// The reasons for an inconclusive verdict, as many as are worth reading.
+    fn doubts(&self) -> Vec<String> {
+        let mut doubts: Vec<String> = self.unproven.iter().take(DOUBTS_SHOWN).cloned().collect();
+        if let more @ 1.. = self.unproven.len().saturating_sub(DOUBTS_SHOWN) {
+            doubts.push(format!("{more} more such reasons; --format json lists all"));
+        }
+        let undecided = self.target.as_ref().filter(|target| target.met.is_none() && doubts.is_empty());
+        doubts.extend(undecided.map(|target| {
+            format!("the runs do not show whether any of these values meets {}", target.words())
+        }));
+        doubts
     }
 
     /// The mean of the shards is shown where recovery, that of the slowest one, hides a difference.
@@ -352,6 +417,9 @@ impl Sweep {
     fn most_lost(&self, at: usize) -> String {
         let all = self.cells[at].iter().map(|cell| cell.lost_max).zip(&self.points[at].scenarios);
         match all.reduce(|most, next| if next.0 > most.0 { next } else { most }) {
+            Some((0, _)) if self.cells[at].iter().any(|cell| cell.probes_lost) => {
+                "lost writes of the probes only".to_owned()
+            }
             None | Some((0, _)) => "no lost write".to_owned(),
             Some((lost, scenario)) => {
                 let which =
@@ -400,18 +468,30 @@ impl Sweep {
         }
         let recovery =
             if is_never(longest) { NEVER.to_owned() } else { format!("recovery takes {}", ms(longest)) };
-        let why = match lost {
+        let mut why = match lost {
             0 => recovery,
             lost => format!("{recovery}, and a run loses up to {}", plural(lost, "write")),
         };
+        let most = |other: usize| self.cells[other].iter().map(|cell| cell.lost_max).max().unwrap_or(0);
+        let lossiest = (0..self.points.len()).rev().max_by_key(|other| most(*other))?;
+        if most(lossiest) as f64 > lost as f64 * (1.0 + NOISE_RATIO) + 1.0 {
+            why += &format!(
+                "; {} loses most, up to {}",
+                self.points[lossiest].set,
+                plural(most(lossiest), "write")
+            );
+        }
         Some(Worst { set: self.points[at].set.clone(), why })
     }
 
     /// The result for a terminal.
     pub fn text(&self, width: usize, style: Style) -> String {
-        let mut out = self.table().text(width, style);
-        for line in [self.legend().to_owned()].into_iter().chain(self.tested.iter().map(Tested::line)) {
-            out.push_str(&format!("  {}\n", style.dim(&cut(&line, width.saturating_sub(2)))));
+        let mut out = layout::text(self, width, style);
+        for line in [self.legend().to_owned() + layout::star(self)]
+            .into_iter()
+            .chain(self.tested.iter().map(Tested::line))
+        {
+            out.push_str(&format!("  {}\n", style.dim(&cut(&printable(&line), width.saturating_sub(2)))));
         }
         out.push('\n');
         for (label, text) in self.findings() {
@@ -422,7 +502,7 @@ impl Sweep {
         }
         for Untested { what, command } in &self.untested {
             // The command in one piece, to be copied.
-            out.push_str(&format!("{}  {what}:\n        {command}\n", style.bold("NEXT  ")));
+            out.push_str(&format!("{}  {what}:\n        {}\n", style.bold("NEXT  "), printable(command)));
         }
         out
     }
@@ -430,7 +510,8 @@ impl Sweep {
     /// What follows from the table, each with its label.
     fn findings(&self) -> Vec<(&'static str, String)> {
         let mut out = Vec::new();
-        // First, as the best of them is no good either.
+        out.extend(self.doubts().into_iter().map(|why| ("UNSURE", why)));
+        // Before the best, as the best of them is no good either.
         out.extend(self.target.as_ref().and_then(Target::miss).map(|miss| ("MISSED", miss)));
         if let Some(best) = &self.best {
             out.push(("BEST", format!("{}: {}", best.set, best.why)));
@@ -445,6 +526,7 @@ impl Sweep {
             (self.partial, "the sweep was interrupted: some runs are missing"),
         ];
         out.extend(notes.into_iter().filter(|(is, _)| *is).map(|(_, note)| ("NOTE", note.to_owned())));
+        out.extend(self.shortened.iter().take(DOUBTS_SHOWN).map(|how| ("NOTE", how.clone())));
         out
     }
 
@@ -454,27 +536,6 @@ impl Sweep {
             true => "recovery of the slowest run, most writes that one run lost",
             false => "median recovery, most writes that one run lost",
         }
-    }
-
-    fn table(&self) -> Table {
-        let scenarios = self.points.first().map_or(&[][..], |point| &point.scenarios);
-        let names = scenarios.iter().map(|scenario| scenario.name.as_str());
-        let slowest = self.shows_target();
-        let target = slowest.then_some("target");
-        let headings: Vec<&str> =
-            ["", "setting"].into_iter().chain(names).chain(target).chain(["runs"]).collect();
-        let mut table = Table::new(&headings).right(&[headings.len() - 1]);
-        for (point, cells) in self.points.iter().zip(&self.cells) {
-            let (sign, mood) = self.sign(point);
-            let runs: u64 = point.scenarios.iter().map(|scenario| scenario.runs).sum();
-            let today = if point.today { " (today)" } else { "" };
-            let mut row = vec![Cell::new(sign, mood), Cell::new(&format!("{}{today}", point.set), mood)];
-            row.extend(cells.iter().map(|cell| Cell::new(&cell.words(slowest), cell.mood())));
-            row.extend(target.map(|_| point.standing()));
-            row.push(Cell::from(count(runs)));
-            table.row(row);
-        }
-        table
     }
 
     /// Whether it is better than the best one in some figure; else there are too few runs to say that it is beaten.
@@ -550,6 +611,9 @@ fn cut(text: &str, width: usize) -> String {
     }
 }
 
+/// Reasons for an inconclusive verdict that are shown.
+const DOUBTS_SHOWN: usize = 4;
+
 const ONLY_FAILURES: &str = "every run needed a failover, so nothing shows which values are too hasty: add a scenario that should have none, such as a short pause";
 const NO_DIFFERENCE: &str = "these values make no difference in these scenarios: vary another setting, or add scenarios that depend on this one";
 
@@ -586,6 +650,7 @@ fn figures(summary: &ScenarioSummary, lines: &[RunLine], runs: &Runs) -> Figures
     let (low, high) = (times().fold(f64::INFINITY, f64::min), times().fold(0.0, f64::max));
     Figures {
         recovery: runs.recovery().map(|median| (median, low, high)),
+        probes_lost: summary.rpo.runs_with_probe_loss_only > 0,
         lost_max: summary.rpo.writes_max.unwrap_or(0),
         unwanted: runs.unwanted_share(),
         never: (times().filter(|time| is_never(*time)).count() as u64, times().count() as u64),
@@ -602,6 +667,11 @@ impl Figures {
         }
     }
 
+    /// The same for a narrow column; the legend explains the star.
+    fn short_words(&self, slowest: bool) -> String {
+        self.recovery_and_loss(slowest) + if self.unwanted > 0.0 { " *" } else { "" }
+    }
+
     /// `12.8 s, 1,272 lost`: the time of the slowest run, or the median.
     fn recovery_and_loss(&self, slowest: bool) -> String {
         let time = self.recovery.map(|(median, _, high)| if slowest { high } else { median });
@@ -616,6 +686,7 @@ impl Figures {
             None => recovery,
         };
         match self.lost_max {
+            0 if self.probes_lost => format!("{recovery}, probes lost"),
             0 => recovery,
             lost => format!("{recovery}, {} lost", count(lost)),
         }

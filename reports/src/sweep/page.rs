@@ -1,10 +1,10 @@
 //! The page of a sweep: what to take, the picture, and a table with every figure. It works offline and without scripts.
 
 use super::picture::{WIDTHS, anchor, picture};
-use super::{Point, Sweep};
+use super::{Figures, Point, Sweep, layout};
 use crate::headline::Mood;
 use crate::html::{document, drawing_file};
-use crate::text::{count, escape};
+use crate::text::{capitalised, escape};
 
 const STYLE: &str = include_str!("page.css");
 
@@ -45,7 +45,7 @@ fn headline(sweep: &Sweep) -> (String, Vec<String>) {
     let missed = sweep.target.as_ref().and_then(super::Target::miss);
     let title = match (&sweep.best, &sweep.worst) {
         (Some(best), _) => {
-            lines.extend([capital(&best.why), best.sure.sentence()]);
+            lines.extend([capitalised(&best.why), best.sure.sentence()]);
             match missed {
                 Some(_) => format!("None of these values meets the target; the best is {}", best.set),
                 None => format!("Best: {}", best.set),
@@ -53,28 +53,26 @@ fn headline(sweep: &Sweep) -> (String, Vec<String>) {
         }
         (None, None) if missed.is_some() => "None of these values meets the target".to_owned(),
         (_, Some(worst)) => {
-            lines.push(capital(&worst.why));
+            lines.push(capitalised(&worst.why));
             format!("Worst: {}", worst.set)
         }
         _ if sweep.partial => "No result yet".to_owned(),
+        _ if !sweep.doubts().is_empty() => "Inconclusive".to_owned(),
         _ => "No run shows an outage or a lost write".to_owned(),
     };
-    lines.extend(missed.as_deref().map(capital));
+    lines.extend(missed.as_deref().map(capitalised));
+    lines.extend(sweep.doubts().iter().map(|why| format!("Inconclusive: {why}")));
+    lines.extend(sweep.shortened.iter().cloned());
     if sweep.no_difference {
-        lines.push(capital(super::NO_DIFFERENCE));
+        lines.push(capitalised(super::NO_DIFFERENCE));
     }
     if sweep.only_failures {
-        lines.push(capital(super::ONLY_FAILURES));
+        lines.push(capitalised(super::ONLY_FAILURES));
     }
     if sweep.partial {
         lines.push("The sweep was interrupted: some runs are missing".to_owned());
     }
     (title, lines.into_iter().map(|line| line + ".").collect())
-}
-
-fn capital(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
 
 fn caption(sweep: &Sweep) -> &'static str {
@@ -86,52 +84,85 @@ fn caption(sweep: &Sweep) -> &'static str {
     }
 }
 
+/// Combinations in one table that has the scenarios in its rows. More continue in another table, so that the page does not scroll
+/// sideways.
+const COLUMNS_MAX: usize = 5;
+
+/// A cell of the table: its class and its text.
+type Cell = (&'static str, String);
+
 fn table(sweep: &Sweep) -> String {
-    let scenarios = sweep.points.first().map_or(&[][..], |point| &point.scenarios);
-    let names: Vec<&str> = scenarios.iter().map(|scenario| scenario.name.as_str()).collect();
     let target = sweep.shows_target().then_some("target");
-    let headings = ["setting"].iter().chain(&names).chain(&target).chain(&["runs", "result"]);
-    let mut out = format!("<p class=\"soft small\">{}.</p>\n", capital(sweep.legend()));
-    out += "<table class=\"cards\"><thead><tr>";
-    headings.for_each(|heading| out.push_str(&format!("<th scope=\"col\">{}</th>", escape(heading))));
-    out.push_str("</tr></thead><tbody>\n");
-    for (number, point) in sweep.points.iter().enumerate() {
-        out.push_str(&row(sweep, number, point, &names));
+    let labels: Vec<&str> =
+        layout::names(sweep).into_iter().chain(target).chain(["runs", "result"]).collect();
+    let settings: Vec<String> =
+        sweep.points.iter().map(|point| format!("{}{}", point.set, layout::today(point))).collect();
+    let cells: Vec<Vec<Cell>> =
+        sweep.points.iter().zip(&sweep.cells).map(|(point, figures)| cells(sweep, point, figures)).collect();
+    let mut out = format!("<p class=\"soft small\">{}.</p>\n", capitalised(sweep.legend()));
+    let place = |number: usize| {
+        format!(" id=\"{}\" class=\"{}\"", anchor(number), sweep.sign(&sweep.points[number]).0)
+    };
+    if !layout::has_scenarios_in_rows(sweep) {
+        let rows = settings.iter().zip(&cells).enumerate();
+        let rows = rows.map(|(number, (setting, cells))| {
+            row(&place(number), setting, labels.iter().copied().zip(cells))
+        });
+        return out + &framed("setting", labels.iter().map(|label| (String::new(), *label)), rows);
     }
-    out + "</tbody></table>\n"
+    let numbers: Vec<usize> = (0..settings.len()).collect();
+    for some in numbers.chunks(COLUMNS_MAX) {
+        let of = |at: usize| {
+            some.iter().map(|number| (settings[*number].as_str(), &cells[*number][at])).collect::<Vec<_>>()
+        };
+        let rows = labels.iter().enumerate().map(|(at, label)| row("", label, of(at).into_iter()));
+        out +=
+            &framed("scenario", some.iter().map(|number| (place(*number), settings[*number].as_str())), rows);
+    }
+    out
 }
 
-fn row(sweep: &Sweep, number: usize, point: &Point, names: &[&str]) -> String {
-    let (sign, _) = sweep.sign(point);
-    let mut out = format!("<tr id=\"{}\" class=\"{sign}\">", anchor(number));
-    let mut cell = |label: &str, class: &str, text: &str| {
-        out.push_str(&format!(
-            "<td data-label=\"{}\" class=\"{class}\">{}</td>",
-            escape(label),
-            escape(text)
-        ));
+/// A table with these rows. Each heading comes with its attributes.
+fn framed<'a>(
+    corner: &str,
+    headings: impl Iterator<Item = (String, &'a str)>,
+    rows: impl Iterator<Item = String>,
+) -> String {
+    let headings: String = headings
+        .map(|(attributes, text)| format!("<th scope=\"col\"{attributes}>{}</th>", escape(text)))
+        .collect();
+    let rows: String = rows.collect();
+    format!(
+        "<table class=\"cards\"><thead><tr><th scope=\"col\">{corner}</th>{headings}</tr></thead><tbody>\n{rows}</tbody></table>\n"
+    )
+}
+
+fn row<'a>(attributes: &str, first: &str, cells: impl Iterator<Item = (&'a str, &'a Cell)>) -> String {
+    let cell = |label: &str, class: &str, text: &str| {
+        format!("<td data-label=\"{}\" class=\"{class}\">{}</td>", escape(label), escape(text))
     };
-    cell("", "w", &format!("{}{}", point.set, if point.today { " (today)" } else { "" }));
-    for (name, figures) in names.iter().zip(&sweep.cells[number]) {
-        cell(
-            name,
-            if figures.mood() == Mood::Bad { "bad" } else { "" },
-            &figures.words(sweep.shows_target()),
-        );
-    }
+    let cells: String = cells.map(|(label, (class, text))| cell(label, class, text)).collect();
+    format!("<tr{attributes}>{}{cells}</tr>\n", cell("", "w", first))
+}
+
+/// The figures of a combination in each scenario, whether it meets the target, its runs and its result.
+fn cells(sweep: &Sweep, point: &Point, figures: &[Figures]) -> Vec<Cell> {
+    let class = |is_bad| if is_bad { "bad" } else { "" };
+    let mut cells: Vec<Cell> = figures
+        .iter()
+        .map(|cell| (class(cell.mood() == Mood::Bad), cell.words(sweep.shows_target())))
+        .collect();
     if sweep.shows_target() {
-        let (class, word) = match point.meets_target {
-            Some(true) => ("", "met"),
-            Some(false) => ("bad", "missed"),
-            None => ("", "unsure"),
-        };
-        cell("target", class, word);
+        let word = point.meets_target.map_or("unsure", |met| if met { "met" } else { "missed" });
+        cells.push((class(point.meets_target == Some(false)), word.to_owned()));
     }
-    cell("runs", "n", &count(point.scenarios.iter().map(|scenario| scenario.runs).sum()));
-    let result = match &point.beaten_by {
-        Some(by) => format!("beaten by {}", by.short()),
-        None => sign.to_owned(),
-    };
-    cell("result", "", &result);
-    out + "</tr>\n"
+    cells.push(("", layout::runs(point)));
+    cells.push((
+        "",
+        point
+            .beaten_by
+            .as_ref()
+            .map_or(sweep.sign(point).0.to_owned(), |by| format!("beaten by {}", by.short())),
+    ));
+    cells
 }

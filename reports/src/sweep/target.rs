@@ -2,8 +2,8 @@
 
 use crate::result::{ExpectationResult, ScenarioSummary};
 use crate::text::{measured, plural};
-use firedrill_checkers::expect::registry::Unit;
-use firedrill_checkers::expect::{Expectation, Operator, Subject, Verdict, parse};
+use firedrill_checkers::expect::registry::SHORTENED;
+use firedrill_checkers::expect::{Expectation, Operator, Verdict, parse};
 use serde::Serialize;
 
 /// What was asked of all combinations, and whether one meets it.
@@ -55,6 +55,7 @@ impl Standing {
         let mut standing = Standing::default();
         let (mut asked, mut unknown) = (false, false);
         for scenario in scenarios {
+            unknown |= !scenario.unproven.is_empty();
             for (result, expectation) in counted(scenario, stated) {
                 asked = true;
                 unknown |= result.verdict == Verdict::Inconclusive;
@@ -106,36 +107,24 @@ pub(super) fn counted<'a>(
     stated: bool,
 ) -> impl Iterator<Item = (&'a ExpectationResult, Expectation)> {
     let read = |result: &'a ExpectationResult| Some((result, parse(&result.expect).ok()?));
-    scenario
-        .expectations
-        .iter()
-        .filter_map(read)
-        .filter(move |(_, expectation)| stated || limits(expectation))
-}
-
-/// Whether an expectation sets a limit that a better setting keeps with more ease.
-fn limits(expectation: &Expectation) -> bool {
-    let is_flag = matches!(&expectation.subject, Subject::Known(metric) if metric.0.unit == Unit::Flag);
-    match expectation.operator {
-        Operator::AtMost | Operator::Below => true,
-        Operator::Equal if is_flag => expectation.bound == 1.0,
-        Operator::Equal => expectation.bound == 0.0,
-        Operator::AtLeast | Operator::Above | Operator::Unequal => false,
-    }
+    scenario.expectations.iter().filter_map(read).filter(move |(_, expectation)| {
+        expectation.subject.name() != SHORTENED && (stated || expectation.is_limit())
+    })
 }
 
 /// The part of the limit that is left.
 fn margin(result: &ExpectationResult, expectation: &Expectation) -> f64 {
     let is_broken = result.verdict == Verdict::Broken;
     let Some(value) = result.measured else { return if is_broken { -1.0 } else { f64::INFINITY } };
-    let left = match expectation.operator {
-        Operator::AtMost | Operator::Below => expectation.bound - value,
-        Operator::AtLeast | Operator::Above => value - expectation.bound,
+    let (operator, bound) = expectation.overall();
+    let left = match operator {
+        Operator::AtMost | Operator::Below => bound - value,
+        Operator::AtLeast | Operator::Above => value - bound,
         // One is met or not: there is no more or less of it.
-        Operator::Equal | Operator::Unequal if is_broken => -(value - expectation.bound).abs(),
+        Operator::Equal | Operator::Unequal if is_broken => -(value - bound).abs(),
         Operator::Equal | Operator::Unequal => return f64::INFINITY,
     };
-    left / expectation.bound.abs().max(1.0)
+    left / bound.abs().max(1.0)
 }
 
 impl Target {

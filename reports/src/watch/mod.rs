@@ -6,9 +6,11 @@
 mod cost;
 mod data;
 
+use crate::damage;
 use crate::html::STYLE;
 use crate::result::StoredRun;
-use crate::text::escape;
+use crate::text::{capitalised, escape};
+use firedrill_checkers::measure::Measurement;
 
 const LOOK: &str = include_str!("watch.css");
 const SCRIPT: &str = include_str!("watch.js");
@@ -16,10 +18,22 @@ const SCRIPT: &str = include_str!("watch.js");
 /// The page of a run. `about` is the scenario's text, `broken` the expectations that this run did not meet. The records
 /// should hold the messages; without them the page shows everything else.
 pub fn page(title: &str, about: &str, run: &StoredRun, broken: &[String]) -> String {
+    page_expecting(title, about, run, broken, &[])
+}
+
+/// The same for a scenario with these expectations. If they require damage, the page says that the run is as expected.
+pub fn page_expecting(
+    title: &str,
+    about: &str,
+    run: &StoredRun,
+    broken: &[String],
+    expect: &[String],
+) -> String {
     let cost = escape(&cost::sentences(&run.measurement).join(" "));
     let unmet: String = broken.iter().map(|line| format!("<li>{}</li>", escape(line))).collect();
     let verdict = if broken.is_empty() {
-        format!("<div class=\"verdict good\"><p>{cost}</p><p>This run met all expectations.</p></div>")
+        let (class, words) = unbroken(&run.measurement, expect);
+        format!("<div class=\"verdict {class}\"><p>{cost}</p><p>{}</p></div>", escape(&words))
     } else {
         format!("<div class=\"verdict bad\"><p>{cost}</p><ul>{unmet}</ul></div>")
     };
@@ -38,6 +52,18 @@ pub fn page(title: &str, about: &str, run: &StoredRun, broken: &[String]) -> Str
         replay = escape(&run.replay),
         json = data::json(run),
     )
+}
+
+/// The colour and the words for a run that broke no expectation. Only a run that proves something and lost nothing is green.
+fn unbroken(run: &Measurement, expect: &[String]) -> (&'static str, String) {
+    match damage::required(expect) {
+        _ if run.inert() => ("unsure", "Inconclusive: a fault had no effect in this run.".to_owned()),
+        _ if !run.shortened.is_empty() => ("unsure", run.shortened.join("; ") + "."),
+        Some(damage) => ("plain", capitalised(&damage::as_expected(damage)) + "."),
+        None => {
+            (if run.rpo.lost_any() { "plain" } else { "good" }, "This run met all expectations.".to_owned())
+        }
+    }
 }
 
 /// What stands on the page before the script fills it.

@@ -189,6 +189,7 @@ fn line(scenario: &str, seed: u64, measurement: Measurement) -> RunLine {
         sim_seconds: 90.0,
         cpu_seconds: Some(0.03125),
         events: 40_000 + Draws(seed).next() % 9_000,
+        ..RunLine::default()
     }
 }
 
@@ -212,6 +213,7 @@ fn measurement(phases: Phases, censored: bool) -> Measurement {
     m.rto.stable = m.rto.first.map(|s| Span { ms: s.ms + 120.0, ..s });
     m.rto.outage = true;
     m.clients.no_answer = m.rto.first;
+    m.probes_apart = true;
     m.clients.lost_later_ms = Some(0.0);
     m.clients.longest_wait = m.rto.first.map(|s| Span { ms: s.ms + 40.0, ..s });
     m.clients.unprovoked = Some(Span { ms: 0.0, censored: false });
@@ -242,7 +244,7 @@ fn split(seed: u64) -> Measurement {
         let writes = 1 + draws.next() % 60;
         m.split_brain.grade = 4;
         m.split_brain.divergent_writes = writes;
-        m.clients.lost_later_ms = Some(300.0);
+        (m.rpo.span_ms, m.clients.lost_later_ms) = (Some(300.0), Some(300.0));
         m.rpo.writes = Some(writes);
         m.rpo.bytes = Some(writes * 64);
         m.rpo.time_ms = Some(draws.ms(0, 400));

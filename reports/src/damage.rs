@@ -1,0 +1,161 @@
+//! Lost writes, two primaries and other damage in words, and whether a scenario exists to show them.
+//!
+//! Every format takes these sentences from here, so that one scenario states one loss everywhere.
+
+use crate::result::{RpoSummary, ScenarioSummary, SplitBrainSummary, Verdict};
+use crate::text::{NOT_MEASURED, count, ms, plural};
+use firedrill_checkers::expect::{Expectation, Operator, parse};
+use firedrill_checkers::measure::Rpo;
+
+/// The kinds of damage, the gravest first, with the beginnings of the names of their metrics.
+const KINDS: [(&str, &[&str]); 4] = [
+    (
+        "a loss",
+        &[
+            "rpo.writes",
+            "rpo.bytes",
+            "rpo.probe_writes",
+            "rpo.visible_writes",
+            "rpo.runs_with_loss",
+            "rpo.time",
+            "rpo.age",
+            "rpo.post",
+            "rpo.span",
+            "rpo.survived_between",
+            "rpo.unreplicated",
+            "rpo.stale_primary",
+            "rpo.storage",
+            "rpo.other",
+            "clients.lost_later",
+            "split_brain.divergent_writes",
+            "backup.restore_rpo",
+            "backup.disaster",
+        ],
+    ),
+    ("two primaries", &["split_brain."]),
+    (
+        "inconsistent data",
+        &["linearizable", "rpo.duplicates", "rpo.phantom_writes", "reads.", "sessions.", "backup.broken"],
+    ),
+    ("a system that does not recover", &["stuck", "converged", "rto.censored", "missed_failovers"]),
+];
+
+/// The gravest damage that these expectations require, such as `a loss` for `rpo.writes_min >= 400`.
+pub fn required<'a>(expectations: impl IntoIterator<Item = &'a String>) -> Option<&'static str> {
+    let kinds = expectations.into_iter().filter_map(|text| kind(&parse(text).ok()?));
+    kinds.min().map(|kind| KINDS[kind].0)
+}
+
+/// The place in [`KINDS`] of the damage that an expectation requires.
+fn kind(expectation: &Expectation) -> Option<usize> {
+    let name = expectation.subject.name();
+    // Two primaries of grade 4 have lost a write.
+    let diverged = name == "split_brain.grade"
+        && expectation.bound >= if expectation.operator == Operator::Above { 3.0 } else { 4.0 };
+    let kind = KINDS.iter().position(|(_, metrics)| metrics.iter().any(|metric| name.starts_with(metric)));
+    kind.filter(|_| expectation.is_lower_bound()).map(|kind| if diverged { 0 } else { kind })
+}
+
+/// Whether an expectation requires damage or a slow recovery, so that only a better system can break it.
+pub(crate) fn only_improvement_breaks(expectation: &Expectation) -> bool {
+    let name = expectation.subject.name();
+    let is_outage = ["rto", "clients.", "phases."].iter().any(|metric| name.starts_with(metric));
+    expectation.is_lower_bound() && (is_outage || kind(expectation).is_some())
+}
+
+/// The words that stand in place of "passed" for a scenario that requires this damage.
+pub fn as_expected(damage: &str) -> String {
+    format!("as expected: this scenario shows {damage}")
+}
+
+impl ScenarioSummary {
+    /// The damage that it requires, if it passed. Such a pass is no good news about the system.
+    pub fn expected_damage(&self) -> Option<&'static str> {
+        required(self.expectations.iter().map(|e| &e.expect)).filter(|_| self.verdict == Verdict::Ok)
+    }
+}
+
+/// The loss of one run, such as `writes acknowledged during 32.1 s were lost (820 writes)`. `None`: nothing is known to be lost.
+pub(crate) fn loss(rpo: &Rpo) -> Option<String> {
+    sentence(rpo.span_ms, rpo.writes?, rpo.probe_writes.unwrap_or(0))
+}
+
+/// The same with the longest time and the largest count of many runs.
+pub(crate) fn largest_loss(rpo: &RpoSummary) -> Option<String> {
+    sentence(rpo.span_ms_max, rpo.writes_max?, rpo.probe_writes_max.unwrap_or(0))
+}
+
+fn sentence(span_ms: Option<f64>, writes: u64, probe_writes: u64) -> Option<String> {
+    let how_many = match (writes, probe_writes) {
+        (0, 0) => return None,
+        (0, _) => format!("{}, none of the workload", plural(probe_writes, "probe write")),
+        _ => plural(writes, "write"),
+    };
+    Some(match span_ms.filter(|span| *span > 0.0) {
+        Some(span) => format!("writes acknowledged during {} were lost ({how_many})", ms(span)),
+        None => format!("acknowledged writes were lost ({how_many})"),
+    })
+}
+
+/// The most lost writes of a run for a table. Lost probe writes are marked, so that they do not read as no loss.
+pub(crate) fn most_lost(rpo: &RpoSummary) -> Option<String> {
+    let only_probes = rpo.writes_max == Some(0) && rpo.runs_with_probe_loss_only > 0;
+    rpo.writes_max.map(|writes| if only_probes { "probes only".to_owned() } else { count(writes) })
+}
+
+/// The same with the time of the loss: `820 during 32.1 s`.
+pub(crate) fn in_a_cell(rpo: &RpoSummary) -> String {
+    let during = rpo.span_ms_max.filter(|span| *span > 0.0).map(|span| format!(" during {}", ms(span)));
+    most_lost(rpo).map_or_else(|| NOT_MEASURED.to_owned(), |most| most + &during.unwrap_or_default())
+}
+
+/// Why two writable primaries did no harm.
+pub(crate) const HARMLESS: &str = "no client wrote to the second primary";
+
+/// Whether there were two writable primaries, and never a write to both.
+pub(crate) fn is_harmless(split: &SplitBrainSummary) -> bool {
+    split.grade_max == 2 && split.runs_written_without_acknowledgement == 0
+}
+
+/// In how many runs there were two writable primaries, and never a write to both.
+pub(crate) fn harmless_runs(split: &SplitBrainSummary) -> u64 {
+    split.runs_by_grade[2].saturating_sub(split.runs_written_without_acknowledgement)
+}
+
+/// `in 5 runs, for up to 26.1 s`, with the runs in which that was harmless.
+pub(crate) fn two_primaries(split: &SplitBrainSummary) -> String {
+    let harmless = match harmless_runs(split) {
+        _ if is_harmless(split) => format!("; harmless: {HARMLESS}"),
+        0 => String::new(),
+        runs => format!("; harmless in {} of them: {HARMLESS}", count(runs)),
+    };
+    format!("in {}, for up to {}{harmless}", plural(split.runs, "run"), ms(split.ms_max))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_lower_bound_on_damage_makes_a_scenario_a_demonstration() {
+        let shows =
+            |texts: &[&str]| required(&texts.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>());
+        assert_eq!(shows(&["not linearizable", "rpo.writes_min >= 400"]), Some("a loss"));
+        assert_eq!(shows(&["split_brain.grade == 4"]), Some("a loss"));
+        assert_eq!(shows(&["split_brain.grade >= 2"]), Some("two primaries"));
+        assert_eq!(shows(&["stuck >= 1"]), Some("a system that does not recover"));
+        assert_eq!(shows(&["rpo.writes_max <= 200", "rto.min >= 19s", "failovers == 1", "converged"]), None);
+    }
+
+    #[test]
+    fn a_loss_is_stated_as_a_time_with_the_count_of_the_workload() {
+        let said = |span, writes, probes| sentence(span, writes, probes).unwrap_or_default();
+        assert_eq!(
+            said(Some(32_000.0), 1_463, 9),
+            "writes acknowledged during 32.0 s were lost (1,463 writes)"
+        );
+        assert!(said(Some(100.0), 0, 3).ends_with("(3 probe writes, none of the workload)"));
+        assert_eq!(said(Some(0.0), 1, 0), "acknowledged writes were lost (1 write)");
+        assert_eq!(said(None, 0, 0), "");
+    }
+}
