@@ -4,8 +4,9 @@
 //! wrong; [`world`] is what a run needs of a world, [`kernel`] the fast one; [`mod@run`] drives a world through a scenario
 //! and judges what it left; [`trace`] proves that a run was the same run.
 
+#[doc(hidden)]
 #[macro_use]
-mod stderr;
+pub mod stderr;
 
 pub mod backends;
 pub mod campaign;

@@ -1,16 +1,23 @@
 //! Writing to stderr without the panic of the standard macros: a closed stderr must not end the program and its campaign.
 
-/// Like the standard one, and ignores errors.
+use firedrill_reports::text::{Style, harmless};
+use std::io::Write;
+
+/// Writes lines in which no text from a user's file acts on the terminal or a CI service.
+pub fn write_line(words: std::fmt::Arguments<'_>) {
+    let _ = writeln!(std::io::stderr(), "{}", harmless(&words.to_string(), Style::Plain));
+}
+
+/// Like the standard macro, but through [`write_line`].
 #[doc(hidden)]
 #[macro_export]
 macro_rules! eprintln {
     ($($words:tt)*) => {{
-        use std::io::Write as _;
-        let _ = writeln!(std::io::stderr(), $($words)*);
+        $crate::stderr::write_line(format_args!($($words)*));
     }};
 }
 
-/// The same without an end of line.
+/// Writes the text unchanged, without an end of line, and ignores errors.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! eprint {

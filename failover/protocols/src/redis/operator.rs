@@ -1,7 +1,7 @@
 //! Words of an operator that every data node understands, in a cluster or not.
 
 use super::data::Data;
-use super::message::{ClientType, Command, Shutdown};
+use super::message::{ClientType, Command, Reply, Shutdown};
 use super::tools::Word;
 use super::{blocking, quoting, script};
 use crate::contract::Duration;
@@ -56,6 +56,14 @@ pub fn command(words: &str) -> Option<Command> {
 /// Whether these words end a server, which then closes the connection without an answer.
 pub fn ends_the_server(words: &str) -> bool {
     matches!(command(words), Some(Command::Shutdown(how)) if !how.abort)
+}
+
+/// Whether these words act on everything that matches them, and `answer`, as a client reports it, says that nothing did.
+pub fn matched_nothing(words: &str, answer: &str) -> bool {
+    let lower = lower(&typed(words).unwrap_or_default());
+    let lower: Vec<&str> = lower.iter().map(String::as_str).collect();
+    matches!(lower[..], ["sentinel", "reset", ..] | ["client", "kill", ..])
+        && answer == alloc::format!("{:?}", Reply::Integer(0))
 }
 
 /// How long these words keep a server from answering them.

@@ -847,7 +847,10 @@ impl Server {
             .collect();
         victims.iter().for_each(|&session| self.drop_connection(cx, session));
         if kind == ClientType::Primary {
+            // The link to the primary is a client connection in Redis, and is counted like one.
+            let is_linked = self.has_link();
             self.drop_link(cx);
+            return victims.len() + usize::from(is_linked);
         }
         victims.len()
     }

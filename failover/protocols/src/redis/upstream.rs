@@ -198,6 +198,11 @@ impl Server {
         upstream.stop(cx.now());
     }
 
+    /// Whether it has a connection to a primary.
+    pub(super) fn has_link(&self) -> bool {
+        self.upstream.as_ref().is_some_and(|upstream| upstream.session.is_some())
+    }
+
     pub(super) fn on_link_open<S: RedisSystem>(&mut self, cx: &mut Cx<'_, S>, session: SessionId) {
         let Some(upstream) = self.link_with(session) else { return };
         upstream.stage = Stage::Handshake([Step::Ping].into());

@@ -1,6 +1,7 @@
 //! The results of a campaign, one JSON line a run: stored as they arrive, so that a kill loses none, and read in the order of their
 //! seeds. Memory holds where each line stands, and no more.
 
+use super::verdict::scenario_hash;
 use super::{Job, Task, cores, judge_each};
 use firedrill_reports::json::{self, check_line, write_line};
 use firedrill_reports::result::{RunLine, ScenarioSummary, Seed};
@@ -209,6 +210,26 @@ impl Runs {
             let mut batches = receivers.iter().cycle().map_while(|receiver| receiver.recv().ok()).flatten();
             work(&mut batches)
         })
+    }
+
+    /// The first run that was not made with the scenario of its job, as the number of the job and the seed.
+    ///
+    /// # Errors
+    /// A run cannot be read.
+    pub fn first_foreign(&mut self, jobs: &[Job]) -> io::Result<Option<(usize, u64)>> {
+        for (at, job) in jobs.iter().enumerate() {
+            // A search in the text is ten times as fast as parsing it. The field stands near the beginning.
+            let field = format!("\"scenario_hash\":\"{}\"", scenario_hash(&job.loaded.scenario));
+            let mut lines = self.of(at);
+            while let Some((text, place)) = lines.next_text().transpose()? {
+                if !text.windows(field.len()).any(|part| part == field.as_bytes())
+                    && place.read(&text)?.scenario_hash != scenario_hash(&job.loaded.scenario)
+                {
+                    return Ok(Some((at, place.seed)));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// The verdict over the runs of a job.

@@ -3,6 +3,7 @@
 use super::{Job, replay_command, warnings};
 use crate::backends::Backend;
 use crate::run::{self, Way, run_alike};
+use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_reports::result::{
@@ -96,6 +97,7 @@ fn broken(measured: Measurement, seconds: f64) -> Measurement {
         faults,
         faults_effective: faults,
         strikes: measured.strikes,
+        probes_apart: true,
         ..Measurement::default()
     }
 }
@@ -113,6 +115,8 @@ pub fn line_from(job: &Job, seed: u64, outcome: &run::Outcome, mut measurement: 
         seed: Seed(seed),
         backend: job.backend.name().to_owned(),
         trace_hash: outcome.trace.hex(),
+        scenario_hash: scenario_hash(&job.loaded.scenario),
+        cut_short: !measurement.shortened.is_empty() && !job.loaded.scenario.allows_shortened_faults(),
         inert: measurement.faults_effective < measurement.faults,
         failures: expectations
             .iter()
@@ -125,6 +129,11 @@ pub fn line_from(job: &Job, seed: u64, outcome: &run::Outcome, mut measurement: 
         cpu_seconds: None,
         events: outcome.trace.events,
     }
+}
+
+/// A digest of everything in a scenario. It shows whether a stored run was made with these settings.
+pub(super) fn scenario_hash(scenario: &Scenario) -> String {
+    format!("{:016x}", xxhash_rust::xxh3::xxh3_64(scenario.to_json().as_bytes()))
 }
 
 /// The expectations that one run alone breaks or leaves open, whatever the other runs are.
@@ -200,19 +209,25 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
         verdict = verdict.worst(result.asks_for());
         summary.expectations.push(result);
     }
-    verdict = verdict.worst(evidence.verdict(job, &summary).into_iter().fold(
-        Verdict::Ok,
-        |worst, (verdict, note)| {
-            summary.notes.push(note);
-            worst.worst(verdict)
-        },
-    ));
+    summary.shortened = evidence.shortened(summary.runs);
+    summary.notes = match summary.shortened.is_empty() {
+        true => warnings(scenario),
+        false => super::warnings::of_settings(scenario),
+    };
+    for (asked, note) in evidence.verdict(job, &summary) {
+        if asked == Verdict::Inconclusive {
+            summary.unproven.push(note.clone());
+        }
+        summary.notes.push(note);
+        verdict = verdict.worst(asked);
+    }
     listed.extend(failed);
     summary.failures = failures(job, listed);
     // The digest of all runs' digests in seed order.
     summary.trace_hash = format!("{:016x}", hash.digest());
     summary.verdict = verdict;
     summary.exit = verdict.exit();
+    summary.shows = summary.expected_damage().map(str::to_owned);
     Ok(summary)
 }
 
@@ -239,7 +254,6 @@ fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
     };
     let target = scenario.targets.and_then(|targets| targets.rto).map(|rto| rto.0.as_secs_f64() * 1e3);
     summary.rto_ms.target = target.or_else(|| recovery_target(parsed(&scenario.expect).iter()));
-    summary.notes.extend(warnings(scenario));
     summary
 }
 
@@ -251,11 +265,20 @@ struct Evidence {
     stuck: u64,
     /// Kinds of faults without effect, and why: the first by name.
     inert: BTreeSet<String>,
+    /// Runs with a fault that was cut short, and how that happened in the run with the most.
+    shortened: (u64, Vec<String>),
+    /// Whether the scenario does not allow that.
+    cut_short: bool,
 }
 
 impl Evidence {
     fn add(&mut self, line: &RunLine) {
         let m = &line.measurement;
+        self.cut_short |= line.cut_short;
+        self.shortened.0 += u64::from(!m.shortened.is_empty());
+        if m.shortened.len() > self.shortened.1.len() {
+            self.shortened.1.clone_from(&m.shortened);
+        }
         self.dead += u64::from(m.never_served);
         self.stuck += u64::from(m.stuck && !line.inert && !m.never_served);
         for strike in m.strikes.iter().filter(|strike| line.inert && strike.inert) {
@@ -269,6 +292,14 @@ impl Evidence {
         }
     }
 
+    /// A sentence about the faults that were cut short, if there were any.
+    fn shortened(&self, runs: u64) -> String {
+        match &self.shortened {
+            (0, _) => String::new(),
+            (some, how) => format!("in {some} of {}, {}", plural(runs, "run"), how.join("; ")),
+        }
+    }
+
     /// What weakens the runs, each with the verdict it asks for.
     fn verdict(&self, job: &Job, summary: &ScenarioSummary) -> Vec<(Verdict, String)> {
         let scenario = &job.loaded.scenario;
@@ -279,7 +310,18 @@ impl Evidence {
         let unknown = summary.linearizable.unknown;
         let Evidence { dead, stuck, .. } = *self;
         let about_stuck = scenario.expect.iter().any(|text| text.starts_with("stuck"));
+        let about_recovery = |e: &ExpectationResult| e.measured.is_none() && e.expect.starts_with("rto");
         let weaknesses = [
+            (
+                self.cut_short,
+                Verdict::Inconclusive,
+                format!("{}. {}", summary.shortened, shortened::help(self.shortened.1.len())),
+            ),
+            (
+                runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(about_recovery),
+                Verdict::Inconclusive,
+                "the scenario has no fault, so there is no recovery to measure".to_owned(),
+            ),
             (
                 inert > 0,
                 if forgiven { Verdict::Ok } else { Verdict::Inconclusive },

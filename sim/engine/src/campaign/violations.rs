@@ -2,10 +2,10 @@
 
 use crate::run::meter_options;
 use crate::scenario::Scenario;
-use firedrill_checkers::expect::{self, Expectation, Operator, Subject};
+use firedrill_checkers::expect::{self, Expectation, Operator};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::meter::lost_writes;
-use firedrill_checkers::record::{Records, SimTime};
+use firedrill_checkers::record::{Purpose, Records, SimTime};
 use firedrill_reports::result::ViolationAt;
 
 /// The moments, in order: a recovery that takes too long is late when its target has passed; of writes that must not be
@@ -16,23 +16,16 @@ pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurem
         expectations.filter(|expectation| expectation.broken_by(measurement).is_some()).collect();
     let mut found: Vec<ViolationAt> =
         broken.iter().filter_map(|expectation| too_late(expectation, records, measurement)).collect();
-    if broken.iter().any(|expectation| metric(expectation).starts_with("rpo.")) {
+    if broken.iter().any(|expectation| expectation.subject.name().starts_with("rpo.")) {
         found.extend(losses(scenario, records));
     }
     found.sort_by_key(|violation| violation.at);
     found
 }
 
-fn metric(expectation: &Expectation) -> &str {
-    match &expectation.subject {
-        Subject::Known(metric) => metric.0.name,
-        Subject::Extra(name) => name,
-    }
-}
-
 fn too_late(expectation: &Expectation, records: &Records, measurement: &Measurement) -> Option<ViolationAt> {
     let limits = matches!(expectation.operator, Operator::AtMost | Operator::Below);
-    if metric(expectation) != "rto" || !limits {
+    if expectation.subject.name() != "rto" || !limits {
         return None;
     }
     let fault = records.journal.faults.get(measurement.rto.fault? as usize)?;
@@ -45,16 +38,20 @@ fn too_late(expectation: &Expectation, records: &Records, measurement: &Measurem
 
 fn losses(scenario: &Scenario, records: &Records) -> Vec<ViolationAt> {
     let options = meter_options(scenario);
-    let lost = lost_writes(records, &options).unwrap_or_default();
+    let mut lost = lost_writes(records, &options).unwrap_or_default();
+    // The probes' writes are named only where they alone break the expectation.
+    let in_workload = lost.iter().any(|write| write.purpose == Purpose::Workload);
+    lost.retain(|write| !in_workload || write.purpose == Purpose::Workload);
+    let write = if in_workload { "write" } else { "probe write" };
     let mut acks: Vec<SimTime> = lost.iter().filter_map(|write| Some(write.completed?.at)).collect();
     acks.sort_unstable();
     let told = |at: &SimTime, which: &str| ViolationAt {
         at: *at,
-        what: format!("acknowledged the {which} of {} writes that are lost", acks.len()),
+        what: format!("acknowledged the {which} of {} {write}s that are lost", acks.len()),
     };
     match acks.as_slice() {
         [] => Vec::new(),
-        [only] => vec![ViolationAt { at: *only, what: "acknowledged a write that is lost".to_owned() }],
+        [only] => vec![ViolationAt { at: *only, what: format!("acknowledged a {write} that is lost") }],
         [first, .., last] => vec![told(first, "first"), told(last, "last")],
     }
 }

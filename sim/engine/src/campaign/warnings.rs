@@ -3,7 +3,7 @@
 use super::verdict::parsed;
 use crate::faults::{DiskHarm, Fault};
 use crate::nearest::nearest;
-use crate::scenario::{At, Scenario, clients_of};
+use crate::scenario::{Scenario, clients_of, shortened};
 use crate::systems::{Problem, SystemConfig};
 use firedrill_checkers::expect::registry;
 use firedrill_checkers::record::NodeClass;
@@ -11,6 +11,11 @@ use firedrill_reports::summarise::recovery_target;
 
 /// The warnings of a scenario, for `validate` and for the results of its runs.
 pub fn warnings(scenario: &Scenario) -> Vec<String> {
+    [of_settings(scenario), cut_short(scenario)].concat()
+}
+
+/// The warnings that do not concern the length of faults, which runs report more exactly.
+pub(super) fn of_settings(scenario: &Scenario) -> Vec<String> {
     let clients = scenario.workload.load().clients;
     let crowd = scenario.faults.iter().filter_map(|fault| match fault {
         Fault::Cut(cut) if cut.with_clients > clients => Some(format!(
@@ -34,7 +39,6 @@ pub fn warnings(scenario: &Scenario) -> Vec<String> {
         .chain(turned_away(scenario))
         .chain(compared_by_nothing(scenario))
         .chain(large(scenario))
-        .chain(cut_short(scenario))
         .collect()
 }
 
@@ -69,21 +73,14 @@ fn large(scenario: &Scenario) -> Option<String> {
     })
 }
 
-/// A fault that no run has for as long as it says: service that returns with its end would pass for a recovery.
-fn cut_short(scenario: &Scenario) -> Option<String> {
-    let heal_at = scenario.heal_at();
-    let (at, fault, lasts) = scenario.faults.iter().enumerate().find_map(|(at, fault)| {
-        let begins = match fault.at() {
-            At::Time(begins) | At::Range(begins, _) => begins.0,
-            At::Event { .. } => return None,
-        };
-        let lasts = fault.lasts()?.from;
-        (begins + lasts.0 > heal_at.0).then_some((at, fault, lasts))
-    })?;
-    let (place, heal) = (format!("faults[{at}].{}", fault.kind()), heal_at.0.as_secs_f64());
-    Some(format!(
-        "`{place}` is to last {lasts}, and ends earlier: all faults heal at {heal:.1}s, unless `heal_at` says otherwise. Choose a longer `duration`."
-    ))
+/// The faults that can be cut short, and what to do about them.
+fn cut_short(scenario: &Scenario) -> Vec<String> {
+    let all = scenario.shortened_faults();
+    let help = match scenario.allows_shortened_faults() {
+        true => "The scenario allows that".to_owned(),
+        false => shortened::help(all.len()),
+    };
+    all.iter().map(|how| format!("{how}. {help}.")).collect()
 }
 
 fn claims_nothing(scenario: &Scenario) -> Option<String> {

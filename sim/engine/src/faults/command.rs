@@ -49,6 +49,11 @@ impl Command {
         with_addresses(view, &self.words)
     }
 
+    /// Whether the server's answer says that the command found nothing to act on.
+    pub(crate) fn matched_nothing(&self, answer: &str) -> bool {
+        operator::matched_nothing(&self.words, answer)
+    }
+
     /// Whether the lack of an answer is what the command does: it ends the server, or blocks it for longer than the operator waits.
     pub(crate) fn explains(&self, unanswered: Failure) -> bool {
         match unanswered {

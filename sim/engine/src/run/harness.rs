@@ -366,6 +366,7 @@ impl<'a> Harness<'a> {
         self.record_effects(world);
         let now = world.now();
         self.record_cuts_that_stay(now);
+        self.record_shortened_faults(now);
         self.see_backups(world, true);
         self.clients.recorder.set_backups(std::mem::take(&mut self.backups));
         let truth = self.ground_truth(world);

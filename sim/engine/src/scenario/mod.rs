@@ -16,6 +16,7 @@ mod plain;
 mod refine;
 mod reword;
 mod seeds;
+pub(crate) mod shortened;
 
 pub use crate::units::{At, Bytes, Chance, EVENTS, Length, Rate, Span};
 pub use affected::Affected;
@@ -98,7 +99,8 @@ pub struct Scenario {
     /// How long the load lasts.
     #[serde(default = "duration")]
     pub duration: Span,
-    /// When the last fault heals; a quiet tail under load follows. Two thirds of the duration if not given.
+    /// When the last fault heals; a quiet tail under load follows. Two thirds of the duration if not given. A scenario
+    /// with a fault that this cuts short is inconclusive, unless it has an expectation such as `faults.shortened <= 1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heal_at: Option<Span>,
     /// What goes wrong.

@@ -168,6 +168,11 @@ impl Recorder {
         journal.without_effect.insert(fault as u32, why);
     }
 
+    /// Records how a fault of the scenario was cut short. The first reason for each fault is kept.
+    pub fn shortened(&mut self, fault: usize, how: String) {
+        self.records.journal.shortened.entry(fault as u32).or_insert(how);
+    }
+
     pub fn cut_client(&mut self, client: NodeIndex, from: SimTime, until: SimTime) {
         self.records.cut_clients.push(CutClient { client, from, until });
     }

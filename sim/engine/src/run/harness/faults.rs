@@ -3,8 +3,8 @@
 use super::super::agenda::Alarm;
 use super::super::purpose;
 use super::Harness;
-use crate::faults::{Fault, Plan};
-use crate::scenario::Span;
+use crate::faults::{Command, Fault, Plan};
+use crate::scenario::{Span, shortened};
 use crate::units::READY;
 use crate::world::{Action, FaultId, World};
 use firedrill_checkers::record::{Life, NodeIndex, SimTime};
@@ -38,6 +38,8 @@ pub(super) struct Struck {
     pub(super) grace: Option<Span>,
     /// When its targets start again, if it stopped them.
     back_at: Option<SimTime>,
+    /// How long the scenario wants it to last, if the scenario says so.
+    length: Option<Span>,
 }
 
 /// Requests of operators are numbered from here; all others are indices of operations.
@@ -151,6 +153,7 @@ impl Harness<'_> {
             targets: plan.targets.iter().map(|node| (*node, self.view.starts(*node))).collect(),
             began: now,
             grace: plan.grace,
+            length: plan.heal_after.filter(|_| fault.over_after().is_some() && !fault.stays()),
             back_at: match fault.stays() && plan.actions.iter().any(stops) {
                 true => Some(SimTime(u64::MAX)),
                 false => starts(&plan).map(|after| SimTime(now.0 + after.micros())),
@@ -223,7 +226,7 @@ impl Harness<'_> {
         let request = COMMAND_BASE + (nth as u64 * COMMANDS_APART) + struck as u64;
         self.commands.insert(request, struck);
         let op = Op::Command { node: self.view.address(target), words };
-        world.request(self.operator, RequestId(request), op, crate::faults::Command::PATIENCE);
+        world.request(self.operator, RequestId(request), op, Command::PATIENCE);
     }
 
     /// The end of all faults. A process that starts again later is down until then.
@@ -295,11 +298,16 @@ impl Harness<'_> {
     /// An operator's command was answered.
     pub(super) fn answered(&mut self, struck: usize, outcome: &node::Outcome) {
         let struck = &mut self.struck[struck];
-        let explains = |why| matches!(&self.scenario.faults[struck.fault], crate::faults::Fault::Command(command) if command.explains(why));
+        let fault = &self.scenario.faults[struck.fault];
+        let is_command =
+            |test: &dyn Fn(&Command) -> bool| matches!(fault, Fault::Command(command) if test(command));
         match outcome {
-            node::Outcome::Unknown(why) if explains(*why) => struck.seen += 1,
+            node::Outcome::Unknown(why) if is_command(&|command| command.explains(*why)) => struck.seen += 1,
             node::Outcome::Fail(why) | node::Outcome::Unknown(why) => {
                 struck.why = Some(self.refusal.take().unwrap_or_else(|| refusal_of(*why).to_owned()));
+            }
+            node::Outcome::Text(answer) if is_command(&|command| command.matched_nothing(answer)) => {
+                struck.why = Some("it matched nothing: the server answered 0".to_owned());
             }
             _ => struck.seen += 1,
         }
@@ -350,6 +358,29 @@ impl Harness<'_> {
             };
             if let Some(why) = why {
                 self.clients.recorder.without_effect(struck.record, why);
+            }
+        }
+    }
+
+    /// Records the faults that `heal_at` or the end of the load cut short, in length or in number.
+    pub(super) fn record_shortened_faults(&mut self, now: SimTime) {
+        let (scenario, load_ends) = (self.scenario, SimTime(self.scenario.duration.micros()));
+        // A branch ends all faults on purpose, and a run that stops at its first violation has no end to compare with.
+        if self.calm || now < load_ends {
+            return;
+        }
+        for struck in &self.struck {
+            let Some(length) = struck.length else { continue };
+            let ended = struck.healed.unwrap_or(load_ends).min(load_ends);
+            let lasted = Span(Duration::from_micros(ended.0.saturating_sub(struck.began.0)));
+            if lasted.micros() < length.micros() {
+                let how = shortened::in_length(scenario, struck.fault, lasted, length);
+                self.clients.recorder.shortened(struck.fault, how);
+            }
+        }
+        for (at, (fault, began)) in scenario.faults.iter().zip(&self.strikes).enumerate() {
+            if matches!(fault.repeats(), (times, Some(_)) if (1..times).contains(began)) {
+                self.clients.recorder.shortened(at, shortened::in_number(scenario, at, *began));
             }
         }
     }
