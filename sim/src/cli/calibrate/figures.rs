@@ -58,8 +58,8 @@ const FIGURES: [Figure; 28] = [
     // As the probes of both sides saw it: until a write was acknowledged that survived, and until any was acknowledged.
     ("no_surviving_write_s", |run| Some(run.measurement.rto.first?.ms / 1e3)),
     ("no_acknowledgement_s", |run| run.answered_again()),
-    // Those of the probes too.
-    ("lost_writes", |run| Some(run.measurement.rpo.writes? as f64)),
+    // For measurements that counted the writes of their probes too.
+    ("lost_writes", |run| Some(run.lost.as_ref()?.len() as f64)),
     ("failovers", |run| Some(f64::from(run.measurement.failover.count))),
 ];
 

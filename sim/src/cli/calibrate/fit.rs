@@ -19,6 +19,11 @@ const COMPARED: usize = 1_000;
 /// So many measurements are drawn from the model to see how often chance alone puts it outside.
 const DRAWN: usize = 50;
 
+/// A set stops early only if each percentile of the model is on one side of its limits with an error probability below this.
+const STOP_ERROR: f64 = 0.001;
+/// A few samples stop their set early only if they are at least this probable, which is well above [`PROBABLE_MIN`].
+const PROBABLE_TO_STOP: f64 = 0.05;
+
 /// What the rule says of a figure.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Fit {
@@ -43,17 +48,65 @@ pub(super) fn fits(real: &[f64], model: &[f64]) -> Fit {
     verdict
 }
 
+/// Whether further runs of the model cannot be expected to change what [`fits`] says; both sorted, `real` not empty.
+///
+/// That is so if the confidence interval of each compared percentile of the model lies wholly inside its limits, or if one lies
+/// wholly outside.
+pub(super) fn is_settled(real: &[f64], model: &[f64]) -> bool {
+    if real.len() < MEDIAN_MIN {
+        // Further runs only widen the range of the model, so samples that are inside it stay there.
+        return model.len() >= RUNS_MIN
+            && beyond(real, model).is_none()
+            && probable(real, model) >= PROBABLE_TO_STOP;
+    }
+    let mut compared = vec![(widened(interval(real, median), 0.10), confidence(model, 0.5))];
+    if real.len() >= P90_MIN {
+        compared
+            .push((widened(interval(real, |sorted| quantile(sorted, 900)), 0.15), confidence(model, 0.9)));
+    }
+    compared.iter().all(|(limits, (low, high))| limits.0 <= *low && *high <= limits.1)
+        || compared.iter().any(|(limits, (low, high))| *high < limits.0 || limits.1 < *low)
+}
+
+/// The values between which the true quantile lies, but for [`STOP_ERROR`] on each side; infinite where the runs are too few.
+fn confidence(sorted: &[f64], quantile: f64) -> (f64, f64) {
+    // The number of runs below the true quantile is binomial. Its terms are kept as logarithms, as the first ones underflow.
+    let n = sorted.len();
+    let (mut log_term, mut at_most) = (n as f64 * (1.0 - quantile).ln(), 0.0);
+    let (mut low, mut high) = (f64::NEG_INFINITY, f64::INFINITY);
+    for (below, value) in sorted.iter().enumerate() {
+        at_most += log_term.exp();
+        if at_most <= STOP_ERROR {
+            low = *value;
+        } else if at_most >= 1.0 - STOP_ERROR {
+            high = high.min(*value);
+        }
+        log_term += ((n - below) as f64 / (below + 1) as f64 * quantile / (1.0 - quantile)).ln();
+    }
+    (low, high)
+}
+
 /// A few samples must be plausible as runs of the model: none lies beyond all runs by more than 10 % or 10 ms, and less
 /// than 99 % of as many runs together are distributed more like the model (Anderson and Darling's distance). Both may
 /// differ by the resolution of the measurement.
 fn few(real: &[f64], model: &[f64]) -> Fit {
-    let (least, most) = (model[0], model[model.len() - 1]);
-    if let beyond @ Fit::Outside(_) = within("a sample", real[0], (least, most), 0.10) {
-        return beyond;
-    }
-    if let beyond @ Fit::Outside(_) = within("a sample", real[real.len() - 1], (least, most), 0.10) {
-        return beyond;
-    }
+    beyond(real, model).unwrap_or_else(|| match probable(real, model) {
+        probable if probable >= PROBABLE_MIN => Fit::Inside,
+        probable => {
+            Fit::Outside(format!("{:.1} % of as many runs lie so far from the rest", 100.0 * probable))
+        }
+    })
+}
+
+/// The verdict if a sample lies beyond all runs.
+fn beyond(real: &[f64], model: &[f64]) -> Option<Fit> {
+    let range = (model[0], model[model.len() - 1]);
+    let ends = [real[0], real[real.len() - 1]].map(|sample| within("a sample", sample, range, 0.10));
+    ends.into_iter().find(|fit| *fit != Fit::Inside)
+}
+
+/// How often as many runs of the model lie at least as far from the rest as the samples do.
+fn probable(real: &[f64], model: &[f64]) -> f64 {
     let shift = (median(model) - median(real)).clamp(-RESOLUTION, RESOLUTION);
     let measured: Vec<f64> = real.iter().map(|value| value + shift).collect();
     let mut random = stream(1, 32, 2, 0);
@@ -64,11 +117,7 @@ fn few(real: &[f64], model: &[f64]) -> Fit {
         runs.sort_by(f64::total_cmp);
         self::distance(&runs, model) >= distance - EQUAL
     };
-    let probable = (0..COMPARED).filter(farther).count() as f64 / COMPARED as f64;
-    if probable >= PROBABLE_MIN {
-        return Fit::Inside;
-    }
-    Fit::Outside(format!("{:.1} % of as many runs lie so far from the rest", 100.0 * probable))
+    (0..COMPARED).filter(farther).count() as f64 / COMPARED as f64
 }
 
 /// Anderson and Darling's distance between samples and a distribution that is known by its runs; both sorted.
@@ -122,9 +171,14 @@ pub(super) fn inside_at_least(outside: &[f64]) -> usize {
     outside.len() - most.unwrap_or(outside.len())
 }
 
-fn within(what: &str, value: f64, (low, high): (f64, f64), share: f64) -> Fit {
-    let widened = |bound: f64| (bound.abs() * share).max(0.010);
-    let (low, high) = (low - widened(low), high + widened(high));
+/// An interval with each end moved outwards by this share of itself, and by the resolution at least.
+fn widened((low, high): (f64, f64), share: f64) -> (f64, f64) {
+    let by = |bound: f64| (bound.abs() * share).max(RESOLUTION);
+    (low - by(low), high + by(high))
+}
+
+fn within(what: &str, value: f64, limits: (f64, f64), share: f64) -> Fit {
+    let (low, high) = widened(limits, share);
     if (low..=high).contains(&value) {
         Fit::Inside
     } else {
@@ -231,5 +285,21 @@ mod tests {
         let real: Vec<f64> = (0..10).map(|i| -1.0 - 0.001 * f64::from(i)).collect();
         let model: Vec<f64> = real.iter().map(|value| value - 0.05).collect();
         assert_eq!(fits(&real, &model), Fit::Inside);
+    }
+
+    #[test]
+    fn a_figure_is_settled_only_if_the_model_is_clearly_inside_or_outside() {
+        let spread = |count: usize, from: f64, to: f64| -> Vec<f64> {
+            (0..count).map(|at| from + (to - from) * at as f64 / (count - 1) as f64).collect()
+        };
+        let real = spread(10, 5.9, 6.1);
+        assert!(is_settled(&real, &spread(30, 5.8, 6.2)), "inside");
+        assert!(is_settled(&real, &spread(30, 8.0, 9.0)), "outside");
+        assert!(!is_settled(&real, &spread(30, 6.0, 7.2)), "its median is near the limit");
+        assert!(!is_settled(&real, &spread(5, 6.0, 6.0)) && !is_settled(&real, &[]), "too few runs");
+        assert!(!is_settled(&spread(20, 5.9, 6.1), &spread(30, 5.8, 6.2)), "too few for the 90th percentile");
+        let few = [5.9, 6.0, 6.1];
+        assert!(is_settled(&few, &spread(100, 5.8, 6.2)) && !is_settled(&few, &spread(99, 5.8, 6.2)));
+        assert!(!is_settled(&few, &spread(100, 8.0, 9.0)), "a later run may reach the samples");
     }
 }

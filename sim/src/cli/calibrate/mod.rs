@@ -16,7 +16,7 @@ use crate::campaign::{cores, spread};
 use crate::run::{Detail, meter_options};
 use crate::scenario::{Loaded, Seeds, Workload};
 use figures::Run;
-use firedrill_checkers::meter::lost_writes;
+use firedrill_checkers::meter::{lost_writes, measure};
 use measured::{Measured, Set, Values, gather};
 use std::path::PathBuf;
 use table::Table;
@@ -26,6 +26,9 @@ const FOLDER: &str = "calibration";
 
 /// Runs of each set where none are asked for.
 const SEEDS: &str = "1..300";
+
+/// After so many runs, and after each further hundred, a set stops if its verdicts are settled.
+const LOOKS: [usize; 5] = [20, 40, 70, 100, 150];
 
 /// Arguments of `calibrate`.
 #[derive(Debug, clap::Args)]
@@ -37,6 +40,9 @@ pub(super) struct Args {
     /// Seeds of turmoil, which is slower.
     #[arg(long, default_value = "1..20")]
     turmoil: Seeds,
+    /// Run every seed. Without it, a set stops when further runs cannot change its verdicts.
+    #[arg(long)]
+    all_seeds: bool,
     /// Leave turmoil out.
     #[arg(long, conflicts_with = "turmoil")]
     kernel_only: bool,
@@ -53,6 +59,9 @@ pub(super) struct Args {
 }
 
 pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    if args.table.is_some() || args.save.is_some() {
+        super::stdout::outlive_the_reader();
+    }
     let measured = Measured::read(args.measured.as_deref())?;
     let seeds = args.seeds.chosen()?.map_or_else(|| Seeds::new(SEEDS), Ok)?;
     let mut backends = vec![(Backend::Kernel, &seeds)];
@@ -79,11 +88,13 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
                 }
             }
         };
-        let models: Vec<Option<Values>> = backends
-            .iter()
-            .map(|(backend, seeds)| model(*backend, seeds, &loaded, set))
-            .collect::<Result<_, _>>()?;
-        table.compare(set, &loaded.scenario.name, &models);
+        select::warn_if_shortened(std::slice::from_ref(&loaded));
+        let models =
+            backends.iter().map(|(backend, seeds)| model(*backend, seeds, args.all_seeds, &loaded, set));
+        let (models, runs): (Vec<Option<Values>>, Vec<usize>) = models.collect::<Result<_, _>>()?;
+        let made = runs.iter().zip(&names).map(|(runs, backend)| format!("{runs} on {backend}"));
+        let about = format!("{}, {}", loaded.scenario.name, made.collect::<Vec<_>>().join(", "));
+        table.compare(set, &about, &models);
     }
     if let Some(page) = &args.table {
         table::write(&tables, page)?;
@@ -130,20 +141,24 @@ fn chosen<'a>(
 /// Keeps a scenario that was made, if that was asked for.
 fn saved(args: &Args, loaded: Loaded) -> Result<Loaded, Failure> {
     if let Some(folder) = &args.save {
-        let path = folder.join(format!("{}.json", super::run::file_name(&loaded.path)));
-        std::fs::create_dir_all(folder)
-            .map_err(|source| Failure::Unwritable { path: folder.clone(), source })?;
-        super::write(&path, loaded.text.as_bytes())?;
+        let name = format!("{}.json", super::run::file_name(&loaded.path));
+        super::outputs::write_result(folder, &[(&name, &loaded.text)])?;
     }
     Ok(loaded)
 }
 
-/// Every figure over all seeds; `None` if the scenario cannot be run there.
-fn model(backend: Backend, seeds: &Seeds, loaded: &Loaded, set: &Set) -> Result<Option<Values>, Failure> {
+/// Every figure over the seeds that it takes, and their number. There are no figures if the scenario cannot be run there.
+fn model(
+    backend: Backend,
+    seeds: &Seeds,
+    all_seeds: bool,
+    loaded: &Loaded,
+    set: &Set,
+) -> Result<(Option<Values>, usize), Failure> {
     let scenario = &loaded.scenario;
     if let Err(why) = backend.supports(scenario) {
         eprintln!("{}: not on {}, {why}", scenario.name, backend.name());
-        return Ok(None);
+        return Ok((None, 0));
     }
     let mut scenarios = stated::of_ages(loaded, &set.sentinel_ages());
     if backend == Backend::Turmoil {
@@ -154,14 +169,34 @@ fn model(backend: Backend, seeds: &Seeds, loaded: &Loaded, set: &Set) -> Result<
         }
     }
     let options = meter_options(scenario);
-    let runs = spread(&seeds.list(0)?, cores(), |seed| {
+    let figures_of = |seed: &u64| {
         let scenario = &scenarios[*seed as usize % scenarios.len()];
-        let outcome = backend.run(scenario, *seed, &Detail::default());
+        // Neither the digest nor linearizability is compared.
+        let outcome = backend.run(scenario, *seed, &Detail { no_digest: true, ..Detail::default() });
         let lost = lost_writes(&outcome.records, &options);
-        let measurement = crate::run::measure(scenario, &outcome.records);
+        let measurement = measure(&outcome.records, &options);
         let mut figures = Run { records: &outcome.records, lost, measurement }.figures();
         figures.extend(leases::figures(&outcome.records));
         figures
-    });
-    Ok(Some(gather(runs.into_iter())))
+    };
+    let (seeds, real) = (seeds.list(0)?, set.values());
+    let looks =
+        LOOKS.into_iter().chain((200..).step_by(100)).take_while(|runs| !all_seeds && *runs < seeds.len());
+    let mut runs = Vec::new();
+    for until in looks.chain([seeds.len()]) {
+        runs.extend(spread(&seeds[runs.len()..until], cores(), figures_of));
+        if until < seeds.len() && are_settled(&real, &gather(runs.iter().cloned()), until) {
+            break;
+        }
+    }
+    let made = runs.len();
+    Ok((Some(gather(runs.into_iter())), made))
+}
+
+/// Whether further runs cannot change the verdict on any figure. One that a hundred runs never had is taken not to occur.
+fn are_settled(real: &Values, model: &Values, runs: usize) -> bool {
+    let compared = figures::names().into_iter().chain(leases::names());
+    compared
+        .filter_map(|name| Some((real.get(&name)?, model.get(&name))))
+        .all(|(real, model)| model.map_or(runs >= 100, |model| fit::is_settled(real, model)))
 }
