@@ -166,7 +166,7 @@ fn is_found(lab: &Lab<'_>, bug: &Scenario, faults: Vec<Fault>, worst: Worst, run
 }
 
 #[test]
-#[ignore = "takes more than a minute"]
+#[ignore = "takes more than a minute; .ci/nightly runs it"]
 fn hunts_find_known_bugs_from_scenarios_without_their_faults() {
     let interrupt = AtomicBool::new(false);
     let mut missed = Vec::new();
@@ -182,7 +182,7 @@ fn hunts_find_known_bugs_from_scenarios_without_their_faults() {
 }
 
 #[test]
-#[ignore = "takes more than a minute"]
+#[ignore = "takes more than a minute; .ci/nightly runs it"]
 fn a_hunt_changes_a_harmless_fault_until_it_shows_a_known_bug() {
     let interrupt = AtomicBool::new(false);
     let lab = Lab::new(cores(), &interrupt, &|_| ());

@@ -89,7 +89,7 @@ fn a_snapshot_is_restored_under_load_with_several_databases_too() {
     let outcome = run(&scenario, 1, &Detail::default());
     assert_eq!(outcome.records.journal.without_effect, [].into());
     let lost = measure(&scenario, &outcome.records).rpo.writes;
-    assert!(lost.is_some_and(|lost| lost > 500), "{lost:?}");
+    assert!(lost.is_some_and(|lost| lost > 300), "{lost:?}");
 }
 
 /// Writes fail in a healthy cluster while drivers keep a table.

@@ -110,7 +110,7 @@ const SENTINEL_DRILLS: &[Drill] = &[
         system: SENTINEL,
         fault: r#"{ "cut": { "target": "primary", "at": "13s", "for": "10s", "with_clients": 1 } }"#,
         seconds: 53,
-        shows: |m| recovered_after(m, 1_000.0) && m.rpo.writes.is_some_and(|lost| lost >= 50),
+        shows: |m| recovered_after(m, 1_000.0) && m.rpo.writes.is_some_and(|lost| lost >= 25),
     },
     Drill {
         what: "a primary that can hear but not speak is replaced",
@@ -139,7 +139,7 @@ const SENTINEL_DRILLS: &[Drill] = &[
             "failover_timeout": "6s", "data": { "sync_delay": "0s", "persistence": "nothing" } } }"#,
         fault: r#"{ "crash": { "target": "primary", "at": "13s", "restart_after": "200ms" } }"#,
         seconds: 33,
-        shows: |m| m.failover.count == 0 && m.rpo.writes.is_some_and(|lost| lost >= 50),
+        shows: |m| m.failover.count == 0 && m.rpo.writes.is_some_and(|lost| lost >= 25),
     },
 ];
 

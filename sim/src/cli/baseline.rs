@@ -5,13 +5,18 @@ use super::select::present_name;
 use crate::campaign::{Job, Runs};
 use crate::files::replace;
 use crate::scenario::decode;
-use firedrill_reports::compare::{Change, compare};
+use firedrill_reports::compare::{Change, Gate, compare_gated};
 use firedrill_reports::json::{read_lines, write_line};
 use firedrill_reports::result::{Campaign, RunLine, Verdict};
 use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+
+/// The help of `--gate`.
+pub(super) const GATE: &str = "Which differences exit with 7. `auto`: any worse figure, unless the change improves recovery time, \
+    data loss or split-brain, worsens none of the three and breaks no upper limit. `all`: any worse figure or newly failing seed. \
+    A list such as rto,rpo.writes: only these figures, and newly broken upper limits";
 
 /// The runs of a baseline, or those of a campaign's folder. One that was cut off is refused: what is missing could hide a regression.
 pub(super) fn read(path: &Path) -> Result<Vec<RunLine>, Failure> {
@@ -67,6 +72,7 @@ pub(super) fn use_present_names(stored: &mut [RunLine], others: &[RunLine]) {
 /// With a baseline: what changed, and a verdict of its own.
 pub(super) fn compare_with(
     baseline: Option<Vec<RunLine>>,
+    gate: &Gate,
     jobs: &[Job],
     runs: &mut Runs,
     new: &Range<u64>,
@@ -80,11 +86,11 @@ pub(super) fn compare_with(
         }
     }
     use_present_names(&mut baseline, &lines);
-    let comparison = compare(&baseline, &lines);
+    let comparison = compare_gated(&baseline, &lines, gate);
     let verdict = match comparison.verdict {
         Change::Regressed => Verdict::Regressed,
         Change::Unpaired => Verdict::Inconclusive,
-        Change::Improved | Change::WithinNoise => Verdict::Ok,
+        Change::Improved | Change::TradeOff | Change::WithinNoise => Verdict::Ok,
     };
     if verdict != Verdict::Ok && campaign.verdict().worst(verdict) == verdict {
         campaign.exit = Some(verdict.exit());
@@ -96,6 +102,7 @@ pub(super) fn compare_with(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use firedrill_reports::compare::compare;
     use firedrill_reports::result::Seed;
     use std::path::PathBuf;
 

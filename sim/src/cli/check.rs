@@ -1,6 +1,6 @@
 //! `firedrill check`: judge a recorded history.
 
-use super::{Exit, Failure};
+use super::{Exit, Failure, stdout};
 use crate::campaign::cores;
 use clap::ValueEnum;
 use firedrill_checkers::import::{self, ImportError, ImportedHistory, Model, Times};
@@ -8,6 +8,7 @@ use firedrill_checkers::linear::columns::Columns;
 use firedrill_checkers::linear::{self, Overall, Source};
 use firedrill_checkers::transactions::Report as Transactions;
 use firedrill_reports::result::StoredRun;
+use firedrill_reports::text::{Style, harmless};
 use firedrill_reports::text::{escape, shell_word};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -200,8 +201,8 @@ fn judge_transactions(args: &Args, history: &ImportedHistory) -> Result<Overall,
     }
     let assumptions = assumptions(args, history, by_time.is_some());
     match args.format {
-        Format::Human => print!("{}", report.to_human()),
-        Format::Json => println!("{}", with_more(&report.to_json(), None, &assumptions)),
+        Format::Human => print!("{}", harmless(&report.to_human(), Style::Plain)),
+        Format::Json => stdout::data(&(with_more(&report.to_json(), None, &assumptions) + "\n")),
         Format::Html => print!("{}", with_notes(&report.to_html(&args.name()), &assumptions)),
     }
     show_assumptions(args, &assumptions);
@@ -227,7 +228,7 @@ fn judge_keys(args: &Args, history: &ImportedHistory) -> Overall {
     let assumptions = assumptions(args, history, by_time.is_some());
     match args.format {
         Format::Human => {
-            print!("{}", report.to_human());
+            print!("{}", harmless(&report.to_human(), Style::Plain));
             if let Some(levels) = &levels {
                 println!("\n{}", levels.words());
             } else if report.verdict == Overall::Holds {
@@ -237,9 +238,9 @@ fn judge_keys(args: &Args, history: &ImportedHistory) -> Overall {
                 }
             }
         }
-        Format::Json => {
-            println!("{}", with_more(&report.to_json(), level(&report, levels.as_ref()), &assumptions))
-        }
+        Format::Json => stdout::data(
+            &(with_more(&report.to_json(), level(&report, levels.as_ref()), &assumptions) + "\n"),
+        ),
         Format::Html => {
             let page = linear::picture::html(&report, &args.name(), &[], levels.as_ref());
             print!("{}", with_notes(&page, &assumptions));
@@ -264,7 +265,7 @@ fn undecided(args: &Args, property: &str, verdicts: [Overall; 2], json: &str, ht
     );
     match args.format {
         Format::Human => println!("unknown: {why}"),
-        Format::Json => println!("{}", with_more(json, None, &[why])),
+        Format::Json => stdout::data(&(with_more(json, None, &[why]) + "\n")),
         Format::Html => print!("{}", with_notes(html, &[why])),
     }
     Overall::Unknown
@@ -359,8 +360,8 @@ fn judge_kept(args: &Args, run: &StoredRun) -> Result<Exit, Failure> {
     something(args, columns.says_something())?;
     let report = linear::check_columns(&columns, &run.records, &args.search());
     match args.format {
-        Format::Human => print!("{}", report.to_human()),
-        Format::Json => println!("{}", report.to_json()),
+        Format::Human => print!("{}", harmless(&report.to_human(), Style::Plain)),
+        Format::Json => stdout::data(&(report.to_json() + "\n")),
         Format::Html => print!("{}", report.to_html(&format!("seed {}", run.seed))),
     }
     Ok(exit_of(report.verdict))

@@ -1,5 +1,6 @@
 //! `firedrill compare`: is B better than A?
 
+mod proof;
 mod settings;
 mod sides;
 
@@ -7,11 +8,11 @@ use self::sides::{Side, campaign_of, lines_of_both};
 use super::progress::ProgressBar;
 use super::seeds::SeedArgs;
 use super::sweep::{Format, default_seeds};
-use super::{Cli, Exit, Failure, baseline, explored, select, signals, terminal, write};
+use super::{Cli, Exit, Failure, baseline, explored, outputs, select, signals, stdout, terminal};
 use crate::campaign::{ENGINE, cores};
 use crate::explore::{cut_short, find, set_text};
 use crate::scenario::{Loaded, Seeds};
-use firedrill_reports::compare::{PartsAt, Sides, compare, figure, page, parts_at};
+use firedrill_reports::compare::{Gate, PartsAt, Sides, compare_gated, figure, page, parts_at};
 use firedrill_reports::result::{RunLine, Seed};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -32,6 +33,8 @@ pub(super) struct Args {
     b: Vec<String>,
     #[command(flatten)]
     seeds: SeedArgs,
+    #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE)]
+    gate: Gate,
     /// Number of threads. Default: one a core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -48,21 +51,26 @@ const EXAMPLES: &str = "Examples:
   firedrill compare sentinel/primary-crash mine/primary-crash.json
   firedrill compare last-week/ today/                        folders that `run --out` made
   firedrill compare ./firedrill-old ./firedrill-new sentinel
-Exit code 7 if B is worse in anything, 6 if no seed was run on both sides, else 0.";
+Exit codes: 0 B is better, equal or a trade-off; 7 B is worse (see --gate); 6 inconclusive, as with a fault without effect or no
+  common seed; 1, 3 or 4, as from `run`, if neither A nor B meets an upper limit of the scenarios that were run.";
 
 pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let (a, b) = sides(cli, args)?;
-    args.out.iter().try_for_each(|folder| explored::must_be_writable(folder))?;
+    if let Some(folder) = &args.out {
+        explored::must_be_writable(folder)?;
+        stdout::outlive_the_reader();
+    }
     let asked = signals::listen();
     let threads = args.jobs.unwrap_or_else(cores);
     let mut bar = ProgressBar::new((a.runs() + b.runs()) as f64);
     let mut tell = |text: &str| bar.advance(1.0, || text.to_owned());
     let (mut a_lines, mut b_lines) = lines_of_both(&a, &b, threads, &asked.to_end, &mut tell)?;
     drop(bar);
+    let proof = proof::Proof::of((&a, &a_lines), (&b, &b_lines));
     baseline::use_present_names(&mut a_lines, &b_lines);
     baseline::use_present_names(&mut b_lines, &a_lines);
     same_name(&mut a_lines, &mut b_lines);
-    let comparison = compare(&a_lines, &b_lines);
+    let comparison = compare_gated(&a_lines, &b_lines, &args.gate);
     if comparison.scenarios.iter().all(|scenario| scenario.pairs == 0)
         && let Some(exit) = asked.exit()
     {
@@ -74,37 +82,30 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     let mut sides = Sides::of((a.label(), b.label()), &comparison, &a_lines, &b_lines);
     sides.partial = asked.exit().is_some();
+    let verdict = proof.conclude(&mut sides, &comparison, &args.gate);
     sides.settings = settings::differences(&a.settings(), &b.settings());
     if !sides.partial {
         sides.parts_at = parting(&a, &b, &a_lines, &b_lines);
     }
     match args.format {
         Format::Human => print!("{}", sides.text(terminal::width(), terminal::style())),
-        Format::Json => println!("{}", to_json(&sides)?),
+        Format::Json => stdout::data(&to_json(&sides)?),
     }
     if let Some(folder) = &args.out {
         keep(folder, args, &sides)?;
     }
-    let verdict = match sides.verdict {
-        _ if sides.pairs == 0 => Exit::Verdict(6),
-        "worse" => Exit::Verdict(7),
-        _ => Exit::Holds,
-    };
     Ok(asked.exit().unwrap_or(verdict))
 }
 
 fn to_json(sides: &Sides) -> Result<String, Failure> {
-    serde_json::to_string_pretty(sides).map_err(|error| Failure::Io(error.into()))
+    serde_json::to_string_pretty(sides).map(|text| text + "\n").map_err(|error| Failure::Io(error.into()))
 }
 
 fn keep(folder: &Path, args: &Args, sides: &Sides) -> Result<(), Failure> {
-    let unwritable = |source| Failure::Unwritable { path: folder.to_owned(), source };
-    std::fs::create_dir_all(folder).map_err(unwritable)?;
-    write(&folder.join("compare.json"), (to_json(sides)? + "\n").as_bytes())?;
-    let path = folder.join("compare.html");
-    write(&path, page(sides, &[format!("Build {ENGINE}")]).as_bytes())?;
+    let page = page(sides, &[format!("Build {ENGINE}")]);
+    outputs::write_result(folder, &[("compare.json", &to_json(sides)?), ("compare.html", &page)])?;
     if args.format == Format::Human {
-        println!("page  {}", path.display());
+        println!("page  {}", folder.join("compare.html").display());
     }
     Ok(())
 }
@@ -118,7 +119,6 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side), Failure> {
     let chosen = if chosen.list(0)? == seeds { chosen } else { Seeds::of(&seeds) };
     if !args.a.is_empty() || !args.b.is_empty() {
         let loaded = select::scenarios(cli, &args.names)?;
-        select::warn_if_incomplete(&loaded);
         let side = |set: &[String]| -> Result<Side, Failure> {
             let changed: Result<Vec<Loaded>, Failure> = loaded.iter().map(|one| with(one, set)).collect();
             let label = if set.is_empty() { "as the scenario has it".to_owned() } else { set.join(" ") };
@@ -139,7 +139,6 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side), Failure> {
             return Side::program(path, rest, &chosen, cli);
         }
         let loaded = select::scenarios(cli, std::slice::from_ref(name))?;
-        select::warn_if_incomplete(&loaded);
         Side::scenarios(name.clone(), loaded, &seeds)
     };
     let (a, b) = (side(a)?, side(b)?);
@@ -153,6 +152,7 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side), Failure> {
 /// A scenario with other values.
 fn with(loaded: &Loaded, set: &[String]) -> Result<Loaded, Failure> {
     let (before, mut loaded) = (loaded.scenario.clone(), loaded.clone());
+    let mut paths: BTreeMap<String, &str> = BTreeMap::new();
     for text in set.iter().flat_map(|text| text.split_whitespace()) {
         let Some((name, value)) = text.split_once('=') else {
             return Err(Failure::Usage(format!(
@@ -160,6 +160,11 @@ fn with(loaded: &Loaded, set: &[String]) -> Result<Loaded, Failure> {
             )));
         };
         let field = find(&loaded.scenario, name).map_err(|error| Failure::Usage(error.to_string()))?;
+        if let Some(first) = paths.insert(field.path.clone(), text) {
+            return Err(Failure::Usage(format!(
+                "`{first}` and `{text}` set the same value: leave one of them out"
+            )));
+        }
         loaded.scenario = set_text(&loaded.scenario, &field.path, value)?.scenario;
     }
     match cut_short(&before, &loaded.scenario) {

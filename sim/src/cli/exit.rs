@@ -39,6 +39,14 @@ impl Exit {
         }
     }
 
+    /// How a verdict ends the program.
+    pub(super) fn of_verdict(verdict: firedrill_reports::result::Verdict) -> Exit {
+        match verdict.exit() {
+            0 => Exit::Holds,
+            code => Exit::Verdict(code),
+        }
+    }
+
     pub fn code(self) -> u8 {
         match self {
             Exit::Holds => 0,

@@ -126,7 +126,7 @@ pub(super) fn failing(
             return Err(Failure::Usage(why));
         }
         let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let failing = first_failing(lab, capsule.loaded(path)?, &[capsule.seed.0])?;
+        let failing = first_failing(lab, capsule.loaded(path)?, &[capsule.seed.0], None)?;
         return Ok(Failing { stem, replay: format!("firedrill replay {}", shell_word(name)), ..failing });
     }
     let mut loaded = select::scenarios(cli, &[name.to_owned()])?;
@@ -138,13 +138,20 @@ pub(super) fn failing(
         (Some(seed), _) => vec![seed],
         (None, seeds) => seeds.unwrap_or(&loaded.scenario.seeds).list(select::entropy())?,
     };
-    let failing = first_failing(lab, loaded, &seeds)?;
+    let failing = first_failing(lab, loaded, &seeds, Some(name))?;
     let replay = format!("firedrill replay {} --seed {}", shell_word(name), failing.seed);
     Ok(Failing { replay, ..failing })
 }
 
-fn first_failing(lab: &Lab<'_>, loaded: Loaded, seeds: &[u64]) -> Result<Failing, Failure> {
+/// The first of these seeds that fails. `name` is the scenario as the user named it; a capsule has none that `run` would find.
+fn first_failing(
+    lab: &Lab<'_>,
+    loaded: Loaded,
+    seeds: &[u64],
+    name: Option<&str>,
+) -> Result<Failing, Failure> {
     some_seeds(seeds)?;
+    select::warn_if_shortened(std::slice::from_ref(&loaded));
     let scenario = &loaded.scenario;
     Backend::Kernel.supports(scenario).map_err(Failure::Usage)?;
     for some in seeds.chunks(lab.threads.max(1)) {
@@ -163,7 +170,11 @@ fn first_failing(lab: &Lab<'_>, loaded: Loaded, seeds: &[u64]) -> Result<Failing
         [seed] => format!("seed {seed} breaks no expectation"),
         _ => format!("none of {} seeds breaks an expectation", seeds.len()),
     };
-    let help =
-        format!("`firedrill run {} --seeds 1..1000` looks for a seed that does", shell_word(&scenario.name));
+    let help = match name {
+        Some(name) => {
+            format!("`firedrill run {} --seeds 1..1000` looks for a seed that does", shell_word(name))
+        }
+        None => "give the capsule of a run that fails, or a scenario".to_owned(),
+    };
     Err(Failure::Usage(format!("{}: {which}\n  help: {help}", scenario.name)))
 }

@@ -2,9 +2,10 @@
 
 use super::explored::{self, Form};
 use super::progress::ProgressBar;
-use super::{Cli, Exit, Failure, select, signals, terminal, write};
+use super::{Cli, Exit, Failure, outputs, select, signals, stdout, terminal};
 use crate::backends::Backend;
 use crate::campaign::cores;
+use crate::explore::changes::{Stated, changes, fault_in_words};
 use crate::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
 use crate::explore::{Lab, Promise, terse_faults};
 use crate::run::Detail;
@@ -12,7 +13,6 @@ use crate::scenario::{Loaded, Scenario, Seeds, Span};
 use firedrill_reports::hunt as report;
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::shell_word;
-use serde_json::Value;
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::Instant;
@@ -61,7 +61,7 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     explored::some_seeds(&seeds)?;
     let can_run = |loaded: &Loaded| Backend::Kernel.supports(&loaded.scenario).map_err(Failure::Usage);
     loaded.iter().try_for_each(can_run)?;
-    select::warn_if_incomplete(&loaded);
+    let is_unproven = select::warn_if_incomplete(&loaded) | select::warn_if_shortened(&loaded);
     let scenarios: Vec<(Scenario, Vec<u64>)> =
         loaded.iter().map(|loaded| (loaded.scenario.clone(), seeds.clone())).collect();
     explored::must_be_writable(&args.out)?;
@@ -96,12 +96,12 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
             }
         };
     };
-    let bands = hunt.bands(&lab, found);
+    let bands = hunt.bands_with_scenarios(&lab, found);
     let found = &worst[0];
     let original = &loaded[found.from].scenario;
     // Runs without recovery go on for twice the time of their scenario.
     let never_ms = loaded.iter().map(|loaded| ms(loaded.scenario.duration) * 2.0).fold(0.0, f64::max);
-    let kept = Kept { args, hunt: &hunt, original, found, others: unlike(&worst), never_ms };
+    let kept = Kept { args, hunt: &hunt, original, found, others: unlike(&worst), never_ms, is_unproven };
     let (report, exit) = kept.write(&lab, &bands)?;
     drop(bar);
     match args.format {
@@ -110,7 +110,7 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
             let capsule = shell_word(&report.worst.capsule);
             println!("\nsee it        firedrill replay {capsule}\nmake it small firedrill shrink {capsule}");
         }
-        Form::Json => print!("{}", report.to_json()),
+        Form::Json => stdout::data(&report.to_json()),
     }
     Ok(asked.exit().unwrap_or(exit))
 }
@@ -124,22 +124,25 @@ struct Kept<'a> {
     others: Vec<&'a Found>,
     /// Stands for a recovery that never came.
     never_ms: f64,
+    /// Some scenario cannot pass, whatever its runs show.
+    is_unproven: bool,
 }
 
 impl Kept<'_> {
     /// Write capsule and page; how the program ends by what the run broke of the original's promises.
-    fn write(&self, lab: &Lab<'_>, bands: &[Band]) -> Result<(report::Hunt, Exit), Failure> {
-        let Kept { args, hunt, original, found, others, never_ms } = self;
+    fn write(&self, lab: &Lab<'_>, bands: &[(Band, Scenario)]) -> Result<(report::Hunt, Exit), Failure> {
+        let Kept { args, hunt, original, found, others, never_ms, is_unproven } = self;
         let shown = |value: f64| if value >= NEVER_MS { *never_ms } else { value };
         let run = crate::run::run(&found.scenario, found.seed, &Detail::default());
         let measurement = crate::run::measure(original, &run.records);
         let broken =
             Promise::broken(&Scenario { caught_by: Vec::new(), ..(*original).clone() }, &measurement);
-        let holds = if original.not_simulated.is_empty() { Exit::Holds } else { Exit::Verdict(6) };
+        let is_cut_short = !measurement.shortened.is_empty() && !original.allows_shortened_faults();
+        measurement.shortened.iter().for_each(|how| eprintln!("warning: in the worst run, {how}"));
+        let holds = if *is_unproven || is_cut_short { Exit::Verdict(6) } else { Exit::Holds };
         let exit = broken.first().map_or(holds, |promise| Exit::Verdict(promise.class().code()));
         let replayed = explored::replayed(&kept(found, original, &measurement, args.worst), found.seed);
         let capsule = args.out.join("worst.capsule");
-        write(&capsule, replayed.capsule.as_bytes())?;
         let before = hunt.made(lab, &Found { scenario: (*original).clone(), ..(*found).clone() });
         let faults = &replayed.records.journal.faults;
         let fault = |fault: &firedrill_checkers::record::FaultRecord| {
@@ -149,6 +152,7 @@ impl Kept<'_> {
                 lasted.map_or(String::new(), |ms| format!(", for {}", firedrill_reports::text::ms(ms)));
             format!("{} at {:.3} s{lasted}", fault.label, fault.began.at.as_ms() / 1_000.0)
         };
+        let with_its_load = Scenario { workload: found.scenario.workload.clone(), ..(*original).clone() };
         let report = report::Hunt {
             runs: lab.runs(),
             looked_for: match args.worst {
@@ -164,14 +168,16 @@ impl Kept<'_> {
                 before: before.map(|run| shown(run.value)),
                 capsule: capsule.display().to_string(),
                 faults: faults.iter().map(fault).collect(),
-                load: load_changes(original, &found.scenario),
+                load: changes(original, &with_its_load, None, Stated::Nothing),
+                changes: changes(original, &found.scenario, None, Stated::Nothing),
             },
-            bands: bands.iter().map(|one| band(one, shown)).collect(),
+            bands: bands.iter().map(|(one, tried_in)| band(one, original, tried_in, shown)).collect(),
             others: others.iter().map(|one| other(one, shown)).collect(),
             partial: lab.is_interrupted(),
             never_ms: *never_ms,
         };
-        write(&args.out.join("worst.html"), report.to_html().as_bytes())?;
+        let files = [("worst.capsule", replayed.capsule.as_str()), ("worst.html", &report.to_html())];
+        outputs::write_result(&args.out, &files)?;
         Ok((report, exit))
     }
 }
@@ -182,21 +188,11 @@ fn ms(span: Span) -> f64 {
 
 /// A run that is nearly as bad.
 fn other(found: &Found, shown: impl Fn(f64) -> f64) -> report::Other {
-    let faults = terse_faults(&found.scenario).iter().map(in_words).collect();
+    let faults = terse_faults(&found.scenario).iter().map(fault_in_words).collect();
     report::Other { value: shown(found.value), seed: Seed(found.seed), faults }
 }
 
-/// `cut (target primary, at 20s, for 6s)`, from a fault as a scenario file has it.
-fn in_words(fault: &Value) -> String {
-    let one = |(kind, fields): (&String, &Value)| {
-        let fields = fields.as_object().into_iter().flatten();
-        let fields: Vec<String> = fields.map(|(name, value)| format!("{name} {}", plain(value))).collect();
-        format!("{kind} ({})", fields.join(", "))
-    };
-    fault.as_object().into_iter().flatten().map(one).collect::<Vec<_>>().join(", ")
-}
-
-fn band(band: &Band, shown: impl Fn(f64) -> f64) -> report::Band {
+fn band(band: &Band, original: &Scenario, tried_in: &Scenario, shown: impl Fn(f64) -> f64) -> report::Band {
     let tried = band.tried.iter().map(|tried| report::Tried {
         ms: ms(tried.length),
         low: shown(tried.low),
@@ -209,37 +205,6 @@ fn band(band: &Band, shown: impl Fn(f64) -> f64) -> report::Band {
         to: report::length(ms(band.to)),
         value: shown(band.value),
         tried: tried.collect(),
-    }
-}
-
-/// The values of the load that the worst run has and the original has not.
-fn load_changes(original: &Scenario, worst: &Scenario) -> Vec<String> {
-    let kind = original.workload.kind();
-    let load = |scenario: &Scenario| scenario.to_value()["workload"][kind].clone();
-    let (before, after) = (load(original), load(worst));
-    let fields = after.as_object().into_iter().flatten();
-    let changed = fields.filter(|(name, value)| before[name.as_str()] != **value);
-    changed
-        .map(|(name, value)| format!("{name} {} instead of {}", plain(value), plain(&before[name.as_str()])))
-        .collect()
-}
-
-/// A value without quotes, and a share in percent.
-fn plain(value: &Value) -> String {
-    let Some(text) = value.as_str() else { return value.to_string() };
-    let millionths = text.strip_suffix("ppm").and_then(|number| number.parse::<f64>().ok());
-    millionths.map_or_else(|| text.to_owned(), |millionths| format!("{}%", millionths / 10_000.0))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::in_words;
-    use serde_json::json;
-
-    #[test]
-    fn a_fault_is_told_without_the_signs_of_json() {
-        let fault = json!({"cut": {"at": "20s", "for": "6s", "with_clients": 1}});
-        assert_eq!(in_words(&fault), "cut (at 20s, for 6s, with_clients 1)");
-        assert_eq!(in_words(&json!({"slow": {"loss": "155000ppm"}})), "slow (loss 15.5%)");
+        changes: changes(original, tried_in, None, Stated::LengthOf(band.fault)),
     }
 }

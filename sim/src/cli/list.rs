@@ -74,11 +74,14 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     });
     let listing = Listing { scenarios: scenarios.collect() };
     if args.plain {
-        listing.scenarios.iter().for_each(|entry| println!("{:<44} {}", entry.name, entry.story));
+        listing
+            .scenarios
+            .iter()
+            .for_each(|entry| println!("{:<44} {}", printable(&entry.name), printable(&entry.story)));
     } else if args.names_only {
-        listing.scenarios.iter().for_each(|entry| println!("{}", entry.name));
+        listing.scenarios.iter().for_each(|entry| println!("{}", printable(&entry.name)));
     } else if args.json || !std::io::stdout().is_terminal() {
-        println!("{}", serde_json::to_string_pretty(&listing).expect("a listing is JSON"));
+        super::stdout::data(&(serde_json::to_string_pretty(&listing).expect("a listing is JSON") + "\n"));
     } else {
         print!("{}", table(&listing.scenarios, terminal::width()));
     }

@@ -1,7 +1,8 @@
 //! What `-v` prints on stderr, with the run, the simulated time and the node: `-v` role changes and faults, `-vv` the nodes' own
 //! notes, `-vvv` every message.
 
-use std::fmt;
+use firedrill_reports::text::{Style, harmless, printable};
+use std::fmt::{self, Write as _};
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
@@ -35,21 +36,22 @@ where
     N: for<'a> FormatFields<'a> + 'static,
 {
     fn format_event(&self, at: &FmtContext<'_, S, N>, mut out: Writer<'_>, event: &Event<'_>) -> fmt::Result {
+        let mut text = String::new();
         for span in at.event_scope().into_iter().flat_map(|scope| scope.from_root()) {
             let extensions = span.extensions();
             if let Some(fields) = extensions.get::<FormattedFields<N>>() {
-                write!(out, "{}{{{fields}}} ", span.name())?;
+                write!(text, "{}{{{fields}}} ", span.name())?;
             }
         }
         let mut line = Line::default();
         event.record(&mut line);
         if let Some(micros) = line.micros {
-            write!(out, "{:>11.6}s ", micros as f64 / 1e6)?;
+            write!(text, "{:>11.6}s ", micros as f64 / 1e6)?;
         }
         if let Some(node) = &line.node {
-            write!(out, "{node:<12} ")?;
+            write!(text, "{node:<12} ")?;
         }
-        writeln!(out, "{}", firedrill_reports::text::printable(&line.text))
+        writeln!(out, "{}", harmless(&printable(&(text + &line.text)), Style::Plain))
     }
 }
 

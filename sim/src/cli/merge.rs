@@ -1,10 +1,12 @@
 //! `firedrill merge`: the parts of a campaign that several machines ran, as the folder of one.
 
 use super::conclude::{Outputs, conclude, judged};
+use super::outputs::{Kind, must_be_free};
 use super::report::planned_jobs;
 use super::run::{self, Format};
-use super::{Exit, Failure, baseline};
+use super::{Exit, Failure, baseline, stdout};
 use crate::campaign::{ENGINE, Keep, Plan, Runs, cores, open_runs, read_plan, unfinished};
+use firedrill_reports::compare::Gate;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -30,6 +32,8 @@ pub(super) struct Args {
     /// Compare with these stored runs, or a folder that --out made, seed by seed. Exit 7 if worse by more than noise.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
+    #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]
+    gate: Gate,
     /// Store the runs as a baseline.
     #[arg(long, value_name = "FILE")]
     save_baseline: Option<PathBuf>,
@@ -50,6 +54,10 @@ struct Stored {
 }
 
 pub(super) fn main(args: &Args) -> Result<Exit, Failure> {
+    if let Some(path) = &args.save_baseline {
+        must_be_free("--save-baseline", path, Kind::Baseline)?;
+        stdout::outlive_the_reader();
+    }
     let stored = args.parts.iter().map(|folder| {
         if args.out.exists() && same_folder(folder, &args.out) {
             let what = format!("{} is one of the parts: name another folder with --out", folder.display());
@@ -67,7 +75,7 @@ pub(super) fn main(args: &Args) -> Result<Exit, Failure> {
     store.replace_earlier()?;
     drop(runs);
     let mut campaign = judged(&jobs, &mut all, Some(&store))?;
-    baseline::compare_with(earlier, &jobs, &mut all, &(0..0), &mut campaign)?;
+    baseline::compare_with(earlier, &args.gate, &jobs, &mut all, &(0..0), &mut campaign)?;
     let outputs = Outputs {
         format: args.format,
         full: args.full,
@@ -76,11 +84,11 @@ pub(super) fn main(args: &Args) -> Result<Exit, Failure> {
         parts: &args.parts,
         resume: "",
     };
-    conclude(&outputs, &jobs, &mut all, &campaign, Some(&store))?;
+    let concluded = conclude(&outputs, &jobs, &mut all, &campaign, Some(&store));
     if let Some(path) = &args.save_baseline {
         baseline::save(path, jobs.len(), &mut all, &(0..0), 0)?;
     }
-    Ok(Exit::of(&campaign))
+    concluded.map(|()| Exit::of(&campaign))
 }
 
 fn same_folder(a: &Path, b: &Path) -> bool {
@@ -150,7 +158,8 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
             )));
         }
         let jobs = planned_jobs(plan)?;
-        let runs = open_runs(folder, &jobs)?;
+        let mut runs = open_runs(folder, &jobs)?;
+        run::must_be_own(folder, &jobs, &mut runs)?;
         let lacks = runs.missing(&jobs).len();
         if let Some(part) = plan.part.filter(|_| lacks > 0) {
             missing.push(format!("{lacks} runs of {part} in {}", folder.display()));

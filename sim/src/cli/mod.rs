@@ -1,5 +1,8 @@
 //! The `firedrill` program: one file a command.
 
+#[macro_use]
+mod stdout;
+
 mod across;
 mod baseline;
 mod bench;
@@ -22,6 +25,7 @@ mod merge;
 mod museum;
 mod new;
 mod node;
+mod outputs;
 mod page;
 mod progress;
 mod real;
@@ -149,7 +153,11 @@ pub fn main() -> std::process::ExitCode {
     let cli = Cli::parse();
     log::begin(cli.verbose);
     end_where_output_ends();
-    std::process::ExitCode::from(exit_of(|| execute(&cli)).code())
+    let work = || {
+        let exit = execute(&cli)?;
+        stdout::postponed_error().map_or(Ok(exit), |error| Err(Failure::Io(error)))
+    };
+    std::process::ExitCode::from(exit_of(work).code())
 }
 
 /// How the work ended, and a word on why. A panic, whose message the hook has printed, is a bug of ours.

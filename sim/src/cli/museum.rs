@@ -7,6 +7,7 @@ use crate::campaign::{Job, cores, line_of, spread};
 use crate::scenario::{Loaded, load_text};
 use firedrill_checkers::expect::{self, Verdict};
 use firedrill_checkers::measure::Measurement;
+use firedrill_reports::text::printable;
 use std::sync::Mutex;
 
 /// Arguments of `museum`.
@@ -30,6 +31,7 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if entries.is_empty() {
         return Err(Failure::Nothing("the known bugs".to_owned()));
     }
+    select::warn_if_shortened(&entries);
     let bar = Mutex::new((0, ProgressBar::new(entries.len() as f64)));
     let shown: Vec<Shown> = spread(&entries, cores(), |entry| {
         let shown = show(entry);
@@ -46,7 +48,7 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
             (None, Some(_)) => "caught, and gone with its fix",
             (None, None) => "caught (no fix exists)",
         };
-        println!("{:<56} {word}", entry.name);
+        println!("{:<56} {word}", printable(&entry.name));
         if !entry.affects.is_empty() {
             println!("    affects {}", entry.affects);
         }
@@ -120,6 +122,9 @@ fn runs_of(loaded: &Loaded) -> Result<Vec<Measurement>, String> {
     let lines: Vec<_> = job.seeds.iter().map(|seed| line_of(&job, *seed)).collect();
     if let Some(inert) = lines.iter().find(|line| line.inert) {
         return Err(format!("with seed {} a fault had no effect", inert.seed));
+    }
+    if let Some(short) = lines.iter().find(|line| line.cut_short) {
+        return Err(format!("with seed {}, {}", short.seed, short.measurement.shortened.join("; ")));
     }
     Ok(lines.into_iter().map(|line| line.measurement).collect())
 }

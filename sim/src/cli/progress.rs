@@ -46,7 +46,8 @@ impl ProgressBar {
             return;
         }
         self.shown += since;
-        let line = look(self.done, self.total, self.began.elapsed(), &text());
+        let line =
+            look(self.done, self.total, self.began.elapsed(), &firedrill_reports::text::printable(&text()));
         if self.terminal {
             let line: String = line.chars().take(terminal::width_of_stderr() - 1).collect();
             eprint!("\r\x1b[K{line}");
@@ -58,7 +59,8 @@ impl ProgressBar {
     /// A line that stays above the bar, such as a failure. Only on a terminal: the report that follows holds it too.
     pub(super) fn keep(&self, line: &str) {
         if self.terminal {
-            eprintln!("\r\x1b[K{line}");
+            eprint!("\r\x1b[K");
+            eprintln!("{line}");
         }
     }
 }

@@ -1,7 +1,8 @@
 //! `firedrill replay`: one run again, and its story.
 
+use super::outputs::{Kind, must_be_free};
 use super::real::RealServers;
-use super::{Cli, Exit, Failure, select, write};
+use super::{Cli, Exit, Failure, select, stdout, write};
 use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
 use crate::run::{Detail, measure};
@@ -17,7 +18,7 @@ use firedrill_reports::lanes::{Lane, lanes, role_word};
 use firedrill_reports::result::{
     Campaign, ExpectationResult, Judgement, RunLine, ScenarioResult, ScenarioSummary, Seed, StoredRun,
 };
-use firedrill_reports::text::{self, shell_word};
+use firedrill_reports::text::{self, printable, shell_word};
 use std::path::{Path, PathBuf};
 
 /// Arguments of `replay`.
@@ -54,6 +55,19 @@ pub(super) struct Args {
 }
 
 pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    let outputs = [
+        ("--capsule", &args.capsule, Kind::Capsule),
+        ("--records", &args.records, Kind::Records),
+        ("--trace", &args.trace, Kind::Trace),
+        ("--page", &args.page, Kind::Page),
+        ("--explain", &args.explain, Kind::Page),
+    ];
+    for (flag, path, kind) in outputs {
+        if let Some(path) = path {
+            must_be_free(flag, path, kind)?;
+            stdout::outlive_the_reader();
+        }
+    }
     let path = Path::new(&args.name);
     if crate::campaign::holds_records(path) {
         let help = format!(
@@ -108,8 +122,8 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Retold, Failure>
     let outcome = job.backend.run(scenario, seed, &detail);
     let measurement = measure(scenario, &outcome.records);
     let line = line_from(job, seed, &outcome, measurement.clone());
-    println!("{}  seed {seed}  trace {}  build {ENGINE}", scenario.name, outcome.trace.hex());
-    println!("{}", scenario.story);
+    println!("{}  seed {seed}  trace {}  build {ENGINE}", printable(&scenario.name), outcome.trace.hex());
+    println!("{}", scenario.story.lines().map(printable).collect::<Vec<_>>().join("\n"));
     let violations = violations(scenario, &outcome.records, &measurement);
     let story = firedrill_reports::story::story(&outcome.records, Some(&measurement), &violations, args.all);
     print!("{}", story.to_text());
@@ -121,6 +135,9 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Retold, Failure>
             expectation.expect,
             about.map_or_else(String::new, |what| format!(": {what}"))
         );
+    }
+    if line.cut_short {
+        println!("INCONCLUSIVE  {}", measurement.shortened.join("; "));
     }
     for rule in measurement.backup.iter().flat_map(|backups| &backups.broken) {
         println!("broken rule of backups: {rule}");
@@ -205,10 +222,9 @@ fn write_records(args: &Args, job: &Job, line: &RunLine, stored: StoredRun) -> R
         let broken = line.expectations.iter().filter(|one| one.verdict == Judgement::Broken);
         let broken: Vec<String> = broken.map(|one| unmet(&one.expect, &stored.measurement)).collect();
         let scenario = &job.loaded.scenario;
-        write(
-            path,
-            firedrill_reports::watch::page(&scenario.name, &scenario.story, &stored, &broken).as_bytes(),
-        )?;
+        let (name, story) = (&scenario.name, &scenario.story);
+        let page = firedrill_reports::watch::page_expecting(name, story, &stored, &broken, &scenario.expect);
+        write(path, page.as_bytes())?;
         println!("page to watch: {}", path.display());
     }
     if let Some(path) = &args.records {
@@ -248,7 +264,7 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
     let result = crate::campaign::judge(job, vec![line.clone()]);
     let broken = |code: u8| if code == 0 { Exit::Holds } else { Exit::Verdict(code) };
     // A single run is no statistics: only what it broke by itself counts.
-    if line.failed() { broken(result.summary.exit) } else { Exit::Holds }
+    if line.failed() { broken(result.summary.exit) } else { broken(if line.cut_short { 6 } else { 0 }) }
 }
 
 /// Replay a capsule: the same engine must meet the same digest; another one judges by the violation.

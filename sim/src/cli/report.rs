@@ -69,6 +69,7 @@ impl Form {
 }
 
 pub(super) fn main(args: &Args) -> Result<Exit, Failure> {
+    args.output.iter().try_for_each(|path| super::outputs::must_not_be_an_input("--output", path))?;
     let folder = if args.path.is_dir() { args.path.clone() } else { folder_of(&args.path)? };
     let Stored { jobs, mut runs, mut campaign } = stored_campaign(&folder)?;
     if let Some(later) = unfinished(&folder) {

@@ -3,10 +3,11 @@
 use super::budget::Budget;
 use super::conclude::{Outputs, conclude, judged};
 use super::known::Known;
+use super::outputs::{Kind, must_be_free};
 use super::progress::ProgressBar;
 use super::real::RealServers;
 use super::seeds::SeedArgs;
-use super::{Cli, Exit, Failure, across, baseline, select, signals, terminal};
+use super::{Cli, Exit, Failure, across, baseline, select, signals, stdout, terminal};
 use crate::backends::Backend;
 use crate::campaign::{
     Interrupt, Job, Keep, MadeRuns, Part, Plan, Progress, Runs, Store, Task, cores, execute, line_of,
@@ -15,6 +16,7 @@ use crate::campaign::{
 use crate::scenario::Span;
 use clap::ValueEnum;
 use firedrill_reports::Report;
+use firedrill_reports::compare::Gate;
 use firedrill_reports::result::{Campaign, RunLine};
 use firedrill_reports::screen::Screen;
 use firedrill_reports::text::{file_stem, printable, shell_word};
@@ -58,6 +60,8 @@ pub(super) struct Args {
     /// Compare with these stored runs, or a folder that --out made, seed by seed. Exit 7 if worse by more than noise.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
+    #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]
+    gate: Gate,
     /// Store the runs of this campaign as a baseline; a campaign that was stopped replaces none.
     #[arg(long, value_name = "FILE")]
     save_baseline: Option<PathBuf>,
@@ -73,8 +77,8 @@ pub(super) struct Args {
     /// Stop at the first failure.
     #[arg(long)]
     fail_fast: bool,
-    /// Folder of capsules of earlier failures: their seeds run first, and new failures are added.
-    #[arg(long, value_name = "DIR")]
+    /// Folder of capsules of earlier failures, or one capsule: their seeds run first, and new failures are added to the folder.
+    #[arg(long, value_name = "PATH")]
     known: Option<PathBuf>,
     /// After all these seeds, run new ones until so much time has passed.
     #[arg(long, value_name = "TIME", conflicts_with_all = ["resume", "partition"])]
@@ -116,13 +120,17 @@ impl Format {
 }
 
 pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    if let Some(path) = &args.save_baseline {
+        must_be_free("--save-baseline", path, Kind::Baseline)?;
+        stdout::outlive_the_reader();
+    }
     let mut named = select::jobs(cli, &args.names, args.seeds.chosen()?.as_ref(), args.backend)?;
     for job in &mut named {
         args.real.put_into(&mut job.loaded, args.backend)?;
     }
     let mut whole = supported(named)?;
     let budget = args.r#for.map(|time| Budget::new(time, whole.len()));
-    let known = args.known.as_deref().map(Known::read).transpose()?;
+    let known = args.known.as_deref().map(|path| Known::read(path, &whole)).transpose()?;
     known.iter().for_each(|known| known.add_to(&mut whole));
     let plan = Plan::of(&whole, args.partition);
     let mut jobs = args.partition.map_or(Ok(whole.clone()), |part| part_of(part, args, &whole))?;
@@ -153,7 +161,7 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     // Seeds that no argument names are in no baseline.
     let new = budget.as_ref().map_or(0..0, |budget| budget.new.clone());
     let mut campaign = judged(&jobs, &mut runs, store.as_ref())?;
-    baseline::compare_with(earlier, &jobs, &mut runs, &new, &mut campaign)?;
+    baseline::compare_with(earlier, &args.gate, &jobs, &mut runs, &new, &mut campaign)?;
     compare_otherwise(args, &jobs, &mut runs, &mut campaign, interrupt)?;
     let stopped = asked.exit();
     campaign.partial = stopped.is_some() && (missing > 0 || args.cross_check + args.twins > 0);
@@ -163,10 +171,12 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if let Some(known) = &known {
         known.compare(&jobs, &mut campaign, &whole_runs_of(store.as_ref()))?;
     }
-    conclude(&outputs(args), &jobs, &mut runs, &campaign, store.as_ref())?;
+    // The baseline is stored even if the reader of the output has gone.
+    let concluded = conclude(&outputs(args), &jobs, &mut runs, &campaign, store.as_ref());
     if let Some(path) = &args.save_baseline {
         baseline::save(path, jobs.len(), &mut runs, &new, missing)?;
     }
+    concluded?;
     Ok(stopped.unwrap_or_else(|| Exit::of(&campaign)))
 }
 
@@ -288,12 +298,28 @@ fn part_of(part: Part, args: &Args, whole: &[Job]) -> Result<Vec<Job>, Failure> 
 
 /// The folder for results, with those it has already.
 pub(super) fn open(folder: &Path, plan: &Plan, jobs: &[Job], resume: bool) -> Result<(Store, Runs), Failure> {
-    let (store, runs) = Store::open(folder, plan, jobs, resume)?;
+    let (store, mut runs) = Store::open(folder, plan, jobs, resume)?;
+    must_be_own(store.folder(), jobs, &mut runs)?;
     if let Some(difference) = &store.replaced {
         let folder = folder.display();
         eprintln!("{folder} holds another campaign ({difference}): this one replaces it when it is complete");
     }
     Ok((store, runs))
+}
+
+/// Refuses stored runs that were made with other settings than the plan beside them has.
+pub(super) fn must_be_own(folder: &Path, jobs: &[Job], runs: &mut Runs) -> Result<(), Failure> {
+    let path = folder.join("runs.jsonl");
+    let foreign = runs.first_foreign(jobs);
+    match foreign.map_err(|error| Failure::BadInput(format!("{} is damaged: {error}", path.display())))? {
+        Some((job, seed)) => Err(Failure::BadInput(format!(
+            "{}: seed {seed} of {} was run with other settings than campaign.json has\n  help: restore the file, or run this \
+             folder again without --resume",
+            path.display(),
+            jobs[job].loaded.scenario.name
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// The jobs that their backend can run; the others are named and left out.

@@ -36,6 +36,18 @@ pub(super) fn scenarios(cli: &Cli, names: &[String]) -> Result<Vec<Loaded>, Fail
     paths(cli, names)?.iter().map(|path| Ok(load(path)?)).collect()
 }
 
+/// Warns of the faults that these scenarios cut short, and tells whether one of them does not allow that.
+pub(super) fn warn_if_shortened(scenarios: &[Loaded]) -> bool {
+    let mut is_forbidden = false;
+    for Loaded { scenario, .. } in scenarios {
+        for how in scenario.shortened_faults() {
+            eprintln!("warning: {}: {how}", firedrill_reports::text::printable(&scenario.name));
+            is_forbidden |= !scenario.allows_shortened_faults();
+        }
+    }
+    is_forbidden
+}
+
 /// Warns if these scenarios leave out something that breaks failovers, and tells whether they do.
 pub(super) fn warn_if_incomplete(scenarios: &[Loaded]) -> bool {
     let all = scenarios.iter().flat_map(|loaded| &loaded.scenario.not_simulated);

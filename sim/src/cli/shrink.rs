@@ -3,8 +3,9 @@
 use super::explored::{Failing, Form};
 use super::seeds::SeedArgs;
 use super::signals::Asked;
-use super::{Cli, Exit, Failure, explored, signals, terminal, write};
+use super::{Cli, Exit, Failure, explored, outputs, signals, stdout, terminal};
 use crate::campaign::{cores, violations};
+use crate::explore::changes::{Stated, changes};
 use crate::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
 use crate::explore::{Lab, Promise, terse};
 use crate::scenario::Scenario;
@@ -66,7 +67,7 @@ fn search(cli: &Cli, args: &Args, asked: &Asked) -> Result<Exit, Failure> {
             println!("\nrun it again  firedrill run {}", shell_word(&report.file));
             println!("see it        firedrill replay {}", shell_word(&report.capsule));
         }
-        Form::Json => print!("{}", report.to_json()),
+        Form::Json => stdout::data(&report.to_json()),
     }
     Ok(asked.exit().unwrap_or_else(|| Exit::Verdict(promise.class().code())))
 }
@@ -84,10 +85,7 @@ impl Files<'_> {
         let scenario = file_of(smallest, &loaded.scenario.name, *seed, self.promise);
         let scenario = &scenario;
         let after = explored::replayed(scenario, *seed);
-        let file = self.args.out.join(format!("{stem}.min.json"));
-        let capsule_file = self.args.out.join(format!("{stem}.min.capsule"));
-        write(&file, terse(scenario).as_bytes())?;
-        write(&capsule_file, after.capsule.as_bytes())?;
+        let [file, capsule, page] = ["json", "capsule", "html"].map(|ending| format!("{stem}.min.{ending}"));
         let violations = violations(scenario, &after.records, &after.measurement);
         let story = firedrill_reports::story::story_within(
             TIMELINE_MAX,
@@ -109,15 +107,16 @@ impl Files<'_> {
             after: size(scenario, &after.records),
             kept: labels(true),
             not_needed: labels(false),
-            capsule: capsule_file.display().to_string(),
-            file: file.display().to_string(),
+            changes: changes(&loaded.scenario, scenario, Some(&smallest.faults), Stated::Faults),
+            capsule: self.args.out.join(&capsule).display().to_string(),
+            file: self.args.out.join(&file).display().to_string(),
             timeline: story.lines.into_iter().map(moment).collect(),
             runs: lab.runs(),
             partial: lab.is_interrupted(),
             faults,
         };
-        let page = self.args.out.join(format!("{stem}.min.html"));
-        write(&page, report.to_html().as_bytes())?;
+        let (text, html) = (terse(scenario), report.to_html());
+        outputs::write_result(&self.args.out, &[(&file, &text), (&capsule, &after.capsule), (&page, &html)])?;
         Ok(report)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::progress::ProgressBar;
 use super::seeds::SeedArgs;
-use super::{Cli, Exit, Failure, explored, select, signals, terminal, write};
+use super::{Cli, Exit, Failure, explored, outputs, select, signals, stdout, terminal};
 use crate::backends::Backend;
 use crate::campaign::{ENGINE, cores};
 use crate::explore::{Call, Points, Values, race, set, tested, untested};
@@ -46,7 +46,9 @@ const EXAMPLES: &str = "Examples:
   firedrill sweep cluster/primary-killed --vary node_timeout=1s,2s,5s --target 'rto.max <= 3s'
       which of these recover within 3 s in every run
   firedrill sweep sentinel/primary-cut-off-with-a-client --vary cut.for=2s,4s,6s,10s,20s
-      which length of a network cut hurts most";
+      which length of a network cut hurts most
+Exit codes, as from `run`: 0 some values meet the target, or there is none; 3 none do (1 for a safety rule, 4 for progress);
+  6 inconclusive, as with a fault that has no effect or is cut short.";
 
 /// Forms of output of the commands that explore.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -67,11 +69,16 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         Backend::Kernel.supports(&loaded.scenario).map_err(Failure::Usage)?;
         explored::some_seeds(seeds)?;
     }
-    args.out.iter().try_for_each(|folder| explored::must_be_writable(folder))?;
+    if let Some(folder) = &args.out {
+        explored::must_be_writable(folder)?;
+        stdout::outlive_the_reader();
+    }
     select::warn_if_incomplete(&loaded);
     if !args.target.is_empty() {
         for loaded in &mut loaded {
-            loaded.scenario = set(&loaded.scenario, "expect", args.target.clone().into())?.scenario;
+            let expect =
+                args.target.iter().chain(loaded.scenario.about_shortened_faults()).cloned().collect();
+            loaded.scenario = set(&loaded.scenario, "expect", expect)?.scenario;
         }
     }
     let mut points =
@@ -95,12 +102,12 @@ pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     sweep.untested = untested(&points, &sweep, &call);
     match args.format {
         Format::Human => print!("{}", sweep.text(terminal::width(), terminal::style())),
-        Format::Json => println!("{}", to_json(&sweep)?),
+        Format::Json => stdout::data(&to_json(&sweep)?),
     }
     if let Some(folder) = &args.out {
         keep(folder, args, &call, &sweep)?;
     }
-    Ok(asked.exit().unwrap_or(Exit::Holds))
+    Ok(asked.exit().unwrap_or(Exit::of_verdict(sweep.verdict())))
 }
 
 /// Enough to see what happens in one run of thirty, whatever a scenario needs for its own expectations.
@@ -121,19 +128,15 @@ fn call(args: &Args, seeds: &Seeds) -> Call {
 }
 
 fn to_json(sweep: &Sweep) -> Result<String, Failure> {
-    serde_json::to_string_pretty(sweep).map_err(|error| Failure::Io(error.into()))
+    serde_json::to_string_pretty(sweep).map(|text| text + "\n").map_err(|error| Failure::Io(error.into()))
 }
 
 fn keep(folder: &Path, args: &Args, call: &Call, sweep: &Sweep) -> Result<(), Failure> {
-    let unwritable = |source| Failure::Unwritable { path: folder.to_owned(), source };
-    std::fs::create_dir_all(folder).map_err(unwritable)?;
     let about = [format!("Made by: {}", call.command()), format!("Build {ENGINE}")];
-    write(&folder.join("sweep.json"), (to_json(sweep)? + "\n").as_bytes())?;
-    write(&folder.join("sweep.svg"), picture_file(sweep).as_bytes())?;
-    let path = folder.join("sweep.html");
-    write(&path, page(sweep, &about).as_bytes())?;
+    let (json, picture, page) = (to_json(sweep)?, picture_file(sweep), page(sweep, &about));
+    outputs::write_result(folder, &[("sweep.json", &json), ("sweep.svg", &picture), ("sweep.html", &page)])?;
     if args.format == Format::Human {
-        println!("page    {}", path.display());
+        println!("page    {}", folder.join("sweep.html").display());
     }
     Ok(())
 }

@@ -32,7 +32,7 @@ fn validate(path: &Path, print: bool) -> Result<(), Failure> {
     let Loaded { scenario, path, .. } = load(path)?;
     scenario.remedied()?;
     if print {
-        println!("{}", scenario.to_json());
+        super::stdout::data(&(scenario.to_json() + "\n"));
         return Ok(());
     }
     println!("{}: valid", printable(&path));

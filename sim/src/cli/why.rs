@@ -2,7 +2,7 @@
 
 use super::explored::{Failing, Form};
 use super::signals::Asked;
-use super::{Cli, Exit, Failure, explored, signals, terminal, write};
+use super::{Cli, Exit, Failure, explored, outputs, signals, stdout, terminal};
 use crate::campaign::{cores, violations};
 use crate::explore::Lab;
 use crate::explore::shrink::promise_of;
@@ -73,11 +73,13 @@ fn search(cli: &Cli, args: &Args, asked: &Asked) -> Result<Exit, Failure> {
         ahead: &|runs| progress.ahead(runs),
     };
     let found = question.answer(&lab);
+    // The notes of the nodes, which the search does not record, hold their reasons.
+    let told = explored::replayed(scenario, *seed);
     let report = Why {
         scenario: scenario.name.clone(),
         seed: Seed(*seed),
         promise: promise.text().to_owned(),
-        cause: firedrill_reports::clients::cause_of(&ran.measurement, promise.text()),
+        cause: firedrill_reports::why::cause(&told.records, &told.measurement, promise.text()),
         differs: match found.differs {
             turning::Differs::Chance => Differs::Chance,
             turning::Differs::FaultsEnd => Differs::FaultsEnd,
@@ -94,16 +96,17 @@ fn search(cli: &Cli, args: &Args, asked: &Asked) -> Result<Exit, Failure> {
         partial: lab.is_interrupted(),
     };
     drop(progress);
-    let page = args.out.as_ref().map(|folder| folder.join(format!("{stem}.why.html")));
-    if let Some(page) = &page {
-        write(page, report.to_html().as_bytes())?;
+    let name = format!("{stem}.why.html");
+    let page = args.out.as_ref().map(|folder| folder.join(&name));
+    if let Some(folder) = &args.out {
+        outputs::write_result(folder, &[(&name, &report.to_html())])?;
     }
     match args.format {
         Form::Human => {
             print!("{}", terminal::fitted(&report.to_text(terminal::style())));
             page.iter().for_each(|page| println!("\nreport   {}", page.display()));
         }
-        Form::Json => print!("{}", report.to_json()),
+        Form::Json => stdout::data(&report.to_json()),
     }
     Ok(asked.exit().unwrap_or_else(|| Exit::Verdict(promise.class().code())))
 }
@@ -112,9 +115,12 @@ fn event(line: &Line) -> TurningPoint {
     TurningPoint { ms: line.at.as_ms(), event: line.text.clone() }
 }
 
-/// The turning point with the events before and after it.
+/// The turning point with the events before and after it. What clients say again and again is shown once.
 fn around(events: &[Line], found: Option<&Line>) -> Vec<TurningPoint> {
-    let told: Vec<&Line> = events.iter().filter(|line| line.weight > Weight::Background).collect();
+    let is_repeated = |line: &Line| line.weight == Weight::Repeated && line.is_symptom();
+    let is_told =
+        |line: &&Line| Some(*line) == found || (line.weight > Weight::Background && !is_repeated(line));
+    let told: Vec<&Line> = events.iter().filter(is_told).collect();
     let Some(at) = told.iter().position(|line| Some(*line) == found) else { return Vec::new() };
     let (from, until) = (at.saturating_sub(AROUND), (at + AROUND + 1).min(told.len()));
     told[from..until].iter().map(|line| event(line)).collect()

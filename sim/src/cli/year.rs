@@ -2,11 +2,12 @@
 
 use super::seeds::SeedArgs;
 use super::sweep::Format;
-use super::{Cli, Exit, Failure, select};
-use crate::run::{Detail, measure, run};
-use crate::scenario::{Loaded, Seeds};
+use super::{Cli, Exit, Failure, select, stdout};
+use crate::backends::Backend;
+use crate::campaign::{Job, cores, judge, line_without_digest, spread};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::slo::{YEAR, YearEstimate, lost_in_words};
+use firedrill_reports::text::printable;
 use serde::Serialize;
 
 /// Arguments of `year`.
@@ -75,6 +76,8 @@ struct Year {
     allowed_s_per_year: f64,
     /// `met`, `missed` or `inconclusive`; of the availability alone.
     verdict: &'static str,
+    /// Why the runs do not prove that the objective is met, such as a fault without effect.
+    unproven: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -86,48 +89,67 @@ struct Scenario {
 
 /// Prints an estimate for each scenario, their sum, and whether the objective allows it. Failures are taken not to overlap, and
 /// to be like the drilled ones; nothing else is taken to fail. Exit 3: the objective is missed; 6: that cannot be said, as
-/// nothing was measured, or as runs never recovered that would decide it.
+/// `run` would be inconclusive too, or as runs never recovered that would decide it.
 pub(super) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let seeds = args.seeds.chosen()?;
-    let (mut scenarios, mut is_incomplete) = (Vec::new(), false);
+    let (mut scenarios, mut unproven) = (Vec::new(), Vec::new());
     for Rated { name, failures } in &args.names {
-        let named = select::scenarios(cli, std::slice::from_ref(name))?;
-        is_incomplete |= select::warn_if_incomplete(&named);
-        for loaded in named {
-            let name = loaded.scenario.name.clone();
-            let runs = measured(&loaded, seeds.as_ref())?;
-            let Some(estimate) = YearEstimate::new(&runs, failures.unwrap_or(args.failures)) else {
-                let what = format!("{name:<44} no recovery was measured");
-                if args.format == Format::Json {
-                    eprintln!("{what}")
-                } else {
-                    println!("{what}")
-                }
-                return Ok(Exit::Verdict(6));
-            };
+        for job in select::jobs(cli, std::slice::from_ref(name), seeds.as_ref(), Backend::Kernel)? {
+            Backend::Kernel.supports(&job.loaded.scenario).map_err(Failure::Usage)?;
+            let name = job.loaded.scenario.name.clone();
+            let (estimate, reasons) = estimate(&job, failures.unwrap_or(args.failures));
+            unproven.extend(reasons.iter().map(|why| format!("{name}: {why}")));
             if args.format == Format::Human {
-                println!("{name:<44} {}", estimate.words());
+                let words =
+                    estimate.map_or("no recovery was measured".to_owned(), |estimate| estimate.words());
+                println!("{:<44} {words}", printable(&name));
             }
-            scenarios.push(Scenario { name, estimate });
+            scenarios.extend(estimate.map(|estimate| Scenario { name, estimate }));
         }
     }
-    let year = Year::new(scenarios, args.objective);
+    let year = Year::new(scenarios, args.objective, unproven);
     match args.format {
-        Format::Human => println!("{}", year.words()),
+        Format::Human => {
+            year.unproven.iter().for_each(|why| println!("inconclusive: {}", printable(why)));
+            if !year.scenarios.is_empty() {
+                println!("{}", year.words());
+            }
+        }
         Format::Json => {
             let text = serde_json::to_string_pretty(&year).map_err(|error| Failure::Io(error.into()))?;
-            println!("{text}");
+            stdout::data(&(text + "\n"));
         }
     }
     Ok(match year.verdict {
-        "met" if !is_incomplete => Exit::Holds,
+        "met" => Exit::Holds,
         "missed" => Exit::Verdict(3),
         _ => Exit::Verdict(6),
     })
 }
 
+/// The estimate for one scenario if a failure was measured, and the reasons why its runs prove nothing.
+fn estimate(job: &Job, failures: f64) -> (Option<YearEstimate>, Vec<String>) {
+    let result = judge(job, spread(&job.seeds, cores(), |seed| line_without_digest(job, *seed)));
+    let (summary, runs): (_, Vec<Measurement>) =
+        (result.summary, result.lines.into_iter().map(|line| line.measurement).collect());
+    if !summary.shortened.is_empty() && job.loaded.scenario.allows_shortened_faults() {
+        eprintln!("warning: {}: {}", printable(&summary.name), summary.shortened);
+    }
+    // A rolling update has no fault, but it has failovers or an outage.
+    let happened = |estimate: &YearEstimate| {
+        summary.faults.injected > 0 || summary.failovers.max > Some(0) || estimate.outage_ms > 0.0
+    };
+    let estimate = YearEstimate::new(&runs, failures).filter(happened);
+    let mut reasons = summary.unproven;
+    if estimate.is_none() && reasons.is_empty() {
+        let why = if summary.faults.injected == 0 { "the scenario has no fault, so " } else { "" };
+        reasons.push(format!("{why}no recovery was measured"));
+    }
+    (estimate, reasons)
+}
+
 impl Year {
-    fn new(scenarios: Vec<Scenario>, objective_percent: f64) -> Year {
+    fn new(scenarios: Vec<Scenario>, objective_percent: f64, unproven: Vec<String>) -> Year {
         let year_s = YEAR.0 as f64 / 1e6;
         let estimates = || scenarios.iter().map(|scenario| scenario.estimate);
         let outage_s_per_year = estimates().map(|estimate| estimate.outage_s_per_year).sum();
@@ -140,18 +162,19 @@ impl Year {
             available_percent: 100.0 * (1.0 - outage_s_per_year / year_s).max(0.0),
             objective_percent,
             allowed_s_per_year,
-            verdict: match (outage_s_per_year <= allowed_s_per_year, at_best) {
+            verdict: match (outage_s_per_year <= allowed_s_per_year, at_best || !unproven.is_empty()) {
                 (true, false) => "met",
                 (true, true) => "inconclusive",
                 (false, _) => "missed",
             },
             scenarios,
+            unproven,
         }
     }
 
     fn words(&self) -> String {
         let verdict = match self.verdict {
-            "inconclusive" => "inconclusive, as some runs never recovered",
+            "inconclusive" if self.at_best => "inconclusive, as some runs never recovered",
             verdict => verdict,
         };
         // An availability says nothing of answers that did not last.
@@ -172,13 +195,6 @@ impl Year {
             self.allowed_s_per_year / 60.0
         )
     }
-}
-
-fn measured(loaded: &Loaded, seeds: Option<&Seeds>) -> Result<Vec<Measurement>, Failure> {
-    let scenario = &loaded.scenario;
-    let seeds = seeds.unwrap_or(&scenario.seeds).list(0)?;
-    let one = |seed: &u64| measure(scenario, &run(scenario, *seed, &Detail::default()).records);
-    Ok(seeds.iter().map(one).collect())
 }
 
 #[cfg(test)]
@@ -203,7 +219,7 @@ mod tests {
             let estimate = YearEstimate::new(&[run], 10.0).expect("a recovery was measured");
             Scenario { name: "a/b".to_owned(), estimate }
         };
-        let year = |writes| Year::new(vec![scenario(Some(0)), scenario(writes)], 99.99);
+        let year = |writes| Year::new(vec![scenario(Some(0)), scenario(writes)], 99.99, Vec::new());
         assert!(year(Some(0)).words().ends_with(": met"), "{}", year(Some(0)).words());
         assert!(year(Some(130)).words().ends_with("met, BUT 1300 acknowledged writes are lost a year"));
         assert!(year(None).words().ends_with("met; lost writes were not measured in all scenarios"));

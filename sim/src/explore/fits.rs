@@ -25,10 +25,14 @@ fn lost(scenario: &Scenario, fault: &Fault) -> Duration {
 /// Whether all faults last as long as they say, but for those that the other scenario has as well.
 pub(super) fn fits(scenario: &Scenario, before: &Scenario) -> bool {
     scenario.faults.iter().all(|fault| lost(scenario, fault).is_zero() || before.faults.contains(fault))
+        && scenario.shortened_faults().len() <= before.shortened_faults().len()
 }
 
 /// Why changed values would not be tried as they are written: a fault would be over earlier than it says, and was not before.
 pub fn cut_short(before: &Scenario, changed: &Scenario) -> Option<String> {
+    if changed.allows_shortened_faults() {
+        return None;
+    }
     let mut pairs = changed.faults.iter().zip(&before.faults);
     let (fault, _) = pairs.find(|(fault, old)| lost(changed, fault) > lost(before, old))?;
     let (heal_at, lasts) = (changed.heal_at().0, fault.over_after()?);

@@ -227,11 +227,19 @@ impl Hunt<'_> {
     /// The lengths around the worst run's that are as dangerous, for each of its faults that has a length. If one of the runs
     /// with them is even worse, it takes the place of the worst one.
     pub fn bands(&self, lab: &Lab<'_>, worst: &mut Found) -> Vec<Band> {
+        self.bands_with_scenarios(lab, worst).into_iter().map(|(band, _)| band).collect()
+    }
+
+    /// The same, each with the scenario in which its lengths were tried.
+    pub fn bands_with_scenarios(&self, lab: &Lab<'_>, worst: &mut Found) -> Vec<(Band, Scenario)> {
         let faults = 0..worst.scenario.faults.len();
-        let mut bands: Vec<Band> =
-            faults.filter_map(|fault| self.band(lab, &worst.clone(), fault, worst)).collect();
+        let band = |fault| {
+            let base = worst.clone();
+            Some((self.band(lab, &base, fault, worst)?, base.scenario))
+        };
+        let mut bands: Vec<(Band, Scenario)> = faults.filter_map(band).collect();
         // A length of a later fault may be so much worse that these are harmless beside it.
-        bands.retain(|band| band.value >= dangerous_from(worst));
+        bands.retain(|(band, _)| band.value >= dangerous_from(worst));
         bands
     }
 
@@ -410,7 +418,8 @@ pub fn kept(found: &Found, original: &Scenario, run: &Measurement, worst: Worst)
     };
     let is_target =
         |text: &str| expect::parse(text).is_ok_and(|expected| expected.class() == ExitClass::Target);
-    scenario.expect.retain(|text| is_hunted(text) || !is_target(text));
+    let allows = |text: &String| original.about_shortened_faults().any(|about| about == text);
+    scenario.expect.retain(|text| is_hunted(text) || !is_target(text) || allows(text));
     if !Promise::broken(&scenario, run).iter().any(|promise| is_hunted(promise.text())) {
         let bound = match worst {
             Worst::Rpo => format!("{}", (seen * 0.75) as u64),

@@ -1,5 +1,7 @@
 //! Many runs that answer one question: which settings, how bad, how little, since when.
 
+#[doc(hidden)]
+pub mod changes;
 mod fields;
 mod fits;
 pub mod hunt;

@@ -82,6 +82,7 @@ impl Points {
                 format!("{count} combinations exceed the limit of {POINTS_MAX}; leave some values out");
             return Err(PointsError::Values(what));
         }
+        loaded.iter().try_for_each(|loaded| varied_once(&loaded.scenario, vary))?;
         let combinations = combinations(&settings);
         let mut scenarios = Vec::new();
         for (loaded, seeds) in loaded.iter().zip(seeds) {
@@ -111,6 +112,26 @@ impl Points {
         self.jobs.push(Job { loaded, seeds: seeds.to_vec(), own_seeds: false, backend: Backend::Kernel });
         self.jobs.len() - 1
     }
+}
+
+/// Refuses two names for one value: the second would undo the first, and runs would be labelled with values that they do not have.
+fn varied_once(scenario: &Scenario, vary: &[Values]) -> Result<(), PointsError> {
+    let mut paths: Vec<(String, &str)> = Vec::new();
+    for (path, name) in
+        vary.iter().filter_map(|values| Some((find(scenario, &values.name).ok()?.path, &values.name)))
+    {
+        let contains = |outer: &str, inner: &str| {
+            inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        };
+        if let Some((_, first)) = paths.iter().find(|(known, _)| contains(&path, known)) {
+            let help = "give all of its values to one --vary";
+            return Err(PointsError::Values(format!(
+                "`{first}` and `{name}` both set {path}\n  help: {help}"
+            )));
+        }
+        paths.push((path, name));
+    }
+    Ok(())
 }
 
 /// The values of a name. It must be clear in every scenario that has it, and one must have it.

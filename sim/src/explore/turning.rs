@@ -22,6 +22,8 @@ const EXACT: u64 = 50_000;
 const JUMP_MIN: f64 = 0.3;
 /// The steepest of many rises may be chance: both its ends are repeated with at least so many new continuations.
 const REPEATED: u64 = 20;
+/// How often closer looks and repetitions take turns.
+const ROUNDS: usize = 3;
 /// Rises that are repeated before none counts.
 const REPEATS: usize = 4;
 
@@ -98,9 +100,27 @@ impl Question<'_> {
 
     /// Look closer where the share of failures rises, until one event is left and its moment is known.
     fn refined(&self, lab: &Lab<'_>, mut curve: Vec<Point>, differs: Differs) -> Turning {
+        let (mut jump, mut repeated) = (None, Vec::new());
+        // Repetitions can move the steepest rise to moments that are far apart, which then need a closer look too.
+        for _ in 0..ROUNDS {
+            if !self.look_closer(lab, &mut curve, differs) && jump.is_some() {
+                break;
+            }
+            jump = self.repeated(lab, &mut curve, differs, &mut repeated);
+            if jump.is_none() {
+                break;
+            }
+        }
+        let event = jump.and_then(|(before, after)| self.event(before.at, after.at, differs));
+        Turning { differs, curve, event: event.cloned() }
+    }
+
+    /// Adds moments inside the steepest rise, and tells whether there was room for any.
+    fn look_closer(&self, lab: &Lab<'_>, curve: &mut Vec<Point>, differs: Differs) -> bool {
+        let known = curve.len();
         for looked in 0..FINE {
             self.plan((FINE - looked) as u64);
-            let Some((before, after)) = steepest(&curve) else { break };
+            let Some((before, after)) = steepest(curve) else { break };
             let halves = middle(&self.between(before.at, after.at)).or_else(|| {
                 (after.at.0 - before.at.0 > EXACT).then(|| SimTime((before.at.0 + after.at.0) / 2))
             });
@@ -112,15 +132,18 @@ impl Question<'_> {
             curve.extend(found);
             curve.sort_by_key(|point| point.at);
         }
-        let jump = self.repeated(lab, &mut curve, differs);
-        let event = jump.and_then(|(before, after)| self.event(before.at, after.at));
-        Turning { differs, curve, event: event.cloned() }
+        curve.len() > known
     }
 
     /// The steepest rise that is still there when its ends are repeated. Their new shares take the place of the old ones.
-    fn repeated(&self, lab: &Lab<'_>, curve: &mut [Point], differs: Differs) -> Option<(Point, Point)> {
+    fn repeated(
+        &self,
+        lab: &Lab<'_>,
+        curve: &mut [Point],
+        differs: Differs,
+        done: &mut Vec<SimTime>,
+    ) -> Option<(Point, Point)> {
         self.plan(0);
-        let mut done: Vec<SimTime> = Vec::new();
         for _ in 0..=REPEATS {
             let (before, after) = steepest(curve)?;
             let ends = [before.at, after.at].into_iter().filter(|at| !done.contains(at));
@@ -140,12 +163,17 @@ impl Question<'_> {
         None
     }
 
-    /// The weightiest event between two moments; where nothing happens, the next one: it shows what was decided before.
-    fn event(&self, from: SimTime, until: SimTime) -> Option<&Line> {
-        let inside = self.between(from, until);
-        let weightiest = inside.into_iter().max_by_key(|line| (line.weight, std::cmp::Reverse(line.at)));
-        weightiest
-            .or_else(|| self.events.iter().find(|line| line.at >= until && line.weight > Weight::Background))
+    /// The weightiest event of the system between two moments. Where there is none, the next one shows what was decided before.
+    /// What clients noticed decides nothing, but a missed deadline does when the faults end at that moment.
+    fn event(&self, from: SimTime, until: SimTime, differs: Differs) -> Option<&Line> {
+        let decides = |line: &&Line| {
+            !line.is_symptom() || (differs == Differs::FaultsEnd && line.text.starts_with("VIOLATION"))
+        };
+        let inside = self.between(from, until).into_iter().filter(decides);
+        let weightiest = inside.max_by_key(|line| (line.weight, std::cmp::Reverse(line.at)));
+        let mut later =
+            self.events.iter().filter(|line| line.at >= until && line.weight > Weight::Background);
+        weightiest.or_else(|| later.find(decides))
     }
 
     /// The events that happen after one moment and not after the other.

@@ -98,6 +98,8 @@ fn times(all: &[Field]) -> Vec<String> {
 
 /// Names that look like a wrong one.
 fn near(all: &[Field], wrong: &str) -> Vec<String> {
+    // Redis has two options for what is one setting here.
+    let wrong = if ["appendonly", "appendfsync"].contains(&wrong) { "persistence" } else { wrong };
     let last = |path: &str| path.rsplit('.').next().unwrap_or(path).to_owned();
     let names: Vec<String> = all
         .iter()

@@ -274,14 +274,14 @@ fn random_faults_break_no_promise() {
 }
 
 #[test]
-#[ignore = "takes a minute; .ci/run runs it"]
+#[ignore = "takes a minute; .ci/nightly runs it"]
 fn more_random_faults_break_no_promise() {
     hunt(15..60);
 }
 
 /// For a longer search: `cargo test --release -p firedrill -- --ignored thousands_of_random_faults`.
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "takes minutes; .ci/nightly runs it"]
 fn thousands_of_random_faults_break_no_promise() {
     hunt(1_000..5_000);
 }

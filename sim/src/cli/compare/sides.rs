@@ -82,6 +82,14 @@ impl Side {
         matches!(self.from, From::Program { .. })
     }
 
+    /// The jobs, if its runs are made here.
+    pub(super) fn jobs(&self) -> &[Job] {
+        match &self.from {
+            From::Scenarios(jobs) => jobs,
+            From::Stored(..) | From::Program { .. } => &[],
+        }
+    }
+
     pub(super) fn label(&self) -> String {
         self.label.clone()
     }
