@@ -4,6 +4,20 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # Nothing is compiled twice here, and what incremental builds keep fills disks.
 export CARGO_INCREMENTAL=0
+# With this set, a check that cannot run for a missing program fails instead of being skipped.
+export CI=true
+# Histories that others recorded are not part of the repository. They are checked where they lie beside it.
+if [ -z "${FIREDRILL_PORCUPINE:-}" ] && [ -d ../shared/histories/porcupine ]; then
+  FIREDRILL_PORCUPINE=$(realpath ../shared/histories/porcupine)
+  export FIREDRILL_PORCUPINE
+fi
 # A step that ends without a word of its own says at least which command it was.
 trap 'echo "FAILED: $BASH_COMMAND ($0, line $LINENO, exit $?)" >&2' ERR
 step() { printf '\n== %s (%ss)\n' "$*" "$SECONDS"; }
+
+# Debian's Python comes without pip and venv.
+install_pip() {
+  if ! python3 -m pip --version > /dev/null 2>&1 || ! python3 -c 'import ensurepip' 2> /dev/null; then
+    apt-get update -q > /dev/null && apt-get install -y -q python3-pip python3-venv > /dev/null
+  fi
+}

@@ -4,19 +4,12 @@ permissions:
   contents: read
 
 jobs:
-  everything:
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
+  gate:
+    # One check compares replies with those of Redis 7.0, which this release of Ubuntu has.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      # Without root, `.ci/run` skips what needs them.
+      # Without root, `.ci/run` cannot install them, and the checks that need them fail.
       - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools
       - run: .ci/run
-
-  # Servers of others: a workspace of its own, with crates that nothing else needs.
-  examples:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - run: .ci/examples
