@@ -54,6 +54,9 @@ pub mod samples;
 pub mod sessions;
 pub mod slo;
 pub mod stats;
+// Public only so that `firedrill-reports` can use it. It is not part of the API.
+#[doc(hidden)]
+pub mod text;
 pub mod transactions;
 
 /// The name of [`injections`] in earlier releases.

@@ -265,7 +265,7 @@ fn registers_are_graded_by_what_clients_must_have_known_of() {
     assert_eq!((nobody.level, nobody.keys[0].level), (Level::None, Level::None));
     assert!(registers("0 x+1 | 0 x+2 | 0 x+1 | 0 x=2").is_none(), "which write a read saw is not known");
     let words = registers("0 x+1 | 0 x+2 | 0 x=1").expect("its values are unique").words();
-    assert!(words.contains("broken: read your writes 1 x"));
+    assert!(words.contains("broken: read your writes (1 time)"));
 }
 
 #[test]

@@ -97,22 +97,7 @@ pub fn ms(value: f64) -> String {
     if !value.is_finite() {
         return NOT_MEASURED.to_owned();
     }
-    let size = value.abs();
-    // Limits lie half a printed digit below the next unit, so that no value is printed as `1000 ms`.
-    if size == 0.0 {
-        "0 ms".to_owned()
-    } else if size < 9.995 {
-        format!("{value:.2} ms")
-    } else if size < 999.5 {
-        format!("{value:.0} ms")
-    } else if size < 9_995.0 {
-        format!("{:.2} s", value / 1_000.0)
-    } else if size < 119_950.0 {
-        format!("{:.1} s", value / 1_000.0)
-    } else {
-        let seconds = (value / 1_000.0).round() as i64;
-        format!("{} min {:02} s", seconds / 60, seconds.abs() % 60)
-    }
+    firedrill_checkers::text::duration(value)
 }
 
 /// A time that may not have been measured.

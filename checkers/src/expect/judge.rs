@@ -265,10 +265,20 @@ impl<'a> Judging<'a> {
             Subject::Known(metric) => (metric.0.unit, metric.0.plain),
             Subject::Extra(_) => (Unit::Count, DefaultAggregation::EachRun),
         };
-        let figure = figure(sample, unit);
+        let figure = match unit {
+            Unit::Time if !sample.censored => {
+                crate::text::duration_beside(sample.value, self.expectation.bound)
+            }
+            _ => figure(sample, unit),
+        };
         let runs = plural(self.found, "run");
         let measured = match self.expectation.aggregation {
             Aggregation::EachRun | Aggregation::Share(_) => self.words_of_each(&figure, unit),
+            Aggregation::Min | Aggregation::Max | Aggregation::Mean | Aggregation::Percentile(_)
+                if self.found == 1 =>
+            {
+                format!("{figure} in 1 run")
+            }
             Aggregation::Min => format!("{figure}, the smallest of {runs}"),
             Aggregation::Max => format!("{figure}, the largest of {runs}"),
             Aggregation::Mean => format!("{figure}, the mean of {runs}"),
@@ -409,10 +419,9 @@ pub fn figure(sample: Sample, unit: Unit) -> String {
     let above = if sample.censored { "> " } else { "" };
     let value = sample.value;
     match unit {
-        Unit::Time if value >= 1_000.0 => format!("{above}{:.3} s", value / 1_000.0),
-        Unit::Time => format!("{above}{value:.3} ms"),
-        Unit::Bytes => format!("{above}{value} B"),
-        Unit::Count => format!("{above}{value}"),
+        Unit::Time => format!("{above}{}", crate::text::duration(value)),
+        Unit::Bytes => format!("{above}{} B", (value * 100.0).round() / 100.0),
+        Unit::Count => format!("{above}{}", (value * 1_000.0).round() / 1_000.0),
         Unit::Flag => if value == 1.0 { "yes" } else { "no" }.to_owned(),
     }
 }

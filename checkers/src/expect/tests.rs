@@ -166,7 +166,7 @@ fn a_percentile_of_few_runs_is_their_maximum_and_says_so() {
     let runs: Vec<Measurement> = (1..=20).map(|n| recovered(f64::from(n) * 100.0)).collect();
     let judged = read("rto.p99 <= 12s").judge(&runs);
     assert_eq!((judged.verdict, judged.measured), (Verdict::Ok, Some(2_000.0)));
-    assert_eq!(judged.text, "rto.p99 <= 12s: 2.000 s, p99 (max of 20)");
+    assert_eq!(judged.text, "rto.p99 <= 12s: 2.00 s, p99 (max of 20)");
     assert_eq!(judged.class, None);
 }
 
@@ -177,7 +177,7 @@ fn a_run_that_never_recovered_breaks_every_target_it_outlived() {
     let judged = read("rto.p99 <= 12s").judge(&runs);
     assert_eq!((judged.verdict, judged.censored, judged.measured), (Verdict::Broken, true, Some(40_000.0)));
     assert_eq!(judged.worst_run, Some(98));
-    assert!(judged.text.contains("> 40.000 s"), "{}", judged.text);
+    assert!(judged.text.contains("> 40.0 s"), "{}", judged.text);
     assert_eq!(read("rto.p50 <= 12s").judge(&runs).verdict, Verdict::Ok);
     assert_eq!(read("rto.censored == 0").judge(&runs).verdict, Verdict::Broken);
     assert_eq!(read("rto >= 500ms").judge(&runs).verdict, Verdict::Ok);
@@ -240,10 +240,7 @@ fn a_phase_that_some_runs_lack_is_judged_on_the_others() {
     let fenced = with(|run| run.rto.phases.fence = Some(20.0));
     let judged = read("phases.fence.max <= 25ms").judge(&[recovered(1.0), fenced]);
     assert_eq!((judged.verdict, judged.worst_run), (Verdict::Ok, Some(1)));
-    assert_eq!(
-        judged.text,
-        "phases.fence.max <= 25ms: 20.000 ms, the largest of 1 run, not measured in 1 run"
-    );
+    assert_eq!(judged.text, "phases.fence.max <= 25ms: 20 ms in 1 run, not measured in 1 run");
 }
 
 #[test]

@@ -55,7 +55,7 @@ pub fn html(report: &Report, title: &str, spans: &[Span], levels: Option<&Levels
         @if let Some((key, evidence)) = report.strongest() {
             h2 { (evidence.name) @if !key.key.is_empty() { " on key " (key.key) } } "\n"
             p { (evidence.summary) "." } "\n"
-            @if let Some(ms) = evidence.staleness_ms { p { (format!("Out of date for {ms:.3} ms.")) } "\n" }
+            @if let Some(ms) = evidence.staleness_ms { p { (format!("Out of date for {}.", crate::text::duration(ms))) } "\n" }
             ol {
                 "\n"
                 @for part in &evidence.core { li { code { (part.operation.line()) } br; (part.part) } "\n" }

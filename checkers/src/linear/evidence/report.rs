@@ -351,7 +351,7 @@ impl Evidence {
         let _ = writeln!(out, "\n{}{}", prefix(key), self.name);
         let _ = writeln!(out, "  {}", self.summary);
         if let Some(ms) = self.staleness_ms {
-            let _ = writeln!(out, "  out of date for {ms:.3} ms");
+            let _ = writeln!(out, "  out of date for {}", crate::text::duration(ms));
         }
         for operation in &self.core {
             let _ = writeln!(out, "  - {}", operation.operation.line());
@@ -368,8 +368,8 @@ impl Described {
             let _ = write!(line, " at {node}");
         }
         match (self.invoked_ms, self.completed_ms) {
-            (Some(a), Some(b)) => _ = write!(line, "  [{a:.3} .. {b:.3} ms]"),
-            (Some(a), None) => _ = write!(line, "  [{a:.3} ms .. open]"),
+            (Some(a), Some(b)) => _ = write!(line, ", {}", crate::text::interval(a, b)),
+            (Some(a), None) => _ = write!(line, ", from {:.3} s and never answered", a / 1e3),
             _ => {}
         }
         match (self.line, self.completed_line) {

@@ -135,15 +135,19 @@ impl Levels {
             (monotonic_writes, "monotonic writes"),
             (writes_follow_reads, "writes follow reads"),
         ];
-        let broken: Vec<String> =
-            broken.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{what} {n} x")).collect();
+        let broken: Vec<String> = broken
+            .iter()
+            .filter(|(n, _)| *n > 0)
+            .map(|(n, what)| format!("{what} ({n} {})", if *n == 1 { "time" } else { "times" }))
+            .collect();
         if !broken.is_empty() {
             out.push_str(&format!("; broken: {}", broken.join(", ")));
         }
         if self.staleness.reads > 0 {
             let Staleness { reads, versions_max, ms_max } = self.staleness;
             out.push_str(&format!(
-                "; {reads} stale reads, by up to {versions_max} appends and {ms_max:.1} ms"
+                "; stale reads: {reads}, behind by up to {versions_max} appends and {}",
+                crate::text::duration(ms_max)
             ));
         }
         if let Some(keys @ 1..) = self.diverged_keys {

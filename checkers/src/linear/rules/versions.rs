@@ -205,7 +205,11 @@ fn diverged(lane: &Lane<'_>, read: usize) -> Finding {
         (0..lane.len()).find(|&i| lane.kind[i] == Kind::ReadList && lane.b[i] == 0 && lane.a[i] > shared);
     let mut core = Core::default();
     core.add(other, "shows one list");
-    core.add(Some(read), &format!("shows another: the same up to element {shared}, then different"));
+    let differs = match shared {
+        0 => "from its first element on".to_owned(),
+        shared => format!("after element {shared}"),
+    };
+    core.add(Some(read), &format!("shows a list that differs {differs}"));
     core.finding(Class::DivergedLists, "two reads show lists of which neither continues the other")
 }
 

@@ -185,7 +185,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
         println!("broken rule of backups: {rule}");
     }
     if matches!(measurement.linearizable, Linearizability::Violated { .. }) {
-        not_linearizable(args, &format!("{}, seed {seed}", scenario.name), &outcome.records)?;
+        not_linearizable(args, scenario, seed, &outcome.records)?;
     } else if let Some(path) = &args.explain {
         println!("no violation was found, so {} was not written", path.display());
     }
@@ -209,9 +209,19 @@ fn print_lines(text: &str) {
     println!("{}", text.lines().map(printable).collect::<Vec<_>>().join("\n"));
 }
 
-/// Which operations cannot all be true, what holds all the same, and, if wanted, the picture with faults and roles.
-fn not_linearizable(args: &Args, title: &str, records: &Records) -> Result<(), Failure> {
+/// Prints the operations that contradict each other and the weaker level that still holds. `--explain` also gets a picture.
+fn not_linearizable(
+    args: &Args,
+    scenario: &crate::scenario::Scenario,
+    seed: u64,
+    records: &Records,
+) -> Result<(), Failure> {
     let report = linear::check_run(records, &linear::Options::default());
+    if !scenario.expect.iter().any(|text| text.contains("linearizable")) {
+        println!(
+            "\nThe scenario expects nothing about linearizability, so the following does not change its result."
+        );
+    }
     print!("{}", report.to_human());
     let affordable = linear::levels::is_affordable(&records.history);
     let levels = affordable.then(|| linear::levels::grade(&records.history, &report));
@@ -219,7 +229,12 @@ fn not_linearizable(args: &Args, title: &str, records: &Records) -> Result<(), F
         println!("{}", levels.words());
     }
     let Some(path) = &args.explain else { return Ok(()) };
-    let page = linear::picture::html(&report, title, &spans(records), levels.as_ref());
+    let page = linear::picture::html(
+        &report,
+        &format!("{}, seed {seed}", scenario.name),
+        &spans(records),
+        levels.as_ref(),
+    );
     write(path, page.as_bytes())
 }
 

@@ -1,0 +1,56 @@
+//! Rounds times for people. The checkers and the reports share these functions, so that a figure reads the same everywhere.
+
+/// Formats a duration that is given in ms, with about three digits.
+pub fn duration(value: f64) -> String {
+    let size = value.abs();
+    // Limits lie half a printed digit below the next unit, so that no value is printed as `1000 ms`.
+    if size == 0.0 {
+        "0 ms".to_owned()
+    } else if size < 9.995 {
+        format!("{value:.2} ms")
+    } else if size < 999.5 {
+        format!("{value:.0} ms")
+    } else if size < 9_995.0 {
+        format!("{:.2} s", value / 1_000.0)
+    } else if size < 119_950.0 {
+        format!("{:.1} s", value / 1_000.0)
+    } else {
+        let seconds = (value / 1_000.0).round() as i64;
+        format!("{} min {:02} s", seconds / 60, seconds.abs() % 60)
+    }
+}
+
+/// Formats a duration that is compared with a bound. It gets more digits where rounding would make the two look equal.
+pub(crate) fn duration_beside(value: f64, bound: f64) -> String {
+    if value == bound || duration(value) != duration(bound) {
+        return duration(value);
+    }
+    let (scale, unit) = if value >= 1_000.0 { (1_000.0, "s") } else { (1.0, "ms") };
+    let with = |decimals: usize, ms: f64| format!("{:.decimals$} {unit}", ms / scale);
+    let decimals = (1..6).find(|decimals| with(*decimals, value) != with(*decimals, bound));
+    with(decimals.unwrap_or(6), value)
+}
+
+/// Formats the two ends of an operation in seconds: to the millisecond, or finer where they would look equal.
+pub(crate) fn interval(from_ms: f64, to_ms: f64) -> String {
+    let decimals = if to_ms > from_ms && to_ms - from_ms < 1.0 { 6 } else { 3 };
+    format!("from {:.decimals$} s to {:.decimals$} s", from_ms / 1e3, to_ms / 1e3)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duration_is_rounded_unless_it_would_look_like_its_bound() {
+        let shown = [42_794.0, 10_004.0, 10_000.0, 9_999.6].map(|value| duration_beside(value, 10_000.0));
+        assert_eq!(shown, ["42.8 s", "10.004 s", "10.0 s", "9.9996 s"]);
+        assert_eq!(duration_beside(25.2, 25.0), "25.2 ms");
+    }
+
+    #[test]
+    fn the_ends_of_a_short_operation_differ() {
+        assert_eq!(interval(28_350.777, 28_352.734), "from 28.351 s to 28.353 s");
+        assert_eq!(interval(1_000.1, 1_000.3), "from 1.000100 s to 1.000300 s");
+    }
+}
