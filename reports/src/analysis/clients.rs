@@ -257,7 +257,7 @@ pub(crate) fn nothing_left(s: &ScenarioSummary) -> Option<String> {
 pub(crate) fn lost_by_failover(s: &ScenarioSummary) -> Option<String> {
     let helps = match &*s.system {
         "sentinel" | "cluster" => {
-            "; `min-replicas-to-write` shortens that, and `client pause` before a planned failover prevents it"
+            "; `min-replicas-to-write` shortens that (if the failover was planned, `client pause` prevents it)"
         }
         _ => "",
     };

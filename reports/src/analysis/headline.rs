@@ -126,7 +126,12 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         (1, Mood::Bad | Mood::Plain) => "No".to_owned(),
         (_, Mood::Good) => format!("Yes: {} of {} passed", count(ok), plural(total, "scenario")),
         (_, Mood::Unsure) => format!("Inconclusive: {} of {} passed", count(ok), plural(total, "scenario")),
-        (_, Mood::Bad | Mood::Plain) => format!("No: {} of {} passed", count(ok), plural(total, "scenario")),
+        (_, Mood::Bad | Mood::Plain) if ok == 0 => {
+            format!("No: none of {} passed", plural(total, "scenario"))
+        }
+        (_, Mood::Bad | Mood::Plain) => {
+            format!("No: only {} of {} passed", count(ok), plural(total, "scenario"))
+        }
     };
     let mut lines: Vec<String> = tally(scenarios)
         .into_iter()
@@ -276,10 +281,13 @@ fn answers_that_did_not_last(scenarios: &[&ScenarioSummary]) -> Option<String> {
     let lost = |s: &ScenarioSummary| s.rpo.span_ms_max.unwrap_or(0.0);
     let apart = scenarios.iter().copied().filter_map(|s| Some((s, answered_earlier(s)?)));
     let (worst, no_answer) = apart.max_by(|(a, _), (b, _)| lost(a).total_cmp(&lost(b)))?;
+    let answered = match no_answer.max {
+        0.0 => "all the time".to_owned(),
+        _ => format!("again within {}", largest(no_answer)),
+    };
     Some(format!(
-        "In {}, clients were answered again within {}, but {}.",
+        "In {}, clients were answered {answered}, but {}.",
         worst.name,
-        largest(no_answer),
         damage::largest_loss(&worst.rpo)?
     ))
 }

@@ -276,9 +276,17 @@ fn two_primaries(s: &ScenarioSummary) -> String {
 
 /// A line each.
 fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
-    let mut table =
-        Table::new(&["scenario", "result", "runs", "recovery", "slowest", "lost", "during", "two primaries"])
-            .right(&[2, 3, 4, 5, 6, 7]);
+    let mut table = Table::new(&[
+        "scenario",
+        "result",
+        "runs",
+        "recovery",
+        "slowest",
+        "lost",
+        "lost during",
+        "two primaries",
+    ])
+    .right(&[2, 3, 4, 5, 6, 7]);
     for s in scenarios.iter().map(|scenario| &scenario.summary) {
         let brain = match s.split_brain.runs {
             0 => "-".to_owned(),

@@ -20,7 +20,8 @@ pub(crate) const HEADINGS: [&str; 6] =
 
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time lasts from the failure until writes succeed \
-    again and are kept. Data loss is the time during which writes were acknowledged and later lost.";
+    again and are kept. For a planned switch, the objective applies to the write gap, which is the longest time between two such \
+    writes. Data loss is the time during which writes were acknowledged and later lost.";
 
 /// One scenario.
 pub(crate) struct Row<'a> {
@@ -124,12 +125,14 @@ fn exact_seconds(ms: f64) -> String {
 pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
     let rto = &result.summary.rto_ms;
     let recovery = rto.max.filter(|_| rto.samples > 0).map(|ms| Span { ms, censored: rto.censored > 0 });
-    let limits_gap =
-        limit(&result.summary, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() != "rto");
-    match recovery {
-        Some(_) if !limits_gap => recovery,
-        _ => result.gathered().longest_gap.or(recovery),
-    }
+    longest_gap(result).or(recovery)
+}
+
+/// The longest gap between writes, if the objective applies to it or if there is no recovery time.
+fn longest_gap(result: &ScenarioResult) -> Option<Span> {
+    let s = &result.summary;
+    let limits_gap = limit(s, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() != "rto");
+    result.gathered().longest_gap.filter(|_| limits_gap || s.rto_ms.samples == 0)
 }
 
 pub(crate) fn outage_in_words(outage: Span) -> String {
@@ -138,7 +141,10 @@ pub(crate) fn outage_in_words(outage: Span) -> String {
 
 fn recovery(result: &ScenarioResult) -> Measured {
     let s = &result.summary;
-    let value = longest_outage(result).map_or(NOT_MEASURED.to_owned(), outage_in_words);
+    let mut value = longest_outage(result).map_or(NOT_MEASURED.to_owned(), outage_in_words);
+    if longest_gap(result).is_some() {
+        value += " (write gap)";
+    }
     let (objective, is_missed) = match (limit(s, &RECOVERY_METRICS), s.rto_ms.target) {
         (_, Some(target)) if over_target(&s.rto_ms) => (exact_seconds(target), true),
         (Some((limit, judged)), _) => {
@@ -249,7 +255,7 @@ mod tests {
         );
         assert_eq!(
             cells(&["write_gap.max <= 20s", "rpo.writes_max == 0"]),
-            "13.0 s / 20 s | 2.5 s (30 writes)! / no loss | Missed | "
+            "13.0 s (write gap) / 20 s | 2.5 s (30 writes)! / no loss | Missed | "
         );
         assert_eq!(cells(&["rpo.writes <= 200"]), "12.0 s / – | 2.5 s (30 writes) / 200 writes | Met | ");
     }

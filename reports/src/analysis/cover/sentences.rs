@@ -48,7 +48,7 @@ pub(crate) fn findings(campaign: &Campaign) -> Vec<String> {
         campaign.scenarios.iter().filter_map(|result| Some((longest_outage(result)?, &result.summary.name)));
     let outage = outages.max_by(|(a, _), (b, _)| a.ms.total_cmp(&b.ms));
     let outage = outage.map(|(span, name)| {
-        format!("The longest recovery took {}, in the scenario {name}.", outage_in_words(span))
+        format!("The longest outage lasted {}, in the scenario {name}.", outage_in_words(span))
     });
     let span = |s: &ScenarioSummary| match s.rpo.runs_with_nothing_left {
         0 => s.rpo.span_ms_max.unwrap_or(0.0),

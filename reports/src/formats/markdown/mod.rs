@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn it_begins_with_the_verdict() {
         let page = render(&sample::campaign(sample::Size::Small));
-        assert!(page.starts_with("## Firedrill: No: 1 of 3 scenarios passed"), "{page}");
+        assert!(page.starts_with("## Firedrill: No: only 1 of 3 scenarios passed"), "{page}");
         assert!(page.contains("firedrill replay sentinel/primary-cut-off --seed"));
     }
 
