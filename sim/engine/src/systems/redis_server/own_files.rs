@@ -25,6 +25,10 @@ const PERSISTENCE: [(&str, &str); 3] =
 #[derive(Clone)]
 struct Line {
     text: String,
+    /// The line as its file has it, before its group was renamed.
+    written: String,
+    /// The name that its group had in the file, and the name that it got.
+    renamed: Option<(String, String)>,
     /// The option by its present name, with its group or its class of clients if it has one.
     key: String,
     /// Its value, with sizes in bytes.
@@ -89,14 +93,15 @@ fn lines_of(text: &str, groups: &[String]) -> Vec<Line> {
         }
     }
     let line = |(text, words): &(String, Vec<String>)| {
-        let (mut text, mut words) = (text.clone(), words.clone());
+        let (written, mut text, mut words) = (text.clone(), text.clone(), words.clone());
+        let mut renamed = None;
         let is_sentinels = words[0].eq_ignore_ascii_case("sentinel") && words.len() > 2;
         let option = present_name(&words[..1 + usize::from(is_sentinels)].join(":"));
         let has_group = names_group(&words);
         let ours =
             words.get(2).and_then(|name| groups.get(monitored.iter().position(|known| *known == name)?));
         if let Some(ours) = ours.filter(|ours| has_group && **ours != words[2]) {
-            words[2].clone_from(ours);
+            renamed = Some((std::mem::replace(&mut words[2], ours.clone()), ours.clone()));
             text = words[..3]
                 .iter()
                 .cloned()
@@ -124,6 +129,8 @@ fn lines_of(text: &str, groups: &[String]) -> Vec<Line> {
         let is_of_other_group = has_group && ours.is_none() && !groups.is_empty();
         Line {
             text,
+            written,
+            renamed,
             key: present_name(&key.join(":")),
             value: value.join(" "),
             is_replaced: is_needed || is_of_other_group || is_among(REPLACED, &option),
@@ -195,23 +202,30 @@ pub(super) fn merged(own: &str, of_its_kind: &[String], ours: &str, usual: &str)
     }
     // A sentinel must know a group before its options.
     let lines = ours.iter().filter(is_ours).chain(own.iter().filter(|line| !is_ours(line)));
+    let renamed: BTreeSet<_> = own.iter().filter_map(|line| line.renamed.as_ref()).collect();
+    let renamed =
+        renamed.into_iter().map(|(before, after)| format!("the group `{before}` is renamed to `{after}`"));
     Merged {
         text: lines.flat_map(|line| [&line.text, "\n"]).collect(),
-        changes: by_key.values().filter_map(change).collect(),
+        changes: renamed.chain(by_key.values().filter_map(change)).collect(),
     }
 }
 
 fn change([before, after]: &[Vec<&Line>; 2]) -> Option<String> {
     // In a file, the name of a group stands between `auth-pass` and the password.
     let quoted = |line: &&Line| match line.key.strip_prefix("sentinel:auth-pass:") {
-        Some(group) => format!("`sentinel auth-pass {group} ***`"),
-        None => format!("`{}`", without_passwords(&line.text)),
+        Some(group) => {
+            format!("`sentinel auth-pass {} ***`", line.renamed.as_ref().map_or(group, |(before, _)| before))
+        }
+        None => format!("`{}`", without_passwords(&line.written)),
     };
     let shown = |lines: &[&Line]| lines.iter().map(quoted).collect::<Vec<_>>().join(", ");
     match (before.is_empty(), after.is_empty()) {
         _ if before.iter().map(|line| &line.value).eq(after.iter().map(|line| &line.value)) => None,
-        (true, _) => Some(format!("{} is added", shown(after))),
-        (_, true) => Some(format!("{} is left out", shown(before))),
+        (true, _) => Some(format!("{} {} added", shown(after), if after.len() > 1 { "are" } else { "is" })),
+        (_, true) => {
+            Some(format!("{} {} left out", shown(before), if before.len() > 1 { "are" } else { "is" }))
+        }
         _ => Some(format!("{} becomes {}", shown(before), shown(after))),
     }
 }
@@ -261,7 +275,13 @@ mod tests {
         let Merged { text, changes } =
             merge(own, "sentinel monitor mymaster 10.1.0.0 6379 2\nsentinel parallel-syncs mymaster 3\n");
         assert_eq!(text, "sentinel monitor mymaster 10.1.0.0 6379 2\nsentinel parallel-syncs mymaster 3\n");
-        assert!(changes.len() == 3 && !changes.concat().contains("secret"), "{changes:?}");
+        let expected = [
+            "the group `cache` is renamed to `mymaster`",
+            "`sentinel auth-pass cache ***` is left out",
+            "`sentinel monitor cache db1 6379 2` becomes `sentinel monitor mymaster 10.1.0.0 6379 2`",
+            "`sentinel myid 12` is left out",
+        ];
+        assert_eq!(changes, expected);
     }
 
     #[test]
