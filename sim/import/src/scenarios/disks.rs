@@ -47,7 +47,7 @@ fn slow_log() -> Drill {
         "Each sync of the primary's disk takes 200 ms longer for half a minute. No failover should follow.",
         json!({ "disk": { "target": "primary", "at": AT, "harm": { "slow": "200ms" }, "for": "30s" } }),
         30_000,
-        vec![NoFailover, LostWrites(0), Converged],
+        vec![WriteGap, NoFailover, LostWrites(0), Converged],
     )
 }
 

@@ -334,7 +334,8 @@ fn moments(detection: u64) -> Vec<Drill> {
             "The network around the primary and one client fails for a moment. No failover should follow.",
             json!({ "cut": { "target": "primary", "at": AT, "for": ms(cut), "with_clients": 1 } }),
             cut,
-            vec![NoFailover, LostWrites(0), Converged],
+            // TCP doubles its pauses, so a packet may be sent again only as long after the cut as the cut lasted.
+            vec![RecoveryWithin(2 * cut + 1_500), NoFailover, LostWrites(0), Converged],
         ),
     ]
 }
@@ -349,13 +350,20 @@ fn planned_restart(recovery: u64) -> Drill {
     )
 }
 
+/// Returns after how many ms a primary is back without its data, and the same in words. The drill exists for every detection time, so
+/// that a shorter one is shown to help.
+fn empty_return(deployment: &Deployment) -> (u64, &'static str) {
+    let back = (deployment.detection_ms / 2).clamp(SOONEST_POD_MS, NEW_POD_MS);
+    (back, if back < deployment.detection_ms { "before anybody misses it" } else { "two seconds later" })
+}
+
 /// A pod without a volume that is back before anybody misses it: an empty primary, which its replicas copy. The hook does not run, as
 /// when the kubelet evicts for lack of memory.
 fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
     let pods = deployment.pods.filter(|_| deployment.loses_volumes && deployment.has_sentinels())?;
-    let back = NEW_POD_MS.min(deployment.detection_ms / 2);
+    let (back, when) = empty_return(deployment);
     // Some pods wait until there is another primary.
-    if pods.primary_back_ms > NEW_POD_MS || back < SOONEST_POD_MS {
+    if pods.primary_back_ms > NEW_POD_MS {
         return None;
     }
     let mut lost = json!({ "target": "primary", "at": AT, "data": "volume_lost", "restart_after": ms(back) });
@@ -364,8 +372,10 @@ fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
     }
     Some(drill(
         "pod-lost",
-        "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there before the sentinels miss it. What \
-         the pod had stored is lost with it.",
+        &format!(
+            "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there {when}. What \
+         the pod had stored is lost with it."
+        ),
         json!({ "crash": lost }),
         recovery,
         vec![Recovery, LostWrites(0), Converged],
@@ -377,12 +387,11 @@ fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
 fn volume_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
     let keeps_role =
         deployment.has_sentinels() || deployment.kind == Kind::Memgraph && deployment.coordinators() == 0;
-    let back = NEW_POD_MS.min(deployment.detection_ms / 2);
-    (keeps_role && deployment.replicas > 0 && deployment.pods.is_none() && !deployment.loses_volumes && back >= SOONEST_POD_MS).then(|| {
+    let (back, when) = empty_return(deployment);
+    (keeps_role && deployment.replicas > 0 && deployment.pods.is_none() && !deployment.loses_volumes).then(|| {
         drill(
             "volume-lost",
-            "The primary's process is killed and its data directory is lost, as when a volume is deleted. It is back, empty, before \
-             anybody misses it.",
+            &format!("The primary's process is killed and its data directory is lost, as when a volume is deleted. It is back, empty, {when}."),
             json!({ "crash": { "target": "primary", "at": AT, "data": "volume_lost", "restart_after": ms(back) } }),
             recovery,
             vec![Recovery, LostWrites(0), Converged],
