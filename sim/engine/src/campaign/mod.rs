@@ -3,6 +3,7 @@
 
 mod capsule;
 mod cross_check;
+mod evidence;
 mod made;
 mod plan;
 mod records;

@@ -1,21 +1,20 @@
 //! Turns each run into a result line, and the lines of a scenario into a verdict.
 
+use super::evidence::Evidence;
 use super::{Job, replay_command, warnings};
 use crate::backends::Backend;
 use crate::run::{self, Way, run_alike};
-use crate::scenario::{Scenario, shortened};
+use crate::scenario::Scenario;
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
 use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::programs::Crash;
 use firedrill_reports::result::{
     ExpectationResult, FailureLine, Judgement, RunExpectation, RunLine, ScenarioResult, ScenarioSummary,
     Seed, Verdict,
 };
 use firedrill_reports::summarise::gather::Gatherer;
 use firedrill_reports::summarise::recovery_target;
-use firedrill_reports::text::{LOG_LINE, plural};
+use firedrill_reports::text::LOG_LINE;
 use std::borrow::Borrow;
-use std::collections::BTreeSet;
 use xxhash_rust::xxh3::Xxh3;
 
 /// The number of failing seeds that a summary lists. The rest are only counted.
@@ -230,7 +229,7 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
         true => warnings(scenario),
         false => super::warnings::of_settings(scenario),
     };
-    for (asked, note) in evidence.verdict(job, &summary) {
+    for (asked, note) in evidence.weaknesses(job, &summary) {
         // A note may be followed by indented lines from a program's log.
         let mut lines = note.split("\n  ");
         let first = lines.next().unwrap_or_default().to_owned();
@@ -275,208 +274,6 @@ fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
     summary.rto_ms.target = target.or_else(|| recovery_target(parsed(&scenario.expect).iter()));
     summary
 }
-
-/// Tracks whether the runs count as evidence: there must be enough of them, their faults must have had an effect, and
-/// their checks must have finished.
-#[derive(Default)]
-struct Evidence {
-    /// The number of runs in which no request ever succeeded.
-    dead: u64,
-    stuck: u64,
-    /// The kinds of faults that had no effect, with the reasons. Only the first few in alphabetical order are kept.
-    inert: BTreeSet<String>,
-    /// The number of runs with a fault that was cut short, and the descriptions from the run with the most such faults.
-    shortened: (u64, Vec<String>),
-    /// Whether a fault was cut short although the scenario does not allow that.
-    cut_short: bool,
-    /// The runs whose real programs could not be started or simulated.
-    problems: Incidents,
-    crashes: Incidents,
-    hanging: Incidents,
-    busy_loops: Incidents,
-}
-
-/// The number of runs with some kind of incident, and the description of the first one.
-#[derive(Default)]
-struct Incidents {
-    runs: u64,
-    first: String,
-}
-
-impl Incidents {
-    fn add(&mut self, seed: Seed, words: Option<String>) {
-        let Some(words) = words else { return };
-        self.runs += 1;
-        if self.runs == 1 {
-            self.first = format!("with seed {seed}, {words}");
-        }
-    }
-}
-
-impl Evidence {
-    fn add(&mut self, line: &RunLine) {
-        let m = &line.measurement;
-        self.problems.add(line.seed, (!m.problems().is_empty()).then(|| m.problems().join("; ")));
-        let crash = m.programs.as_ref().and_then(|programs| programs.crashes.first());
-        self.crashes.add(line.seed, crash.map(Crash::describe));
-        self.hanging.add(
-            line.seed,
-            m.programs.as_ref().and_then(|programs| programs.hanging_clients.first().cloned()),
-        );
-        self.busy_loops
-            .add(line.seed, m.programs.as_ref().and_then(|programs| programs.busy_loops.first().cloned()));
-        self.cut_short |= line.cut_short;
-        self.shortened.0 += u64::from(!m.shortened.is_empty());
-        if m.shortened.len() > self.shortened.1.len() {
-            self.shortened.1.clone_from(&m.shortened);
-        }
-        self.dead += u64::from(m.never_served);
-        self.stuck += u64::from(m.stuck && !line.inert && !m.never_served);
-        for strike in m.strikes.iter().filter(|strike| line.inert && strike.inert) {
-            self.inert.insert(match &strike.why {
-                Some(why) => format!("{} ({why})", strike.kind),
-                None => strike.kind.clone(),
-            });
-            if self.inert.len() > REASONS_SHOWN {
-                self.inert.pop_last();
-            }
-        }
-    }
-
-    /// Returns a sentence about the faults that were cut short, or an empty string if there were none.
-    fn shortened(&self, runs: u64) -> String {
-        match &self.shortened {
-            (0, _) => String::new(),
-            (some, how) => format!("in {some} of {}, {}", plural(runs, "run"), how.join("; ")),
-        }
-    }
-
-    /// Returns each weakness of the evidence, with the verdict that it implies.
-    fn verdict(&self, job: &Job, summary: &ScenarioSummary) -> Vec<(Verdict, String)> {
-        let scenario = &job.loaded.scenario;
-        let &ScenarioSummary { runs, inert, truth_disagreements: disagree, .. } = summary;
-        let (all, Evidence { problems, crashes, hanging, busy_loops, .. }) = (plural(runs, "run"), self);
-        let inert = inert.saturating_sub(problems.runs);
-        let forgiven = inert * 1_000_000 <= runs * u64::from(scenario.inert_max().ppm);
-        let wanted = scenario.min_runs.filter(|_| job.own_seeds).unwrap_or(0);
-        let unknown = summary.linearizable.unknown;
-        let Evidence { dead, stuck, .. } = *self;
-        let about_stuck = scenario.expect.iter().any(|text| text.starts_with("stuck"));
-        // Servers end on purpose when their disk fails, and a sentinel does when it is told to.
-        let may_crash = scenario.expect.iter().any(|text| text.starts_with("crashes"))
-            || scenario.faults.iter().any(|fault| match fault {
-                crate::faults::Fault::Command(command) => command.words.contains("simulate-failure"),
-                other => matches!(other, crate::faults::Fault::Disk(_)),
-            });
-        let about_recovery = |e: &ExpectationResult| e.measured.is_none() && e.expect.starts_with("rto");
-        let is_covered =
-            |entry: &&String| job.backend == Backend::Binary && scenario.system.real_servers_cover(entry);
-        let not_simulated: Vec<&str> =
-            scenario.not_simulated.iter().filter(|entry| !is_covered(entry)).map(String::as_str).collect();
-        let stand_in = scenario.system.stand_in();
-        let weaknesses = [
-            (
-                problems.runs > 0,
-                Verdict::Inconclusive,
-                format!("in {} of {all} the real programs did not work: {}", problems.runs, problems.first),
-            ),
-            (
-                hanging.runs > 0,
-                Verdict::Inconclusive,
-                format!(
-                    "in {} of {all} a client hung: {}. Give its library a timeout",
-                    hanging.runs, hanging.first
-                ),
-            ),
-            (
-                busy_loops.runs > 0,
-                Verdict::Ok,
-                format!(
-                    "in {} of {all} a thread waited in a busy loop, and was made to sleep there: {}",
-                    busy_loops.runs, busy_loops.first
-                ),
-            ),
-            (
-                crashes.runs > 0,
-                if may_crash { Verdict::Ok } else { Verdict::Inconclusive },
-                format!(
-                    "in {} of {all} a program crashed{}: {}",
-                    crashes.runs,
-                    if may_crash {
-                        ""
-                    } else {
-                        " (expect `crashes == 0` to forbid that, or `crashes <= 1` to allow it)"
-                    },
-                    crashes.first
-                ),
-            ),
-            (
-                self.cut_short,
-                Verdict::Inconclusive,
-                format!("{}. {}", summary.shortened, shortened::help(self.shortened.1.len())),
-            ),
-            (
-                runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(about_recovery),
-                Verdict::Inconclusive,
-                "the scenario has no fault, so there is no recovery to measure".to_owned(),
-            ),
-            (
-                inert > 0,
-                if forgiven { Verdict::Ok } else { Verdict::Inconclusive },
-                format!("in {inert} of {all} a fault had no effect{}", self.kinds_of_inert()),
-            ),
-            (
-                runs < wanted,
-                Verdict::Inconclusive,
-                format!("{runs} runs are fewer than the {wanted} that the scenario asks for"),
-            ),
-            (
-                !not_simulated.is_empty(),
-                Verdict::Inconclusive,
-                format!(
-                    "the real deployment may do worse, because this is not simulated: {}. Correct that, then remove it from `not_simulated`",
-                    not_simulated.join("; ")
-                ),
-            ),
-            (stand_in.is_some(), Verdict::Inconclusive, stand_in.unwrap_or_default()),
-            (
-                unknown > 0,
-                Verdict::Inconclusive,
-                format!("the linearizability check reached its limit in {unknown} of {all}"),
-            ),
-            (
-                dead > 0,
-                Verdict::Inconclusive,
-                format!("in {dead} of {all} no request ever succeeded, not even before the first fault"),
-            ),
-            (
-                disagree > 0,
-                Verdict::Inconclusive,
-                format!("in {disagree} of {all} the meter and the simulator's ground truth disagree"),
-            ),
-            (
-                stuck > 0 && !about_stuck,
-                Verdict::Stuck,
-                format!("in {stuck} of {all} writes were still not served when the run ended"),
-            ),
-        ];
-        weaknesses
-            .into_iter()
-            .filter(|(there, ..)| *there)
-            .map(|(_, verdict, note)| (verdict, note))
-            .collect()
-    }
-
-    /// Lists the faults without effect and the reasons. The list can be empty, because a run in which the host stalled
-    /// a process is inert even if its faults had an effect.
-    fn kinds_of_inert(&self) -> String {
-        let named: Vec<&str> = self.inert.iter().map(String::as_str).collect();
-        if named.is_empty() { String::new() } else { format!(": {}", named.join(", ")) }
-    }
-}
-
-/// The number of reasons that a summary lists. Further reasons appear in the individual runs.
-const REASONS_SHOWN: usize = 5;
 
 /// Lists the failing runs. The worst run of each violated expectation comes first, because users want to see it, and
 /// the others follow in seed order.

@@ -1,0 +1,237 @@
+//! Finds the reasons why the runs of a scenario may prove nothing, such as a fault without effect or a program that crashed.
+
+use super::Job;
+use crate::backends::Backend;
+use crate::scenario::{Scenario, shortened};
+use firedrill_checkers::record::programs::Crash;
+use firedrill_reports::result::{ExpectationResult, RunLine, ScenarioSummary, Seed, Verdict};
+use firedrill_reports::text::plural;
+use std::collections::BTreeSet;
+
+/// The number of reasons that a summary lists. Further reasons appear in the individual runs.
+const REASONS_SHOWN: usize = 5;
+
+/// Whether a weakness applies, the verdict that it implies, and the note that explains it.
+type Weakness = (bool, Verdict, String);
+
+/// Tracks whether the runs count as evidence: there must be enough of them, their faults must have had an effect, and
+/// their checks must have finished.
+#[derive(Default)]
+pub(super) struct Evidence {
+    /// The number of runs in which no request ever succeeded.
+    dead: u64,
+    stuck: u64,
+    /// The kinds of faults that had no effect, with the reasons. Only the first few in alphabetical order are kept.
+    inert: BTreeSet<String>,
+    /// The number of runs with a fault that was cut short, and the descriptions from the run with the most such faults.
+    shortened: (u64, Vec<String>),
+    /// Whether a fault was cut short although the scenario does not allow that.
+    cut_short: bool,
+    /// The runs whose real programs could not be started or simulated.
+    problems: Incidents,
+    crashes: Incidents,
+    hanging: Incidents,
+    busy_loops: Incidents,
+}
+
+/// The number of runs with some kind of incident, and the description of the first one.
+#[derive(Default)]
+struct Incidents {
+    runs: u64,
+    first: String,
+}
+
+impl Incidents {
+    fn add(&mut self, seed: Seed, words: Option<String>) {
+        let Some(words) = words else { return };
+        self.runs += 1;
+        if self.runs == 1 {
+            self.first = format!("with seed {seed}, {words}");
+        }
+    }
+}
+
+impl Evidence {
+    pub fn add(&mut self, line: &RunLine) {
+        let m = &line.measurement;
+        self.problems.add(line.seed, (!m.problems().is_empty()).then(|| m.problems().join("; ")));
+        let crash = m.programs.as_ref().and_then(|programs| programs.crashes.first());
+        self.crashes.add(line.seed, crash.map(Crash::describe));
+        self.hanging.add(
+            line.seed,
+            m.programs.as_ref().and_then(|programs| programs.hanging_clients.first().cloned()),
+        );
+        self.busy_loops
+            .add(line.seed, m.programs.as_ref().and_then(|programs| programs.busy_loops.first().cloned()));
+        self.cut_short |= line.cut_short;
+        self.shortened.0 += u64::from(!m.shortened.is_empty());
+        if m.shortened.len() > self.shortened.1.len() {
+            self.shortened.1.clone_from(&m.shortened);
+        }
+        self.dead += u64::from(m.never_served);
+        self.stuck += u64::from(m.stuck && !line.inert && !m.never_served);
+        for strike in m.strikes.iter().filter(|strike| line.inert && strike.inert) {
+            self.inert.insert(match &strike.why {
+                Some(why) => format!("{} ({why})", strike.kind),
+                None => strike.kind.clone(),
+            });
+            if self.inert.len() > REASONS_SHOWN {
+                self.inert.pop_last();
+            }
+        }
+    }
+
+    /// Returns a sentence about the faults that were cut short, or an empty string if there were none.
+    pub fn shortened(&self, runs: u64) -> String {
+        match &self.shortened {
+            (0, _) => String::new(),
+            (some, how) => format!("in {some} of {}, {}", plural(runs, "run"), how.join("; ")),
+        }
+    }
+
+    /// Returns each weakness of the evidence, with the verdict that it implies.
+    pub fn weaknesses(&self, job: &Job, summary: &ScenarioSummary) -> Vec<(Verdict, String)> {
+        let scenario = &job.loaded.scenario;
+        let all = self
+            .of_programs(scenario, summary.runs)
+            .into_iter()
+            .chain(self.of_faults(scenario, summary))
+            .chain(of_coverage(job, summary.runs))
+            .chain(self.of_checks(scenario, summary));
+        all.filter(|(applies, ..)| *applies).map(|(_, verdict, note)| (verdict, note)).collect()
+    }
+
+    fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 4] {
+        let (all, Evidence { problems, crashes, hanging, busy_loops, .. }) = (plural(runs, "run"), self);
+        // Servers end on purpose when their disk fails, and a sentinel does when it is told to.
+        let may_crash = scenario.expect.iter().any(|text| text.starts_with("crashes"))
+            || scenario.faults.iter().any(|fault| match fault {
+                crate::faults::Fault::Command(command) => command.words.contains("simulate-failure"),
+                other => matches!(other, crate::faults::Fault::Disk(_)),
+            });
+        [
+            (
+                problems.runs > 0,
+                Verdict::Inconclusive,
+                format!("in {} of {all} the real programs did not work: {}", problems.runs, problems.first),
+            ),
+            (
+                hanging.runs > 0,
+                Verdict::Inconclusive,
+                format!(
+                    "in {} of {all} a client hung: {}. Give its library a timeout",
+                    hanging.runs, hanging.first
+                ),
+            ),
+            (
+                busy_loops.runs > 0,
+                Verdict::Ok,
+                format!(
+                    "in {} of {all} a thread waited in a busy loop, and was made to sleep there: {}",
+                    busy_loops.runs, busy_loops.first
+                ),
+            ),
+            (
+                crashes.runs > 0,
+                if may_crash { Verdict::Ok } else { Verdict::Inconclusive },
+                format!(
+                    "in {} of {all} a program crashed{}: {}",
+                    crashes.runs,
+                    if may_crash {
+                        ""
+                    } else {
+                        " (expect `crashes == 0` to forbid that, or `crashes <= 1` to allow it)"
+                    },
+                    crashes.first
+                ),
+            ),
+        ]
+    }
+
+    fn of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 3] {
+        let (runs, all) = (summary.runs, plural(summary.runs, "run"));
+        let inert = summary.inert.saturating_sub(self.problems.runs);
+        let forgiven = inert * 1_000_000 <= runs * u64::from(scenario.inert_max().ppm);
+        let about_recovery = |e: &ExpectationResult| e.measured.is_none() && e.expect.starts_with("rto");
+        [
+            (
+                self.cut_short,
+                Verdict::Inconclusive,
+                format!("{}. {}", summary.shortened, shortened::help(self.shortened.1.len())),
+            ),
+            (
+                runs > 0 && scenario.faults.is_empty() && summary.expectations.iter().any(about_recovery),
+                Verdict::Inconclusive,
+                "the scenario has no fault, so there is no recovery to measure".to_owned(),
+            ),
+            (
+                inert > 0,
+                if forgiven { Verdict::Ok } else { Verdict::Inconclusive },
+                format!("in {inert} of {all} a fault had no effect{}", self.kinds_of_inert()),
+            ),
+        ]
+    }
+
+    fn of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 4] {
+        let all = plural(summary.runs, "run");
+        let (unknown, disagree) = (summary.linearizable.unknown, summary.truth_disagreements);
+        let Evidence { dead, stuck, .. } = *self;
+        let about_stuck = scenario.expect.iter().any(|text| text.starts_with("stuck"));
+        [
+            (
+                unknown > 0,
+                Verdict::Inconclusive,
+                format!("the linearizability check reached its limit in {unknown} of {all}"),
+            ),
+            (
+                dead > 0,
+                Verdict::Inconclusive,
+                format!("in {dead} of {all} no request ever succeeded, not even before the first fault"),
+            ),
+            (
+                disagree > 0,
+                Verdict::Inconclusive,
+                format!("in {disagree} of {all} the meter and the simulator's ground truth disagree"),
+            ),
+            (
+                stuck > 0 && !about_stuck,
+                Verdict::Stuck,
+                format!("in {stuck} of {all} writes were still not served when the run ended"),
+            ),
+        ]
+    }
+
+    /// Lists the faults without effect and the reasons. The list can be empty, because a run in which the host stalled
+    /// a process is inert even if its faults had an effect.
+    fn kinds_of_inert(&self) -> String {
+        let named: Vec<&str> = self.inert.iter().map(String::as_str).collect();
+        if named.is_empty() { String::new() } else { format!(": {}", named.join(", ")) }
+    }
+}
+
+/// Checks that the runs cover what the scenario describes.
+fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
+    let scenario = &job.loaded.scenario;
+    let wanted = scenario.min_runs.filter(|_| job.own_seeds).unwrap_or(0);
+    let is_covered =
+        |entry: &&String| job.backend == Backend::Binary && scenario.system.real_servers_cover(entry);
+    let not_simulated: Vec<&str> =
+        scenario.not_simulated.iter().filter(|entry| !is_covered(entry)).map(String::as_str).collect();
+    let stand_in = scenario.system.stand_in();
+    [
+        (
+            runs < wanted,
+            Verdict::Inconclusive,
+            format!("{runs} runs are fewer than the {wanted} that the scenario asks for"),
+        ),
+        (
+            !not_simulated.is_empty(),
+            Verdict::Inconclusive,
+            format!(
+                "the real deployment may do worse, because this is not simulated: {}. Correct that, then remove it from `not_simulated`",
+                not_simulated.join("; ")
+            ),
+        ),
+        (stand_in.is_some(), Verdict::Inconclusive, stand_in.unwrap_or_default()),
+    ]
+}
