@@ -1,4 +1,5 @@
-//! These macros declare a server's options once, for use as its configuration, in scenario files and in their schema.
+//! This module has two macros. `settings!` declares a server's options once, for use as its configuration, in scenario
+//! files and in their schema. `quirks!` declares the switches for a system's known bugs.
 
 /// A struct of options. Each line has the name of the real server, older names that are still read, the field, its type and its
 /// default; without names the field's own is used.

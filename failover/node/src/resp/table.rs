@@ -1,5 +1,7 @@
 //! This module holds the reply to COMMAND, which cluster clients use to find the keys of a command. The node does not
 //! know this table, so the codec sends it in place of the node's reply.
+//!
+//! The table also provides the error for a known command with invalid arguments.
 
 use super::write::{bulk, header};
 use bytes::{BufMut, Bytes, BytesMut};

@@ -3,13 +3,14 @@
 //! Issue and pull request numbers refer to `memgraph/memgraph` on GitHub. Bugs that a setting, version or schedule
 //! reproduces have no switch.
 //!
-//! Eight of 42 documented bugs are missing:
-//! - PR 2697 and 3431: snapshots have no timestamps of their own here.
-//! - PR 1991: after a power loss, replicas can be ahead of MAIN's disk in every version here.
-//! - PR 2552: MAIN sends transactions, not whole WAL files.
-//! - PR 3504: a transaction reads only once.
-//! - PR 4270: it is not known what data instances answered to ROUTE.
-//! - Issues 3353 and 4811: no published cause.
+//! Eight of 42 documented bugs are not modelled, for these reasons:
+//! - PRs 2697 and 3431 need snapshots with their own timestamps, which the model lacks.
+//! - PR 1991 makes no difference, because replicas can be ahead of MAIN's disk after a power loss in every modelled
+//!   version.
+//! - PR 2552 needs whole WAL files, but the model's MAIN sends transactions.
+//! - PR 3504 needs a transaction that reads twice, but the model's transactions read only once.
+//! - PR 4270 depends on what data instances answered to ROUTE, which is not known.
+//! - Issues 3353 and 4811 have no published cause.
 
 quirks! {
     /// The known bugs that are switched on.

@@ -1,5 +1,5 @@
-//! This module has switches that plant bugs in the Raft store, to show that the checkers detect them. All are off by
-//! default.
+//! This module has a switch that plants a bug in the Raft store, to show that the checkers detect it. The switch is off
+//! by default.
 
 /// Which planted bugs are on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,7 +1,8 @@
 //! This change data capture process follows the primary's committed log from a saved position and delivers every
 //! change.
 //!
-//! It saves the position and the delivered changes in one record, so a restart neither repeats nor skips a change.
+//! It saves each delivered change together with its position in one record, so a restart neither repeats nor skips a
+//! change.
 //!
 //! After a failover, it finds the newest saved position that the new primary's log contains. If the last position is
 //! missing, because the tail of an asynchronous primary was lost, it retracts the changes that it delivered after the

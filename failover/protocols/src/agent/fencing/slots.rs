@@ -1,8 +1,9 @@
 //! This process runs beside a data node and watches the node's slot on the shared disk.
 //!
-//! It resets the host when it finds a reset request (the *poison pill*) in the slot. Its watchdog also resets the host
-//! when the slot has been unreadable for too long. After `message_wait`, the writer of the pill can therefore rely on
-//! the reset, whether or not the target could reach the disk (in sbd(8), `msgwait` is twice the watchdog timeout).
+//! It resets the node (kills its process and starts it again later) when it finds a reset request, the *poison pill*,
+//! in the slot. Its watchdog also resets the node when the slot has been unreadable for too long. After `message_wait`,
+//! the writer of the pill can therefore rely on the reset, whether or not the target could reach the disk (in sbd(8),
+//! `msgwait` is twice the watchdog timeout).
 
 use crate::agent::message::{DiskMessage, Message};
 use crate::agent::settings::{NodeId, Settings};

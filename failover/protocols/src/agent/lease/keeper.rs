@@ -1,5 +1,6 @@
-//! The keeper runs beside the data process and holds its session to the coordination service, as Patroni does for
-//! PostgreSQL.
+//! The keeper runs beside the data process and stands for a separate lease holder, such as Patroni beside PostgreSQL.
+//! In the model, the data process still talks to the coordination service itself, and the keeper only prompts it
+//! periodically to check its lease.
 //!
 //! The data process renews its lease only while the keeper is alive, and gives up its role only when the keeper prompts
 //! it to check. If the keeper is killed, the lease expires and another node is promoted, but the data process keeps

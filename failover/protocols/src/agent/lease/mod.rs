@@ -6,8 +6,8 @@
 //! delay. This requires that the true rate error is at most `r`, and that the holder checks the lease at the moment
 //! when it acts (Gray and Cheriton 1989, section 2; Chubby 2006, section 2.8).
 //!
-//! [`semantics`] describes the leases of real coordination services, and the [`keeper`] holds a lease for a data
-//! process.
+//! [`semantics`] describes the leases of real coordination services, and the [`keeper`] models a separate process that
+//! watches the lease of a data process.
 
 pub mod keeper;
 pub mod semantics;

@@ -1,9 +1,11 @@
 //! The health monitor probes every data node over HTTP. After several consecutive failures of the primary, it asks the
 //! replicas whether they have lost it too, and then declares it dead.
 //!
-//! What follows depends on the settings. If the lease decides, the monitor only writes a hint to a key that operators
-//! and candidates can see. With power fencing, it has the primary powered off and then deletes the leader key. Without
-//! a lease, it orders a promotion itself.
+//! What follows depends on the settings. With power fencing, the monitor has the primary powered off and then deletes
+//! the leader key. Otherwise, if the data nodes elect their primary, it only writes a hint to a key that operators and
+//! candidates can see. If they do not (`ElectionRule::MonitorOrder`), it orders a promotion itself.
+//!
+//! A primary that answers the probes but reports a hanging disk is asked to resign.
 
 use crate::agent::coordination::{Guard, Link, LinkEvent, Put, Transaction};
 use crate::agent::message::{Body, Message, Order};

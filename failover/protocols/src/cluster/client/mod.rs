@@ -3,8 +3,8 @@
 //!
 //! It has one connection or a pool for each node, and matches replies to requests by their order. After a refused
 //! connection, a reset or a timeout, it fetches the map from another node. An operation that certainly had no effect is
-//! retried until its deadline, but a write that was sent and not answered is never resent. Client libraries differ in
-//! all of these points; see [`Retries`].
+//! retried until its deadline. By default, a write that was sent and not answered is not resent. Client libraries
+//! differ in all of these points; see [`Retries`].
 
 mod libraries;
 mod pool;

@@ -1,16 +1,19 @@
 //! This module shuts a node down cleanly, with an optional handover to a replica.
 //!
 //! The next cron tick notices SIGTERM. A primary that is allowed to wait pauses writes until its replicas have caught
-//! up, and then exits. There are two kinds of handover:
+//! up, and then exits. There are three kinds of handover:
 //!
 //! - With *Notify* (the first proposal of valkey #939), the primary asks its best replica to run an ordinary manual
 //!   failover, and waits until it has been replaced.
 //! - With *Force* (valkey #1091, released as `shutdown-on-sigterm failover` in 9.0), the primary waits until its
 //!   replicas have caught up. It then writes `CLUSTER FAILOVER FORCE REPLICAID id` to the replication stream and exits
 //!   without waiting for the outcome.
+//! - *ForceLargest* is the form of *Force* before its release. The primary picks the replica with the largest
+//!   acknowledged offset, even if it has not caught up, and sends the command on that replica's own connection.
 //!
-//! The GETACK that requests the replicas' offsets itself lengthens the stream beyond the offset in the reply. The
-//! offsets therefore usually match only at the next periodic acknowledgement, which pauses writes for up to a second.
+//! The primary requests the replicas' offsets with `REPLCONF GETACK`. That command is part of the stream, so the offset
+//! in each reply is already behind the primary's. The offsets therefore usually match only at the next periodic
+//! acknowledgement, and writes stay paused for up to a second.
 
 use crate::cluster::Kind;
 use crate::cluster::bus::NodeId;

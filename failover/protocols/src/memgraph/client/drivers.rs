@@ -1,5 +1,5 @@
-//! This module describes how the official drivers differ. None of them limits how long a transaction takes; they only
-//! stop retrying it.
+//! This module describes how the official Bolt drivers differ. None of them limits how long a transaction takes; they
+//! limit only how long they keep retrying it.
 //!
 //! The Python driver was measured. The others follow their public code: `RediscoveryImpl.java` and
 //! `ExponentialBackoffRetryLogic.java`, `router.go` and `retry/state.go`, `RoutingTableManager.cs` and

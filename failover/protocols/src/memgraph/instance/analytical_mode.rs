@@ -1,9 +1,9 @@
 //! This module implements analytical mode, which is meant for bulk imports. In this mode, MAIN neither logs nor
 //! replicates its commits.
 //!
-//! Memgraph allows it only on a MAIN without replicas, so operators unregister the replicas first and register them
-//! again afterwards. The imported data exists only in memory until a snapshot is taken. Switching back to transactional
-//! mode takes one.
+//! Memgraph allows it since 3.13, and only on a MAIN without replicas, so operators unregister the replicas first and
+//! register them again afterwards. The imported data exists only in memory until a snapshot is taken. Switching back to
+//! transactional mode takes a snapshot.
 
 use super::super::message::Answer;
 use super::super::rows::Rows;

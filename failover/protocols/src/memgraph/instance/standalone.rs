@@ -1,8 +1,9 @@
 //! This module implements replication without coordinators, as in the free edition. Operators set roles and register
 //! replicas with queries.
 //!
-//! Unlike an instance of a cluster, a MAIN accepts writes as soon as it runs, a replica keeps following its MAIN after a restart, and
-//! nothing resets a replica that has diverged. Source: `replication_handler.cpp` and `replication/state.cpp` of 3.12.
+//! Three things differ from a cluster with coordinators. A MAIN accepts writes as soon as it runs, a replica keeps
+//! following its MAIN after a restart, and nothing resets a replica that has diverged. The sources are
+//! `replication_handler.cpp` and `replication/state.cpp` of Memgraph 3.12.
 
 use super::super::Record;
 use super::super::message::Answer;

@@ -1,8 +1,10 @@
 //! This module models a Pika server that cannot write its replication log, for example because the disk is full.
 //!
 //! The server refuses writes even after space is freed. It still answers PING, so no failover starts. DISKRECOVERY
-//! enables writes again, but they do not reach the replicas. Pika 4.0.1 behaved like this whenever the log failed
-//! before the store, which recovers by itself. In the model, the log always fails first.
+//! enables writes again, but they do not reach the replicas until the server restarts.
+//!
+//! A full disk can hit either the log or the data store first. Pika 4.0.1 behaved as described whenever the log failed
+//! first, whereas the data store recovers by itself. In the model, the log always fails first.
 
 use crate::contract::Cx;
 use crate::redis::server::commands::untyped::refused;

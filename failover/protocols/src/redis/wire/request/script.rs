@@ -1,4 +1,5 @@
-//! This module converts a long-running script between its duration and its text on the wire.
+//! This module writes a Lua script that runs for a given time, and reads that time back from the script's first line.
+//! It also parses the operator commands for scripts, such as `eval 8s` and `script kill`.
 
 use crate::contract::Duration;
 use crate::redis::wire::message::Command;

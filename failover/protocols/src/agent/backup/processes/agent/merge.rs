@@ -1,7 +1,7 @@
-//! This module merges a backup chain inside the store, as an LSM tree merges its runs.
+//! This module merges a backup chain from the objects in the store, as an LSM tree merges its runs.
 //!
-//! The newest copy of each block becomes part of a new base backup. The source is not read, and the older backups can
-//! then expire.
+//! The agent fetches the newest copy of each block and stores it again as part of a new base backup. The data node is
+//! not read, and the older backups can then expire.
 
 use super::*;
 
