@@ -1,8 +1,8 @@
 //! Renders records and verdicts for people and for machines.
 //!
 //! Reports are pure functions of a [`result::Campaign`]. They do not read the clock or the environment, or
-//! detect the terminal, so equal campaigns give identical bytes. Each format is a module that implements
-//! [`Report`]:
+//! detect the terminal, so equal campaigns give identical bytes. Each format of a campaign is a type that
+//! implements [`Report`]:
 //!
 //! ```
 //! use firedrill_reports::{Report, html::Html, json::Json, result::Campaign};

@@ -23,7 +23,8 @@
 //! as a read with an unknown result ([`Options::nil_reads_tell`] changes this).
 //!
 //! Jepsen's `history.txt` and the operations in its `jepsen.log` are interpreted in the same way. For a
-//! folder of its store, the first of these files that exists is read.
+//! folder of its store, the first that exists of `history.edn`, `history.txt`, `jepsen.log` and
+//! `history.json` is read.
 //!
 //! # Transactions
 //! `f` is `txn`, and the value is a vector of steps: `[["append", "x", 1], ["r", "y", null]]` for lists, or

@@ -1,6 +1,6 @@
 //! Turns the configuration files of a deployment into Firedrill scenarios. This is the library behind `firedrill new`.
 //!
-//! [`import`] is the whole interface. Inside, the work goes through these modules:
+//! [`import`] is the only entry point. Inside, the work goes through these modules:
 //!
 //! - `input` reads files within limits, keeps the ledger in which every part of the input must be accounted for, and hides passwords.
 //! - `formats` and `redis` parse YAML, `.env` files, shell scripts and the servers' own configuration.

@@ -1,5 +1,5 @@
-//! Infers the initial value of registers. In most histories they start empty. In Jepsen's own tests, and in
-//! many others that count, they start at 0, and only the first reads reveal that.
+//! Infers the initial value of registers. In most histories they start empty. In some histories in Jepsen's
+//! formats they start at 0, and only the first operations reveal that.
 
 use super::assemble::token;
 use crate::import::error::Problem;

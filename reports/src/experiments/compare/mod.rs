@@ -2,9 +2,10 @@
 //! both, so each pair differs only by the change under test.
 //!
 //! **The noise rule.** A pair counts as changed if its two values differ by more than 5 % of the baseline
-//! value and by more than an absolute floor. The floor is one for counts and 50 ms for times, which is
-//! usually one probe interval. A metric has *improved* or *regressed* if one direction outnumbers the other
-//! among the changed pairs, according to a two-sided sign test at 1 %. Otherwise it is *within noise*.
+//! value and by more than an absolute floor. The floor is 50 ms for times, which is usually one probe
+//! interval. It is 10 for failed requests and 0.5 for other counts. A metric has *improved* or *regressed* if
+//! one direction outnumbers the other among the changed pairs, according to a two-sided sign test at 1 %.
+//! Otherwise it is *within noise*.
 //!
 //! This rule detects a shift of every run by more than the floor, and also a slowdown of 3 % of 300 runs. A
 //! seed that passed in the baseline and now breaks a limit is a regression by itself. [`Gate`] decides which

@@ -1,5 +1,5 @@
-//! Draws the two charts of a sweep. One plots the benefit of each setting against its cost, and the other
-//! shows the outage for each value in a separate row.
+//! Draws the chart of a sweep. If the settings differ in unwanted failovers or lost writes, it plots that
+//! cost against the recovery time. Otherwise it shows the outage for each value in a separate row.
 
 use super::{Figures, NEVER_MS, Point, Sweep};
 use crate::formats::svg::{CHAR_WIDTH, Drawing, Scale, round_ticks};

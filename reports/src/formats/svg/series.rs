@@ -1,5 +1,5 @@
-//! Draws how much data was at risk at each moment of a run. The exposures that nodes announced form a step
-//! chart, and faults are marked by lines.
+//! Draws how much data was at risk at each moment of a run. Nodes announce how many bytes are not yet on a
+//! replica or in the archive. These values form a step chart, and faults are marked by lines.
 
 use super::{Drawing, Scale, round_ticks, unit};
 use crate::text::{bytes, number};

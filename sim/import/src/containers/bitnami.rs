@@ -1,6 +1,8 @@
-//! What the start scripts of Bitnami's images make of their variables (`libredis.sh`, `libredissentinel.sh`, `librediscluster.sh`).
+//! Reproduces how the start scripts of Bitnami's images (`libredis.sh`, `libredissentinel.sh` and
+//! `librediscluster.sh`) turn environment variables into a configuration file and a command line.
 //!
-//! The variables are named here without `REDIS_` or `VALKEY_`, and with `MASTER` where Valkey's images say `PRIMARY`.
+//! This module names the variables without the prefix `REDIS_` or `VALKEY_`, and with `MASTER` where Valkey's
+//! images use `PRIMARY`.
 
 use super::calls::Call;
 use super::files::{Chunk, Text};

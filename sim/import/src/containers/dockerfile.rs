@@ -1,4 +1,5 @@
-//! Reads the Dockerfile of an image that is built here: its base, variables, files and command.
+//! Reads the Dockerfile of an image that a Compose service builds, to find its base image, variables, files
+//! and command.
 
 use super::Container;
 use super::files::{Chunk, Mount, Source, Volume, Volumes, absolute};

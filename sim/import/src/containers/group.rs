@@ -1,4 +1,4 @@
-//! Joins the servers of all containers into one deployment, and accounts for those that do not belong to it.
+//! Joins the servers of all containers into one deployment, and reports the servers that do not belong to it.
 
 use super::calls::Call;
 use super::image::Image;

@@ -1,4 +1,5 @@
-//! The images that we know: what they start by default, and which ones never belong to a deployment.
+//! Recognises well-known container images. It knows which command each one starts by default, and which
+//! images, such as exporters, are never part of a deployment.
 
 use super::files::Chunk;
 use crate::formats::dotenv::Variables;

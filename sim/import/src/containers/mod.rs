@@ -1,4 +1,4 @@
-//! What a container runs. Compose files and Kubernetes manifests both end in containers, and share this module.
+//! Determines what a container runs. The readers of Compose files and Kubernetes manifests share this module.
 //!
 //! [`Container::start`] evaluates the image's entry point and the container's command on a virtual file system, and finds the servers
 //! that they start. [`group`] joins the servers of all containers into one deployment. No program is ever executed.

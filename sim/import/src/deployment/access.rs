@@ -1,4 +1,5 @@
-//! Who can connect to the servers: `bind` and `protected-mode` decide whether anything is replicated, or fails over, at all.
+//! Determines who can connect to the servers. The options `bind` and `protected-mode` can lock out replicas
+//! and sentinels, which prevents replication or failover.
 
 use crate::deployment::{Deployment, Kind};
 use crate::redis::line::Line;

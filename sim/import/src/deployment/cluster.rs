@@ -1,4 +1,4 @@
-//! The settings of a cluster.
+//! Converts the options of a Redis or Valkey cluster into the settings of the system `cluster`.
 
 use super::{Deployment, Kind, Nodes, millis};
 use crate::error::Error;

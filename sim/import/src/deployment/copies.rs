@@ -1,4 +1,5 @@
-//! The copies of the user's configuration files, which real servers get with `--run`.
+//! Makes copies of the user's configuration files without their secrets. With `--run`, the real servers start
+//! from these copies.
 
 use super::{Deployment, Kind, node_config};
 use crate::input::unknown;

@@ -1,4 +1,5 @@
-//! Known bugs of the exact release: `6.2.6` gets those that were fixed later in 6.2.
+//! Enables the known bugs of the deployment's exact release. For example, Redis 6.2.6 gets the bugs that
+//! later 6.2 releases fixed.
 
 use crate::deployment::users::Users;
 use crate::deployment::{Deployment, Kind};

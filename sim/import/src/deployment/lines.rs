@@ -1,4 +1,5 @@
-//! Builds a deployment from configuration lines. Every line ends in a setting or in a message.
+//! Builds a deployment from configuration lines. Each line either becomes a setting or is listed in the
+//! report.
 
 use super::passwords::Passwords;
 use super::peers::Peers;

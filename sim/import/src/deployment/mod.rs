@@ -1,4 +1,4 @@
-//! A deployment as its configuration files describe it, in the words of a scenario's `system`.
+//! Defines `Deployment`, which holds what the input files describe, expressed as the `system` of a scenario.
 
 mod access;
 mod cluster;

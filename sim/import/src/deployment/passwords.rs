@@ -1,5 +1,6 @@
-//! Passwords of the files. They are compared and never kept: a deployment whose parts have different ones fails at the next reconnection,
-//! and for one whose parts agree they make no difference.
+//! Checks whether replicas and sentinels use the password that the data nodes require. A mismatch makes the
+//! next reconnection fail, while matching passwords do not affect a failover. Passwords are only compared,
+//! and are never written to a scenario.
 
 use crate::deployment::users::Users;
 use crate::deployment::{Deployment, Kind};

@@ -1,5 +1,6 @@
-//! Whether sentinels let each other in. One that refuses the others' password, or their question whether the primary is down, gives no
-//! vote, and the sentinels look healthy until they are needed.
+//! Checks whether the sentinels accept each other's requests. A sentinel gives no vote if it rejects the
+//! password of its peers or their `SENTINEL is-master-down-by-addr` command. Such sentinels look healthy
+//! until a failover is needed.
 
 use crate::deployment::Deployment;
 use crate::deployment::passwords::Login;

@@ -1,5 +1,6 @@
-//! Options of which each data node has its own value, in a file of its own: `replica-priority`, `requirepass`, `masterauth`
-//! and `replication-id`.
+//! Compares the configuration files of the nodes. It applies the options that each data node sets for itself
+//! (`replica-priority`, `requirepass`, `masterauth` and Pika's `replication-id`), and reports options that
+//! should be equal on all nodes but differ.
 
 use crate::deployment::passwords::RIGHT;
 use crate::deployment::peers::refused_by;

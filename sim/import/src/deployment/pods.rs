@@ -1,4 +1,5 @@
-//! What Kubernetes and a chart do with the pods of a deployment, as far as a failover meets it.
+//! Describes the behaviour of a deployment's pods that affects a failover, such as their shutdown hooks and
+//! the time until a new pod is ready.
 
 use super::{Deployment, millis};
 use serde_json::json;

@@ -1,5 +1,6 @@
-//! `rename-command`: whether sentinels know the commands that they need by the names that the servers have for them. New names are secrets:
-//! they are compared and never kept.
+//! Handles `rename-command`. It checks whether the sentinels use the same names as the servers for the
+//! commands that they need. The new names are secrets, so they are only compared and are never written to a
+//! scenario.
 
 use crate::deployment::{Deployment, Kind};
 use firedrill_protocols::sentinel::settings::Needed;

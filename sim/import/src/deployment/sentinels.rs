@@ -1,4 +1,5 @@
-//! The settings of a primary with its replicas and sentinels.
+//! Converts the options of a primary, its replicas and its sentinels into the settings of the system
+//! `sentinel`.
 
 use super::{Deployment, Kind, Nodes, millis};
 use crate::error::Error;

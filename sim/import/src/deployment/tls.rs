@@ -1,5 +1,8 @@
-//! Which connections use TLS, and which ports expect it. `tls-replication` decides it for all connections that a server or a sentinel opens, and the port that it
-//! announces is the `tls-port` only if both are set (`sentinelReconnectInstance`, `sentinelSendHello`, `syncWithMaster`).
+//! Determines which connections use TLS and which ports expect it.
+//!
+//! `tls-replication` decides whether a server or a sentinel opens its connections with TLS. A node announces
+//! its `tls-port` only if both options are set. The source is `sentinelReconnectInstance`,
+//! `sentinelSendHello` and `syncWithMaster` in Redis.
 
 use crate::deployment::{Deployment, Kind};
 use crate::redis::line::Line;

@@ -1,4 +1,5 @@
-//! How many servers and sentinels there are: from what a sentinel wrote of the others, and from the number of files.
+//! Infers the number of servers and sentinels from the peers that a sentinel recorded in its configuration
+//! file, and from the number of files.
 
 use crate::deployment::Nodes;
 use crate::error::Error;

@@ -1,4 +1,5 @@
-//! ACL users of the files. Their rights are taken over and their passwords are not: what is compared with them is right or wrong.
+//! Imports ACL users with their permissions. Their passwords are not copied. A scenario uses a stand-in
+//! password instead.
 
 use crate::deployment::Deployment;
 use crate::deployment::passwords::{Login, Logins, RIGHT};

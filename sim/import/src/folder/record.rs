@@ -1,4 +1,5 @@
-//! `import.lock`: what an import read and wrote, so that an update can repeat it and tell the user's edits from generated text.
+//! Reads and writes `import.lock`, which records the inputs and outputs of an import. An update uses it to
+//! repeat the import and to distinguish the user's edits from generated text.
 
 use crate::deployment::copies::COPIES;
 use crate::error::Error;

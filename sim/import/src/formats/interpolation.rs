@@ -1,4 +1,5 @@
-//! Variables in Compose files and `.env` files: `$NAME`, `${NAME}`, and `${NAME:-default}` with its relatives.
+//! Substitutes variables in Compose files and `.env` files: `$NAME`, `${NAME}`, `${NAME:-default}` and
+//! similar forms.
 
 use crate::error::Error;
 use crate::input::limits::check_depth;

@@ -1,4 +1,5 @@
-//! The record of everything that was read, and of what became of it.
+//! Defines the ledger, which records every part of the input and whether it was used, ignored or not
+//! understood.
 
 use super::limits::{self, exceeded};
 use super::secrets::Secrets;

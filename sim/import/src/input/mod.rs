@@ -1,4 +1,4 @@
-//! Reading input and accounting for it.
+//! Reads the input files and tracks which parts of them were used.
 //!
 //! The parsers give every key, option, variable and document an [`Entry`] in the [`Ledger`]. A reader marks an entry when it takes the
 //! value, and the reviewed lists in [`rules`] mark what cannot affect a failover. Whatever has no mark at the end is reported as not

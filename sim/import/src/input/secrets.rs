@@ -1,7 +1,8 @@
 //! Keeps passwords out of all output.
 //!
-//! The parsers pass everything that they read to [`Secrets`], which remembers the values that stand where a password can stand. Reports,
-//! errors and written files leave the crate only through the `hide` functions of [`Secrets`].
+//! The parsers pass everything that they read to [`Secrets`], which remembers each value that appears in the
+//! position of a password. Reports, errors and written files leave the crate only through the `hide`
+//! functions of [`Secrets`].
 
 use super::unknown;
 use firedrill_protocols::redis::passwords::OPTIONS;

@@ -1,4 +1,5 @@
-//! KeyDB and Dragonfly. Their files look like those of Redis, but they replicate and fail over in their own ways, so they are refused.
+//! Detects and rejects the files of KeyDB and Dragonfly. They look like those of Redis, but these servers
+//! replicate and fail over differently.
 
 use crate::error::Error;
 use crate::redis::line::Line;

@@ -1,5 +1,5 @@
-//! What Firedrill does with each option of the servers: uses it, ignores it because failover does not depend on it, or says that it
-//! cannot simulate it.
+//! Classifies the options of the servers. An option is simulated, is ignored because failover does not depend
+//! on it, or is reported as not simulated or unknown.
 
 use crate::input::rules::is_listed;
 use crate::redis::printed::LISTED;

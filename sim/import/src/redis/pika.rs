@@ -1,6 +1,6 @@
-//! `pika.conf`. Pika has its own options, and skips in silence every line that it does not know.
+//! Parses `pika.conf`. Pika has its own options, and silently skips every line that it does not know.
 //!
-//! The lists come from `src/pika_conf.cc` and `conf/pika.conf` of Pika 3.2 to 4.0.1.
+//! The lists of options come from `src/pika_conf.cc` and `conf/pika.conf` of Pika 3.2 to 4.0.1.
 
 use super::directives;
 use super::line::{Line, Origin};

@@ -1,4 +1,5 @@
-//! What `redis-cli` prints for `CONFIG GET`, `INFO`, `SENTINEL MASTERS`, `SENTINEL REPLICAS` and `ACL LIST`, in each of its formats.
+//! Parses what `redis-cli` prints for `CONFIG GET`, `INFO`, `SENTINEL MASTERS`, `SENTINEL REPLICAS` and `ACL
+//! LIST`, in each of its output formats.
 
 use super::conf::words;
 use super::line::{Line, Origin};

@@ -1,4 +1,5 @@
-//! Which server and release the files are of: an option says it, the output of INFO, or the tag of an image.
+//! Determines which server and release the files belong to, from `--version`, the output of `INFO` or the tag
+//! of an image.
 
 use crate::redis::line::Line;
 use firedrill_engine::systems::release::{Number, Simulated};

@@ -1,5 +1,5 @@
-//! Which files are those of data nodes and which those of sentinels. Both have options such as `requirepass`, `user` and `bind`, and each
-//! sets them only for its own process.
+//! Separates the files of data nodes from those of sentinels. Both kinds have options such as `requirepass`,
+//! `user` and `bind`, which apply only to the process that reads the file.
 
 use crate::redis::line::Line;
 use crate::redis::printed::{LISTED, PRINTED};

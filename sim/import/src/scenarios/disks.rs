@@ -1,4 +1,5 @@
-//! The drill with a slow disk. A fault must have an effect, so it depends on what waits for the disk in this deployment.
+//! Generates the drill with a slow disk. A fault must have an effect, so the drill depends on which
+//! operations wait for the disk in this deployment. If none do, another drill takes its place where possible.
 
 use super::expect::Expect::{Converged, LostWrites, NoFailover, Recovery, WriteGap, WriteGapWithin};
 use super::{AT, Drill, LAST_BEGIN_MS, drill, gone_ms, ms};

@@ -1,4 +1,5 @@
-//! The drills that replace pods: an eviction, and an upgrade of the chart.
+//! Generates the drills that replace pods: an eviction, an upgrade of the chart, and a restart of all pods at
+//! once.
 
 use super::expect::Expect::{Converged, LostWrites, OnePrimary, RecoveryWithin, WriteGapWithin};
 use super::{AT, Drill, ms};

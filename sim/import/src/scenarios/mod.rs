@@ -1,4 +1,4 @@
-//! The scenarios for a deployment, with what its owner would want of each.
+//! Generates the scenarios for a deployment, each with its faults and expectations.
 
 mod disks;
 pub(crate) mod expect;

@@ -1,5 +1,5 @@
-//! What `redis-cli cluster nodes`, `--cluster check` and `cluster info` print: how many shards and replicas a cluster has, and on which
-//! machines.
+//! Parses the output of `redis-cli cluster nodes`, `--cluster check` and `cluster info`, to find how many
+//! shards and replicas a cluster has and on which machines they run.
 
 use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;

@@ -1,4 +1,5 @@
-//! Configuration files that are given by themselves, what `redis-cli` printed, and `haproxy.cfg`.
+//! Reads the inputs that are given as separate text files: the servers' configuration files, saved output of
+//! `redis-cli`, and `haproxy.cfg`.
 
 use super::cluster_nodes::{self, ClusterNodes};
 use super::haproxy::{self, HaProxy};

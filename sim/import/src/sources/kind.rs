@@ -1,4 +1,4 @@
-//! Recognises what a file or a YAML document is. This is the only place that does so.
+//! Recognises the kind of an input file or a YAML document, which decides the reader that gets it.
 
 use super::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
 use crate::error::Error;

@@ -1,4 +1,4 @@
-//! One reader for each kind of input, and the choice among them.
+//! Passes each input file to the reader for its kind, and combines the results into one deployment.
 
 mod chaos_mesh;
 pub(crate) mod chart;

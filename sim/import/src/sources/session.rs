@@ -1,4 +1,5 @@
-//! Output as people save it from a terminal: with prompts, colours, headers and the remarks of their tools.
+//! Cleans up output that was saved from a terminal. It removes colours, headers and the messages of tools,
+//! and splits a pasted session at its commands.
 
 use crate::error::Error;
 use crate::input::{Ledger, Place};

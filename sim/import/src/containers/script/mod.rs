@@ -1,7 +1,9 @@
-//! Evaluates the shell scripts of a container far enough to find the servers that they start and the files that they write.
+//! Evaluates the shell scripts of a container far enough to find the servers that they start and the files
+//! that they write.
 //!
-//! What only the running deployment knows is a placeholder, and a condition on it has no outcome. Both of its branches are then evaluated,
-//! and the lines that they write are marked as conditional. A program that is not on one of our lists is reported.
+//! A value that is known only at run time becomes a placeholder. A condition on a placeholder cannot be
+//! decided, so both branches are evaluated and the lines that they write are marked as conditional. Unknown
+//! programs are reported.
 
 mod expand;
 mod programs;

@@ -1,4 +1,5 @@
-//! Decides what a command does: the built-ins of the shell, scripts, the entry points of images, servers and their clients.
+//! Evaluates one command of a script. The command may be a shell built-in, another script, the entry point of
+//! an image, a server or a client.
 
 use super::{Answers, Flow, Shell, Status};
 use crate::containers::calls::Call;

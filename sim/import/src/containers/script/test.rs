@@ -1,4 +1,4 @@
-//! Conditions: `test`, `[ .. ]` and `[[ .. ]]`.
+//! Evaluates the shell conditions `test`, `[ .. ]` and `[[ .. ]]`.
 
 use super::{Shell, Status, expand, sed};
 use crate::error::Error;

@@ -1,4 +1,4 @@
-//! The programs that write, copy and filter text.
+//! Emulates the programs that scripts use to write, copy and filter text, such as `printf`, `sed` and `grep`.
 
 use super::{ROUNDS_MAX, Shell, Status, sed};
 use crate::containers::files::Text;

@@ -1,4 +1,5 @@
-//! Why a text is no YAML. Parsers name the place where they gave up, which is often far below the line that is wrong.
+//! Finds the wrongly indented line that makes a text invalid YAML. A parser reports the place where it gave
+//! up, which is often far below that line.
 
 /// What is wrong with the first line whose indentation cannot be right; `None` if that is not the cause.
 pub(super) fn cause(text: &str) -> Option<String> {

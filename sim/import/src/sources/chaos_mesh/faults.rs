@@ -1,4 +1,4 @@
-//! The faults that stand for each kind of experiment.
+//! Translates each kind of Chaos Mesh experiment into Firedrill faults.
 
 use super::selector::{Pods, Selection};
 use super::steps::Step;

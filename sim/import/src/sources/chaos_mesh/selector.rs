@@ -1,5 +1,5 @@
-//! Finds the nodes that a selector means. The files do not show the labels of running pods, so this goes by the usual names, and the
-//! report lists every result as an assumption.
+//! Finds the nodes that a selector matches. The files do not show the labels of running pods, so the match
+//! relies on conventional names, and the report lists every result as an assumption.
 
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;

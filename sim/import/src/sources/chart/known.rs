@@ -1,5 +1,5 @@
-//! The charts whose templates were read, and how their values differ. People give only the values that they change, so a chart is known by
-//! the names that stand in no other.
+//! Lists the supported Helm charts and recognises which one a values file is for. Users give only the values
+//! that they change, so the choice rests on the keys that are typical of each chart and on the image.
 
 use crate::deployment::known_bugs::{Number, number};
 use serde_json::Value;

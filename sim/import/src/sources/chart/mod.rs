@@ -1,5 +1,6 @@
-//! `values.yaml` of Helm charts: those of Bitnami and CloudPirates for Redis and Valkey, also as clusters, redis-ha, Valkey's own, and
-//! Memgraph's for high availability. People give the values that they change; for the others those of the charts hold.
+//! Reads the `values.yaml` of a Helm chart. It supports Bitnami's and CloudPirates' charts for Redis and
+//! Valkey (including clusters), redis-ha, Valkey's own chart and Memgraph's charts. Values that the user does
+//! not give take the chart's defaults.
 
 mod bitnami;
 mod bitnami_older;

@@ -1,4 +1,4 @@
-//! DandyDeveloper's chart redis-ha, whose options stand in mappings.
+//! Reads the values of DandyDeveloper's chart `redis-ha`, which gives the servers' options as YAML mappings.
 
 use super::values::{Values, text_lines};
 use crate::deployment::Deployment;

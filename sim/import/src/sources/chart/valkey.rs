@@ -1,4 +1,5 @@
-//! Valkey's own chart: single servers and replicas that nothing promotes.
+//! Reads the values of Valkey's own chart. It deploys a single server, or a primary with replicas and no
+//! automatic failover.
 
 use super::values::Values;
 use crate::deployment::Deployment;

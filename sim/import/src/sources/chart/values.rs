@@ -1,4 +1,5 @@
-//! The values of a chart: which were given, what was asked for, and options of the servers among them.
+//! Looks up the values of a chart and extracts the servers' options from them. It remembers which paths were
+//! looked up, so that it can point out misspelt keys.
 
 use super::bitnami_older;
 use super::known::{Chart, Kind};

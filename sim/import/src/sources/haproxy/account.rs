@@ -1,4 +1,4 @@
-//! Accounts for each line of a `haproxy.cfg`.
+//! Marks each line of a `haproxy.cfg` in the ledger as used or ignored, so that the rest is reported.
 
 use super::{HaProxy, OF_SERVER, cfg};
 use crate::error::Error;

@@ -1,4 +1,5 @@
-//! The sections of `haproxy.cfg`, each with what the `defaults` before it say.
+//! Parses the sections of `haproxy.cfg`. Each section inherits the options of the `defaults` section before
+//! it.
 
 /// Words that begin a section.
 const SECTIONS: [&str; 12] = [

@@ -1,4 +1,5 @@
-//! `haproxy.cfg`: clients that dial a proxy, which decides by its own checks which server is the primary.
+//! Imports `haproxy.cfg`. Clients then connect through a proxy, which finds the primary with its own health
+//! checks.
 
 mod account;
 mod cfg;

@@ -1,7 +1,9 @@
-//! From where clients reach the servers that Memgraph's chart makes, and by which names it registers them: `externalAccessConfig`.
+//! Reads `externalAccessConfig` of Memgraph's chart, which decides whether clients outside Kubernetes can
+//! reach the servers, and under which names the servers are registered.
 //!
-//! Coordinators send clients to registered names. The chart (`cluster-setup.yaml`) registers an external one only if an annotation for
-//! external-dns tells it; else the one that Kubernetes gives, which means nothing elsewhere.
+//! Coordinators send clients to the registered names. The chart (`cluster-setup.yaml`) registers an external
+//! name only if an annotation for external-dns provides one. Otherwise it registers the name inside
+//! Kubernetes, which outside clients cannot resolve.
 
 use super::chart::Values;
 use crate::deployment::Deployment;

@@ -1,4 +1,5 @@
-//! Memgraph: its servers with their flags, wherever they are described.
+//! Builds a Memgraph deployment from its servers and their flags, which come from a Compose file, Kubernetes
+//! manifests or a chart.
 
 pub(super) mod chart;
 mod external;

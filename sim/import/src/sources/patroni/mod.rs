@@ -1,6 +1,8 @@
-//! Patroni's configuration files. There is no model of Patroni, so the deployment describes the real programs.
+//! Imports Patroni's configuration files. There is no model of Patroni, so the deployment describes the real
+//! programs.
 //!
-//! `options` picks what the copy of a file keeps, `store` describes etcd or Consul, and `system` writes the description and the copies.
+//! `options` selects the options that are copied from each file, `store` describes etcd or Consul, and
+//! `system` writes the description and the copies.
 
 mod options;
 mod store;

@@ -1,4 +1,5 @@
-//! The options of Patroni and PostgreSQL that the copies keep. The real programs interpret them.
+//! Selects the options of Patroni and PostgreSQL that go into the copies of the user's files. The real
+//! programs interpret these options.
 
 use crate::deployment::Deployment;
 use crate::error::Error;

@@ -1,4 +1,4 @@
-//! The store that holds Patroni's leader key.
+//! Describes the store, etcd or Consul, that holds Patroni's leader key.
 
 use super::options::{Options, listed};
 use crate::deployment::Deployment;
