@@ -1,6 +1,6 @@
 //! Measures every performance figure that the project promises, and compares it with its target. Each [`Section`] has
-//! its own file. This crate serves `firedrill bench`, whose program it starts again for some figures, and is no part of
-//! the library's promise of compatibility.
+//! its own file. This crate implements `firedrill bench`, and starts `firedrill` as a child process for some figures.
+//! The library's promise of compatibility does not cover it.
 
 #![forbid(unsafe_code)]
 

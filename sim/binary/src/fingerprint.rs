@@ -1,4 +1,5 @@
-//! Digests of what a run depends on beside its seed: the files that it loads, and the CPU, whose features choose code paths.
+//! Computes digests of the inputs that a run depends on besides its seed: the files that it loads, and the CPU, whose
+//! features decide which code paths a program takes.
 
 use std::collections::BTreeMap;
 use std::io::Read;

@@ -1,4 +1,4 @@
-//! The description of a real program: what it finds on its disk, how it is started, and how its state is read.
+//! Describes a real program: the files on its disk, how it is started, and how its state is read.
 
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Shard};
 use firedrill_worlds::world::{Data, Log};

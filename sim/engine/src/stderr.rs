@@ -1,6 +1,6 @@
-//! Writes to stderr without panicking as the standard macros do. A closed stderr must not end the program and its
-//! campaign. A library such as anstream would not do, because it lets escape sequences through to a terminal, and
-//! commands through to a CI service.
+//! Writes to stderr and ignores errors. The standard macros panic if stderr is closed, which would end the
+//! program and its campaign. A library such as anstream is not enough, because it passes escape sequences on to a
+//! terminal, and commands on to a CI service.
 
 use firedrill_reports::text::{Style, harmless};
 use std::io::Write;

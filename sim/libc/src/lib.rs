@@ -1,8 +1,8 @@
 //! Defines `getrandom`, `syscall` and `clock_gettime`, so that a user's server gets its random numbers and its time from
 //! the simulation. `firedrill_worlds::own::system` has the implementations.
 //!
-//! This is a crate of its own because a linker takes an object file whole or not at all. A program that creates no drill
-//! and links the C library first, as `firedrill` does, leaves it out.
+//! This is a separate crate because a linker includes an object file either whole or not at all. The linker can then
+//! leave these definitions out of a program that creates no drill and links the C library first, as `firedrill` does.
 
 /// Keeps the definitions in the calling program. Call it from generic code only, so that no library of ours refers to it.
 #[inline(never)]

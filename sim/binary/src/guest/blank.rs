@@ -1,5 +1,6 @@
-//! The blank process: a traced process under our seccomp filter, whose address space holds only the stub, the shared page
-//! and an empty stack. It begins as a copy of this program that never executes an instruction of its own.
+//! Creates the blank process, of which every guest is a copy. It is traced and runs under our seccomp filter, and its
+//! address space holds only the stub, the shared page and an empty stack. It begins as a copy of this program, but
+//! never executes any of this program's instructions.
 
 use super::layout::{self, SHARED, SHARED_SIZE, STACK_GUARD, STACK_SIZE, STACK_TOP, STUB, USER_END};
 use super::stub::{self, Entry};

@@ -1,5 +1,6 @@
-//! Calls that reach the supervisor through the shared page. The stub leaves a call's registers there, stops the thread, and takes
-//! the result from there. The supervisor then need not read and write the registers, which is almost half the cost of a stop.
+//! Passes system calls to the supervisor through the shared page. The stub writes a call's registers to the page, stops
+//! the thread, and later reads the result from the page. This saves the supervisor from reading and writing the
+//! registers with ptrace, which is almost half the cost of a stop.
 
 use super::layout::field;
 use super::{Memory, Page};

@@ -1,7 +1,9 @@
-//! The transport: how the supervisor starts real processes, stops them at their system calls, and reads their memory.
+//! Starts real processes (guests), stops them at their system calls, and reads their memory. This is the transport
+//! layer of the crate.
 //!
-//! Nothing here knows what a call means. A seccomp filter lets a guest manage its private memory and stops it for ptrace at
-//! every other call. Guests therefore have no real files, sockets, clocks or signals; [`crate::linux`] simulates them.
+//! This layer does not interpret system calls. A seccomp filter lets a guest manage its private memory and stops it for
+//! ptrace at every other call. Guests therefore have no real files, sockets, clocks or signals; [`crate::linux`]
+//! simulates them.
 //!
 //! Every guest is a copy of one blank process (`blank`), into which `loader` maps a program. The blank process has the same
 //! address space in every run even where address randomisation cannot be switched off (`layout`).

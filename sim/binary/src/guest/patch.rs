@@ -1,7 +1,8 @@
 //! Redirects a `syscall` instruction of a guest to the fast path of the stub.
 //!
-//! The instruction has two bytes and a jump needs five, so only sites are patched at which a known instruction follows. C
-//! libraries and Go check or store the result of most calls in these few ways. That instruction moves into a trampoline.
+//! The instruction is two bytes long and a jump needs five. A site is therefore patched only if a known instruction
+//! follows, which is then moved into a trampoline. C libraries and Go follow most calls with one of these few
+//! instructions.
 
 use super::Memory;
 use super::layout::{TRAMPOLINES, TRAMPOLINES_SIZE};

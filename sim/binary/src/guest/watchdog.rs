@@ -1,5 +1,5 @@
-//! Notices a guest that computes without making a system call. Only one thread of a world runs at a time, so a thread that
-//! spins until another one acts would never end.
+//! Detects a guest that computes without making a system call. Only one thread of a world runs at a time, so a thread
+//! that spins while it waits for another thread would never stop.
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;

@@ -1,4 +1,5 @@
-//! What the world does with the simulated Linux: it starts jobs, reads their output, and injects faults.
+//! Provides the interface through which the world controls the simulated Linux. The world uses it to start jobs, read
+//! their output and inject faults.
 
 use super::calls::Halt;
 use super::clocks::Machine;

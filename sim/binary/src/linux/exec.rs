@@ -1,4 +1,5 @@
-//! Starts a program in a process. The simulated process stays the same and gets a new real one.
+//! Loads a program into a process, as `execve` does. The simulated process keeps its identity, but the real process
+//! behind it is replaced.
 
 use super::calls::Halt;
 use super::fs::{Follow, Target};

@@ -1,4 +1,4 @@
-//! Processes and threads: what they consist of, how they begin, and how they end.
+//! Holds the state of simulated processes and threads, and creates and ends them.
 
 use super::calls::{Call, SharedMapping};
 use super::clocks::{Interval, TimerKey};

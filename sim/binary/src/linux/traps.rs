@@ -1,7 +1,9 @@
-//! Instructions that the supervisor replaces by a breakpoint: those that draw random numbers, and one in each known busy loop.
+//! Replaces two kinds of instructions with breakpoints: those that draw random numbers, and one in each known busy
+//! loop.
 //!
-//! A busy loop waits for another thread without a system call, so it would never end. The first run that meets one locates it and
-//! ends. In the next run the thread sleeps a moment whenever it has passed that place a few times, which does not depend on real time.
+//! A busy loop waits for another thread without a system call, so it would never end. The first run that meets such a
+//! loop locates it and stops. In the next run, the thread sleeps briefly after every few passes through the breakpoint.
+//! Passes are counted, so the result does not depend on real time.
 
 use super::{Linux, ThreadId};
 use crate::BusyLoop;

@@ -1,5 +1,5 @@
-//! How threads wait. A handler that cannot finish names the channels that could change that, and runs again after any of them
-//! was notified, so a wake-up may always be spurious.
+//! Blocks and wakes threads. A handler that cannot finish its call names the channels that it waits on, and runs again
+//! when any of them is notified. A wake-up may therefore always be spurious.
 
 use super::calls::{Call, Halt};
 use super::clocks::Alarm;

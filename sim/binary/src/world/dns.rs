@@ -1,5 +1,5 @@
-//! The name server. Every machine has one at a loopback address, so that a cut of the network is no fault of names. It
-//! answers real DNS queries (RFC 1035) from the scenario's zones.
+//! Simulates name servers, which answer real DNS queries (RFC 1035) from the scenario's zones. Every machine has its
+//! own server at a loopback address, so that a network partition does not also break name resolution.
 
 use super::{BinaryWorld, Task, owner};
 use crate::linux::NAME_SERVER;

@@ -1,4 +1,4 @@
-//! What the harness's actions do to machines, programs and models.
+//! Applies the harness's actions to machines, programs and models, and undoes them when a fault heals.
 
 use super::BinaryWorld;
 use firedrill_checkers::record::Life;

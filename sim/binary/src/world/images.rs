@@ -1,5 +1,5 @@
-//! The new disk of a program: its files, and what its set-up commands leave. Set-up is the same for all seeds, so each image
-//! is prepared once and kept in memory.
+//! Prepares the initial disk image of a program from its files and its set-up commands. Set-up is the same for all
+//! seeds, so each image is prepared once and cached in memory.
 
 use crate::linux::fs::Tree;
 use crate::linux::{Event, Linux, NodeSpec, SECOND};

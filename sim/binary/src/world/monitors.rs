@@ -1,4 +1,4 @@
-//! Questions to running programs: whether they are ready, and what their logs do not say.
+//! Polls running programs to learn whether they are ready, and to read state that their logs do not show.
 
 use super::{BinaryWorld, Purpose, Task, owner};
 use crate::Query;

@@ -1,4 +1,4 @@
-//! The life of a real program: its starts, its output, and its ends.
+//! Starts and stops real programs, reads their output, and handles their exits.
 
 use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;

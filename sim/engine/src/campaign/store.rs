@@ -1,15 +1,14 @@
 //! Manages the output folder of a campaign. Results are written as they arrive, so an interruption loses no finished
 //! run and the campaign can be resumed.
 //!
-//! ```text
-//! campaign.json            what is run: scenarios with their text, seeds, engine
-//! runs.jsonl               one line a run, as they end; in order when the campaign is over
-//! cover.json               what the reports' summary says apart from the results, such as the date
-//! summary.json report.html report.css report.md report.txt junit.xml
-//! capsules/  records/      failing and worst runs, whole; records as gzip of JSON
-//! records/samples/         some of the other runs, with `--keep all` all of them
-//! unfinished/              the same files of a campaign that will replace this one when all its runs are there
-//! ```
+//! - `campaign.json` holds the plan: the scenarios with their text, the seeds, the backends and the build id.
+//! - `runs.jsonl` has one line for each run. Lines are appended as runs end, and sorted when the campaign is over.
+//! - `cover.json` holds the parts of the reports' summary that are not results, such as the date.
+//! - The reports are the files in `REPORTS`, the style sheet `report.css`, and the pages in `scenarios/`.
+//! - `capsules/` and `records/` hold the failing and the worst runs. Records are JSON, compressed with gzip.
+//! - `records/samples/` holds some of the other runs, or all of them with `--keep all`.
+//! - `made/` holds runs that their seed cannot reproduce, until the campaign is over.
+//! - `unfinished/` holds the same files for a new campaign, which replaces this one when all its runs are done.
 
 use super::made::MADE;
 use super::{Job, MadeRuns, PACKED, Plan, Runs};

@@ -10,7 +10,7 @@
 //!
 //! **Effect.** Each fault must have an observed effect: a message was dropped or delayed, an input was held back, a
 //! clock was read, a process ended, a sync was disturbed, or a handshake used changed certificates. A run in which a
-//! fault had no effect is *inert*, and counts only for safety violations.
+//! fault had no effect (*inert* in the code) counts only for safety violations.
 
 #[macro_use]
 mod timing;

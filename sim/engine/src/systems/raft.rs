@@ -1,4 +1,4 @@
-//! Defines the system `raft`, a small store that Raft replicates across three to five servers.
+//! Defines the system `raft`, a small store that Raft replicates across several servers (three by default).
 
 use super::{Builder, Client, Mention, Network, SystemUnderTest};
 use crate::units::Span;

@@ -1,4 +1,5 @@
-//! Holds one module for each command, under the command's name. Each has its `Args` and its `main`.
+//! Holds one module for each command except `schema`, under the command's name. Each has its `Args` and its
+//! `main`.
 
 pub(super) mod availability;
 pub(super) mod bench;

@@ -1,9 +1,9 @@
 //! The kernel backend simulates all hosts, links and disks in one event loop. Time is exact to the
 //! microsecond, only scheduled events run, and the seed determines their order.
 //!
-//! `docs/internals/kernel.md` describes the model and how faults combine. The modules `network`, `disk` and
-//! `clock` hold the rules for their parts. This file passes events between them and the nodes, and `steps`
-//! lets a node handle an event.
+//! `docs/internals/kernel.md` describes the model and how faults combine. The rules for disks are in `disk`, and
+//! those for links and clocks are in `shared::network` and `shared::clock`. This file passes events between these
+//! modules and the nodes, and `steps` lets a node handle an event.
 
 /// Adds an event to the trace. Its digest and its text are computed only if they will be read. Even preparing
 /// the text costs more than the digest.

@@ -1,9 +1,9 @@
 //! Intercepts direct requests to the operating system for random numbers (from `HashMap`, `rand` and most crates) and
 //! for the time (from `std::time`). In a drill the simulation supplies both, so that a seed reproduces its run.
 //!
-//! The crate `firedrill-libc` puts these functions in the place of the C library's, on x86-64 Linux only. Threads that run no drill get the real
-//! results.
-//! A program that defines such a function itself keeps its own definition.
+//! The crate `firedrill-libc` replaces the C library's functions with these, on x86-64 Linux with a dynamically linked
+//! glibc only. Threads that run no drill get the real results. A program that defines such a function itself keeps its
+//! own definition.
 
 /// Whether the system's random numbers and clocks can be simulated here.
 pub const SIMULATED: bool = cfg!(all(

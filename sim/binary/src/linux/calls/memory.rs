@@ -1,4 +1,5 @@
-//! Mappings that involve files or other processes. Private anonymous memory is the guest's own business, and never comes here.
+//! Handles `brk` and the memory mappings that involve files or other processes. The seccomp filter lets a guest call
+//! `mmap` natively for private anonymous memory, so those calls never get here.
 
 use super::{Call, Halt, Reply};
 use crate::guest::NativeCall;

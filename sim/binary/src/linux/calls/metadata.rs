@@ -1,4 +1,5 @@
-//! What describes a file apart from its bytes: its type, size, permissions and times, and the entries of a directory.
+//! Handles the calls that read or change a file's metadata (type, size, permissions and times), and those that list a
+//! directory.
 
 use super::paths::At;
 use super::{Call, Halt, Reply};

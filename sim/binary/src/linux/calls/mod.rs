@@ -1,7 +1,7 @@
-//! The meaning of system calls, with one file for each family. [`Linux::dispatch`] lists every call that is known.
+//! Implements the system calls, with one file for each family. [`Linux::dispatch`] lists every known call.
 //!
-//! A handler may run several times for one call: it returns [`Halt::Block`] through `Linux::wait`, and runs again from its
-//! start when the thread is woken. What it must remember in between is in the [`Call`].
+//! A handler may run several times for one call: it returns [`Halt::Block`] through `Linux::wait`, and runs again from
+//! its start when the thread is woken. The [`Call`] holds any state that the handler needs between attempts.
 
 mod descriptors;
 mod futex;

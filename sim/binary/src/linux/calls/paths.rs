@@ -1,4 +1,5 @@
-//! Opening files, and changing the names of a file system. Nodes have a single user, so permissions never refuse a change.
+//! Handles the calls that open, create, link, rename and remove files. Nodes have a single user, so permissions never
+//! prevent a change.
 
 use super::{Call, Halt, Reply, unsupported};
 use crate::linux::files::{Descriptor, Ends, Kind};

@@ -1,5 +1,5 @@
-//! `setsockopt` and `getsockopt`. An option is simulated, stored because it changes nothing here, refused as by a kernel that
-//! lacks it, or reported as unsupported.
+//! Handles `setsockopt` and `getsockopt`. Each option is treated in one of four ways: it is simulated, it is only
+//! stored because it has no effect here, it is refused as if the kernel lacked it, or it is reported as unsupported.
 
 use super::sockets::errno_of;
 use super::{Call, Halt, Reply};

@@ -1,4 +1,5 @@
-//! What a process can ask about its machine, its user and its limits. Every machine gives the same answers.
+//! Handles the calls that ask about a process's machine, user and resource limits, and `getrandom`. All
+//! machines report the same hardware and kernel release.
 
 use super::io::CHUNK;
 use super::{Call, Reply};

@@ -1,4 +1,4 @@
-//! What a node's file system holds before any program has run.
+//! Builds the initial file system of a node, before any program has run.
 
 use super::{Body, Device, InodeId, Tree};
 use crate::linux::{CPUS, HOME, USER};

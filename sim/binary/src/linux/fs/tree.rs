@@ -1,4 +1,5 @@
-//! The inodes and names of a node's file system, with a journal of the changes of names that were not synced.
+//! Stores the inodes and directory entries of a node's file system. A journal records the unsynced changes to
+//! directories, so that a power loss can undo them.
 
 use super::Content;
 use firedrill_protocols::contract::ChaCha8Rng;

@@ -1,5 +1,5 @@
-//! Adds load balancers between external clients and Memgraph servers. Either all coordinators share one load balancer,
-//! or each server has its own.
+//! Adds load balancers between external clients and Memgraph servers. With `service`, all coordinators share one load
+//! balancer. With `split_horizon`, each server has its own.
 
 use super::names::external;
 use super::{Config, Machines, OUTSIDE, coordinator_name, instance_name};

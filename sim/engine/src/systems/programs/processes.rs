@@ -1,4 +1,4 @@
-//! Turns a description into the programs of a world, and finds its mistakes on the way.
+//! Validates a description and turns it into the programs of a world.
 
 use super::client::ClientSetting;
 use super::description::{Command, Event, ProcessRole};

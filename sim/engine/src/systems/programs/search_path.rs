@@ -1,4 +1,4 @@
-//! Finds what a description needs on this machine.
+//! Finds the programs that a description lists under `needs` on this machine.
 
 use super::Config;
 use crate::systems::installed::Installed;

@@ -1,5 +1,5 @@
-//! Defines the setting `real` of the Sentinel and cluster systems, which says what runs beside the real servers on the
-//! backend `binary`.
+//! Defines the setting `real` of the Sentinel and cluster systems, which only the backend `binary` uses. It holds the
+//! user's own configuration files, and names the client program and the HAProxy that run beside the real servers.
 
 use crate::systems::programs::description::{ClientProgram, Text};
 use firedrill_protocols::settings;

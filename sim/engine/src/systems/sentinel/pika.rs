@@ -1,4 +1,5 @@
-//! Lists the settings that Pika lacks. A run with one of them would show a guarantee that no real Pika gives.
+//! Rejects the settings that Pika lacks, because a run with one of them would show a guarantee that no real Pika gives.
+//! It also rejects Pika's own settings for other servers.
 
 use super::{Clients, Config, DataNodes};
 use firedrill_protocols::redis::persistence::Persistence;

@@ -1,4 +1,5 @@
-//! Implements `firedrill list` without arguments, which shows the groups of scenarios and where to start.
+//! Implements `firedrill list --systems`, which shows the groups of scenarios and where to start. On a
+//! terminal, `firedrill list` without arguments shows the same overview if there are more than ten scenarios.
 
 use super::Entry;
 use crate::cli::support::terminal;
