@@ -8,7 +8,7 @@
 //! Every guest is a copy of one blank process (`blank`), into which `loader` maps a program. The blank process has the same
 //! address space in every run even where address randomisation cannot be switched off (`layout`).
 //!
-//! All `unsafe` code of this crate is in `blank`, `page` and `stub`.
+//! All `unsafe` code of this crate is in `blank`, `page`, `stub` and `timestamps`.
 
 mod affinity;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
@@ -24,6 +24,8 @@ mod random_sites;
 mod seccomp;
 #[expect(unsafe_code, reason = "it is written in assembly")]
 mod stub;
+#[expect(unsafe_code, reason = "it installs a signal handler")]
+mod timestamps;
 mod tracee;
 mod vdso;
 mod watchdog;
@@ -40,6 +42,7 @@ pub struct Supervisor {
     pub page: Page,
     blank: Tracee,
     watchdog: watchdog::Watchdog,
+    timestamps: timestamps::SharedTrap,
     _pinned: affinity::Pinned,
 }
 
@@ -49,7 +52,7 @@ impl Supervisor {
         let pinned = affinity::Pinned::here();
         let (mut page, shared) = Page::create()?;
         let blank = blank::create(&mut page, shared)?;
-        Ok(Supervisor { page, blank, watchdog, _pinned: pinned })
+        Ok(Supervisor { page, blank, watchdog, timestamps: timestamps::SharedTrap::new(), _pinned: pinned })
     }
 
     /// A new process without a program.
@@ -72,6 +75,7 @@ impl Supervisor {
 
     /// Lets a thread run until its next stop.
     pub fn run(&mut self, tracee: &mut Tracee) -> io::Result<Stop> {
+        self.timestamps.arm();
         self.watchdog.watch(tracee.process());
         loop {
             let stop = tracee.resume(&mut self.page)?;
