@@ -167,3 +167,14 @@ fn a_zookeeper_server_that_is_cut_off_counts_from_the_last_ping_of_its_leader() 
     assert!(spans.len() > 5 && spans[0] >= 8.7 && spans[0] < 9.5, "{spans:?}");
     assert!(spans[spans.len() - 1] < 10.1, "{spans:?}");
 }
+
+#[test]
+fn a_monitor_without_a_lease_promotes_a_replica_after_power_fencing() {
+    let text = r#"{"name": "fenced", "duration": "80s", "heal_at": "70s",
+        "system": {"agent": {"replication": "async", "election": "monitor_order", "fence": "power", "lease": {"check": "off"}}},
+        "workload": {"append": {"clients": 2, "rate": "50/s", "op_timeout": "500ms"}},
+        "faults": [{"crash": {"target": "primary", "at": "10s", "forever": true}}]}"#;
+    for run in measured(load_text(text, "fenced.json"), 1..=2) {
+        assert!(recovery_seconds(&run) < 55.0, "{:?}", run.rto);
+    }
+}

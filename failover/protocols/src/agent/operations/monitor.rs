@@ -42,7 +42,7 @@ pub struct Monitor {
     link: Link,
     nodes: FlatMap<NodeId, Watched>,
     inquiry: Option<Inquiry>,
-    fencing: Option<(SessionId, NodeId)>,
+    fencing: Option<(SessionId, Inquiry)>,
     /// The primary by our own orders, or as its health answer said.
     primary: Option<NodeId>,
     term: Term,
@@ -172,7 +172,7 @@ impl Monitor {
             (ElectionRule::MonitorOrder, Fence::Power, Some(fencer))
             | (ElectionRule::Votes, Fence::Power, Some(fencer)) => {
                 let session = cx.open(fencer, Kind::Fence);
-                self.fencing = Some((session, node));
+                self.fencing = Some((session, inquiry.clone()));
             }
             (ElectionRule::MonitorOrder, _, _) => self.order_promotion(cx, inquiry),
             (ElectionRule::Votes, _, _) => {
@@ -271,8 +271,8 @@ impl Node<Agent> for Monitor {
             cx.send(session, Message::Order(order));
             return cx.close(session);
         }
-        if let Some((_, node)) = self.fencing.filter(|(fencing, _)| *fencing == session) {
-            return cx.send(session, Message::Fence { node });
+        if let Some((_, inquiry)) = self.fencing.as_ref().filter(|(fencing, _)| *fencing == session) {
+            return cx.send(session, Message::Fence { node: inquiry.node });
         }
         if let Some(inquiry) = self.inquiry.as_ref().filter(|inquiry| inquiry.asked.contains_key(&session)) {
             cx.send(session, Message::SeenPrimary { node: inquiry.node });
@@ -288,9 +288,12 @@ impl Node<Agent> for Monitor {
             }
             Message::LastContact { silence, last, .. } => self.on_opinion(cx, session, silence, last),
             Message::Fenced { node } => {
-                if let Some((session, _)) = self.fencing.take() {
+                if let Some((session, inquiry)) = self.fencing.take() {
                     cx.close(session);
                     self.free_key(cx, node);
+                    if self.settings.agent.election == ElectionRule::MonitorOrder {
+                        self.order_promotion(cx, &inquiry);
+                    }
                 }
             }
             Message::Coordination(message) => {
@@ -314,7 +317,7 @@ impl Node<Agent> for Monitor {
             return self.judge(cx, node, false);
         }
         self.orders.remove(&session);
-        if self.fencing.is_some_and(|(fencing, _)| fencing == session) {
+        if self.fencing.as_ref().is_some_and(|(fencing, _)| *fencing == session) {
             self.fencing = None;
         }
         if let Some(inquiry) = &mut self.inquiry {
