@@ -267,7 +267,9 @@ impl Frequency {
     /// rule of three, as for [`Rate`]. `None`: no time has passed.
     pub fn new(events: u64, hours: f64) -> Option<Self> {
         const Z: f64 = 1.959_963_984_540_054;
-        let bound = |n: f64, z: f64| n * (1.0 - 1.0 / (9.0 * n) + z / (3.0 * n.sqrt())).powi(3);
+        // Rust does not promise that `powi` rounds alike on all platforms.
+        let cube = |x: f64| x * x * x;
+        let bound = |n: f64, z: f64| n * cube(1.0 - 1.0 / (9.0 * n) + z / (3.0 * n.sqrt()));
         let seen = events as f64;
         let (low, high) = match events {
             0 => (0.0, 3.0),
