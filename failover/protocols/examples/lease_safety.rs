@@ -37,24 +37,24 @@ pub fn panels() -> [Panel; 4] {
     let sound = LeaseSettings { rate_bound_ppm: 20_000, ..LeaseSettings::default() };
     [
         Panel {
-            title: "counted from sending, looked at when acting",
+            title: "counted from the request, checked before each action",
             settings: sound,
-            up: "pause or answer's way",
+            up: "pause or reply delay",
         },
         Panel {
-            title: "counted from the answer",
+            title: "counted from the reply",
             settings: LeaseSettings { anchor: Anchor::Receive, ..sound },
-            up: "answer's way",
+            up: "reply delay",
         },
         Panel {
-            title: "looked at when an operation begins",
+            title: "checked only when an operation begins",
             settings: LeaseSettings { check: LeaseCheck::Start, ..sound },
             up: "pause",
         },
         Panel {
             title: "counted from noticing the loss",
             settings: LeaseSettings { anchor: Anchor::Suspend, ..sound },
-            up: "pause or answer's way",
+            up: "pause or reply delay",
         },
     ]
 }
@@ -66,7 +66,7 @@ pub fn picture() -> String {
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {all_wide} {all_high}\" font-family=\"sans-serif\" \
          font-size=\"11\">\n<rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n\
          <text x=\"{LEFT}\" y=\"22\" font-size=\"14\">Two holders of one lease? ttl 30 s, rate bound 2 %, margin \
-         100 ms</text>\n<text x=\"{LEFT}\" y=\"38\" fill=\"#555\">green: never; red: for so long (brightest: 20 s); \
+         100 ms</text>\n<text x=\"{LEFT}\" y=\"38\" fill=\"#555\">green: never; red: yes, the brighter the longer (up to 20 s); \
          dashed: the rate bound</text>\n"
     );
     for (at, panel) in panels().iter().enumerate() {
@@ -114,7 +114,7 @@ fn draw(svg: &mut String, panel: &Panel, x: i32, y: i32, width: i32, height: i32
     say(
         svg,
         format_args!(
-            "<text x=\"{}\" y=\"{}\" text-anchor=\"middle\" fill=\"#555\">holder's clock against the \
+            "<text x=\"{}\" y=\"{}\" text-anchor=\"middle\" fill=\"#555\">drift of the holder's clock against the \
              grantor's</text>\n",
             x + width / 2,
             below + 14
