@@ -1,6 +1,6 @@
 //! Computes exact order statistics over many runs, with their confidence intervals. It uses only IEEE
-//! addition, multiplication, division, square root and small integer powers, and avoids logarithms and
-//! exponentials, whose results depend on a platform's floating-point library.
+//! addition, multiplication, division and square root, so the results do not depend on a platform's
+//! floating-point library.
 
 use serde::{Deserialize, Serialize};
 
