@@ -20,6 +20,7 @@ from functools import partial
 
 from known_bugs import Server
 from known_bugs_cluster import HAND_OVER, frozen_replica, write_gap_of_a_leaver
+from measure import until
 from real_servers import Cluster, Figures, Group, Site, longest_gap, lost
 
 DEFAULT_SAVE = "save 3600 1 300 100 60 10000"
@@ -89,11 +90,35 @@ def handed_over(frozen: bool, site: Site) -> Figures:
         return {"waited": write_gap_of_a_leaver(cluster, 4, 50)["write_gap"]}
 
 
+def target_returns(is_finished: bool, site: Site) -> Figures:
+    """The target of a slot's move is killed, and starts again after its failover. An operator may have finished the move meanwhile."""
+    source, target, replica, slot, keys = 0, 1, 4, 100, 1000
+    with Cluster(site, node_timeout=1000) as cluster:
+        until(lambda: cluster.info(replica, "master_link_status") == "up")
+        cluster.ask(target, "CLUSTER", "SETSLOT", slot, "IMPORTING", cluster.ids[source])
+        cluster.ask(source, "CLUSTER", "SETSLOT", slot, "MIGRATING", cluster.ids[target])
+        cluster.ask(target, "CLUSTER", "SAVECONFIG")
+        cluster.kill(target)
+        until(lambda: cluster.primary_of(replica) == replica)
+        time.sleep(2)
+        for number in (replica, source) if is_finished else ():
+            cluster.ask(number, "CLUSTER", "SETSLOT", slot, "NODE", cluster.ids[replica])
+        for key in range(keys):
+            cluster.ask(replica, "SET", f"{cluster.tag(1)}{key}", key)
+        cluster.start_again(target)
+        time.sleep(12)
+        primary = cluster.primary_of(replica, target)
+        left = None if primary is None else cluster.ask(primary, "DBSIZE")
+        assert isinstance(left, int)
+        return {"lost": keys - left}
+
+
 CASES: dict[str, dict[str, Callable[[Site], Figures]]] = {
     "replicas-stall": {"replicas stall for 3 s": partial(replicas_stall, 3), "for 8 s": partial(replicas_stall, 8)},
     "short-cut": {"cut off for 5.5 s": partial(cut_off, 5.5), "for 20 s": partial(cut_off, 20)},
     "quick-restart": {"restarted after 1 s": partial(restarted, 1), "after 15 s": partial(restarted, 15)},
     "frozen-replica": {"one replica frozen": partial(handed_over, True), "both well": partial(handed_over, False)},
+    "target-returns": {"the move was finished": partial(target_returns, True), "it is still open": partial(target_returns, False)},
 }
 ONLY = {"frozen-replica": "Valkey"}
 """What other software cannot do."""
