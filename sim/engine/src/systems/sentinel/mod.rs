@@ -37,6 +37,7 @@ mod haproxy;
 mod pika;
 mod programs;
 mod proxies;
+mod real_pika;
 mod servers;
 mod start_scripts;
 

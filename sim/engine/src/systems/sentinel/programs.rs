@@ -1,5 +1,6 @@
 //! Runs real data nodes and sentinels on the backend `binary`.
 
+use super::real_pika::{self, Pika};
 use super::servers::sentinel_log;
 use super::{Announced, Config, PORT_DATA, PORT_SENTINEL, StartScript, group_name};
 use crate::systems::RealPrograms;
@@ -41,8 +42,7 @@ impl Config {
         layout: &Layout<SentinelSystem>,
         run: &str,
     ) -> Result<RealPrograms, String> {
-        let server = Server::find(run, &self.real, &["data", "sentinel"])?;
-        refuse_settings(&self.not_for_programs(&server))?;
+        let (server, pika) = self.find_servers(run)?;
         let places = |class: NodeClass| -> Vec<Place> {
             let processes = layout.processes.iter().enumerate().filter(|(_, process)| process.class == class);
             processes
@@ -61,7 +61,10 @@ impl Config {
         let mut programs = BTreeMap::new();
         for (at, place) in data.iter().enumerate() {
             let follows = (at % size > 0).then_some(primaries[at / size]);
-            let mut program = self.data_program(&server, (at, place.address), follows, &hosts);
+            let mut program = match &pika {
+                Some(pika) => self.pika_program(pika, at, follows),
+                None => self.data_program(&server, (at, place.address), follows, &hosts),
+            };
             self.add_scripts(&server, &mut program, (at, place.address), &hosts)?;
             programs.insert(place.node, program);
         }
@@ -74,6 +77,9 @@ impl Config {
         }
         let haproxy = self.add_real_haproxy(layout, &mut programs)?;
         let mut real = server.deployment(programs);
+        if let Some(pika) = pika {
+            real.software = format!("{} with sentinels of {}", pika.software, real.software);
+        }
         real.software.extend(haproxy.map(|haproxy| format!(" behind {haproxy}")));
         self.add_real_clients(&mut real, layout)?;
         for (places, announced) in [(&data, self.data.announce_ip), (&sentinels, self.announce_ip)] {
@@ -81,6 +87,27 @@ impl Config {
             real.deployment.services.extend(stable.map(|place| (place.address, place.host)));
         }
         Ok(real)
+    }
+
+    /// Finds the program of the sentinels, which also runs the data nodes unless these are Pika.
+    fn find_servers(&self, run: &str) -> Result<(Server, Option<Pika>), String> {
+        let pika = match (self.version().is_pika(), Pika::is_named(run)) {
+            (true, _) => Some(Pika::find(run)?),
+            (false, true) => {
+                return Err(format!(
+                    "the scenario describes {}: set `version` to `pika-4` to run Pika",
+                    self.version()
+                ));
+            }
+            (false, false) => None,
+        };
+        let run = pika.as_ref().map_or_else(|| Ok(run.to_owned()), Pika::sentinel)?;
+        let server = Server::find(&run, &self.real, &["data", "sentinel"])?;
+        if pika.is_some() {
+            refuse_settings(&self.not_for_real_pika().iter().map(String::as_str).collect::<Vec<_>>())?;
+        }
+        refuse_settings(&self.not_for_programs(&server))?;
+        Ok((server, pika))
     }
 
     fn add_real_clients(
@@ -188,7 +215,8 @@ impl Config {
         program.files.extend(
             scripts.map(|(option, script)| (format!("{HOME}/{option}"), real::shell(script).into_bytes())),
         );
-        program.start_delay = SENTINELS_LATER;
+        program.start_delay =
+            if self.version().is_pika() { real_pika::SENTINELS_LATER } else { SENTINELS_LATER };
         program
     }
 
@@ -269,6 +297,7 @@ impl Config {
             "monitors_loopback",
             "file_system",
             "hand_over_on_term",
+            "version: pika",
         ];
         let mut settings = self.only_modelled(&|line| !server.has(line));
         let only_sentinels_refuse = self.refused_by.iter().all(|who| *who == Watched::Sentinels);
