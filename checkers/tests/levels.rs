@@ -281,7 +281,9 @@ fn imported_lists_are_graded_like_those_of_a_run() {
         import::parse("h", text.as_bytes().to_vec(), &import::Options::default()).expect("a history");
     let levels = history.levels(&linear::check_imported(&history, &Options::default())).expect("a list");
     assert_eq!((levels.level, levels.staleness.reads, levels.staleness.ms_max), (Level::Sequential, 1, 5.0));
-    assert!(levels.words().starts_with("strongest level that holds: sequential consistency; stale reads: 1,"));
+    assert!(
+        levels.words().starts_with("strongest level that holds: sequential consistency; stale reads: 1,")
+    );
 }
 
 /// A small history of two registers: client, key, what it found or else what it wrote.

@@ -207,10 +207,9 @@ pub fn quantile(sorted: &[f64], per_mille: u32) -> f64 {
     sorted[at.min(sorted.len() - 1)]
 }
 
-/// The median of sorted values that are not empty.
+/// The median of sorted values that are not empty, by the same rank as in every report.
 pub fn median(sorted: &[f64]) -> f64 {
-    let n = sorted.len();
-    (sorted[(n - 1) / 2] + sorted[n / 2]) / 2.0
+    quantile(sorted, 500)
 }
 
 #[cfg(test)]
