@@ -122,8 +122,12 @@ impl Config {
         // Pika logs no change of its role.
         let login = (PORT_DATA, self.data.accounts.requirepass.as_str());
         program.monitors.push(question(login, "INFO replication", move |info| role_in(info, shard)));
-        program.ready = Some(question(login, "INFO replication", |info| {
-            field(info, "role") == Some("master") || field(info, "master_link_status") == Some("up")
+        let id = |at: usize| self.data.replication_ids.get(at).filter(|id| !id.is_empty());
+        // A replica with another replication id than its primary never connects.
+        let connects = id(at % size).is_none_or(|own| id(0) == Some(own));
+        program.ready = Some(question(login, "INFO replication", move |info| match field(info, "role") {
+            Some("slave") if connects => field(info, "master_link_status") == Some("up"),
+            role => role.is_some(),
         }));
         program.blocks_writes_after = blocks_writes_after(&self.data.durability);
         pika.installed.show_to(&mut program);
@@ -165,8 +169,13 @@ fn role_in(info: &str, shard: Shard) -> Vec<(Shard, Observation)> {
 
 /// Keeps the message of each log line. The other output is the list of options at the start.
 fn log(shard: Shard) -> Log {
+    // Each question about the role causes these four lines.
+    const OF_CONNECTIONS: [&str; 4] =
+        ["accept new conn", "find worker", "QutCmd will close", "will close client"];
     Box::new(move |line| {
-        let message = line.split_once("] ").filter(|(head, _)| head.contains(".cc:"));
+        let message = line.split_once("] ").filter(|(head, text)| {
+            head.contains(".cc:") && !OF_CONNECTIONS.iter().any(|start| text.starts_with(start))
+        });
         message.map(|(_, text)| (shard, Observation::Note(text.trim().to_owned()))).into_iter().collect()
     })
 }
