@@ -55,7 +55,7 @@ impl Linux {
             Target::Inode(id) => status_of(*id, self.nodes[call.node].tree.inode(*id)),
             Target::Proc(path) => {
                 let mode = match self.proc_entry(call.process, path) {
-                    Some(ProcEntry::Directory(_)) => S_IFDIR | 0o555,
+                    Some(ProcEntry::Directory) => S_IFDIR | 0o555,
                     Some(ProcEntry::Link(_) | ProcEntry::Descriptor(_)) => S_IFLNK | 0o777,
                     Some(ProcEntry::File) | None => S_IFREG | 0o444,
                 };
@@ -220,13 +220,9 @@ impl Linux {
                 entries.extend(tree.list(*id).into_iter().map(|(name, inode)| (name, Target::Inode(inode))));
             }
             Target::Proc(path) => {
-                if let Some(ProcEntry::Directory(names)) = self.proc_entry(call.process, path) {
-                    entries.extend(
-                        names
-                            .into_iter()
-                            .map(|name| (name.clone().into(), Target::Proc(format!("{path}/{name}")))),
-                    );
-                }
+                let names = self.proc_names(call.process, path).into_iter();
+                entries
+                    .extend(names.map(|name| (name.clone().into(), Target::Proc(format!("{path}/{name}")))));
             }
             Target::Open(_) => {}
         }

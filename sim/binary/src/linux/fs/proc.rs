@@ -8,7 +8,8 @@ use linux_raw_sys::general::RLIMIT_NOFILE;
 pub enum ProcEntry {
     /// [`Linux::proc_text`] has its content.
     File,
-    Directory(Vec<String>),
+    /// [`Linux::proc_names`] lists it.
+    Directory,
     Link(Vec<u8>),
     Descriptor(FileId),
 }
@@ -56,6 +57,15 @@ const PROCESS_FILES: [&str; 11] = [
 /// The size that every process appears to have, in pages. Its real size differs between runs.
 const PAGES: u64 = 2_560;
 
+/// The files that belong to no process.
+fn files() -> impl Iterator<Item = &'static str> {
+    FIXED.iter().map(|(name, _)| *name).chain(COMPUTED)
+}
+
+fn names_below(path: &str) -> impl Iterator<Item = &'static str> {
+    files().filter_map(move |file| file.strip_prefix(path)?.strip_prefix('/')?.split('/').next())
+}
+
 impl Linux {
     /// The process that a path below `/proc` is about, and the rest of the path. A thread shows its process.
     fn proc_subject<'a>(&self, reader: ProcessId, path: &'a str) -> Option<(ProcessId, &'a str)> {
@@ -70,42 +80,46 @@ impl Linux {
         if let Some((process, rest)) = self.proc_subject(reader, path) {
             return self.process_entry(process, rest);
         }
-        let files = || FIXED.iter().map(|(name, _)| *name).chain(COMPUTED);
         if path == "/self" || path == "/thread-self" {
             return Some(ProcEntry::Link(self.processes[reader].pid.to_string().into()));
         }
         if files().any(|file| file == path) {
             return Some(ProcEntry::File);
         }
-        let below = files().filter_map(|file| file.strip_prefix(path)?.strip_prefix('/')?.split('/').next());
-        let mut names: Vec<String> = below.map(str::to_owned).collect();
+        names_below(path).next().map(|_| ProcEntry::Directory)
+    }
+
+    /// The entries of a directory. Paths are resolved without this list, because servers open files here many times a second.
+    pub fn proc_names(&self, reader: ProcessId, path: &str) -> Vec<String> {
+        if let Some((id, rest)) = self.proc_subject(reader, path) {
+            let process = &self.processes[id];
+            return match rest {
+                "" => PROCESS_FILES
+                    .iter()
+                    .chain(&["cwd", "exe", "fd", "task"])
+                    .map(|name| (*name).to_owned())
+                    .collect(),
+                "fd" => process.descriptors.open().map(|(number, _)| number.to_string()).collect(),
+                "task" => process.threads.iter().map(|id| self.threads[*id].tid.to_string()).collect(),
+                _ => Vec::new(),
+            };
+        }
+        let mut names: Vec<String> = names_below(path).map(str::to_owned).collect();
         if path.is_empty() {
             let pids = self.nodes[self.processes[reader].node].processes.keys();
             names.extend(pids.map(i32::to_string).chain(["self".to_owned()]));
         }
         names.sort_unstable();
         names.dedup();
-        (!names.is_empty()).then_some(ProcEntry::Directory(names))
+        names
     }
 
     fn process_entry(&self, id: ProcessId, path: &str) -> Option<ProcEntry> {
         let process = &self.processes[id];
         Some(match path {
-            "" => ProcEntry::Directory(
-                PROCESS_FILES
-                    .iter()
-                    .chain(&["cwd", "exe", "fd", "task"])
-                    .map(|name| (*name).to_owned())
-                    .collect(),
-            ),
+            "" | "fd" | "task" => ProcEntry::Directory,
             "exe" => ProcEntry::Link(process.executable.clone()),
             "cwd" => ProcEntry::Link(self.nodes[process.node].tree.path_of(process.directory)),
-            "fd" => ProcEntry::Directory(
-                process.descriptors.open().map(|(number, _)| number.to_string()).collect(),
-            ),
-            "task" => ProcEntry::Directory(
-                process.threads.iter().map(|id| self.threads[*id].tid.to_string()).collect(),
-            ),
             _ if PROCESS_FILES.contains(&path) => ProcEntry::File,
             _ => {
                 ProcEntry::Descriptor(process.descriptors.get(path.strip_prefix("fd/")?.parse().ok()?)?.file)

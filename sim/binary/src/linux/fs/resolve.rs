@@ -127,7 +127,7 @@ impl Linux {
     pub fn is_directory(&mut self, process: ProcessId, target: &Target) -> bool {
         match target {
             Target::Inode(id) => self.tree_of(process).directory(*id).is_some(),
-            Target::Proc(path) => matches!(self.proc_entry(process, path), Some(ProcEntry::Directory(_))),
+            Target::Proc(path) => matches!(self.proc_entry(process, path), Some(ProcEntry::Directory)),
             Target::Open(_) => false,
         }
     }
@@ -142,7 +142,7 @@ impl Linux {
             Target::Proc(path) => match self.proc_entry(process, path)? {
                 ProcEntry::Link(link) => Some(link),
                 ProcEntry::Descriptor(file) => Some(self.files[file].name()),
-                ProcEntry::Directory(_) | ProcEntry::File => None,
+                ProcEntry::Directory | ProcEntry::File => None,
             },
             Target::Open(_) => None,
         }
