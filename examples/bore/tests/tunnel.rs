@@ -47,7 +47,7 @@ fn drill(fault: &str) -> Drill {
       "workload": { "append": { "clients": 2, "rate": "20/s", "op_timeout": "1s" } },
       "duration": "20s",
       "faults": [FAULT],
-      "expect": ["rto.max <= 6s", "rpo.writes_max == 0", "linearizable"],
+      "expect": ["rto.max <= 8s", "rpo.writes_max == 0", "linearizable"],
       "seeds": "1..3"
     }"#;
     Drill::text(&text.replace("FAULT", fault), "bore", serve, Visitor)
@@ -69,6 +69,7 @@ fn crash() {
     drill(r#"{"crash": {"target": "relay", "at": "5s..6s", "restart_after": "2s"}}"#).hold("1..2");
 }
 
+/// TCP sends a lost segment again after 0.2, 0.6, 1.4, 3 and 6.2 s, so the tunnel stays silent for about 3 s after this cut.
 #[test]
 fn cut() {
     drill(r#"{"cut": {"target": "relay", "at": "5s..6s", "for": "4s"}}"#).hold("1..2");
@@ -80,7 +81,7 @@ fn pause() {
 }
 
 #[test]
-#[should_panic(expected = "broken: rto.max <= 6s")]
+#[should_panic(expected = "broken: rto.max <= 8s")]
 fn a_power_loss_ends_the_tunnel_for_good() {
     drill(r#"{"host_crash": {"target": "relay", "at": "5s..6s", "restart_after": "3s"}}"#).hold("1");
 }
