@@ -13,16 +13,9 @@ use std::time::Duration;
 /// The sentinels wait this long for Pika's replicas to connect. If they found none, they would ask again only after ten seconds.
 pub(super) const SENTINELS_LATER: Duration = Duration::from_secs(3);
 
-/// The settings below `data` that a real Pika is given, or that it needs no model for.
-const GIVEN: [&str; 7] = [
-    "version",
-    "replication_ids",
-    "priorities",
-    "requirepass",
-    "masterauth",
-    "file_system",
-    "config_rewrite",
-];
+/// The settings below `data` that a real Pika is given.
+const GIVEN: [&str; 6] =
+    ["version", "replication_ids", "priorities", "requirepass", "masterauth", "file_system"];
 
 /// Pika has no built-in defaults for these options, or others than its distributed file. The values are that file's, apart from
 /// the last two, which keep a node small.
@@ -123,8 +116,10 @@ impl Config {
         let login = (PORT_DATA, self.data.accounts.requirepass.as_str());
         program.monitors.push(question(login, "INFO replication", move |info| role_in(info, shard)));
         let id = |at: usize| self.data.replication_ids.get(at).filter(|id| !id.is_empty());
-        // A replica with another replication id than its primary never connects.
-        let connects = id(at % size).is_none_or(|own| id(0) == Some(own));
+        // A replica never connects if it has another replication id or password than its primary.
+        let accounts = &self.data.accounts;
+        let connects = id(at % size).is_none_or(|own| id(0) == Some(own))
+            && (accounts.requirepass.is_empty() || accounts.requirepass == accounts.masterauth);
         program.ready = Some(question(login, "INFO replication", move |info| match field(info, "role") {
             Some("slave") if connects => field(info, "master_link_status") == Some("up"),
             role => role.is_some(),
