@@ -19,7 +19,7 @@ pub(super) fn drill_for(deployment: &Deployment, recovery: u64) -> Option<Drill>
     } else if deployment.kind == Kind::Memgraph {
         replica_lost(deployment)
     } else if deployment.has_log {
-        Some(slow_log())
+        Some(slow_log(deployment))
     } else if deployment.replicas > 0 && !deployment.is_unwatched {
         Some(slow_failover(deployment, recovery))
     } else {
@@ -42,13 +42,19 @@ pub(super) fn note(deployment: &Deployment) -> Option<String> {
     Some(format!("no {NAME} drill: without {without}, clients never wait for a disk{instead}"))
 }
 
-fn slow_log() -> Drill {
+fn slow_log(deployment: &Deployment) -> Drill {
+    let system = &deployment.system;
+    // With `appendfsync always` the model shows an outage that real Redis does not have, so it cannot judge the gap.
+    let syncs_always = [&system["sentinel"]["data"], &system["cluster"]]
+        .iter()
+        .any(|data| data["persistence"] == "log_always");
+    let gap = (!syncs_always).then_some(WriteGap);
     drill(
         NAME,
         "Each sync of the primary's disk takes 200 ms longer for half a minute. No failover should follow.",
         json!({ "disk": { "target": "primary", "at": AT, "harm": { "slow": "200ms" }, "for": "30s" } }),
         30_000,
-        vec![WriteGap, NoFailover, LostWrites(0), Converged],
+        gap.into_iter().chain([NoFailover, LostWrites(0), Converged]).collect(),
     )
 }
 
