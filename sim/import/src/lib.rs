@@ -54,7 +54,10 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     let mut record = options.record();
     let kept_target = earlier.as_ref().and_then(|earlier| earlier.assumed_recovery_ms);
     let assumed_recovery_ms = kept_target.unwrap_or_else(|| usual_recovery_ms(&deployment));
-    let objectives = Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms };
+    let kept_detection = earlier.as_ref().and_then(|earlier| earlier.first_detection_ms);
+    let first_detection_ms = kept_detection.unwrap_or(deployment.detection_ms);
+    let objectives =
+        Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms, first_detection_ms };
     objectives.report(&mut deployment);
     deployment.assumed.push(scenarios::assumed_load(&deployment).to_owned());
     let mut files = scenarios::files(&deployment, objectives, &record.prefix);
@@ -69,6 +72,7 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
         Changes::create(&options.out, &files, &deployment.copies)?
     };
     record.assumed_recovery_ms = Some(assumed_recovery_ms);
+    record.first_detection_ms = Some(first_detection_ms);
     record.generated = files.into_iter().collect();
     record.copies = deployment.copies.iter().cloned().collect();
     changes.apply(&options.out, record)?;

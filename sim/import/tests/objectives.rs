@@ -92,6 +92,19 @@ fn an_update_reads_changed_files_and_does_not_loosen_the_target() {
 }
 
 #[test]
+fn an_update_meets_a_shorter_detection_time_with_the_same_short_faults() {
+    let project = imported();
+    let faults = || {
+        ["short-stall", "short-cut", "volume-lost"]
+            .map(|name| project.output(&format!("{name}.json"))["faults"].clone())
+    };
+    let before = faults();
+    project.write("sentinel.conf", SENTINEL.replace("5000", "1000"));
+    report(&update(&project));
+    assert_eq!(faults(), before);
+}
+
+#[test]
 fn an_update_keeps_edits_deletions_and_own_scenarios() {
     let project = imported();
     let own = json!(["rto.max <= 7s", "converged", "stale_reads == 0"]);

@@ -30,6 +30,8 @@ pub(crate) struct Record {
     pub rto_ms: Option<u64>,
     pub rpo_ms: Option<u64>,
     pub assumed_recovery_ms: Option<u64>,
+    /// The detection time of the first import, from which the lengths of short faults follow.
+    pub first_detection_ms: Option<u64>,
     /// Each file as it was generated, before any edit.
     pub generated: BTreeMap<String, Value>,
     /// The same for the copies of configuration files.

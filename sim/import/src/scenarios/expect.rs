@@ -36,6 +36,8 @@ pub(crate) struct Objectives {
     pub rpo_ms: Option<u64>,
     /// The recovery target without an RTO. An update keeps it, so that a slower configuration cannot loosen its own target.
     pub assumed_recovery_ms: u64,
+    /// Short faults are shorter than this detection time. An update keeps it, so that a changed setting meets the same faults.
+    pub first_detection_ms: u64,
 }
 
 /// Returns the time that a healthy failover of this deployment needs: detection, votes, promotion and the clients' search for the new

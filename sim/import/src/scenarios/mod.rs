@@ -155,7 +155,11 @@ pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &st
         .concat();
     }
     let file = |drill: Drill| (format!("{}.json", drill.name), drill.to_json(prefix, deployment, objectives));
-    let drills = if deployment.is_assumed { Vec::new() } else { drills(deployment, recovery) };
+    let drills = if deployment.is_assumed {
+        Vec::new()
+    } else {
+        drills(deployment, recovery, objectives.first_detection_ms)
+    };
     let experiment = |experiment: &Experiment| {
         let (_, mut scenario) = file(of_experiment(experiment, deployment, recovery));
         scenario["name"] = json!(format!("{prefix}{}", experiment.name));
@@ -201,9 +205,9 @@ pub(crate) fn notes(deployment: &Deployment) -> Vec<String> {
     disks::note(deployment).into_iter().chain(together).collect()
 }
 
-/// Returns the drills in the order in which people ask for them. `recovery` is the time in ms that they leave for a failover.
-fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
-    let detection = deployment.detection_ms;
+/// Returns the drills in the order in which people ask for them. `recovery` is the time in ms that they leave for a failover, and
+/// the short faults end before `detection`.
+fn drills(deployment: &Deployment, recovery: u64, detection: u64) -> Vec<Drill> {
     let mut drills = losses(recovery, deployment);
     drills.extend(moments(detection));
     drills.extend(disks::drill_for(deployment, recovery));
@@ -216,7 +220,8 @@ fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
         upgrade.story += " All have the same release before and after: a server of a lower one cannot copy from a higher one.";
     }
     drills.extend([restart, upgrade]);
-    drills.extend(pod_lost(deployment, recovery).or_else(|| volume_lost(deployment, recovery)));
+    let back = (detection / 2).clamp(SOONEST_POD_MS, NEW_POD_MS);
+    drills.extend(pod_lost(deployment, recovery, back).or_else(|| volume_lost(deployment, recovery, back)));
     if deployment.system["memgraph"]["names"]["clients_outside"] == true {
         drills.push(tables_expire());
     }
@@ -257,28 +262,31 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
         process_killed(recovery, deployment),
         drill(
             "machine-lost",
-            "The primary's machine loses power, and comes back much later.",
+            &format!("The primary's machine loses power for {}.", in_words(gone)),
             json!({ "host_crash": { "target": "primary", "at": AT, "restart_after": ms(gone) } }),
             gone,
             taken_over(),
         ),
         drill(
             "zone-lost",
-            "All machines of one zone lose power, the primary's among them, and come back much later.",
+            &format!("All machines of the primary's zone lose power for {}.", in_words(zone_gone)),
             json!({ "host_crash": { "target": "zone:zone-1", "at": AT, "restart_after": ms(zone_gone) } }),
             zone_gone,
             taken_over(),
         ),
         drill(
             "frozen",
-            "The primary's process stops for longer than a failover takes, and then continues.",
+            &format!(
+                "The primary's process freezes for {}, which is longer than a failover takes.",
+                in_words(out)
+            ),
             json!({ "pause": { "target": "primary", "at": AT, "for": ms(out) } }),
             out,
             taken_over(),
         ),
         drill(
             "long-cut",
-            "The primary and one client are cut off from everything else for longer than a failover takes.",
+            &format!("The primary and one client are cut off from everything else for {}.", in_words(out)),
             json!({ "cut": { "target": "primary", "at": AT, "for": ms(out), "with_clients": 1 } }),
             out,
             vec![Recovery, LostWrites(200), Converged],
@@ -301,7 +309,10 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
     } else if deployment.stays_down {
         drill(
             "process-killed",
-            "The primary's process is killed, and somebody starts it again much later.",
+            &format!(
+                "The primary's process is killed, and somebody starts it again {} later.",
+                in_words(out)
+            ),
             json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(out) } }),
             out,
             vec![Recovery, LostWrites(5), Converged],
@@ -324,14 +335,20 @@ fn moments(detection: u64) -> Vec<Drill> {
     vec![
         drill(
             "short-stall",
-            "The primary stops for a moment, as in a live migration or a slow command. No failover should follow.",
+            &format!(
+                "The primary stops for {}, as in a live migration or a slow command. No failover should follow.",
+                in_words(stall)
+            ),
             json!({ "pause": { "target": "primary", "at": AT, "for": ms(stall) } }),
             stall,
             vec![RecoveryWithin(stall + 1_000), NoFailover, LostWrites(0), Converged],
         ),
         drill(
             "short-cut",
-            "The network around the primary and one client fails for a moment. No failover should follow.",
+            &format!(
+                "The network around the primary and one client fails for {}. No failover should follow.",
+                in_words(cut)
+            ),
             json!({ "cut": { "target": "primary", "at": AT, "for": ms(cut), "with_clients": 1 } }),
             cut,
             // TCP doubles its pauses, so a packet may be sent again only as long after the cut as the cut lasted.
@@ -350,18 +367,11 @@ fn planned_restart(recovery: u64) -> Drill {
     )
 }
 
-/// Returns after how many ms a primary is back without its data, and the same in words. The drill exists for every detection time, so
-/// that a shorter one is shown to help.
-fn empty_return(deployment: &Deployment) -> (u64, &'static str) {
-    let back = (deployment.detection_ms / 2).clamp(SOONEST_POD_MS, NEW_POD_MS);
-    (back, if back < deployment.detection_ms { "before anybody misses it" } else { "two seconds later" })
-}
-
 /// A pod without a volume that is back before anybody misses it: an empty primary, which its replicas copy. The hook does not run, as
 /// when the kubelet evicts for lack of memory.
-fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
+fn pod_lost(deployment: &Deployment, recovery: u64, back: u64) -> Option<Drill> {
     let pods = deployment.pods.filter(|_| deployment.loses_volumes && deployment.has_sentinels())?;
-    let (back, when) = empty_return(deployment);
+    let when = in_words(back);
     // Some pods wait until there is another primary.
     if pods.primary_back_ms > NEW_POD_MS {
         return None;
@@ -373,7 +383,7 @@ fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
     Some(drill(
         "pod-lost",
         &format!(
-            "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there {when}. What \
+            "The primary's pod is evicted without a preStop hook, as for lack of memory, and another one is there {when} later. What \
          the pod had stored is lost with it."
         ),
         json!({ "crash": lost }),
@@ -384,19 +394,27 @@ fn pod_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
 
 /// The same where the files say nothing of pods: a primary that returns empty before anybody misses it. In a Redis cluster such a node
 /// has another id, and Memgraph's coordinators do not let it accept writes.
-fn volume_lost(deployment: &Deployment, recovery: u64) -> Option<Drill> {
+fn volume_lost(deployment: &Deployment, recovery: u64, back: u64) -> Option<Drill> {
     let keeps_role =
         deployment.has_sentinels() || deployment.kind == Kind::Memgraph && deployment.coordinators() == 0;
-    let (back, when) = empty_return(deployment);
+    let when = in_words(back);
     (keeps_role && deployment.replicas > 0 && deployment.pods.is_none() && !deployment.loses_volumes).then(|| {
         drill(
             "volume-lost",
-            &format!("The primary's process is killed and its data directory is lost, as when a volume is deleted. It is back, empty, {when}."),
+            &format!("The primary is killed and loses its data, as when a volume is deleted. It is back, empty, {when} later."),
             json!({ "crash": { "target": "primary", "at": AT, "data": "volume_lost", "restart_after": ms(back) } }),
             recovery,
             vec![Recovery, LostWrites(0), Converged],
         )
     })
+}
+
+/// Returns a length for a story.
+fn in_words(span: u64) -> String {
+    match span {
+        120_000.. if span.is_multiple_of(60_000) => format!("{} minutes", span / 60_000),
+        _ => format!("{} s", firedrill_reports::text::number(span as f64 / 1e3)),
+    }
 }
 
 fn ms(span: u64) -> String {
@@ -485,14 +503,16 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
             faults.extend((deployment.coordinators() > 0).then(|| restart("leader", at)));
         }
     }
-    let hand_over = if deployment.kind == Kind::Memgraph {
-        ""
-    } else {
-        "; an operator moves the primary's role before its turn"
+    let story = match deployment.kind == Kind::Memgraph || deployment.is_unwatched || deployment.replicas == 0
+    {
+        true => "Each process is restarted once, replicas first.",
+        false => {
+            "The replicas restart one by one. An operator then orders a failover and restarts the old primary."
+        }
     };
     Drill {
         name: "rolling-upgrade",
-        story: format!("Each process is restarted once, replicas first{hand_over}."),
+        story: story.to_owned(),
         lasts_ms: at + pause - LAST_BEGIN_MS,
         faults: Value::Array(faults),
         expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],

@@ -93,7 +93,7 @@ fn drills(recovery: u64, round: u64, store: &str) -> Vec<Drill> {
         },
         Drill {
             name: "short-cut",
-            story: "The network around the primary and one client fails for a moment. No failover should follow.",
+            story: "The network around the primary and one client fails for 2.5 s. No failover should follow.",
             fault: ("cut", json!({ "target": "primary", "for": ms(SHORT_MS), "with_clients": 1 })),
             lasts_ms: SHORT_MS,
             expect: vec![RecoveryWithin(10_000), NoFailover, LostWrites(0), Converged],
