@@ -7,6 +7,7 @@ use crate::analysis::clients::{
     WORTH_SAYING_MS, answers_did_not_last, given_up, largest, lost_by_failover, not_promoted, nothing_left,
     remarks, reported,
 };
+use crate::analysis::cover::objectives::longest_gap;
 use crate::analysis::damage;
 use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
@@ -287,7 +288,17 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
         "two primaries",
     ])
     .right(&[2, 3, 4, 5, 6, 7]);
-    for s in scenarios.iter().map(|scenario| &scenario.summary) {
+    for scenario in scenarios {
+        let s = &scenario.summary;
+        // The table shows the figure that the objective applies to, as the report does.
+        let [median, slowest] = match longest_gap(scenario).filter(|gap| gap.ms > 0.0 && s.rto_ms.samples > 0)
+        {
+            Some(gap) => {
+                ["write gap".to_owned(), format!("{}{}", if gap.censored { "> " } else { "" }, ms(gap.ms))]
+            }
+            None => ["p50", "max"].map(|name| known(s.rto_ms.samples, percentile(&s.rto_ms, name))),
+        };
+        let all_lost = if s.rpo.runs_with_nothing_left > 0 { "> " } else { "" };
         let brain = match s.split_brain.runs {
             0 => "-".to_owned(),
             _ if damage::is_harmless(&s.split_brain) => "harmless".to_owned(),
@@ -298,10 +309,14 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
             Cell::from(s.name.as_str()),
             Cell::new(&outcome, mood),
             count(s.runs).into(),
-            known(s.rto_ms.samples, percentile(&s.rto_ms, "p50")).into(),
-            known(s.rto_ms.samples, percentile(&s.rto_ms, "max")).into(),
+            median.into(),
+            slowest.into(),
             damage::most_lost(&s.rpo).unwrap_or_else(|| "?".to_owned()).into(),
-            s.rpo.span_ms_max.filter(|span| *span > 0.0).map_or_else(|| "-".to_owned(), ms).into(),
+            s.rpo
+                .span_ms_max
+                .filter(|span| *span > 0.0)
+                .map_or_else(|| "-".to_owned(), |span| format!("{all_lost}{}", ms(span)))
+                .into(),
             brain.into(),
         ]);
     }

@@ -75,4 +75,6 @@ pub struct Figures {
     pub outage: Option<Span>,
     /// The longest time during which writes were acknowledged and later lost.
     pub loss_ms: Option<f64>,
+    /// Whether a primary lost all its data, so that `loss_ms` only tells how long the run had lasted.
+    pub lost_everything: bool,
 }

@@ -1,7 +1,7 @@
 //! Describes the changes of settings that help most, with the effect that was measured for each.
 
 use super::objectives::{longest_outage, outage_in_words};
-use super::seconds;
+use super::{listed, seconds};
 use crate::result::cover::{Advice, Figures, Step};
 use crate::result::{Judgement, ScenarioResult, Verdict};
 use crate::table::wrap;
@@ -13,6 +13,9 @@ const GAIN_MIN: f64 = 0.25;
 /// A sentence about an effect names at most this many figures.
 const FIGURES_MAX: usize = 2;
 
+/// Up to this many scenarios that still miss an objective are named.
+const MISSED_MAX: usize = 3;
+
 impl Figures {
     /// Takes the figures from a scenario's result.
     pub fn of(result: &ScenarioResult) -> Figures {
@@ -22,6 +25,7 @@ impl Figures {
             met: s.verdict != Verdict::Stuck && s.expectations.iter().all(|e| e.verdict == Judgement::Ok),
             outage: longest_outage(result),
             loss_ms: s.rpo.writes_max.map(|_| s.rpo.span_ms_max.unwrap_or(0.0)),
+            lost_everything: s.rpo.runs_with_nothing_left > 0,
         }
     }
 }
@@ -75,7 +79,10 @@ impl Step {
                 moved.push((weight(from.ms) - weight(to.ms), words));
             }
             if let Some((from, to)) = old.loss_ms.zip(new.loss_ms) {
-                let words = format!("data loss in {name} from {} to {}", seconds(from), seconds(to));
+                let loss = |figures: &Figures, ms: f64| {
+                    if figures.lost_everything { "all data".to_owned() } else { seconds(ms) }
+                };
+                let words = format!("data loss in {name} from {} to {}", loss(old, from), loss(new, to));
                 moved.push((weight(from) - weight(to), words));
             }
         }
@@ -90,14 +97,21 @@ impl Step {
             // Every cost is named, because a reader would act on the advice without looking for more.
             let shown = if is_gain { all.len().min(FIGURES_MAX) } else { all.len() };
             let more = all.split_off(shown).len() as u64;
-            match (all.len(), more) {
-                (0, _) => String::new(),
-                (_, 0) => format!(" {verb} {}.", all.join(", and ")),
-                _ => format!(" {verb} {}, and {}.", all.join(", "), plural(more, "more figure")),
-            }
+            let others = if more > 0 {
+                format!(" It also improves {}.", plural(more, "other figure"))
+            } else {
+                String::new()
+            };
+            if all.is_empty() { String::new() } else { format!(" {verb} {}.{others}", all.join(", and ")) }
+        };
+        let missed: Vec<&String> = self.scenarios.iter().filter(|s| !s.met).map(|s| &s.name).collect();
+        let missed = if (1..=MISSED_MAX).contains(&missed.len()) {
+            format!(", all but {}", listed(&missed))
+        } else {
+            String::new()
         };
         format!(
-            "Scenarios that meet their objectives: {} of {} (before: {}).{}{}",
+            "Scenarios that meet their objectives: {} of {}{missed} (before: {}).{}{}",
             met(&self.scenarios),
             self.scenarios.len(),
             met(before),
@@ -118,8 +132,8 @@ impl Advice {
             }
             (_, 0) => format!("Firedrill tried {tried} of settings on the model, and none helped clearly."),
             _ => format!(
-                "Firedrill tried {tried} of settings. It measured each one below on the model, together with the ones above \
-                 it, in {runs} of each scenario."
+                "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on the model, together \
+                 with the ones above it, in {runs} of each scenario."
             ),
         }
     }
@@ -154,7 +168,13 @@ mod tests {
 
     fn figures(met: bool, outage_s: f64, loss_s: f64) -> Vec<Figures> {
         let outage = Some(Span { ms: outage_s * 1e3, censored: false });
-        vec![Figures { name: "cut".to_owned(), met, outage, loss_ms: Some(loss_s * 1e3) }]
+        vec![Figures {
+            name: "cut".to_owned(),
+            met,
+            outage,
+            loss_ms: Some(loss_s * 1e3),
+            lost_everything: false,
+        }]
     }
 
     #[test]
@@ -164,6 +184,15 @@ mod tests {
         assert!(!helps(&today, &figures(true, 29.0, 49.0)));
         assert!(!helps(&today, &figures(false, 1.0, 0.0)));
         assert!(!helps(&today, &[Figures { loss_ms: None, ..figures(true, 6.0, 0.0).remove(0) }]));
+    }
+
+    #[test]
+    fn an_effect_names_a_total_loss_and_what_still_fails() {
+        let before = [Figures { lost_everything: true, ..figures(false, 6.0, 22.0).remove(0) }];
+        assert_eq!(
+            Step::new("Do it.", "", figures(false, 6.0, 2.0)).effect(&before),
+            "Scenarios that meet their objectives: 0 of 1, all but cut (before: 0). The change reduces data loss in cut from all data to 2.0 s."
+        );
     }
 
     #[test]

@@ -20,8 +20,8 @@ pub(crate) const HEADINGS: [&str; 6] =
 
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time lasts from the failure until writes succeed \
-    again and are kept. For a planned switch, the objective applies to the write gap, which is the longest time between two such \
-    writes. Data loss is the time during which writes were acknowledged and later lost.";
+    again and are kept. A write gap is the longest time in which writes failed, and is used where no failure starts the \
+    clock. Data loss is the time during which writes were acknowledged and later lost.";
 
 /// One scenario.
 pub(crate) struct Row<'a> {
@@ -129,7 +129,7 @@ pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
 }
 
 /// The longest gap between writes, if the objective applies to it or if there is no recovery time.
-fn longest_gap(result: &ScenarioResult) -> Option<Span> {
+pub(crate) fn longest_gap(result: &ScenarioResult) -> Option<Span> {
     let s = &result.summary;
     let limits_gap = limit(s, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() != "rto");
     result.gathered().longest_gap.filter(|_| limits_gap || s.rto_ms.samples == 0)
@@ -142,7 +142,7 @@ pub(crate) fn outage_in_words(outage: Span) -> String {
 fn recovery(result: &ScenarioResult) -> Measured {
     let s = &result.summary;
     let mut value = longest_outage(result).map_or(NOT_MEASURED.to_owned(), outage_in_words);
-    if longest_gap(result).is_some() {
+    if longest_gap(result).is_some_and(|gap| gap.ms > 0.0) {
         value += " (write gap)";
     }
     let (objective, is_missed) = match (limit(s, &RECOVERY_METRICS), s.rto_ms.target) {

@@ -135,12 +135,17 @@ fn programs(campaign: &Campaign) -> String {
     let (libraries, programs): (Vec<_>, Vec<_>) =
         files.into_iter().partition(|(path, _)| path.contains(".so"));
     let named: Vec<String> =
-        programs.iter().take(3).map(|(path, digest)| format!("{digest} for {path}")).collect();
+        programs.iter().take(3).map(|(path, digest)| format!("{path}: {digest}")).collect();
     match libraries.len() + programs.len() - named.len() {
         0 => listed(&named),
         others => format!(
-            "{} (a symbolic link, such as Debian's redis-server, is named by its target). The details list {}.",
+            "{}.{} The details list {}.",
             named.join(", "),
+            if named.concat().contains("/redis-check-rdb:") {
+                " Debian's redis-server is a link to that file."
+            } else {
+                ""
+            },
             plural(others as u64, "more file")
         ),
     }

@@ -48,11 +48,13 @@ fn losses(scenario: &Scenario, records: &Records) -> Vec<ViolationAt> {
     acks.sort_unstable();
     let told = |at: &SimTime, which: &str| ViolationAt {
         at: *at,
-        what: format!("acknowledged the {which} of {} {write}s that are lost", acks.len()),
+        what: format!("acknowledged the {which} of {} {write}s that were lost later", acks.len()),
     };
     match acks.as_slice() {
         [] => Vec::new(),
-        [only] => vec![ViolationAt { at: *only, what: format!("acknowledged a {write} that is lost") }],
+        [only] => {
+            vec![ViolationAt { at: *only, what: format!("acknowledged a {write} that was lost later") }]
+        }
         [first, .., last] => vec![told(first, "first"), told(last, "last")],
     }
 }

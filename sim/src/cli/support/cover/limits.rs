@@ -79,7 +79,7 @@ pub(super) fn untested(jobs: &[Job]) -> Vec<String> {
         (!missing.is_empty()).then(|| format!("These failures are in no scenario: {}.", listed(&missing)));
     let others = [
         "Performance and large data sets. The data set is small, so copying or loading your data may take longer than here.",
-        "Your application's own reaction to errors, your monitoring, and failures that the scenarios do not combine.",
+        "Your application's own reaction to errors, your monitoring, and other combinations of failures.",
     ];
     let has_backups = |scenario: &Scenario| !scenario.to_value()["system"]["agent"]["backup"].is_null();
     let backups = (!scenarios().any(has_backups)).then(|| "Restoring from a backup.".to_owned());
