@@ -106,12 +106,12 @@ impl Step {
         };
         let missed: Vec<&String> = self.scenarios.iter().filter(|s| !s.met).map(|s| &s.name).collect();
         let missed = if (1..=MISSED_MAX).contains(&missed.len()) {
-            format!(", all but {}", listed(&missed))
+            format!(" Still missed: {}.", listed(&missed))
         } else {
             String::new()
         };
         format!(
-            "Scenarios that meet their objectives: {} of {}{missed} (before: {}).{}{}",
+            "Scenarios that meet their objectives: {} of {} (before: {}).{missed}{}{}",
             met(&self.scenarios),
             self.scenarios.len(),
             met(before),
@@ -191,7 +191,7 @@ mod tests {
         let before = [Figures { lost_everything: true, ..figures(false, 6.0, 22.0).remove(0) }];
         assert_eq!(
             Step::new("Do it.", "", figures(false, 6.0, 2.0)).effect(&before),
-            "Scenarios that meet their objectives: 0 of 1, all but cut (before: 0). The change reduces data loss in cut from all data to 2.0 s."
+            "Scenarios that meet their objectives: 0 of 1 (before: 0). Still missed: cut. The change reduces data loss in cut from all data to 2.0 s."
         );
     }
 
