@@ -118,6 +118,10 @@ pub enum Failure {
         "no scenario can run with this backend, for the reasons above\n  help: without --run and --backend, the model runs them"
     )]
     AllSkipped,
+    #[error(
+        "there are too few runs to compare any figure\n  help: a set with fewer than 8 samples needs 100 seeds"
+    )]
+    TooFewRuns,
     /// A file that should be there is not.
     #[error("{0}")]
     Missing(String),
@@ -187,7 +191,7 @@ impl Failure {
             Failure::Store(StoreError::Other { .. } | StoreError::InUse { .. })
             | Failure::Seeds(_)
             | Failure::Usage(_) => Exit::Usage,
-            Failure::Nothing(_) | Failure::AllSkipped => Exit::Nothing,
+            Failure::Nothing(_) | Failure::AllSkipped | Failure::TooFewRuns => Exit::Nothing,
         }
     }
 }

@@ -218,7 +218,7 @@ pub(super) fn end(tables: &[Table]) -> Result<Exit, Failure> {
         table.sums().for_each(|sum| println!("{}, {sum}", table.file));
     }
     if tables.iter().flat_map(|table| &table.tallies).all(|tally| tally.by_chance.is_empty()) {
-        return Err(Failure::Nothing("a figure that can be compared".to_owned()));
+        return Err(Failure::TooFewRuns);
     }
     let outside = tables.iter().any(|table| !table.outside.is_empty());
     Ok(if outside { Exit::Verdict(3) } else { Exit::Holds })
