@@ -12,6 +12,10 @@ use firedrill_protocols::contract::{self as node, Op, RequestId, stream};
 use firedrill_protocols::flat::FlatMap;
 use std::time::Duration;
 
+/// With real programs a fault begins only when the running thread's time slice ends. One that is written to end exactly at
+/// `heal_at` is shorter by that delay, which is no shortening by the scenario.
+const LATE_BEGIN_MICROS: u64 = 1_000;
+
 /// One injection of a fault.
 #[derive(Clone)]
 pub(super) struct InjectedFault {
@@ -379,7 +383,7 @@ impl Harness<'_> {
             let Some(length) = struck.length else { continue };
             let ended = struck.healed.unwrap_or(load_ends).min(load_ends);
             let lasted = Span(Duration::from_micros(ended.0.saturating_sub(struck.began.0)));
-            if lasted.micros() < length.micros() {
+            if lasted.micros() + LATE_BEGIN_MICROS < length.micros() {
                 let how = shortened::in_length(scenario, struck.fault, lasted, length);
                 self.clients.recorder.shortened(struck.fault, how);
             }
