@@ -332,8 +332,12 @@ impl Finals {
         let failed = |operation: &&Operation| matches!(operation.outcome, Outcome::Fail(_));
         let latest = |a: Option<Instant>, b: Option<Instant>| a.zip(b).map(|(a, b)| a.max(b));
         let believed = able.clone().filter(|operation| !failed(operation));
+        // A write whose client gave up can still take effect at any later time.
+        let ended = |operation: &Operation| {
+            operation.completed.filter(|_| !matches!(operation.outcome, Outcome::Info(_)))
+        };
         believed
-            .map(|operation| operation.completed)
+            .map(ended)
             .reduce(latest)
             .or_else(|| value.and_then(|_| able.map(|operation| operation.completed).reduce(latest)))
     }

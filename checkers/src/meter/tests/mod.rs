@@ -776,6 +776,25 @@ fn a_register_shows_only_the_loss_that_nothing_covered() {
 }
 
 #[test]
+fn a_write_that_timed_out_may_overwrite_a_later_one() {
+    let lost_after = |first: Outcome| {
+        let mut story = RunBuilder::new(30_000);
+        let key = story.key("register", 0);
+        for (asked, value, outcome) in [(100, 1, first), (200, 2, Outcome::Ok(Returned::Done))] {
+            let completed = Some(story.instant(asked + 1));
+            let operation = story.operation(Purpose::Workload, key, Action::Write(value), asked);
+            (operation.completed, operation.outcome) = (completed, outcome);
+        }
+        let completed = Some(story.instant(30_000));
+        let read = story.operation(Purpose::FinalRead { node: A }, key, Action::Read, 30_000);
+        (read.completed, read.outcome) = (completed, Outcome::Ok(Returned::Value(Some(1))));
+        story.measure().rpo.writes
+    };
+    assert_eq!(lost_after(Outcome::Info(Failure::Timeout)), Some(0));
+    assert_eq!(lost_after(Outcome::Ok(Returned::Done)), Some(1));
+}
+
+#[test]
 fn a_loss_without_any_change_of_primary_is_the_surviving_lines_own() {
     let mut story = RunBuilder::new(30_000);
     let kept = story.acked(100, 101, A);
