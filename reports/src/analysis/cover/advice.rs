@@ -102,7 +102,7 @@ impl Step {
             } else {
                 String::new()
             };
-            if all.is_empty() { String::new() } else { format!(" {verb} {}.{others}", all.join(", and ")) }
+            if all.is_empty() { String::new() } else { format!(" {verb} {}.{others}", listed(&all)) }
         };
         let missed: Vec<&String> = self.scenarios.iter().filter(|s| !s.met).map(|s| &s.name).collect();
         let missed = if (1..=MISSED_MAX).contains(&missed.len()) {
