@@ -1,9 +1,9 @@
 //! The health monitor probes every data node over HTTP. After several consecutive failures of the primary, it asks the
 //! replicas whether they have lost it too, and then declares it dead.
 //!
-//! What follows depends on the settings. With power fencing, the monitor has the primary powered off and then deletes
-//! the leader key. Otherwise, if the data nodes elect their primary, it only writes a hint to a key that operators and
-//! candidates can see. If they do not (`ElectionRule::MonitorOrder`), it orders a promotion itself.
+//! With power fencing, the monitor then has the primary powered off and deletes the leader key. If the data nodes do not
+//! elect their primary (`ElectionRule::MonitorOrder`), the monitor orders a promotion, after the fencing if there is any.
+//! If they do and there is no power fencing, it only writes a hint to a key that operators and candidates can see.
 //!
 //! A primary that answers the probes but reports a hanging disk is asked to resign.
 

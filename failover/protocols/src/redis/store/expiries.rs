@@ -11,7 +11,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Expiries {
     times: BTreeMap<Key, WallTime>,
-    /// The same keys in the order in which they expire.
+    /// The keys of `times`, in the order in which they expire.
     queue: BTreeSet<(WallTime, Key)>,
 }
 

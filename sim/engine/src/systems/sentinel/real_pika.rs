@@ -17,8 +17,8 @@ pub(super) const SENTINELS_LATER: Duration = Duration::from_secs(3);
 const GIVEN: [&str; 6] =
     ["version", "replication_ids", "priorities", "requirepass", "masterauth", "file_system"];
 
-/// Pika has no built-in defaults for these options, or others than its distributed file. The values are that file's, apart from
-/// the last two, which keep a node small.
+/// The options that every node gets. The values are those of the `pika.conf` that Pika ships, because its built-in defaults
+/// are missing or differ. Only the last two are our own, and keep a node small.
 const OPTIONS: [(&str, &str); 17] = [
     ("databases", "1"),
     ("db-instance-num", "3"),
