@@ -23,6 +23,7 @@ const PAGES: &[(&str, &str)] = &[
     ("own-servers", include_str!("../../../../manual/own-servers.md")),
     ("ci", include_str!("../../../../manual/ci.md")),
     ("compatibility", include_str!("../../../../manual/compatibility.md")),
+    ("upgrading", include_str!("../../../../manual/upgrading.md")),
     ("glossary", include_str!("../../../../manual/glossary.md")),
     ("commands", include_str!("../../../../manual/commands.md")),
     ("scenario-fields", include_str!("../../../../manual/scenario-fields.md")),
