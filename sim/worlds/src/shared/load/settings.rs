@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Workload {
-    /// Unique elements appended to lists, and reads of whole lists: shows every lost write.
+    /// Clients append unique elements to lists, and read whole lists. This shows every lost write.
     Append(Load),
-    /// Unique values written to registers, reads, compare-and-set, removals: shows what a reader can miss.
+    /// Clients write unique values to registers, and read, compare-and-set or remove them. This shows stale reads. The fields are
+    /// those of `append`.
     Register(Load),
 }
 
@@ -37,41 +38,40 @@ impl Default for Workload {
     }
 }
 
-/// How much load.
+/// The number of clients, and the rate and kind of their operations.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Load {
-    /// How many clients, each with one operation open at a time.
+    /// The number of clients. Each has one open operation at a time.
     pub clients: usize,
-    /// Operations of all clients together; a client that still waits for an answer skips its turn.
+    /// The rate of operations of all clients together. A client that still waits for an answer skips its turn.
     pub rate: Rate,
-    /// Other rates from some time of the day on, in order: `[{"from": "6h", "rate": "50/s"}, {"from": "22h", "rate": "1/s"}]`. A run
+    /// Other rates for times of the day, in order, such as `[{"from": "6h", "rate": "50/s"}, {"from": "22h", "rate": "1/s"}]`. A run
     /// begins at midnight, with `rate`, and each day is like the first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub phases: Vec<Phase>,
-    /// A client's next operation comes this long after its last answer; the rate then only spreads the first ones.
+    /// The time that a client waits after an answer before its next operation. The rate then only spreads the first operations.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pause: Option<Span>,
-    /// A client gives an operation up after this time: its outcome is unknown, or failed if it was never sent. The next one waits
-    /// anew.
+    /// The time after which a client gives up an operation. Its outcome is then unknown, or failed if it was never sent.
     pub op_timeout: Span,
-    /// Only keys of this shard; of all shards if not given.
+    /// The shard whose keys the clients use. By default they use all shards.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shard: Option<u16>,
-    /// Keys in use at a time.
+    /// The number of keys that are in use at a time.
     pub keys: u32,
-    /// Share of reads.
+    /// The share of reads among the operations.
     pub reads: Chance,
-    /// Share of compare-and-set among the writes (registers only).
+    /// The share of compare-and-set among the writes. It applies only to registers.
     pub cas: Chance,
-    /// Share of removals among the writes (registers only): the key is gone, and the next write makes it anew.
+    /// The share of removals among the writes. It applies only to registers. The next write creates the key again.
     pub removes: Chance,
-    /// Payload of a write.
+    /// The size of the payload of a write.
     pub value: Bytes,
-    /// When the load begins; the system forms before.
+    /// When the load begins. The default leaves the system enough time to form.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<Span>,
-    /// So many clients are threads of one process, and share its connections.
+    /// The number of clients that are threads of one process and share its connections.
     #[serde(skip_serializing_if = "is_one")]
     pub threads: usize,
 }
@@ -105,9 +105,9 @@ impl Default for Load {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Phase {
-    /// Time after midnight.
+    /// The time after midnight from which the rate applies.
     pub from: Span,
-    /// Operations of all clients together.
+    /// The rate of operations of all clients together.
     pub rate: Rate,
 }
 
@@ -148,11 +148,11 @@ impl Load {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Probe {
-    /// From one probe to the next; the resolution of the recovery time.
+    /// The time between two probes, which is the resolution of the recovery time.
     pub every: Span,
-    /// A probe not answered by then is bad.
+    /// The time after which a probe without an answer counts as failed.
     pub deadline: Span,
-    /// Only this shard is probed. Probes are load too: a server without requests may act later.
+    /// The only shard to probe. Probes are load too, so the servers of other shards may act later without them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shard: Option<u16>,
 }

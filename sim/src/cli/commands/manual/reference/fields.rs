@@ -73,6 +73,14 @@ fn description(schema: &Value) -> String {
     own.unwrap_or_default().replace("[`", "`").replace("`]", "`")
 }
 
+/// Shares are stored in parts per million, but people write them in percent.
+fn as_users_write(value: &Value) -> String {
+    match value.as_str().and_then(|text| text.strip_suffix("ppm")?.parse::<u32>().ok()) {
+        Some(ppm) => format!("\"{}%\"", f64::from(ppm) / 1e4),
+        None => value.to_string(),
+    }
+}
+
 /// A row for each field below this schema. `defaults` is the value that the defaults make of it.
 fn rows(schema: &Value, defaults: &Value, path: &str, out: &mut Vec<Vec<String>>) {
     let (form, unit) = resolved(schema);
@@ -89,9 +97,14 @@ fn rows(schema: &Value, defaults: &Value, path: &str, out: &mut Vec<Vec<String>>
                 "required".to_owned()
             }
             Value::Null | Value::Object(_) => String::new(),
-            value => code([value.to_string()]),
+            value => code([as_users_write(value)]),
         };
-        out.push(vec![code([&path]), kind(field), shown, description(field)]);
+        // The only field of an enum's variant is described by that variant.
+        let is_variant = field["description"].is_null()
+            && is_required
+            && form["properties"].as_object().is_some_and(|all| all.len() == 1);
+        let meaning = description(if is_variant && form["description"].is_string() { form } else { field });
+        out.push(vec![code([&path]), kind(field), shown, meaning]);
         // Systems have a page of their own, and both kinds of workload have the same fields.
         if !["system", "workload.register"].contains(&path.as_str()) {
             rows(field, default, &path, out);
@@ -162,4 +175,16 @@ pub(super) fn systems() -> String {
         out += &format!("## {name}\n\n{}\n\n{}", cell(&description(variant)), fields(schema, default));
     }
     out
+}
+
+#[test]
+fn every_field_has_a_meaning_of_its_own() {
+    let pages = scenario() + &faults() + &systems();
+    let units: Vec<String> = UNITS.iter().map(|(name, _)| description(&form()["definitions"][name])).collect();
+    let is_placeholder = |row: &&str| {
+        let meaning = row.trim_end_matches('|').rsplit(" | ").next().unwrap_or_default().trim();
+        meaning.is_empty() || units.iter().any(|unit| unit == meaning) || row.contains("ppm\"`")
+    };
+    let rows = pages.lines().filter(|line| line.starts_with("| `"));
+    assert_eq!(rows.filter(is_placeholder).collect::<Vec<_>>(), [""; 0]);
 }
