@@ -263,7 +263,7 @@ fn the_docs_say_when_the_load_begins() {
         let seconds = system.warmup().0.as_secs();
         let said = match system.name() {
             "cluster" => format!("{seconds} s for a cluster"),
-            "agent" | "raft" => format!("{seconds} s for Raft and the agent"),
+            "agent" | "raft" => format!("{seconds} s for Raft and the [graph agent]"),
             name => format!("{seconds} s for {}{}", name[..1].to_uppercase(), &name[1..]),
         };
         assert!(page.contains(&said), "{said}");
