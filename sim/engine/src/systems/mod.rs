@@ -392,7 +392,7 @@ impl SystemConfig {
         whichever!(self, system => system.warmup())
     }
 
-    /// Do something with its nodes. `None`: it has none of ours, but users' own code.
+    /// Calls `visitor` with the system as its concrete type.
     pub fn visit<V: Visit>(&self, visitor: V) -> V::Out {
         whichever!(self, system => visitor.visit(system))
     }

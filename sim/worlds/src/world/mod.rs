@@ -1,7 +1,7 @@
 //! Defines the interface between a run and the backend on which it executes.
 //!
 //! The harness, which runs the workload, injects faults and writes the records, uses only the [`World`]
-//! trait. So the same scenario runs on the kernel, on turmoil and on real sockets. A backend that does not
+//! trait. So one harness drives all five worlds: `kernel`, `binary`, `turmoil`, `tcp` and `own`. A backend that does not
 //! support an [`Action`] reports that before the run begins.
 
 mod names;
