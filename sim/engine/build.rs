@@ -23,7 +23,9 @@ fn build_id(here: &Path) -> u64 {
     // A published package has its own sources only; its dependencies are fixed by their versions.
     for member in [
         "failover/terms",
+        "failover/contract",
         "failover/protocols",
+        "failover/driver",
         "failover/node",
         "checkers",
         "reports",

@@ -1,4 +1,4 @@
-//! Tests that dependencies between crates point one way: `protocols <- node <- worlds <- engine` and
+//! Tests that dependencies between crates point one way: `contract <- protocols, driver <- node <- worlds <- engine` and
 //! `checkers <- reports <- engine`. Both chains begin at `terms` and first meet in `worlds`, which links the simulated
 //! network.
 
@@ -8,10 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Who may depend on whom inside the workspace.
-const ALLOWED: [(&str, &[&str]); 13] = [
+const ALLOWED: [(&str, &[&str]); 15] = [
     ("firedrill-terms", &[]),
-    ("firedrill-protocols", &["firedrill-terms"]),
-    ("firedrill-node", &["firedrill-protocols"]),
+    ("firedrill-contract", &["firedrill-terms"]),
+    ("firedrill-protocols", &["firedrill-terms", "firedrill-contract"]),
+    ("firedrill-driver", &["firedrill-contract"]),
+    ("firedrill-node", &["firedrill-protocols", "firedrill-driver"]),
     ("firedrill-checkers", &["firedrill-terms"]),
     ("firedrill-reports", &["firedrill-checkers"]),
     ("firedrill-worlds", &["firedrill-terms", "firedrill-protocols", "firedrill-node", "firedrill-checkers"]),
@@ -102,6 +104,8 @@ fn protocols_have_no_io_and_the_real_node_no_simulated_network() {
         }
     };
     forbid("firedrill-protocols", &["tokio", "rand", "turmoil", "serde_json"]);
+    forbid("firedrill-contract", &["tokio", "rand", "turmoil", "serde_json"]);
+    forbid("firedrill-driver", &["turmoil"]);
     forbid("firedrill-node", &["turmoil"]);
     forbid("firedrill-checkers", &["tokio", "turmoil"]);
 }
@@ -156,6 +160,7 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     for member in [
         "failover/protocols",
+        "failover/driver",
         "failover/node",
         "checkers",
         "reports",

@@ -11,15 +11,10 @@
 #![forbid(unsafe_code)]
 
 pub mod bolt;
-pub mod certificates;
 mod children;
 pub mod cluster_bus;
 pub mod config;
-pub mod disk;
-pub mod driver;
-pub mod faulty_disk;
-pub mod memory_disk;
 pub mod process;
-pub mod refusal;
 pub mod resp;
-pub mod tls;
+
+pub use firedrill_driver::{certificates, disk, driver, faulty_disk, memory_disk, refusal, tls};

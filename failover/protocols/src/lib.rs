@@ -10,13 +10,11 @@ extern crate alloc;
 
 #[macro_use]
 mod settings;
-pub mod flat;
 
 pub mod agent;
 #[cfg(test)]
 mod application;
 pub mod cluster;
-pub mod contract;
 pub mod graph;
 pub mod memgraph;
 pub mod proxy;
@@ -24,4 +22,8 @@ pub mod raft;
 pub mod redis;
 mod requests;
 pub mod sentinel;
-pub mod units;
+
+pub use firedrill_contract::{self as contract, flat, units};
+
+#[doc(hidden)]
+pub use firedrill_contract::as_text;

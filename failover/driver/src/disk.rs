@@ -9,7 +9,7 @@
 //! process crashes before the sync, the new content is used, because it is complete. If the host crashes, it is used
 //! only if it survived intact.
 
-use firedrill_protocols::contract::{DiskError, DiskImage, System};
+use firedrill_contract::{DiskError, DiskImage, System};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::io::{self, Read, Seek, SeekFrom, Write};

@@ -2,7 +2,7 @@
 
 use super::net::Stream;
 use super::session::SessionEvent;
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
 use std::cell::{Cell, RefCell};
 use std::io;
 use tokio::sync::{Notify, Semaphore};

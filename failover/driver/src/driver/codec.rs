@@ -2,7 +2,7 @@
 //! kind of session.
 
 use bytes::{Buf, BufMut, BytesMut};
-use firedrill_protocols::contract::System;
+use firedrill_contract::System;
 use serde::{Serialize, de::DeserializeOwned};
 use std::marker::PhantomData;
 
@@ -138,7 +138,7 @@ where
 mod tests {
     use super::*;
     use firedrill_protocols::agent::{Agent, Message, wal::Position};
-    use firedrill_protocols::contract::{Key, Op};
+    use firedrill_contract::{Key, Op};
 
     fn write_of(bytes: u32) -> Message {
         Message::Query { id: 7, op: Op::Append { key: Key(1), value: 2, bytes }, seen: Position::default() }

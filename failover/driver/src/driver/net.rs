@@ -5,7 +5,7 @@
 
 use super::Side;
 use async_trait::async_trait;
-use firedrill_protocols::contract::WallTime;
+use firedrill_contract::WallTime;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::rc::Rc;

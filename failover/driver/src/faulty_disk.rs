@@ -2,8 +2,8 @@
 
 use crate::disk::{Storage, Syncing};
 use crate::memory_disk::{DiskState, Failing};
-use firedrill_protocols::contract::DiskError;
-use firedrill_protocols::flat::FlatSet;
+use firedrill_contract::DiskError;
+use firedrill_contract::flat::FlatSet;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;

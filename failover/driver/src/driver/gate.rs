@@ -10,7 +10,7 @@
 //! them with a reset.
 
 use super::retries::Retries;
-use firedrill_protocols::flat::FlatMap;
+use firedrill_contract::flat::FlatMap;
 use std::cell::{Cell, RefCell};
 use std::net::Ipv4Addr;
 use std::rc::Rc;

@@ -1,7 +1,7 @@
 //! This module derives a node's monotonic and wall clocks from the runtime's clock. It applies offset, drift and jumps,
 //! and timers follow the result.
 
-use firedrill_protocols::contract::{Duration, LocalTime, WallTime};
+use firedrill_contract::{Duration, LocalTime, WallTime};
 use std::cell::RefCell;
 use std::pin::Pin;
 use std::rc::Rc;

@@ -1,7 +1,7 @@
 //! This module creates certificate authorities and the certificates that they sign.
 
 use super::Validity;
-use firedrill_protocols::contract::{Ipv4Addr, WallTime};
+use firedrill_contract::{Ipv4Addr, WallTime};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ED25519, SignatureAlgorithm, date_time_ymd,

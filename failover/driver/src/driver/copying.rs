@@ -4,7 +4,7 @@
 //! and are encoded only as fast as the replica reads them. Other messages for that replica queue behind them.
 
 use super::session::{Held, Outbox, Share};
-use firedrill_protocols::contract::{Duration, LocalTime, System};
+use firedrill_contract::{Duration, LocalTime, System};
 use std::collections::VecDeque;
 
 /// A replica that has taken no piece for so long is given up: Redis's `repl-timeout`.

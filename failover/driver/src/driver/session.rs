@@ -9,7 +9,7 @@ use super::net::Stream;
 use super::retries::DELAYED_ACK_MICROS;
 use crate::refusal::Refusal;
 use bytes::{Buf, BytesMut};
-use firedrill_protocols::contract::{Closed, SessionId};
+use firedrill_contract::{Closed, SessionId};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io;

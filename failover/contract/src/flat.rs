@@ -334,7 +334,7 @@ impl<'a, K> IntoIterator for &'a FlatSet<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::contract::{Random, stream};
+    use crate::{Random, stream};
     use alloc::collections::{BTreeMap, BTreeSet};
 
     #[test]

@@ -8,7 +8,7 @@ mod authority;
 pub use authority::Authority;
 
 use crate::tls::{IDENTITY, TRUST};
-use firedrill_protocols::contract::WallTime;
+use firedrill_contract::WallTime;
 use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;

@@ -20,7 +20,7 @@ pub use streams::Tls;
 
 use crate::driver::{Datagrams, Listener, Net, Opening, Stream};
 use async_trait::async_trait;
-use firedrill_protocols::contract::{Ipv4Addr, SocketAddrV4};
+use firedrill_contract::{Ipv4Addr, SocketAddrV4};
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;

@@ -8,7 +8,7 @@ use super::events::{Accepted, Event, Events};
 use super::net::{Datagrams, Listener, Net, Opening, Stream};
 use super::session::{self, Outbox, Place, SessionEvent};
 use crate::disk::Syncing;
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
 use std::rc::Rc;
 use tokio::task::{AbortHandle, JoinSet};
 

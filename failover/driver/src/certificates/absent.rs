@@ -2,7 +2,7 @@
 
 use super::Validity;
 use crate::tls::Unusable;
-use firedrill_protocols::contract::Ipv4Addr;
+use firedrill_contract::Ipv4Addr;
 use std::io;
 
 /// Cannot be made.

@@ -1,4 +1,4 @@
-//! This module defines the contract between failover code and its runner, which is a production driver or a simulator.
+//! This crate defines the contract between failover code and its runner, which is a production driver or a simulator.
 //!
 //! A [`System`] names the types that its nodes share. A [`Node`] implements one role, such as a data node, a sentinel
 //! or a client. The runner calls one handler at a time. The handler updates the node's state and requests [`Effect`]s
@@ -34,15 +34,22 @@
 //! **Randomness.** [`Cx::random`] is the only source of randomness. Each node gets a separate ChaCha8 stream for each
 //! incarnation, that is, for each start of its process.
 
+#![no_std]
+#![forbid(unsafe_code)]
 #![warn(missing_docs)]
+extern crate alloc;
 
 mod context;
 mod disk;
 mod effect;
+#[allow(missing_docs, reason = "its methods are those of the standard maps")]
+pub mod flat;
 mod observe;
 mod operation;
 mod random;
 mod time;
+#[allow(missing_docs, reason = "its small functions are explained by their types")]
+pub mod units;
 
 pub use context::{After, Cx, LookedUp, Surroundings};
 pub use disk::{DiskError, DiskImage};

@@ -30,7 +30,7 @@ use bytes::BytesMut;
 use clock::Alarm;
 use copying::Copying;
 use events::{Accepted, Event, Events};
-use firedrill_protocols::contract::*;
+use firedrill_contract::*;
 use session::{Held, Inbox, Outbox, Place, SessionEvent, Unanswered};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
