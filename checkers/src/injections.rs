@@ -2,6 +2,7 @@
 //! failover tests something different from a fault in a calm cluster.
 
 use crate::record::{Fact, Instant, Mark, Records, SimTime};
+use firedrill_terms::CompactSort;
 use serde::{Deserialize, Serialize};
 
 /// The stage that the system was in when a fault was injected.
@@ -97,9 +98,9 @@ pub fn strikes(records: &Records) -> Vec<InjectedFault> {
     if let Some(begun) = first_write.filter_map(|op| op.completed).min() {
         marks.retain(|mark| mark.0 > begun);
     }
-    marks.sort_by_key(|mark| mark.0);
+    marks.compact_sort_by_key(|mark| mark.0);
     let mut faults: Vec<_> = (0..).zip(&records.journal.faults).collect();
-    faults.sort_by_key(|(_, fault)| fault.began);
+    faults.compact_sort_by_key(|(_, fault)| fault.began);
     let mut marks = marks.into_iter().peekable();
     let mut moment = InjectionStage::Calm;
     let mut strikes = Vec::with_capacity(faults.len());

@@ -3,6 +3,7 @@
 use super::error::Problem;
 use super::syntax::input;
 use super::{ImportError, ImportedHistory, Options, etcd, parse, store};
+use firedrill_terms::CompactSort;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -19,7 +20,7 @@ pub(super) fn open(path: &Path, options: &Options) -> Result<ImportedHistory, Im
     for entry in std::fs::read_dir(path).map_err(io)? {
         inside.push(entry.map_err(io)?.path());
     }
-    inside.sort();
+    inside.compact_sort();
     let mut reports = etcd::Reports::default();
     let mut found = false;
     for client in std::iter::once(path).chain(inside.iter().map(PathBuf::as_path)) {

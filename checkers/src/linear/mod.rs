@@ -41,6 +41,7 @@ use columns::{Columns, Kind, Lane, Object};
 pub use evidence::picture;
 use evidence::report::Finding;
 use evidence::{explain, locks, shrink};
+use firedrill_terms::CompactSort;
 use rules::{counters, direct, negative, numbered, screen, sets, strings, versions, zones};
 use search::machine::{Content, Growing, Register};
 use search::{Found, Problem};
@@ -273,10 +274,10 @@ fn nearby(lane: &Lane<'_>, finding: &Finding) -> Vec<usize> {
     let room = NEARBY_MAX.saturating_sub(finding.core.len());
     let far = |i: &usize| finding.core.iter().map(|c| c.0.abs_diff(*i)).min();
     let mut nearby: Vec<usize> = (0..lane.len()).filter(between).collect();
-    nearby.sort_by_key(far);
+    nearby.compact_sort_by_key(far);
     nearby.truncate(room);
     nearby.extend(finding.core.iter().map(|c| c.0));
-    nearby.sort_unstable();
+    nearby.compact_sort();
     nearby
 }
 
@@ -288,7 +289,7 @@ fn decide(columns: &Columns, options: &Options) -> Vec<Outcome> {
     });
     let mut open: Vec<usize> =
         keys.into_iter().filter(|&k| matches!(outcomes[k].state, State::Unknown { .. })).collect();
-    open.sort_by_key(|&k| (columns.lane(k).len(), k));
+    open.compact_sort_by_key(|&k| (columns.lane(k).len(), k));
     rounds(columns, options, open, &mut outcomes);
     outcomes
 }

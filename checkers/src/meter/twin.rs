@@ -10,6 +10,7 @@ use super::index::Run;
 use super::{MeterOptions, measure};
 use crate::measure::{Measurement, Rto};
 use crate::record::Records;
+use firedrill_terms::CompactSort;
 use serde::{Deserialize, Serialize};
 
 /// The result of comparing a run with its twin.
@@ -56,7 +57,7 @@ pub fn compare(records: &Records, twin: &Records, options: &MeterOptions) -> Twi
 /// Removes the probes that are bad in both runs, and updates the counts.
 fn excuse(mine: &mut Vec<Probe>, theirs: &[Probe], comparison: &mut TwinComparison) {
     let mut twins: Vec<(Key, bool)> = theirs.iter().map(|probe| (key(probe), probe.good)).collect();
-    twins.sort_by_key(|(key, _)| *key);
+    twins.compact_sort_by_key(|(key, _)| *key);
     mine.retain(|probe| {
         let Ok(found) = twins.binary_search_by_key(&key(probe), |(key, _)| *key) else { return true };
         comparison.probes_paired += 1;

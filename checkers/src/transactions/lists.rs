@@ -21,6 +21,7 @@ use super::report::{Anomaly, Class, Report, Statistics, Step as CycleStep};
 use super::{History, OPEN, Step};
 use crate::linear::columns::Token;
 use crate::linear::{Ending, Overall};
+use firedrill_terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// Judges a history of appends and reads of lists.
@@ -40,7 +41,7 @@ pub fn check(history: &History) -> Report {
     let graph = orders.graph(&mut found);
     let (level, circle) = graph.level();
     found.anomalies.extend(circle.map(|circle| anomaly(history, &orders, &circle)));
-    found.anomalies.sort_by_key(|anomaly| anomaly.class);
+    found.anomalies.compact_sort_by_key(|anomaly| anomaly.class);
     let level = found.anomalies.iter().map(|anomaly| anomaly.class.leaves()).chain([level]).min();
     let holds = found.anomalies.is_empty();
     found.anomalies.truncate(ANOMALIES_SHOWN);

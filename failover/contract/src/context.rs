@@ -5,6 +5,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use core::net::SocketAddrV4;
+use firedrill_terms::CompactSort;
 
 /// The state that the runner passes to a node at each step and keeps between steps.
 #[derive(Clone, Debug)]
@@ -207,7 +208,7 @@ impl<'a, S: System> Cx<'a, S> {
             _ => false,
         };
         let waiting = &mut self.effects[self.flushed..];
-        waiting.sort_by_key(|effect| !is_early(effect));
+        waiting.compact_sort_by_key(|effect| !is_early(effect));
         let early = self.flushed + waiting.partition_point(is_early);
         self.effects.insert(early, Effect::Busy { span });
     }

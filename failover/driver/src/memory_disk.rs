@@ -2,8 +2,8 @@
 //! the host crashes.
 
 use crate::disk::{Storage, Syncing};
-use firedrill_contract::{ChaCha8Rng, DiskError, Duration, Random};
 use firedrill_contract::flat::FlatMap;
+use firedrill_contract::{ChaCha8Rng, DiskError, Duration, Random};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;

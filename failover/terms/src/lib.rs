@@ -5,9 +5,12 @@
 #![no_std]
 extern crate alloc;
 
+mod sort;
 mod words;
 
 use serde::{Deserialize, Serialize};
+#[doc(hidden)]
+pub use sort::CompactSort;
 #[doc(hidden)]
 pub use words::in_words;
 

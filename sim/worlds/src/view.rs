@@ -6,6 +6,7 @@ use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Random, Role, Shard, SocketAddrV4, System};
 use firedrill_protocols::flat::FlatSet;
 use firedrill_protocols::units::Span;
+use firedrill_terms::CompactSort;
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 
@@ -431,7 +432,7 @@ impl View {
     fn minority(&self, primary: Option<NodeIndex>) -> Vec<NodeIndex> {
         let part = |class| {
             let mut nodes = self.of_class(class);
-            nodes.sort_by_key(|node| (Some(*node) != primary, node.0));
+            nodes.compact_sort_by_key(|node| (Some(*node) != primary, node.0));
             nodes.truncate(nodes.len().saturating_sub(1) / 2);
             nodes
         };
@@ -447,7 +448,7 @@ impl View {
                 hosts.extend(machine);
             }
         }
-        hosts.sort_unstable();
+        hosts.compact_sort();
         hosts.dedup();
         hosts
     }

@@ -2,6 +2,7 @@
 //! order within sets and maps does not matter.
 
 use super::scan::{Cursor, Raw, elements};
+use firedrill_terms::CompactSort;
 
 /// The value in this spelling.
 pub(crate) fn canonical(raw: Raw<'_>) -> Vec<u8> {
@@ -15,7 +16,7 @@ pub(crate) fn canonical(raw: Raw<'_>) -> Vec<u8> {
         Raw::Word([b'{', inside @ .., b'}']) => in_order(b"{", pairs(inside)),
         Raw::Word([b'#', b'{', inside @ .., b'}']) => {
             let mut members = all(inside);
-            members.sort_unstable();
+            members.compact_sort();
             members.dedup();
             in_order(b"#{", members)
         }
@@ -25,7 +26,7 @@ pub(crate) fn canonical(raw: Raw<'_>) -> Vec<u8> {
 }
 
 fn in_order(opening: &[u8], mut members: Vec<Vec<u8>>) -> Vec<u8> {
-    members.sort_unstable();
+    members.compact_sort();
     [opening, &members.join(&b' '), b"}"].concat()
 }
 

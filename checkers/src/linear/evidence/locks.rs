@@ -9,6 +9,7 @@
 use super::explain::Core;
 use super::report::{Class, Finding};
 use crate::linear::columns::{Kind, Lane, NIL, OPEN, Token};
+use firedrill_terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// Operations of each holder that may have happened, in order of invocation: when each began, and the latest completion up
@@ -63,7 +64,7 @@ fn neighbours(
         .filter(|&i| lane.ret[i] != OPEN)
         .filter_map(|i| whose(lane, i).map(|holder| (i, holder)))
         .collect();
-    all.sort_by_key(|turn| (by_holder.then_some(turn.1), lane.ret[turn.0]));
+    all.compact_sort_by_key(|turn| (by_holder.then_some(turn.1), lane.ret[turn.0]));
     let before: Vec<Option<Turn>> = std::iter::once(None).chain(all.iter().copied().map(Some)).collect();
     before.into_iter().zip(all)
 }

@@ -7,6 +7,7 @@
 use super::report::{Ending, Evidence, Overall, Report};
 use crate::linear::levels::Levels;
 use crate::page::{Document, escape};
+use firedrill_terms::CompactSort;
 use maud::{Markup, PreEscaped, html};
 use std::fmt::Write as _;
 
@@ -196,7 +197,7 @@ impl Axis {
             let end = if known { order(o.completed_ms, o.completed_line) } else { f64::INFINITY };
             events.push((end, n, true, o.completed_ms.filter(|_| known)));
         }
-        events.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.2.cmp(&b.2)).then(a.1.cmp(&b.1)));
+        events.compact_sort_by(|a, b| a.0.total_cmp(&b.0).then(a.2.cmp(&b.2)).then(a.1.cmp(&b.1)));
         let mut ranks = vec![(0, 0); evidence.window.len()];
         // Everything still open ends together, at the right edge.
         let over = events.iter().filter(|e| e.0.is_finite()).count();

@@ -14,6 +14,7 @@ use crate::record::{
     Action, GroundTruth, Instant, KeyIndex, NodeClass, NodeIndex, NodeTruth, Operation, Outcome, Purpose,
     Records, Returned, Role, Value,
 };
+use firedrill_terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Whether an operation's write is in the final state.
@@ -146,7 +147,7 @@ impl Finals {
         }
         let rank =
             |node: NodeIndex| standing.iter().position(|entry| entry.node == node).unwrap_or(usize::MAX);
-        primaries.sort_by_key(|(epoch, node)| (std::cmp::Reverse(*epoch), rank(*node)));
+        primaries.compact_sort_by_key(|(epoch, node)| (std::cmp::Reverse(*epoch), rank(*node)));
         let node =
             primaries.first().map(|(_, node)| *node).or_else(|| standing.first().map(|entry| entry.node));
         let rivals = if primaries.len() > 1 {
@@ -180,7 +181,7 @@ impl Finals {
                 }
             }
         }
-        standing.sort_by_key(|entry| {
+        standing.compact_sort_by_key(|entry| {
             (std::cmp::Reverse(entry.agree), std::cmp::Reverse(entry.elements), entry.node)
         });
         standing
@@ -436,7 +437,7 @@ impl Finals {
             let Some(node) = true_primary(truth, shard, self.authority[shard].node) else { continue };
             let mut state: Vec<(KeyIndex, &[Value])> =
                 truth.nodes[node].state.iter().map(|(key, values)| (*key, values.as_slice())).collect();
-            state.sort_by_key(|(key, _)| *key);
+            state.compact_sort_by_key(|(key, _)| *key);
             for key in (0..self.ranges.len()).filter(|key| self.shard_is(run.records, *key, shard)) {
                 let found = state.binary_search_by_key(&(key as u32), |(key, _)| key.0);
                 let values = found.map_or(&[][..], |index| state[index].1);

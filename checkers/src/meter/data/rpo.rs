@@ -16,6 +16,7 @@ use crate::meter::failover::timeline::{Promotion, ShardLine};
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
 use crate::record::{NodeIndex, Operation, Outcome, SimTime};
+use firedrill_terms::CompactSort;
 
 /// A write that was acknowledged and is gone.
 struct Lost<'a> {
@@ -51,7 +52,7 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
         let causes = if is_probe(lost.operation) { &mut rpo.probe_causes } else { &mut rpo.causes };
         *cause(run, lost, causes) += 1;
     }
-    lost.sort_by_key(|lost| lost.acknowledged);
+    lost.compact_sort_by_key(|lost| lost.acknowledged);
     let (Some(first), Some(last)) = (lost.first(), lost.last()) else { return rpo };
     let (first, last) = (first.acknowledged, last.acknowledged);
     if let Some(fault) = headline.fault_at {

@@ -21,6 +21,7 @@ use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
 use crate::record::{Instant, NodeIndex, Outcome, SimTime};
+use firedrill_terms::CompactSort;
 
 /// The maximum number of periods with two writable primaries that a measurement lists. Further periods count
 /// only in the total time.
@@ -78,7 +79,7 @@ fn lost_in_overlap(shard: usize, line: &ShardLine, acks: &Acks) -> bool {
 fn contenders(line: &ShardLine) -> usize {
     let mut nodes: Vec<NodeIndex> = line.reigns.iter().map(|reign| reign.node).collect();
     nodes.extend(line.writable.iter().map(|hold| hold.node));
-    nodes.sort_unstable();
+    nodes.compact_sort();
     nodes.dedup();
     nodes.len()
 }

@@ -11,6 +11,7 @@
 use crate::record::{
     Fact, Instant, Life, LifeEvent, Mark, NodeClass, NodeIndex, Observation, Records, Role, Shard, SimTime,
 };
+use firedrill_terms::CompactSort;
 
 /// A node's time as primary of a shard.
 #[derive(Clone, Debug, PartialEq)]
@@ -104,8 +105,8 @@ impl Timeline {
         let mut life: Vec<&LifeEvent> = records.journal.life.iter().collect();
         // A single recorder writes events in order, but records merged from several processes may be
         // unsorted.
-        observations.sort_by_key(|said| said.instant);
-        life.sort_by_key(|event| event.instant);
+        observations.compact_sort_by_key(|said| said.instant);
+        life.compact_sort_by_key(|event| event.instant);
         let (mut seen, mut lived) = (observations.into_iter().peekable(), life.into_iter().peekable());
         loop {
             let life_first = match (seen.peek(), lived.peek()) {
@@ -364,8 +365,8 @@ impl<'a> Sweep<'a> {
                 self.end_hold(shard, node, self.end);
             }
             let line = &mut self.shards[shard];
-            line.reigns.sort_by_key(|reign| (reign.from, reign.node));
-            line.writable.sort_by_key(|hold| (hold.from, hold.node));
+            line.reigns.compact_sort_by_key(|reign| (reign.from, reign.node));
+            line.writable.compact_sort_by_key(|hold| (hold.from, hold.node));
             line.promotions = promotions(self.records, line);
         }
         Timeline { shards: self.shards, life: self.life }

@@ -137,8 +137,8 @@ where
 #[cfg(test)]
 mod tests {
     use super::*;
-    use firedrill_protocols::agent::{Agent, Message, wal::Position};
     use firedrill_contract::{Key, Op};
+    use firedrill_protocols::agent::{Agent, Message, wal::Position};
 
     fn write_of(bytes: u32) -> Message {
         Message::Query { id: 7, op: Op::Append { key: Key(1), value: 2, bytes }, seen: Position::default() }

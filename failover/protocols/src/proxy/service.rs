@@ -8,6 +8,7 @@ use super::{Proxied, Timer};
 use crate::contract::*;
 use crate::flat::FlatMap;
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 /// How often silent machines are looked for (`--node-monitor-period`).
 const MONITOR: Duration = Duration::from_secs(5);
@@ -51,7 +52,7 @@ impl<S: Proxied> KubeProxy<S> {
         self.is_due = false;
         let mut ready: Vec<SocketAddrV4> =
             self.reports.values().map(|(ip, _)| SocketAddrV4::new(*ip, self.port)).collect();
-        ready.sort_unstable();
+        ready.compact_sort();
         ready.dedup();
         if ready != self.endpoints {
             cx.note(|| {

@@ -2,6 +2,7 @@
 //! (§6.4).
 
 use super::*;
+use firedrill_terms::CompactSort;
 
 impl<E: Embed> Raft<E> {
     /// Puts a command into the log, as leader. `ticket` comes back in [`Event::Committed`] or [`Event::Ambiguous`].
@@ -335,7 +336,7 @@ impl<E: Embed> Raft<E> {
             None => self.durable,
         };
         let mut held: Vec<Index> = self.members.iter().map(held).collect();
-        held.sort_unstable_by(|a, b| b.cmp(a));
+        held.compact_sort_by(|a, b| b.cmp(a));
         let Some(&index) = held.get(quorum - 1) else { return };
         if index > self.commit && self.log.term_at(index) == Some(self.term) {
             lead.peers_ahead = lead.progress.values().filter(|progress| progress.matched > index).count();

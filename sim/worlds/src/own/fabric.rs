@@ -5,6 +5,7 @@ use crate::kernel::Settings;
 use crate::shared::net::{Net, Options, SocketId};
 use crate::world::{Host, HostIndex};
 use bytes::Bytes;
+use firedrill_terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV6};
@@ -92,7 +93,7 @@ impl Shared {
         drop_process();
         let mut fabric = self.lock();
         let mut dropped = fabric.dropped.take().unwrap_or_default();
-        dropped.sort_unstable();
+        dropped.compact_sort();
         dropped.into_iter().for_each(|(socket, abrupt)| fabric.close(socket, abrupt));
     }
 }

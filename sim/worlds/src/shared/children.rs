@@ -5,6 +5,7 @@ use crate::world::Program;
 use firedrill_checkers::record::NodeIndex;
 use firedrill_protocols::contract::{ChildId, Ended, Ipv4Addr, SocketAddrV4};
 use firedrill_protocols::flat::FlatMap;
+use firedrill_terms::CompactSort;
 use std::collections::BTreeMap;
 
 /// What the shell and `execve` wrappers exit with when there is no such program, which is not tried again.
@@ -80,7 +81,7 @@ impl Children {
     /// Those that have ended by now, in the order of their ends.
     pub fn take_due(&mut self, now: u64) -> Vec<Over> {
         let mut over: Vec<Over> = self.running.extract_if(.., |over| over.due <= now).collect();
-        over.sort_by_key(|over| over.due);
+        over.compact_sort_by_key(|over| over.due);
         over
     }
 }

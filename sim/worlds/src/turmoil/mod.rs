@@ -41,6 +41,7 @@ use firedrill_protocols::contract::{
     SocketAddrV4, System, Unfinished, WallTime, stream,
 };
 use firedrill_protocols::flat::FlatMap;
+use firedrill_terms::CompactSort;
 use machine::{Command, Host, Machine};
 use net::{Addresses, HOST, TurmoilNet};
 use rand_core::Rng;
@@ -351,7 +352,7 @@ impl<S: System> Turmoil<S> {
     fn schedule_starts(&mut self) {
         let mut starts: Vec<(SimTime, u16)> =
             self.processes.iter().enumerate().map(|(at, process)| (process.starts_at, at as u16)).collect();
-        starts.sort_by_key(|(at, _)| *at);
+        starts.compact_sort_by_key(|(at, _)| *at);
         self.starts = starts.into_iter().rev().map(|(_, node)| node).collect();
     }
 

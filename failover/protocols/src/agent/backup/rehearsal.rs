@@ -6,6 +6,7 @@ use crate::agent::wal::{Content, Entry, Lsn, Term, WalRecord};
 use crate::contract::{Random, stream};
 use crate::graph::{Change, Graph, ITEMS, Transaction, VALUE, Vertex};
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 /// Purpose number of the random stream.
 const PURPOSE: u16 = 90;
@@ -248,7 +249,7 @@ impl Calendar {
             targets.dedup();
             points.extend(targets.into_iter().map(|target| (target, backup.id)));
         }
-        points.sort_unstable();
+        points.compact_sort();
         let (mut graph, mut at) = (Graph::new(), 0);
         for (target, id) in points {
             apply(&mut graph, &self.chain.source.entries()[at..target.0 as usize]);

@@ -6,6 +6,7 @@
 use super::*;
 use crate::agent::settings::{CaptureBy, Consistency, LeaseCheck, Replication};
 use crate::agent::wal::point_number;
+use firedrill_terms::CompactSort;
 
 impl DataNode {
     /// How far entries may be acknowledged at this moment.
@@ -38,7 +39,7 @@ impl DataNode {
         let others = self.settings.cluster.data.len() - 1;
         let mut reached: Vec<Lsn> = self.followers.values().map(|follower| follower.flushed).collect();
         reached.resize(reached.len().max(others), Lsn(0));
-        reached.sort_unstable_by(|a, b| b.cmp(a));
+        reached.compact_sort_by(|a, b| b.cmp(a));
         self.settings.majority().checked_sub(2).map_or(Lsn(u64::MAX), |needed| reached[needed])
     }
 

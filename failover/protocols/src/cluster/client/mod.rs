@@ -36,6 +36,7 @@ use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 use pool::{Borrower, Pools};
 use retries::{AttemptTimes, NewMap, Problem, Redials, Retries, Tries};
 use stale_map::FailingWrites;
@@ -1037,7 +1038,7 @@ fn read_map(reply: &Reply, hosts: &Hosts, asked: Place) -> Option<Vec<Route>> {
     let Reply::Array(entries) = reply else { return None };
     let node = |node: &Reply| hosts.place(&read_node(node)?, asked);
     let mut routes: Vec<Route> = entries.iter().filter_map(|entry| read_route(entry, node)).collect();
-    routes.sort_by_key(|route| route.first);
+    routes.compact_sort_by_key(|route| route.first);
     (!routes.is_empty()).then_some(routes)
 }
 

@@ -9,6 +9,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 fn text(text: &str) -> Reply {
     Reply::Text(text.into())
@@ -166,7 +167,7 @@ impl ClusterNode {
         let leaving = open.migrating.iter().map(|(slot, to)| (slot.0, "->-", to));
         let coming = open.importing.iter().map(|(slot, from)| (slot.0, "-<-", from));
         let mut all: Vec<_> = leaving.chain(coming).collect();
-        all.sort_by_key(|&(slot, ..)| slot);
+        all.compact_sort_by_key(|&(slot, ..)| slot);
         all.iter().map(|(slot, arrow, node)| format!(" [{slot}{arrow}{}]", node.run_id().0)).collect()
     }
 

@@ -1,6 +1,7 @@
 //! This module fetches the routing table from routers and removes failed servers from it.
 
 use super::*;
+use firedrill_terms::CompactSort;
 
 /// Promotions take no longer, even with a dead MAIN among the new one's replicas.
 const PROMOTION: Duration = Duration::from_secs(15);
@@ -83,7 +84,7 @@ impl Client {
         let table = self.table.as_ref().map(|held| &held.table);
         let mut routers: Vec<Address> = table.map_or(Vec::new(), |table| table.routers.clone());
         routers.retain(|router| router != seed);
-        routers.sort_by_key(|router| self.place_of(router));
+        routers.compact_sort_by_key(|router| self.place_of(router));
         routers.dedup();
         let seed_first = table.is_none_or(|table| table.writers.is_empty());
         routers.insert(if seed_first { 0 } else { routers.len() }, seed.clone());

@@ -4,6 +4,7 @@ use super::super::state::{Address, Mode, Settings, Status as InstanceStatus};
 use super::*;
 use alloc::format;
 use alloc::string::{String, ToString};
+use firedrill_terms::CompactSort;
 
 const NO_INSTANCE: &str = "no instance of this name is registered";
 
@@ -85,7 +86,7 @@ impl Coordinator {
         }
         let mut instances = self.cluster.instances.clone();
         instances.push(instance);
-        instances.sort_by_key(|instance| instance.id);
+        instances.compact_sort_by_key(|instance| instance.id);
         Ok(Delta { instances: Some(instances), ..Delta::default() })
     }
 
@@ -139,7 +140,7 @@ impl Coordinator {
         let bolt = config(words, "bolt_server")?.unwrap_or_else(|| known.bolt.clone());
         let mut list = self.cluster.coordinators.clone();
         list.push(CoordinatorInstance { id, bolt });
-        list.sort_by_key(|coordinator| coordinator.id);
+        list.compact_sort_by_key(|coordinator| coordinator.id);
         Ok((Member(id), list))
     }
 

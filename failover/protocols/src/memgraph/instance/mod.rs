@@ -52,6 +52,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use commit::Commits;
 use databases::SystemChange;
+use firedrill_terms::CompactSort;
 use main_side::{ReplicaClient, ReplicaState};
 use management::Promotion;
 use snapshots::Restoration;
@@ -439,7 +440,7 @@ impl Node<Memgraph> for Instance {
         let (role, epoch) = (self.role(), self.uuid.number);
         let mut state: Vec<_> =
             self.catalog.places().flat_map(|db| self.databases[db].graph().elements()).collect();
-        state.sort_by_key(|(key, _)| *key);
+        state.compact_sort_by_key(|(key, _)| *key);
         alloc::vec![Inspection { shard: Shard(0), role, epoch, state }]
     }
 

@@ -5,6 +5,7 @@ use crate::agent::wal::Lsn;
 use crate::contract::{Duration, Key, Value};
 use crate::units::{Bytes, Span};
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 settings! {
     /// The speed of the object store and of restores.
@@ -81,7 +82,7 @@ pub fn drill(
     let rto = costs.prepare.0 + costs.fetch(reached.fetched, bytes) + costs.replay(reached.replayed, bytes);
     let lost = &source.entries()[reached.at.0 as usize..];
     let mut holders: Vec<BackupId> = backup.blocks.values().map(|place| place.holder).collect();
-    holders.sort_unstable();
+    holders.compact_sort();
     holders.dedup();
     Ok(Drill {
         from: backup.id,

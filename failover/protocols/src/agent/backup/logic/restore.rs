@@ -9,6 +9,7 @@ use crate::contract::{Key, Value};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Restored {
@@ -27,7 +28,7 @@ impl Restored {
     /// Each key with its elements, in order of keys.
     pub fn elements(&self) -> Vec<(Key, Vec<Value>)> {
         let mut all: Vec<_> = self.blocks.values().flat_map(|block| block.graph.elements()).collect();
-        all.sort_by_key(|(key, _)| *key);
+        all.compact_sort_by_key(|(key, _)| *key);
         all
     }
 

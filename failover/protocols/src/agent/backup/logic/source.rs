@@ -7,6 +7,7 @@ use crate::graph::{Change, Graph, Transaction};
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 /// A block's place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
@@ -66,7 +67,7 @@ pub struct Offer {
 /// The digest of a state: all keys with their elements, whatever blocks they lie in.
 pub fn state_digest<'a>(blocks: impl Iterator<Item = &'a Arc<Block>>) -> Digest {
     let mut all: Vec<_> = blocks.flat_map(|block| block.graph.elements()).collect();
-    all.sort_by_key(|(key, _)| *key);
+    all.compact_sort_by_key(|(key, _)| *key);
     digest_of(&all)
 }
 

@@ -15,6 +15,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use firedrill_terms::CompactSort;
 
 /// Objects that are asked for at a time.
 const IN_FLIGHT: usize = 4;
@@ -284,7 +285,7 @@ impl Restorer {
             .backup(id)
             .map(|backup| backup.blocks.values().map(|place| place.holder).collect())
             .unwrap_or_default();
-        holders.sort_unstable();
+        holders.compact_sort();
         holders.dedup();
         holders.len() as u64
     }

@@ -180,7 +180,8 @@ pub(super) fn systems() -> String {
 #[test]
 fn every_field_has_a_meaning_of_its_own() {
     let pages = scenario() + &faults() + &systems();
-    let units: Vec<String> = UNITS.iter().map(|(name, _)| description(&form()["definitions"][name])).collect();
+    let units: Vec<String> =
+        UNITS.iter().map(|(name, _)| description(&form()["definitions"][name])).collect();
     let is_placeholder = |row: &&str| {
         let meaning = row.trim_end_matches('|').rsplit(" | ").next().unwrap_or_default().trim();
         meaning.is_empty() || units.iter().any(|unit| unit == meaning) || row.contains("ppm\"`")

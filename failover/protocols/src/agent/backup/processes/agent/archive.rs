@@ -7,6 +7,7 @@
 
 use super::*;
 use crate::agent::wal::{Entry, Lsn, Term, WalRecord};
+use firedrill_terms::CompactSort;
 
 /// Positions that a new primary is asked for at most.
 const KNOWN: usize = 8;
@@ -106,7 +107,7 @@ impl Archive {
             }
             (StoreAsk::Get { .. }, StoreAnswer::Found(Object::Piece(records))) => {
                 self.known.extend(records.last().map(|record| record.entry.position));
-                self.known.sort_unstable_by(|a, b| b.cmp(a));
+                self.known.compact_sort_by(|a, b| b.cmp(a));
             }
             (StoreAsk::Put { .. }, StoreAnswer::Stored) => {
                 if let Some(end) = self.putting.take() {
