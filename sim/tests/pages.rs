@@ -104,7 +104,7 @@ fn blocks(page: &str) -> Vec<&str> {
 fn renewed(page: &str, is_manual: bool, folder: &Path) -> String {
     let mut fresh = page.to_owned();
     for (command, shown) in blocks(page).into_iter().flat_map(commands) {
-        let line = command.replace("cargo run --release -- ", "firedrill ");
+        let line = command.replace("cargo run -- ", "firedrill ");
         if let Some(file) = command.strip_prefix("cat ") {
             std::fs::write(folder.join(file), shown).expect("the folder is ours");
         } else if line.contains("cargo ") {
