@@ -12,6 +12,7 @@
 
 #![deny(unsafe_code)]
 
+pub mod activity;
 mod fingerprint;
 mod program;
 
@@ -128,6 +129,12 @@ pub enum Error {
          below 2, and no debugger or strace attached to firedrill), seccomp, /proc and a writable temporary folder"
     )]
     Host(#[from] std::io::Error),
+    #[error(
+        "real programs cannot run while the address space is limited to {0} KiB: each process reserves about 48 TiB of \
+         addresses, which use no memory. Run firedrill with `ulimit -v unlimited`, and limit its memory with a cgroup, \
+         as `docker run --memory` does"
+    )]
+    AddressSpace(u64),
     #[error("{0}")]
     SetUp(String),
 }
@@ -138,7 +145,10 @@ pub enum Error {
 /// It is no x86-64 Linux, or it forbids what the supervisor needs.
 pub fn check_host() -> Result<(), Error> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return Ok(guest::Supervisor::new().map(drop)?);
+    return guest::Supervisor::new().map(drop).map_err(|error| match guest::too_small_address_space() {
+        Some(bytes) => Error::AddressSpace(bytes >> 10),
+        None => error.into(),
+    });
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(Error::Platform)
 }
@@ -153,6 +163,18 @@ pub fn output_of(program: &Program) -> Result<String, String> {
     return world::output_of(program);
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(format!("cannot run: {}", Error::Platform))
+}
+
+/// Runs a program alone on one machine until it ends. `output` gets what it prints, and whether that is its standard error.
+///
+/// # Errors
+/// It cannot be started, which has the kind of the reason, or it cannot be simulated to its end.
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+pub fn run_alone(program: &Program, seed: u64, output: &mut dyn FnMut(bool, &[u8])) -> std::io::Result<Exit> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    return world::run_alone(program, seed, output);
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    Err(std::io::Error::other(Error::Platform))
 }
 
 /// Starts a world, and lets it run until all programs are ready. The models speak to the programs through `wire`.

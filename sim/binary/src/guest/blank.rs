@@ -33,6 +33,11 @@ pub(super) fn fault_of(info: &siginfo_t) -> (i32, u64) {
     (info.si_code, unsafe { info.si_addr() } as u64)
 }
 
+/// The limit on the address space in bytes, if it is below what a guest reserves.
+pub fn too_small_address_space() -> Option<u64> {
+    getrlimit(Resource::As).current.filter(|limit| *limit < USER_END - STUB)
+}
+
 pub(super) fn create(page: &mut Page, shared: OwnedFd) -> io::Result<Tracee> {
     let mut command = Command::new("/proc/self/exe");
     // A process group of its own keeps the terminal's Ctrl-C away from guests.

@@ -30,11 +30,13 @@ mod tracee;
 mod vdso;
 mod watchdog;
 
+pub use blank::too_small_address_space;
 pub use memory::{Buffer, Memory, range_of_mapping};
 pub use page::Page;
 pub use random_sites::{RandomSite, random_sites};
 pub use tracee::{Fault, NativeCall, Stop, Tracee};
 
+use crate::activity;
 use std::io;
 
 /// What all guests of one world share. It belongs to the thread that created it, because only that thread may trace them.
@@ -82,6 +84,12 @@ impl Supervisor {
             // The watchdog's signal may arrive after the thread that it was meant for has stopped by itself.
             if !matches!(stop, Stop::Busy) || self.watchdog.has_fired() {
                 self.watchdog.rest();
+                if matches!(stop, Stop::Busy) {
+                    activity::update(|activity| activity.is_computing = true);
+                    if activity::is_stopped() {
+                        return Err(io::ErrorKind::Interrupted.into());
+                    }
+                }
                 return Ok(stop);
             }
         }

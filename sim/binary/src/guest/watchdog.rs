@@ -1,5 +1,5 @@
 //! Detects a guest that computes without making a system call. Only one thread of a world runs at a time, so a thread
-//! that spins while it waits for another thread would never stop.
+//! that spins while it waits for another thread would never stop. When runs are stopped, it interrupts such a guest at once.
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -72,7 +72,9 @@ fn watch(state: &State, ended: &mpsc::Receiver<()>) {
         }
         let process = Pid::from_raw(turn as i32);
         let Some(ticks) = cpu_ticks(process) else { continue };
-        if ticks - *first_ticks.get_or_insert(ticks) >= LIMIT_TICKS && state.turn.load(Relaxed) == turn {
+        let is_due =
+            ticks - *first_ticks.get_or_insert(ticks) >= LIMIT_TICKS || crate::activity::is_stopped();
+        if is_due && state.turn.load(Relaxed) == turn {
             state.fired.store(turn, Relaxed);
             let _ = kill(process, Signal::SIGSTOP);
         }

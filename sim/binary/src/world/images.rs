@@ -1,6 +1,7 @@
 //! Prepares the initial disk image of a program from its files and its set-up commands. Set-up is the same for all
 //! seeds, so each image is prepared once and cached in memory.
 
+use crate::activity::{self, Activity, Phase};
 use crate::linux::fs::Tree;
 use crate::linux::{Event, Linux, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, Program, Start};
@@ -9,6 +10,7 @@ use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::trace::StableHasher;
 use firedrill_worlds::world::{Data, Host, HostIndex};
 use std::collections::{BTreeMap, VecDeque};
+use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -34,8 +36,8 @@ fn files_of(program: &Program) -> Tree {
     tree
 }
 
-pub(crate) fn output_of(program: &Program) -> Result<String, String> {
-    static KNOWN: Mutex<BTreeMap<u64, Result<String, String>>> = Mutex::new(BTreeMap::new());
+/// The machine on which a program runs alone, and its command there.
+fn lone_start(program: &Program) -> (Host, Command) {
     let host = Host {
         name: "host".to_owned(),
         zone: String::new(),
@@ -45,9 +47,37 @@ pub(crate) fn output_of(program: &Program) -> Result<String, String> {
     let command =
         (program.launch)(&Start { ip: host.ip, is_first: true, is_replaced: false, data: Data::Kept })
             .command;
+    (host, command)
+}
+
+pub(crate) fn run_alone(
+    program: &Program,
+    seed: u64,
+    output: &mut dyn FnMut(bool, &[u8]),
+) -> io::Result<Exit> {
+    let (host, command) = lone_start(program);
+    let mut tree = files_of(program);
+    name_machine(&mut tree, &host);
+    let mut linux =
+        alone(&tree, "host", &host, seed).map_err(|error| io::Error::other(Error::Host(error)))?;
+    let ended = run_within(&mut linux, &command, u64::MAX, output)?;
+    match (linux.problems().first(), ended) {
+        (Some(problem), _) => Err(io::Error::other(problem.clone())),
+        (None, Some(exit)) => Ok(exit),
+        (None, None) => Err(io::Error::other("it waits for something that can never happen")),
+    }
+}
+
+pub(crate) fn output_of(program: &Program) -> Result<String, String> {
+    static KNOWN: Mutex<BTreeMap<u64, Result<String, String>>> = Mutex::new(BTreeMap::new());
+    let (host, command) = lone_start(program);
     let ask = || {
-        let mut linux =
-            alone(&files_of(program), "host", &host).map_err(|error| format!("cannot run: {error}"))?;
+        let _listed = activity::begin(Activity::default());
+        // The text after `python3 -c` names no program.
+        let shown = if command.program().ends_with("sh") { command.shown() } else { command.program() };
+        activity::enter(Phase::Command(without_passwords(shown)));
+        let mut linux = alone(&files_of(program), "host", &host, StableHasher::digest(&"host"))
+            .map_err(|error| format!("cannot run: {error}"))?;
         run(&mut linux, &command)
     };
     let key = StableHasher::digest(&(&program.files, &program.mounts, &command));
@@ -75,11 +105,10 @@ pub(super) fn of(program: &Program, node: &str, host: &Host) -> Result<Image, Er
 }
 
 /// A world of one node.
-fn alone(tree: &Tree, node: &str, host: &Host) -> std::io::Result<Linux> {
+fn alone(tree: &Tree, node: &str, host: &Host, seed: u64) -> io::Result<Linux> {
     let latency = Latency::constant(Duration::from_micros(20));
     let settings = Settings {
-        // Identifiers that the commands draw must differ between nodes, as they would on real machines.
-        seed: StableHasher::digest(&node),
+        seed,
         latencies: vec![latency.clone()],
         links: Vec::new(),
         loopback: latency.clone(),
@@ -98,8 +127,10 @@ fn alone(tree: &Tree, node: &str, host: &Host) -> std::io::Result<Linux> {
 }
 
 fn set_up(tree: &Tree, commands: &[Command], node: &str, host: &Host) -> Result<Image, Error> {
-    let mut linux = alone(tree, node, host)?;
+    // Identifiers that the commands draw must differ between nodes, as they would on real machines.
+    let mut linux = alone(tree, node, host, StableHasher::digest(&node))?;
     for command in commands {
+        activity::enter(Phase::SetUp { node: node.to_owned(), command: without_passwords(command.shown()) });
         let failed =
             |why: String| Error::SetUp(format!("the set-up command `{}` of {node} {why}", command.shown()));
         run(&mut linux, command).map_err(failed)?;
@@ -108,23 +139,37 @@ fn set_up(tree: &Tree, commands: &[Command], node: &str, host: &Host) -> Result<
     Ok((Arc::new(linux.tree(0).snapshot()?), linux.loaded_files()))
 }
 
-fn run(linux: &mut Linux, command: &Command) -> Result<String, String> {
-    let started = linux.start_job(0, command, false).map_err(|error| format!("cannot run: {error}"))?;
-    let (deadline, mut events, mut output, mut ended) =
-        (linux.now() + SET_UP_WITHIN, Vec::new(), Vec::new(), None);
+/// Runs a command for at most `limit` nanoseconds of virtual time, and returns how it ended, if it did.
+fn run_within(
+    linux: &mut Linux,
+    command: &Command,
+    limit: u64,
+    output: &mut dyn FnMut(bool, &[u8]),
+) -> io::Result<Option<Exit>> {
+    let started = linux.start_job(0, command, false)?;
+    let (began, mut events, mut ended) = (linux.now(), Vec::new(), None);
+    let deadline = began.saturating_add(limit);
     while ended.is_none() {
         let next = if linux.run_slice() { Some(linux.now()) } else { linux.next_event() };
+        activity::reach(Duration::from_nanos(linux.now() - began));
         let Some(next) = next.filter(|next| *next <= deadline) else { break };
         linux.advance(next);
         linux.take_events(&mut events);
         for event in events.drain(..) {
             match event {
-                Event::Output { bytes, .. } => output.extend(bytes),
+                Event::Output { bytes, is_error, .. } => output(is_error, &bytes),
                 Event::Ended { job, exit } if job == started => ended = Some(exit),
                 _ => {}
             }
         }
     }
+    Ok(ended)
+}
+
+fn run(linux: &mut Linux, command: &Command) -> Result<String, String> {
+    let mut output = Vec::new();
+    let ended = run_within(linux, command, SET_UP_WITHIN, &mut |_, bytes| output.extend_from_slice(bytes))
+        .map_err(|error| format!("cannot run: {error}"))?;
     let why = match (linux.problems().first(), ended) {
         (None, Some(Exit::Code(0))) => return Ok(String::from_utf8_lossy(&output).into_owned()),
         (Some(problem), _) => format!("cannot be simulated: {problem}"),

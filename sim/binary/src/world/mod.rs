@@ -9,8 +9,9 @@ mod models;
 mod monitors;
 mod programs;
 
-pub(crate) use images::output_of;
+pub(crate) use images::{output_of, run_alone};
 
+use crate::activity::{self, Phase};
 use crate::linux::{Event, JobId, Linux, NodeSpec, SECOND};
 use crate::{Deployment, Error, ProgramWorld, Report};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
@@ -248,8 +249,16 @@ impl BinaryWorld {
             }
         }
         let is_awaited = |(node, real): &(&usize, &RealNode)| starts[**node].0 == 0 && !real.is_ready;
+        let mut awaited = 0;
         while let Some((node, _)) = self.programs.iter().find(is_awaited).filter(|_| !self.is_over) {
             let node = *node;
+            let count = self.programs.iter().filter(is_awaited).count();
+            if std::mem::replace(&mut awaited, count) != count {
+                let names = self.programs.iter().filter(is_awaited);
+                activity::enter(Phase::Starting(
+                    names.map(|(node, _)| self.shared.members[*node].name.clone()).collect(),
+                ));
+            }
             if self.shared.linux.now() > READY_WITHIN || !self.step() {
                 self.fail(node, &format!("did not become ready within {} s", READY_WITHIN / SECOND));
             }
@@ -258,6 +267,7 @@ impl BinaryWorld {
         self.programs.keys().for_each(|node| self.shared.linux.tree(*node).write_back());
         let origin = self.shared.linux.now().next_multiple_of(1_000);
         (self.shared.linux.origin, self.has_begun) = (origin, true);
+        activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
         later.into_iter().for_each(|(after, node)| self.plan(origin + after, Task::Start(node)));
     }
 
@@ -283,6 +293,7 @@ impl BinaryWorld {
             let Some(next) = linux.next_event().into_iter().chain(next_task).min() else { return false };
             linux.advance(next);
         }
+        activity::reach(Duration::from_micros(self.shared.now().0));
         self.handle_events();
         true
     }

@@ -10,7 +10,6 @@ use firedrill_binary::{BusyLoop, Command, Deployment, Exit, ProgramWorld, Report
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::{Crash, Programs};
 use firedrill_protocols::contract::System;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 /// What a command that ran inside a world has printed.
@@ -53,23 +52,27 @@ struct Ran {
     memory: u64,
 }
 
-/// Whether real programs can run a scenario here; if not, why.
-pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
-    struct Check<'a>(&'a Scenario);
-    impl Visit for Check<'_> {
+/// Finds the programs of a scenario on this machine.
+pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
+    struct Find<'a>(&'a Scenario);
+    impl Visit for Find<'_> {
         type Out = Result<RealPrograms, String>;
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
             system.programs(&layout_of(self.0, system, SIMULATED))
         }
     }
-    static HOST: OnceLock<Result<(), String>> = OnceLock::new();
-    HOST.get_or_init(|| firedrill_binary::check_host().map_err(|error| error.to_string())).clone()?;
+    scenario.system.with_usual_program().visit(Find(scenario))
+}
+
+/// Whether real programs can run a scenario here; if not, why.
+pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
+    super::installation::check_host()?;
     if scenario.network.tls.is_some() {
         return Err(
             "real programs get no certificates from `network.tls`: leave it out, or run the model".to_owned()
         );
     }
-    let modelled = scenario.system.with_usual_program().visit(Check(scenario))?.modelled_commands;
+    let modelled = programs_of(scenario)?.modelled_commands;
     for fault in &scenario.faults {
         if let Fault::Command(command) = fault
             && command
@@ -131,6 +134,7 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
 /// A run begins again for each busy loop that it finds. It never uses those of other runs, because it would then depend on them.
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<'_>) -> Ran {
     const BUSY_LOOPS_MAX: usize = 6;
+    let _listed = super::stoppable::begin(scenario, seed);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone());
         let is_new =

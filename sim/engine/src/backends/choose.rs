@@ -68,7 +68,7 @@ impl Backend {
             }
         }
         if let SystemConfig::Programs(_) = scenario.system {
-            let no_model = || "it has real programs and no model: add --backend binary".to_owned();
+            let no_model = || "it has real programs and no model: add --real".to_owned();
             return if self == Backend::Binary { super::binary::can_run(scenario) } else { Err(no_model()) };
         }
         let Some(has_wire) = scenario.system.accept(HasWire) else {
@@ -80,10 +80,12 @@ impl Backend {
             Backend::Kernel => Ok(()),
             Backend::Binary => super::binary::can_run(scenario),
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Dns(_))) => {
-                Err("names are looked up at once here: the fault `dns` needs the kernel".to_owned())
+                Err("names are looked up at once here: the fault `dns` needs the backend kernel or binary"
+                    .to_owned())
             }
             _ if scenario.faults.iter().any(Fault::readdresses) => {
-                Err("machines keep their addresses here: `new_address` needs the kernel".to_owned())
+                Err("machines keep their addresses here: `new_address` needs the backend kernel or binary"
+                    .to_owned())
             }
             _ if scenario.duration > LONGEST_ELSEWHERE => {
                 Err(format!("{} of simulated time would take hours here", scenario.duration))

@@ -7,10 +7,15 @@
 pub mod abilities;
 pub mod binary;
 mod choose;
+#[doc(hidden)]
+pub mod installation;
+pub(crate) mod stoppable;
 pub mod tcp;
 pub mod turmoil;
 
 pub use choose::Backend;
+#[doc(hidden)]
+pub use firedrill_binary::activity;
 
 use crate::run::Outcome;
 use crate::trace::TraceHash;

@@ -1,6 +1,7 @@
 //! Runs tasks on worker threads, which take them from one queue and send the results back to the calling thread.
 
 use super::{Job, lines_of, replay_command};
+use crate::backends::activity;
 use crate::run::beginning;
 use firedrill_reports::result::RunLine;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,7 +45,7 @@ pub trait Progress {
 }
 
 /// Executes all tasks on `threads` threads, and passes the results to `progress` on the calling thread. After an
-/// interrupt, the runs in progress are finished and reported, and no new runs start.
+/// interrupt, no new runs start. Those in progress are finished and reported, unless their real programs are stopped.
 ///
 /// # Errors
 /// Fails if `progress` cannot store a result.
@@ -139,6 +140,9 @@ impl Work<'_> {
                         };
                         let made = catch_unwind(AssertUnwindSafe(|| (self.make)(&tasks[group], &mut send)));
                         if let Err(panic) = made {
+                            if activity::is_stop(&*panic) {
+                                return;
+                            }
                             let Task { job, seed } = tasks[at];
                             eprintln!(
                                 "internal error; reproduce it with: {}",
@@ -180,7 +184,8 @@ pub fn spread<T: Sync, R: Send>(items: &[T], threads: usize, work: impl Fn(&T) -
     };
     let mut all: Vec<(usize, R)> = std::thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
-        workers.into_iter().flat_map(|worker| worker.join().expect("a worker does not panic")).collect()
+        let ended: Vec<_> = workers.into_iter().map(|worker| worker.join()).collect();
+        ended.into_iter().flat_map(|own| own.unwrap_or_else(|panic| resume_unwind(panic))).collect()
     });
     all.sort_by_key(|(at, _)| *at);
     all.into_iter().map(|(_, result)| result).collect()

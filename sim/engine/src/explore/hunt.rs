@@ -7,7 +7,7 @@ use super::fits::room;
 use super::mutate::{MutationScope, mutated, retimed, usual_faults};
 use super::smaller::{length, with_field};
 use super::{Lab, Promise};
-use crate::backends::Backend;
+use crate::backends::activity;
 use crate::run::{self, Detail, Way, beginning};
 use crate::scenario::{Scenario, Span};
 use firedrill_checkers::expect::{self, ExitClass, Subject};
@@ -159,6 +159,7 @@ impl Hunt<'_> {
             let next: Vec<Found> = next.collect();
             worst.extend(lab.each(&next, |child| self.made(lab, child)).into_iter().flatten());
             worst = parents(worst);
+            lab.recorded.keep_only(&mut worst.iter().map(|found| (&found.scenario, found.seed)));
         }
         if let Some(first) = worst.first_mut() {
             *first = self.with_the_load_of_the_scenario(lab, first);
@@ -215,10 +216,10 @@ impl Hunt<'_> {
     /// Make a run and see how bad it is. If it ends before clients recover, it goes on for as long again: a fault that comes late
     /// is no endless outage.
     pub fn made(&self, lab: &Lab<'_>, run: &Found) -> Option<Found> {
-        self.judged(lab.backend(), run, &lab.run(&run.scenario, run.seed, &Detail::default())?.measurement)
+        self.judged(lab, run, &lab.run(&run.scenario, run.seed, &Detail::default())?.measurement)
     }
 
-    fn judged(&self, backend: Backend, run: &Found, measured: &Measurement) -> Option<Found> {
+    fn judged(&self, lab: &Lab<'_>, run: &Found, measured: &Measurement) -> Option<Found> {
         let value = self.worst.of(measured)?;
         let ended = Found { value, ..run.clone() };
         let duration = Span(self.scenarios[run.from].0.duration.0 * 2);
@@ -226,8 +227,8 @@ impl Hunt<'_> {
             return Some(ended);
         }
         let scenario = Scenario { heal_at: Some(run.scenario.heal_at()), duration, ..run.scenario.clone() };
-        let records = backend.run(&scenario, run.seed, &Detail::default()).records;
-        let recovered = self.worst.of(&run::measure(&scenario, &records)).filter(|value| *value < NEVER_MS);
+        let longer = || run::measure(&scenario, &lab.records(&scenario, run.seed, &Detail::default()));
+        let recovered = self.worst.of(&activity::unless_stopped(longer)?).filter(|value| *value < NEVER_MS);
         Some(recovered.map_or(ended, |value| Found { scenario, value, ..run.clone() }))
     }
 
@@ -240,11 +241,8 @@ impl Hunt<'_> {
         let ways: Vec<Way<'_>> =
             runs.iter().map(|run| Way { scenario: &run.scenario, branch: None }).collect();
         let measured = lab.together(&ways, runs[0].seed, |run| run.measurement);
-        let mut made: Vec<Option<Found>> = runs
-            .iter()
-            .zip(&measured)
-            .map(|(run, measured)| self.judged(lab.backend(), run, measured))
-            .collect();
+        let mut made: Vec<Option<Found>> =
+            runs.iter().zip(&measured).map(|(run, measured)| self.judged(lab, run, measured)).collect();
         made.resize(runs.len(), None);
         made
     }

@@ -1,6 +1,7 @@
 //! Executes the runs of a search on all cores, and counts them.
 
-use crate::backends::Backend;
+use super::recorded::Recorded;
+use crate::backends::{Backend, activity};
 use crate::campaign::{Interrupt, spread};
 use crate::run::{self, Detail, Outcome, Way};
 use crate::scenario::Scenario;
@@ -22,6 +23,7 @@ pub struct Lab<'a> {
     backend: Backend,
     /// Why the real programs of some run did not work.
     problem: OnceLock<String>,
+    pub(super) recorded: Recorded,
 }
 
 /// A run and what was measured in it.
@@ -39,6 +41,7 @@ impl<'a> Lab<'a> {
             made: AtomicU64::new(0),
             backend: Backend::Kernel,
             problem: OnceLock::new(),
+            recorded: Recorded::default(),
         }
     }
 
@@ -72,8 +75,21 @@ impl<'a> Lab<'a> {
             return None;
         }
         let detail = Detail { no_digest: true, ..detail.clone() };
-        let records = or_say_which(&|| scenario, seed, || self.backend.run(scenario, seed, &detail).records);
-        Some(self.measured(scenario, records))
+        activity::unless_stopped(|| self.measured(scenario, self.records(scenario, seed, &detail)))
+    }
+
+    /// Makes a run that is not counted. It unwinds if its real programs are stopped.
+    pub(super) fn records(&self, scenario: &Scenario, seed: u64, detail: &Detail) -> Records {
+        let outcome = or_say_which(&|| scenario, seed, || self.backend.run(scenario, seed, detail));
+        if self.backend == Backend::Binary && detail.branch.is_none() {
+            self.recorded.add(scenario, seed, &outcome);
+        }
+        outcome.records
+    }
+
+    /// A run of real programs as the search made it. An interrupted search has no time to repeat its result.
+    pub fn recorded(&self, scenario: &Scenario, seed: u64) -> Option<Outcome> {
+        self.recorded.get(scenario, seed)
     }
 
     /// Runs that are the same up to a moment, which are made once until then ([`run::run_alike`]); fewer after an interrupt.
@@ -117,10 +133,12 @@ impl<'a> Lab<'a> {
 /// Should the program itself fail in a run, it says how to see that again: no file has this scenario.
 fn or_say_which<'s, T>(scenario: &dyn Fn() -> &'s Scenario, seed: u64, run: impl FnOnce() -> T) -> T {
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
-        eprintln!(
-            "internal error; reproduce it with seed {seed} of this scenario:\n{}",
-            scenario().to_json()
-        );
+        if !activity::is_stop(&*panic) {
+            eprintln!(
+                "internal error; reproduce it with seed {seed} of this scenario:\n{}",
+                scenario().to_json()
+            );
+        }
         resume_unwind(panic)
     })
 }

@@ -11,6 +11,7 @@ mod mutate;
 mod points;
 pub mod promise;
 mod race;
+mod recorded;
 pub mod shrink;
 mod smaller;
 mod terse;

@@ -10,6 +10,7 @@ pub use firedrill_worlds::tcp::{Assignment as Charge, read_assignment as take_ch
 pub use standalone::{be_alone, processes};
 pub(super) use support::can_run;
 
+use super::stoppable::{self, Stoppable};
 use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
 use crate::scenario::{Scenario, layout_of, parse};
 use crate::systems::{SystemUnderTest, Visit, written_for};
@@ -34,6 +35,7 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail, program: &Path) -> i
         type Out = io::Result<Option<Outcome>>;
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
             let Go(scenario, seed, detail, program) = self;
+            let _listed = stoppable::begin(scenario, seed);
             let network = Network::take()?;
             let mut layout = layout_of(scenario, system, network.bytes());
             let Some(wire) = system.wire_of(&layout) else { return Ok(None) };
@@ -47,7 +49,7 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail, program: &Path) -> i
                 network,
             };
             let mut world = Tcp::new(layout, &settings, wire, child)?;
-            let mut records = drive(scenario, setup, &mut world, seed);
+            let mut records = drive(scenario, setup, &mut Stoppable::new(&mut world), seed);
             records.truth = None;
             let starved = Some(world.longest_stall()).filter(|stall| *stall > STALL_MAX);
             if let Some(stall) = starved {
