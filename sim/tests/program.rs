@@ -10,6 +10,8 @@ const SCENARIOS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
 pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut program = Command::new(env!("CARGO_BIN_EXE_firedrill"));
     program.args(arguments).env("FIREDRILL_SCENARIOS", SCENARIOS);
+    // What a test reads must not depend on the load of the machine.
+    program.env("FIREDRILL_PROGRESS_EVERY", "24h");
     program
 }
 
@@ -363,14 +365,16 @@ fn tab_completes_scenarios_by_name_in_bash() {
 }
 
 #[test]
-fn a_run_ends_with_the_next_command_and_fits_a_narrow_terminal() {
+fn a_run_ends_with_the_next_command_and_the_verdict_and_fits_a_narrow_terminal() {
     let run = program(&["run", "sentinel/primary-crash", "--runs", "2"])
         .env("COLUMNS", "60")
         .output()
         .expect("the program is built");
     let told = String::from_utf8_lossy(&run.stdout);
-    let (others, last) = told.trim_end().rsplit_once('\n').expect("several lines");
-    assert!(last.starts_with("next  firedrill replay sentinel/primary-crash --seed "), "{told}");
+    let (others, verdict) = told.trim_end().rsplit_once('\n').expect("several lines");
+    let (others, next) = others.rsplit_once('\n').expect("several lines");
+    assert!(verdict.starts_with("PASS  1 scenario passed"), "{told}");
+    assert!(next.starts_with("next  firedrill replay sentinel/primary-crash --seed "), "{told}");
     assert!(others.lines().all(|line| line.chars().count() <= 60), "{told}");
     assert!(run.stderr.is_empty(), "no progress in a pipe: {run:?}");
 }

@@ -9,7 +9,7 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
     ("Test your deployment", &["new", "run", "replay", "report", "list"]),
     ("Choose settings", &["sweep", "compare", "availability"]),
     ("Understand a failure", &["why", "shrink", "hunt", "known-bugs", "check"]),
-    ("Write scenarios and run them elsewhere", &["validate", "schema", "export", "merge"]),
+    ("Write scenarios and run them elsewhere", &["validate", "schema", "export", "merge", "exec"]),
     ("Get help", &["manual", "completions"]),
     ("Check Firedrill itself", &["doctor", "calibrate", "bench", "node"]),
 ];
@@ -18,7 +18,7 @@ const EXAMPLES: &str = "Examples:
   firedrill run sentinel/primary-crash                    try a built-in scenario
   firedrill new --from sentinel.conf --out drills         write scenarios for your deployment
   firedrill run drills --out results                      run them, and write results/report.html
-  firedrill run drills --run redis-server                 run them on your real Redis
+  firedrill run drills --real                             run them on the installed servers
   firedrill help run                                      explain a command";
 
 /// The command line's definition with its grouped help.

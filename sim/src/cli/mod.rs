@@ -11,10 +11,10 @@ pub use support::exit::{Exit, Failure};
 
 use clap::{FromArgMatches, Parser, Subcommand};
 use commands::{
-    availability, bench, calibrate, check, compare, completions, doctor, export, hunt, known_bugs, list,
-    manual, merge, new, node, replay, report, run, shrink, sweep, validate, why,
+    availability, bench, calibrate, check, compare, completions, doctor, exec, export, hunt, known_bugs,
+    list, manual, merge, new, node, replay, report, run, shrink, sweep, validate, why,
 };
-use support::{log, stdout};
+use support::{log, progress, signals, stdout};
 
 /// Tests database failover in a simulation, and measures recovery time, lost writes and split-brain.
 #[derive(Debug, Parser)]
@@ -34,6 +34,9 @@ struct Cli {
     /// Log to stderr by simulated time and node: -v faults and role changes, -vv notes of nodes, -vvv messages.
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     verbose: u8,
+    /// Time between progress lines if stderr is not a terminal. Default: 5 to 30 s for real programs, and 60 s for models.
+    #[arg(long, global = true, env = "FIREDRILL_PROGRESS_EVERY", value_name = "TIME")]
+    progress_every: Option<crate::scenario::Span>,
     #[command(subcommand)]
     command: Command,
 }
@@ -91,10 +94,35 @@ enum Command {
     Year(availability::Args),
     /// Run one node of a model as a real server.
     Node(node::Args),
+    /// Run one command on one simulated machine.
+    Exec(exec::Args),
     /// Print a page of the manual.
     Manual(manual::Args),
     /// Print shell completions.
     Completions(completions::Args),
+}
+
+impl Command {
+    fn runs_scenarios(&self) -> bool {
+        use Command::{
+            Bench, Calibrate, Compare, Doctor, Hunt, Merge, Museum, Replay, Run, Shrink, Sweep, Why,
+        };
+        matches!(
+            self,
+            Run(_)
+                | Sweep(_)
+                | Compare(_)
+                | Replay(_)
+                | Hunt(_)
+                | Shrink(_)
+                | Why(_)
+                | Merge(_)
+                | Doctor(_)
+                | Museum(_)
+                | Calibrate(_)
+                | Bench(_)
+        )
+    }
 }
 
 /// Writes a file that the user named.
@@ -116,11 +144,19 @@ fn write_below(folder: &std::path::Path, name: &str, bytes: &[u8]) -> Result<(),
 pub fn main() -> std::process::ExitCode {
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     log::begin(cli.verbose);
+    if cli.command.runs_scenarios() {
+        signals::take();
+        progress::begin(cli.progress_every, cli.verbose > 0);
+    }
     let work = || {
         let exit = execute(&cli)?;
         stdout::postponed_error().map_or(Ok(exit), |error| Err(Failure::Io(error)))
     };
-    std::process::ExitCode::from(exit_of(work).code())
+    let exit = exit_of(work);
+    // The signal decides unless the command has failed for another reason, such as a full disk.
+    let stopped =
+        signals::heard().filter(|_| matches!(exit, Exit::Holds | Exit::Verdict(_) | Exit::Interrupted));
+    std::process::ExitCode::from(stopped.unwrap_or(exit).code())
 }
 
 /// Runs `work`, prints its error if it fails, and returns the exit status. A panic is an internal error, and the panic
@@ -134,6 +170,7 @@ fn exit_of(work: impl FnOnce() -> Result<Exit, Failure> + std::panic::UnwindSafe
             }
             failure.exit()
         }
+        Err(payload) if crate::backends::activity::is_stop(&*payload) => Exit::Interrupted,
         Err(_) => Exit::Internal,
     }
 }
@@ -164,6 +201,7 @@ fn execute(cli: &Cli) -> Result<Exit, Failure> {
         Command::Bench(args) => bench::main(cli, args),
         Command::Year(args) => availability::main(cli, args),
         Command::Node(args) => node::main(cli, args),
+        Command::Exec(args) => exec::main(args),
         Command::Manual(args) => manual::main(args),
         Command::Completions(args) => completions::main(args),
     }

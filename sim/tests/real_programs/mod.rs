@@ -2,4 +2,6 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod any_server;
+mod command_line;
+mod interrupts;
 mod redis;

@@ -2,7 +2,8 @@
 
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
-use crate::cli::support::select;
+use crate::cli::support::progress::ProgressBar;
+use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Seeds, load};
 use firedrill_checkers::expect;
@@ -55,6 +56,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return Ok(Exit::Holds);
     }
     let program = std::env::current_exe()?;
+    let bar = ProgressBar::saying(0.0, "making every run here and in another process".to_owned());
     // One run after the other here, which is what all else is compared with.
     let (here, same, other) = std::thread::scope(|scope| {
         let same = scope.spawn(|| in_process(&program, cli, args));
@@ -63,6 +65,11 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         let join = |process: ScopedJoinHandle<'_, _>| process.join().expect("it only waits");
         (here, join(same), other.map(join).transpose())
     });
+    drop(bar);
+    // The other processes were interrupted too, so their runs are incomplete.
+    if let Some(exit) = signals::heard() {
+        return Ok(exit);
+    }
     let mut sound = true;
     let mut tell = |what: &str, difference: Option<String>| {
         match &difference {
@@ -190,13 +197,14 @@ fn difference(here: &Digests, there: &Digests) -> Option<String> {
 }
 
 fn in_process(program: &std::path::Path, cli: &Cli, args: &Args) -> Result<Digests, Failure> {
-    let output = Command::new(program)
+    let mut command = Command::new(program);
+    command
         .arg("--scenarios")
         .arg(&cli.scenarios)
         .args(["doctor", "--digests", "--seeds", &seeds(args)])
-        .args(args.real.arguments())
-        .args(&args.names)
-        .output()?;
+        .args(args.real.arguments_for_any_build())
+        .args(&args.names);
+    let output = signals::output_of(&mut command)?;
     let text = String::from_utf8_lossy(&output.stdout);
     Ok(text.lines().map(str::to_owned).collect())
 }

@@ -1,18 +1,17 @@
 //! Implements `firedrill hunt`, which searches for the worst case of a scenario.
 
-use crate::backends::Backend;
-use crate::campaign::{backend_flags, cores};
+use crate::backends::{Backend, activity};
+use crate::campaign::{Job, backend_flags, cores};
 use crate::cli::support::confirm::{self, Confirm};
 use crate::cli::support::failing_run;
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::real::BackendArgs;
-use crate::cli::support::{outputs, select, signals, stdout, terminal};
+use crate::cli::support::{outputs, select, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::changes::{Stated, changes, fault_in_words};
 use crate::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
 use crate::explore::{Lab, Promise, terse_faults};
-use crate::run::Detail;
 use crate::scenario::{Scenario, Seeds, Span};
 use firedrill_reports::confirmation::Confirmation;
 use firedrill_reports::hunt as report;
@@ -77,7 +76,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     loaded.iter_mut().try_for_each(|loaded| args.real.prepare(loaded))?;
     args.confirm.check(&loaded)?;
     if args.worst == Worst::Crashes && args.real.for_search()? != Backend::Binary {
-        return Err(Failure::Usage("only real programs crash by themselves: add --run PROGRAM".to_owned()));
+        return Err(Failure::Usage("only real programs crash by themselves: add --real".to_owned()));
     }
     let is_unproven = select::warn_if_incomplete(&loaded) | select::warn_if_shortened(&loaded);
     let scenarios: Vec<(Scenario, Vec<u64>)> =
@@ -109,7 +108,13 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let Some(found) = worst.first_mut() else {
         failing_run::programs_must_work(&lab)?;
         return match asked.exit() {
-            Some(exit) => Ok(exit),
+            Some(exit) => {
+                stopped::without_result(
+                    args.format == Form::Json,
+                    "the hunt was interrupted before it had a result",
+                );
+                Ok(exit)
+            }
             None => {
                 Err(Failure::Usage("no run shows such a figure: none of its faults had an effect".to_owned()))
             }
@@ -156,7 +161,7 @@ impl Kept<'_> {
     fn write(&self, lab: &Lab<'_>, bands: &[(Band, Scenario)]) -> Result<(report::Hunt, Exit), Failure> {
         let Kept { args, hunt, original, found, others, never_ms, is_unproven } = self;
         let shown = |value: f64| if value >= NEVER_MS { *never_ms } else { value };
-        let run = lab.backend().run(&found.scenario, found.seed, &Detail::default());
+        let run = stopped::outcome(lab, &found.scenario, found.seed);
         let measurement = crate::run::measure(original, &run.records);
         let broken =
             Promise::broken(&Scenario { caught_by: Vec::new(), ..(*original).clone() }, &measurement);
@@ -165,7 +170,7 @@ impl Kept<'_> {
         let holds = if *is_unproven || is_cut_short { Exit::Verdict(6) } else { Exit::Holds };
         let exit = broken.first().map_or(holds, |promise| Exit::Verdict(promise.class().code()));
         let scenario = kept(found, original, &measurement, args.worst);
-        let replayed = failing_run::replayed(lab.backend(), &scenario, found.seed);
+        let replayed = stopped::replayed(lab, &scenario, found.seed);
         let capsule = args.out.join("worst.capsule");
         let before = hunt.made(lab, &Found { scenario: (*original).clone(), ..(*found).clone() });
         let faults = &replayed.records.journal.faults;
@@ -221,12 +226,13 @@ impl Kept<'_> {
         let show = |value: f64| report.short(if value >= NEVER_MS { self.never_ms } else { value });
         let (mut confirmation, worst) =
             confirmer.as_bad(scenario, bound, &|run| self.args.worst.of(run), &show)?;
-        if let Some((job, seed)) = worst {
+        let replay = |(job, seed): (Job, u64)| {
+            let replay = || failing_run::replayed(Backend::Binary, &job.loaded.scenario, seed);
+            Some((activity::unless_stopped(replay)?.capsule, job))
+        };
+        if let Some((text, job)) = worst.and_then(replay) {
             let (name, scenario) = ("real.capsule", &job.loaded.scenario);
-            outputs::write_result(
-                &self.args.out,
-                &[(name, &failing_run::replayed(Backend::Binary, scenario, seed).capsule)],
-            )?;
+            outputs::write_result(&self.args.out, &[(name, &text)])?;
             let capsule = shell_word(&self.args.out.join(name).to_string_lossy());
             confirmation.details.push(format!(
                 "see it with firedrill replay {capsule}{}",

@@ -8,6 +8,7 @@ pub(super) mod check;
 pub(super) mod compare;
 pub(super) mod completions;
 pub(super) mod doctor;
+pub(super) mod exec;
 pub(super) mod export;
 pub(super) mod hunt;
 pub(super) mod known_bugs;

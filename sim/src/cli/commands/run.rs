@@ -1,6 +1,6 @@
 //! Implements `firedrill run`, which runs scenarios with many seeds and checks their expectations.
 
-use crate::backends::Backend;
+use crate::backends::{Backend, activity};
 use crate::campaign::{
     Interrupt, Job, Keep, MadeRuns, Part, Plan, Progress, Runs, Store, Task, cores, execute, line_of,
     line_until_broken, line_without_digest, twins,
@@ -148,6 +148,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut campaign = judged(&jobs, &mut runs, store.as_ref())?;
     let programs = campaign.scenarios.iter().filter_map(|result| result.summary.programs.as_ref());
     crate::cli::support::real::tell_changes(programs);
+    for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
+        result.summary.notes.extend(args.real.other_release(&job.loaded.scenario));
+    }
     baseline::compare_with(earlier, &args.gate, &jobs, &mut runs, &new, &mut campaign)?;
     compare_otherwise(args, &jobs, &mut runs, &mut campaign, interrupt)?;
     cover.advice = args.advise.then(|| advise::advice(&whole, args.threads(), interrupt)).flatten();
@@ -158,7 +161,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         campaign.exit = Some(exit.code());
     }
     if let Some(known) = &known {
-        known.compare(&jobs, &mut campaign, &whole_runs_of(store.as_ref()))?;
+        let compare = || known.compare(&jobs, &mut campaign, &whole_runs_of(store.as_ref()));
+        if activity::unless_stopped(compare).transpose()?.is_none() {
+            eprintln!("note: a new failure was not added to --known, because its capsule needs a replay");
+        }
     }
     // The baseline is saved even if printing fails with a broken pipe.
     let concluded = conclude(&outputs(args), &jobs, &mut runs, &campaign, store.as_ref());
@@ -166,7 +172,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         baseline::save(path, jobs.len(), &mut runs, &new, missing)?;
     }
     concluded?;
-    Ok(stopped.unwrap_or_else(|| Exit::of(&campaign)))
+    Ok(asked.exit().unwrap_or_else(|| Exit::of(&campaign)))
 }
 
 /// Filters the scenarios when the command names none. The backend `binary` keeps the systems that real programs can run,
@@ -179,9 +185,7 @@ fn leave_out_the_unfit(jobs: &mut Vec<Job>, real: &BackendArgs) {
     jobs.retain(|job| !matches!(job.loaded.scenario.system, SystemConfig::Programs(_)));
     if let left_out @ 1.. = (before - jobs.len()) as u64 {
         let left_out = plural(left_out, "scenario");
-        eprintln!(
-            "{left_out} of real programs left out; run them as in: firedrill run etcd --backend binary"
-        );
+        eprintln!("{left_out} of real programs left out; run them as in: firedrill run etcd --real");
     }
 }
 
@@ -314,7 +318,9 @@ fn compare_with_twins(args: &Args, jobs: &[Job], campaign: &mut Campaign, interr
         if interrupt.load(Ordering::Relaxed) {
             return;
         }
-        let twins = twins(job, args.twins);
+        let _bar =
+            ProgressBar::saying(0.0, format!("runs of {} without its faults", job.loaded.scenario.name));
+        let Some(twins) = activity::unless_stopped(|| twins(job, args.twins)) else { return };
         let notes = twins.unprovoked.iter().map(|what| format!("without its faults, {what}"));
         result.summary.notes.extend(notes);
         result.summary.twins = Some(twins);
@@ -338,7 +344,8 @@ struct Collector<'a> {
 impl Collector<'_> {
     fn new(jobs: &[Job], remaining: &[Task], runs: Runs, fail_fast: bool) -> Self {
         let work: Vec<f64> = jobs.iter().map(work).collect();
-        let bar = ProgressBar::new(remaining.iter().map(|task| work[task.job]).sum());
+        let status = format!("0 of {} runs", remaining.len());
+        let bar = ProgressBar::saying(remaining.iter().map(|task| work[task.job]).sum(), status);
         Collector { runs, budget: None, total: remaining.len(), done: 0, failed: 0, bar, work, fail_fast }
     }
 

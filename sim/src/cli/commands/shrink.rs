@@ -5,7 +5,7 @@ use crate::cli::support::failing_run::{Failing, Form};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::signals::StopRequest;
-use crate::cli::support::{failing_run, outputs, signals, stdout, terminal};
+use crate::cli::support::{failing_run, outputs, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::changes::{Stated, changes};
 use crate::explore::shrink::{Smallest, file_of, promise_of, shrink, strikes};
@@ -50,7 +50,7 @@ pub(crate) struct Args {
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     failing_run::must_be_writable(&args.out)?;
     let asked = signals::listen();
-    failing_run::unless_interrupted(&asked, search(cli, args, &asked))
+    stopped::search(asked, args.format == Form::Json, || search(cli, args, asked))
 }
 
 fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> {
@@ -90,7 +90,7 @@ impl Files<'_> {
         let Failing { loaded, seed, ran, stem, .. } = self.failing;
         let scenario = file_of(smallest, &loaded.scenario.name, *seed, self.promise);
         let scenario = &scenario;
-        let after = failing_run::replayed(lab.backend(), scenario, *seed);
+        let after = stopped::replayed(lab, scenario, *seed);
         let [file, capsule, page] = ["json", "capsule", "html"].map(|ending| format!("{stem}.min.{ending}"));
         let violations = violations(scenario, &after.records, &after.measurement);
         let story = firedrill_reports::story::story_within(

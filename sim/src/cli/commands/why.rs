@@ -4,7 +4,7 @@ use crate::campaign::{cores, violations};
 use crate::cli::support::failing_run::{Failing, Form};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::signals::StopRequest;
-use crate::cli::support::{failing_run, outputs, signals, stdout, terminal};
+use crate::cli::support::{failing_run, outputs, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::Lab;
 use crate::explore::shrink::promise_of;
@@ -48,7 +48,7 @@ pub(crate) struct Args {
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     args.out.iter().try_for_each(|folder| failing_run::must_be_writable(folder))?;
     let asked = signals::listen();
-    failing_run::unless_interrupted(&asked, search(cli, args, &asked))
+    stopped::search(asked, args.format == Form::Json, || search(cli, args, asked))
 }
 
 fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> {
@@ -78,7 +78,7 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
     };
     let found = question.answer(&lab);
     // The notes of the nodes, which the search does not record, hold their reasons.
-    let told = failing_run::replayed(lab.backend(), scenario, *seed);
+    let told = stopped::replayed(&lab, scenario, *seed);
     let report = Why {
         scenario: scenario.name.clone(),
         seed: Seed(*seed),

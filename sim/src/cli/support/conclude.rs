@@ -1,8 +1,10 @@
-//! Finishes a campaign after its runs: computes the verdicts, prints the results, and writes the reports to the
-//! campaign's folder.
+//! Finishes a campaign after its runs: computes the verdicts, writes the reports to the campaign's folder, and prints
+//! the results.
 
-use super::format::{Format, show};
+use super::format::{Format, show_with};
 use super::keep::{Keeper, shelf};
+use super::signals;
+use crate::backends::Backend;
 use crate::campaign::{COVER, Job, Keep, MadeRuns, REPORTS, Runs, Store, replay_command};
 use crate::cli::Failure;
 use firedrill_reports::Report;
@@ -47,7 +49,7 @@ pub(crate) fn print_runs(jobs: &[Job], runs: &mut Runs, out: &mut dyn Write) -> 
     out.flush()
 }
 
-/// Prints a campaign's results and writes its reports.
+/// Writes a campaign's reports, and then prints its results, so that nothing remains to be done after the verdict.
 pub(crate) fn conclude(
     outputs: &Outputs<'_>,
     jobs: &[Job],
@@ -55,34 +57,46 @@ pub(crate) fn conclude(
     campaign: &Campaign,
     store: Option<&Store>,
 ) -> Result<(), Failure> {
-    // Print first, so that the user sees the results even if the folder has no room for the reports. A printing error
-    // is returned later, so that the reports are written even after a broken pipe.
-    let shown = match outputs.format {
-        Format::Jsonl => print_runs(jobs, runs, &mut std::io::stdout().lock()),
-        format => show(format, outputs.full, campaign, || slowest_recovery(jobs, campaign)),
-    };
-    if let Some(store) = store {
-        let folder = store.folder();
-        let (made, is_partial) = (MadeRuns::of(folder), campaign.partial);
-        let seeds = (0..jobs.len()).map(|job| runs.seeds(job)).collect();
+    let asked = signals::listen();
+    // The user sees the results even if the folder has no room for the reports, so that error is returned later.
+    let written = store.map(|store| {
+        let (made, seeds) =
+            (MadeRuns::of(store.folder()), (0..jobs.len()).map(|job| runs.seeds(job)).collect());
         let keeper = Keeper { store, made: &made, seeds, keep: outputs.keep, parts: outputs.parts };
-        let campaign = Campaign { shelf: shelf(folder), ..campaign.clone() };
-        write_reports(&keeper, jobs, campaign, outputs.threads)?;
-        if !is_partial {
+        write_reports(
+            &keeper,
+            jobs,
+            Campaign { shelf: shelf(store.folder()), ..campaign.clone() },
+            outputs.threads,
+        )?;
+        if !campaign.partial {
             made.clear();
         }
+        Ok(files(store, campaign, outputs.resume))
+    });
+    let stopped = asked.exit().map(|exit| Campaign { exit: Some(exit.code()), ..campaign.clone() });
+    let campaign = stopped.as_ref().unwrap_or(campaign);
+    let files = written.as_ref().and_then(|written| written.as_deref().ok()).unwrap_or_default();
+    let shown = match outputs.format {
+        Format::Jsonl => print_runs(jobs, runs, &mut std::io::stdout().lock()),
+        format => show_with(format, outputs.full, campaign, slowest_recovery(jobs, campaign), files),
+    };
+    written.transpose().and_then(|_| shown.map_err(Failure::from))
+}
+
+/// The lines that say what the campaign's folder holds.
+fn files(store: &Store, campaign: &Campaign, resume: &str) -> String {
+    let is_stopped = signals::heard().is_some();
+    let lacks = if is_stopped { "   # without the pictures that need a replay" } else { "" };
+    let mut lines = format!("report   {}{lacks}\n", store.folder().join("report.html").display());
+    if let Some(earlier) = store.earlier() {
+        lines +=
+            &format!("kept     {} has the earlier campaign until this one is complete\n", earlier.display());
     }
-    shown?;
-    if let (Some(store), Format::Human) = (store, outputs.format) {
-        println!("report   {}", store.folder().join("report.html").display());
-        if let Some(earlier) = store.earlier() {
-            println!("kept     {} has the earlier campaign until this one is complete", earlier.display());
-        }
-        if campaign.partial {
-            println!("resume   {}", outputs.resume);
-        }
+    if (campaign.partial || is_stopped) && !resume.is_empty() {
+        lines += &format!("resume   {resume}\n");
     }
-    Ok(())
+    lines
 }
 
 /// Returns the command that replays the slowest recovery, and a description of that run.
@@ -106,9 +120,9 @@ fn write_reports(
     threads: usize,
 ) -> Result<(), Failure> {
     campaign.heading = heading(crate::campaign::ENGINE, &campaign);
-    if campaign.partial {
-        // Write the reports first. Recording takes as long as several runs, and a user who interrupted the campaign may
-        // not wait for it.
+    if campaign.partial || jobs.iter().any(|job| job.backend == Backend::Binary) {
+        // Write the reports first. A user who interrupted the campaign may not wait for its capsules, and a CI service
+        // may kill the job during the replays of real programs, which can take minutes.
         write_campaign(keeper.store, &campaign.clone().reproducible())?;
     }
     let no_room = keeper.keep_runs(jobs, &mut campaign.scenarios, threads)?;

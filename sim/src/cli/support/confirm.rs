@@ -2,7 +2,7 @@
 
 use super::progress::ProgressBar;
 use super::real::BackendArgs;
-use crate::backends::Backend;
+use crate::backends::{Backend, activity};
 use crate::campaign::{Interrupt, Job, judge, line_of, spread};
 use crate::cli::{Exit, Failure};
 use crate::scenario::{Loaded, Scenario};
@@ -19,7 +19,7 @@ const MODEL_RUNS: u64 = 50;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Confirm {
     /// Repeat the result on this real program, such as redis-server, and say whether it holds. Exit 6 if it does not.
-    #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["run", "backend"])]
+    #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["real", "run", "backend"])]
     confirm: Option<String>,
 }
 
@@ -68,11 +68,13 @@ impl Confirmer<'_> {
     }
 
     fn lines(&self, job: &Job) -> Vec<RunLine> {
-        let bar = Mutex::new(ProgressBar::new(job.seeds.len() as f64));
+        let status = || format!("confirming {}", job.loaded.scenario.name);
+        let bar = Mutex::new(ProgressBar::saying(job.seeds.len() as f64, status()));
         let run = |seed: &u64| {
-            let line = (!self.interrupt.load(Ordering::Relaxed)).then(|| line_of(job, *seed))?;
+            let line = (!self.interrupt.load(Ordering::Relaxed))
+                .then(|| activity::unless_stopped(|| line_of(job, *seed)))??;
             let mut bar = bar.lock().expect("no thread panics while holding the lock");
-            bar.advance(1.0, || format!("confirming {}", job.loaded.scenario.name));
+            bar.advance(1.0, status);
             Some(line)
         };
         spread(&job.seeds, self.threads, run).into_iter().flatten().collect()
@@ -99,8 +101,9 @@ impl Confirmer<'_> {
             let broken: Vec<String> = broken.map(|(_, real)| format!("it misses {}", real.text)).collect();
             let doubts: Vec<String> =
                 found.unproven.into_iter().filter(|why| !expected.unproven.contains(why)).collect();
-            is_open |= !doubts.is_empty() || real.len() < real_job.seeds.len();
-            differs |= doubts.is_empty() && (!agrees || !broken.is_empty());
+            let is_proven = doubts.is_empty() && real.len() == real_job.seeds.len();
+            is_open |= !is_proven;
+            differs |= is_proven && (!agrees || !broken.is_empty());
             let words = [figures].into_iter().chain(broken).chain(doubts).filter(|words| !words.is_empty());
             details.push(format!(
                 "{} with {values}: {}",

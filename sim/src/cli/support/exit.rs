@@ -31,7 +31,11 @@ pub(crate) const CODES: [(u8, &str, &str); 18] = [
     (65, "invalid input", "A scenario, history, capsule or configuration file is invalid."),
     (66, "missing input", "A file does not exist."),
     (70, "internal error", "Firedrill has a bug."),
-    (74, "I/O error", "A file cannot be written, or a real process cannot start."),
+    (
+        74,
+        "I/O error",
+        "A file cannot be written, a real process cannot start, or this machine cannot simulate real programs.",
+    ),
     (129, "terminal closed", "The program got SIGHUP."),
     (130, "Ctrl-C", "The program got SIGINT. The results so far are kept."),
     (141, "broken pipe", "The reader of the output has gone."),
@@ -115,7 +119,7 @@ pub enum Failure {
     #[error("nothing matches {0}\n  help: `firedrill list` shows the scenarios")]
     Nothing(String),
     #[error(
-        "no scenario can run with this backend, for the reasons above\n  help: without --run and --backend, the model runs them"
+        "no scenario can run with this backend, for the reasons above\n  help: without --real, --run and --backend, the model runs them"
     )]
     AllSkipped,
     #[error(

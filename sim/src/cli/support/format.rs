@@ -49,15 +49,32 @@ pub(crate) fn show(
     campaign: &Campaign,
     next: impl FnOnce() -> Option<(String, String)>,
 ) -> std::io::Result<()> {
-    let out = &mut std::io::stdout().lock();
+    show_with(format, full, campaign, next(), "")
+}
+
+/// The same, where the human format also has the lines `more`. Its last line is the verdict, which readers of a log look
+/// for at the end.
+pub(crate) fn show_with(
+    format: Format,
+    full: bool,
+    campaign: &Campaign,
+    next: Option<(String, String)>,
+    more: &str,
+) -> std::io::Result<()> {
+    let (out, mut screen) = (&mut std::io::stdout().lock(), Vec::new());
     match format {
-        Format::Human if full => format.write(campaign, out)?,
+        Format::Human if full => format.write(campaign, &mut screen)?,
         Format::Human => {
-            Screen { style: terminal::style(), width: terminal::width(), next: next() }
-                .write(campaign, out)?;
+            Screen { style: terminal::style(), width: terminal::width(), next }
+                .write(campaign, &mut screen)?;
         }
         _ => return format.write(campaign, out),
     }
+    let screen = String::from_utf8_lossy(&screen);
+    let mut lines: Vec<&str> = screen.split_inclusive('\n').collect();
+    let exit = format!("   exit {}", campaign.exit());
+    let verdict = lines.iter().rposition(|line| line.contains(&exit)).map_or("", |at| lines.remove(at));
     let advice = campaign.cover.advice.as_ref().map(|advice| advice.text(terminal::width()));
-    out.write_all(firedrill_reports::text::harmless(&advice.unwrap_or_default(), Style::Plain).as_bytes())
+    let more = firedrill_reports::text::harmless(&(advice.unwrap_or_default() + more), Style::Plain);
+    write!(out, "{}{more}{verdict}", lines.concat())
 }

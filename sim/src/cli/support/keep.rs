@@ -1,7 +1,9 @@
 //! Writes the recorded runs of a campaign, and the capsules of its failed runs, to the campaign's folder.
 
 use super::outputs::file_name;
-use super::progress::ProgressBar;
+use super::progress::{self, ProgressBar};
+use super::signals;
+use crate::backends::{Backend, activity};
 use crate::campaign::{
     Capsule, Job, Keep, MadeRuns, PACKED, SAMPLE, Store, StoreError, line_from, pack_run, record_of,
     replay_command, runs_to_keep, unpack_run, whole_run,
@@ -46,7 +48,7 @@ pub(crate) struct Keeper<'a> {
 
 impl Keeper<'_> {
     /// Keep the runs of all scenarios, each of which is made again where that is possible: as long as a run of each takes.
-    /// Gives why records are missing, if there was no room for all.
+    /// Gives why records are missing, if there was no room for all. After an interrupt, no run is replayed for its record.
     pub(crate) fn keep_runs(
         &self,
         jobs: &[Job],
@@ -54,19 +56,24 @@ impl Keeper<'_> {
         threads: usize,
     ) -> Result<Option<StoreError>, Failure> {
         let total = results.len();
+        let is_real = |(job, seeds): (&Job, &Vec<u64>)| job.backend == Backend::Binary && !seeds.is_empty();
+        if jobs.iter().zip(&self.seeds).any(is_real) && signals::heard().is_none() {
+            progress::say("all runs are done; replaying the worst ones for the pictures of the report");
+        }
         let no_room = Mutex::new(None);
         let planned = jobs.iter().zip(&self.seeds);
         let work = Mutex::new((planned.zip(results).enumerate(), ProgressBar::new(total as f64)));
         let next = || {
             let (rest, bar) = &mut *work.lock().expect("no thread panics while holding the lock");
             let (done, ((job, seeds), result)) = rest.next()?;
-            bar.advance(1.0, || format!("records of {done} of {total} scenarios"));
+            let status = || format!("replays for pictures, scenario {} of {total}", done + 1);
+            bar.advance(if done == 0 { 0.0 } else { 1.0 }, status);
             Some((job, seeds, result))
         };
         let keep_some = || -> Result<(), Failure> {
             while let Some((job, seeds, result)) = next() {
-                self.write_capsules(job, result)?;
-                self.write_records(job, seeds, result, &no_room)?;
+                activity::unless_stopped(|| self.write_capsules(job, result)).transpose()?;
+                activity::unless_stopped(|| self.write_records(job, seeds, result, &no_room)).transpose()?;
             }
             Ok(())
         };
@@ -94,6 +101,8 @@ impl Keeper<'_> {
             let name = format!("{folder}/{}-{seed}{PACKED}", file_name(&result.summary.name));
             let bytes = if let Some(bytes) = self.sampled(&name, &why) {
                 bytes
+            } else if job.backend.repeats() && signals::heard().is_some() {
+                continue;
             } else {
                 let told = Detail { notes: true, ..Detail::default() };
                 let mut stored = record_of(job, seed, why, whole_run(job, seed.0, &told, self.made)?);

@@ -23,5 +23,6 @@ pub(super) mod real;
 pub(super) mod seeds;
 pub(super) mod select;
 pub(super) mod signals;
+pub(super) mod stopped;
 pub(super) mod store;
 pub(super) mod terminal;

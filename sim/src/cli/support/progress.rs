@@ -1,36 +1,191 @@
-//! Shows the progress of long-running work on stderr.
+//! Shows the progress of long-running work on stderr: how much of it is done, and what each run of real programs is
+//! doing. A terminal gets a bar that is redrawn, and a log gets plain lines.
 
+use crate::backends::activity::{self, Activity, Phase};
+use crate::scenario::Span;
 use firedrill_reports::text::{Style, harmless, printable};
 use indicatif::{HumanDuration, ProgressStyle};
-use std::time::Duration;
+use std::io::IsTerminal;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
-/// The status text changes at most this often, because formatting it costs more than a short run.
+/// The status changes at most this often, because formatting it costs more than a short run.
 const TEXT_EVERY: Duration = Duration::from_millis(200);
-/// If stderr is not a terminal, a line is printed at this interval, because some CI services kill a silent job.
-const LINE_EVERY: Duration = Duration::from_secs(300);
 /// The bar counts in whole steps, and work does not.
 const STEPS: u64 = 1_000_000;
+/// A line names at most this many processes, and a log gets a line for at most this many runs at a time.
+const NAMED_MAX: usize = 4;
 
-/// Shows a bar with the remaining time on a terminal, and removes it when dropped. Without a terminal it prints a plain
-/// line every five minutes.
+/// The status of a [`ProgressBar`].
+struct Status {
+    id: u64,
+    began: Instant,
+    part: Option<f64>,
+    text: String,
+}
+
+impl Status {
+    fn line(&self) -> String {
+        format!("{}  {}", estimate(self.part, self.began.elapsed()), printable(&self.text))
+    }
+}
+
+struct Display {
+    /// The newest one that has a text is shown.
+    statuses: Vec<Status>,
+    last_id: u64,
+    /// What is on the terminal. Dropping it clears the terminal.
+    drawn: Option<indicatif::ProgressBar>,
+}
+
+static DISPLAY: Mutex<Display> = Mutex::new(Display { statuses: Vec::new(), last_id: 0, drawn: None });
+/// Whether real programs have run. Their runs are so slow that each one gets a new status.
+static HAS_REAL_RUNS: AtomicBool = AtomicBool::new(false);
+
+fn display() -> MutexGuard<'static, Display> {
+    DISPLAY.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Display {
+    fn status(&self) -> Option<&Status> {
+        self.statuses.iter().rfind(|status| !status.text.is_empty())
+    }
+
+    fn draw(&mut self, runs: &[Activity]) {
+        let status = self.status().filter(|status| status.began.elapsed() >= TEXT_EVERY);
+        let (part, line) = (status.and_then(|status| status.part), status.map(Status::line));
+        let template = match (part, &line, runs) {
+            (_, None, []) => return self.drawn = None,
+            (_, None, _) => "{wide_msg}",
+            (None, _, []) => "{prefix}",
+            (None, _, _) => "{prefix}\n{wide_msg}",
+            (Some(_), _, []) => "[{bar:24}] {prefix}",
+            (Some(_), _, _) => "[{bar:24}] {prefix}\n{wide_msg}",
+        };
+        let style = ProgressStyle::with_template(template).expect("the templates are valid");
+        let bar = self.drawn.get_or_insert_with(|| {
+            indicatif::ProgressBar::new(STEPS).with_finish(indicatif::ProgressFinish::AndClear)
+        });
+        bar.set_style(style.progress_chars("=> "));
+        bar.set_prefix(line.unwrap_or_default());
+        bar.set_message(runs.first().map(described).unwrap_or_default());
+        bar.set_position((part.unwrap_or(0.0) * STEPS as f64) as u64);
+    }
+
+    /// Prints the lines for a log, and returns whether there were any.
+    fn log(&self, runs: &[Activity]) -> bool {
+        let more = (runs.len() > NAMED_MAX).then(|| format!("and {} more runs", runs.len() - NAMED_MAX));
+        let runs = runs.iter().take(NAMED_MAX).map(described);
+        let lines: Vec<String> =
+            self.status().map(Status::line).into_iter().chain(runs).chain(more).collect();
+        lines.iter().for_each(|line| eprintln!("progress: {}", line.trim_start()));
+        !lines.is_empty()
+    }
+}
+
+/// Shows the progress from now on. `every` is the time between the lines of a log, if the user has chosen one. A bar
+/// would overwrite the lines of `--verbose`, so `is_verbose` makes a terminal a log.
+#[expect(clippy::disallowed_methods, reason = "the user waits in real time")]
+pub(crate) fn begin(every: Option<Span>, is_verbose: bool) {
+    activity::listen(activity_ended);
+    let (is_terminal, began) = (std::io::stderr().is_terminal() && !is_verbose, Instant::now());
+    let show = move || {
+        let mut logged = Duration::ZERO;
+        loop {
+            std::thread::sleep(TEXT_EVERY);
+            // The lock comes first, so that nothing is drawn about a run whose end has been handled.
+            let (mut display, runs, now) = (display(), activity::all(), began.elapsed());
+            let are_real = !runs.is_empty() || HAS_REAL_RUNS.load(Ordering::Relaxed);
+            let pause = every.map_or_else(|| usual_pause(logged, are_real), |every| every.0);
+            if is_terminal {
+                display.draw(&runs);
+            } else if now - logged >= pause && display.log(&runs) {
+                logged = now;
+            }
+        }
+    };
+    // The work is done even if its progress cannot be shown.
+    let _ = std::thread::Builder::new().name("progress".to_owned()).spawn(show);
+}
+
+/// The time from a line of the log to the next. The first lines about real programs come soon, because a program that
+/// does not start should be noticed early.
+fn usual_pause(logged: Duration, are_real: bool) -> Duration {
+    Duration::from_secs(match logged.as_secs() {
+        _ if !are_real => 60,
+        0 => 5,
+        1..60 => 10,
+        _ => 30,
+    })
+}
+
+/// The command may print its results next, so the terminal is cleared until there is progress to show again.
+fn activity_ended(stopped: Option<&Activity>) {
+    HAS_REAL_RUNS.store(true, Ordering::Relaxed);
+    match stopped {
+        Some(run) => say(&format!("stopped: {}", described(run))),
+        None => display().drawn = None,
+    }
+}
+
+/// Prints a line to stderr without disturbing the bar.
+pub(crate) fn say(line: &str) {
+    let mut display = display();
+    display.drawn = None;
+    eprintln!("{line}");
+}
+
+/// Says how far a run is, as `etcd/leader-killed seed 1: workload, 12.3 s of 60 s simulated`.
+fn described(run: &Activity) -> String {
+    let time = format!("{:.1} s", run.time.as_secs_f64());
+    let what = match &run.phase {
+        Phase::Preparing => "preparing the machines".to_owned(),
+        Phase::Command(command) => format!("running `{command}`, {time} simulated"),
+        Phase::SetUp { node, command } => format!("set-up of {node} with `{command}`, {time} simulated"),
+        Phase::Starting(nodes) => {
+            let mut names = nodes[..nodes.len().min(NAMED_MAX)].join(", ");
+            names.extend((nodes.len() > NAMED_MAX).then(|| format!(" and {} more", nodes.len() - NAMED_MAX)));
+            format!("start-up, {time} simulated; not ready yet: {names}")
+        }
+        Phase::Running if run.time <= run.duration => {
+            format!("workload, {time} of {} s simulated", run.duration.as_secs_f64())
+        }
+        Phase::Running => format!("settling and final reads, {time} simulated"),
+        Phase::Checking => "checking the history".to_owned(),
+    };
+    let name = if run.name.is_empty() { String::new() } else { format!("{}: ", run.name) };
+    let computes = if run.is_computing { "; a program is computing without a system call" } else { "" };
+    printable(&format!("{name}{what}{computes}"))
+}
+
+/// Counts the work of one step of a command, and shows it with the remaining time until it is dropped.
 pub(crate) struct ProgressBar {
+    id: u64,
+    began: Instant,
     total: f64,
     done: f64,
-    bar: indicatif::ProgressBar,
-    /// The time since the start at which the status was last shown.
-    shown: Duration,
+    /// The time since the start at which the status last changed.
+    shown: Option<Duration>,
 }
 
 impl ProgressBar {
     /// Creates a bar for `total` units of work, such as runs or their expected seconds. A total of 0 means that the end
     /// is unknown.
+    #[expect(clippy::disallowed_methods, reason = "the user waits in real time")]
     pub(crate) fn new(total: f64) -> Self {
-        // Short work shows nothing, so the bar gets its look with the first status.
-        let blank = ProgressStyle::with_template("").expect("the template is valid");
-        let bar = indicatif::ProgressBar::new(STEPS)
-            .with_style(blank)
-            .with_finish(indicatif::ProgressFinish::AndClear);
-        ProgressBar { total, done: 0.0, bar, shown: Duration::ZERO }
+        let (mut display, began) = (display(), Instant::now());
+        display.last_id += 1;
+        let id = display.last_id;
+        display.statuses.push(Status { id, began, part: None, text: String::new() });
+        ProgressBar { id, began, total, done: 0.0, shown: None }
+    }
+
+    /// The same with a status for the time before the first unit is done.
+    pub(crate) fn saying(total: f64, text: String) -> Self {
+        let mut bar = ProgressBar::new(total);
+        bar.advance(0.0, || text);
+        bar
     }
 
     /// Returns the current estimate of the total work, or 0 if the end is unknown.
@@ -46,27 +201,34 @@ impl ProgressBar {
     /// Records that `by` more units are done. `text` supplies a status such as `12 of 40 runs, 1 failed`.
     pub(crate) fn advance(&mut self, by: f64, text: impl FnOnce() -> String) {
         self.done += by;
-        let taken = self.bar.elapsed();
-        if taken - self.shown < if self.bar.is_hidden() { LINE_EVERY } else { TEXT_EVERY } {
+        let taken = self.began.elapsed();
+        if self.shown.is_some_and(|shown| taken - shown < TEXT_EVERY)
+            && !HAS_REAL_RUNS.load(Ordering::Relaxed)
+        {
             return;
         }
-        self.shown = taken;
+        self.shown = Some(taken);
         let part = (self.total > 0.0).then(|| (self.done / self.total).clamp(0.0, 1.0));
-        let status = format!("{}  {}", estimate(part, taken), printable(&text()));
-        if self.bar.is_hidden() {
-            return eprintln!("{status}");
+        let text = text();
+        if let Some(status) = display().statuses.iter_mut().find(|status| status.id == self.id) {
+            (status.part, status.text) = (part, text);
         }
-        let template = if part.is_some() { "[{bar:24}] {wide_msg}" } else { "{wide_msg}" };
-        let style = ProgressStyle::with_template(template).expect("the templates are valid");
-        self.bar.set_style(style.progress_chars("=> "));
-        self.bar.set_position((part.unwrap_or(0.0) * STEPS as f64) as u64);
-        self.bar.set_message(status);
     }
 
     /// Prints a line that stays above the bar, such as a failure. This happens only on a terminal, because the final
     /// report contains the line too.
     pub(crate) fn keep(&self, line: &str) {
-        self.bar.println(harmless(line, Style::Plain));
+        if std::io::stderr().is_terminal() {
+            say(&harmless(line, Style::Plain));
+        }
+    }
+}
+
+impl Drop for ProgressBar {
+    fn drop(&mut self) {
+        let mut display = display();
+        display.statuses.retain(|status| status.id != self.id);
+        display.drawn = None;
     }
 }
 
@@ -95,5 +257,17 @@ mod tests {
         assert!((bar.total() - 200.0).abs() < 1e-9);
         bar.expect(40.0);
         assert!((bar.total() - 50.0).abs() < 1e-9);
+    }
+
+    #[test]
+    fn a_run_is_described_by_its_phase_and_its_simulated_time() {
+        let at = |phase, seconds| {
+            let (time, duration) = (Duration::from_secs(seconds), Duration::from_secs(60));
+            described(&Activity { name: "a seed 1".to_owned(), phase, time, duration, is_computing: false })
+        };
+        assert_eq!(at(Phase::Running, 12), "a seed 1: workload, 12.0 s of 60 s simulated");
+        assert_eq!(at(Phase::Running, 61), "a seed 1: settling and final reads, 61.0 s simulated");
+        let nodes = (1..=6).map(|number| format!("db-{number}")).collect();
+        assert!(at(Phase::Starting(nodes), 3).ends_with("not ready yet: db-1, db-2, db-3, db-4 and 2 more"));
     }
 }

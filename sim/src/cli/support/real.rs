@@ -1,7 +1,7 @@
-//! Handles `--backend` and `--run PROGRAM`, which choose where scenarios run. A real program starts only if these flags
-//! ask for it.
+//! Handles `--real`, `--run PROGRAM` and `--backend`, which choose where scenarios run. A real program starts only if
+//! these flags ask for it.
 
-use crate::backends::Backend;
+use crate::backends::{Backend, installation};
 use crate::campaign::{Capsule, backend_flags};
 use crate::cli::Failure;
 use crate::scenario::{Loaded, Scenario};
@@ -10,23 +10,27 @@ use firedrill_checkers::record::programs::Programs;
 use firedrill_reports::text::printable;
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct BackendArgs {
-    /// Where to run. Default: the model on the kernel, or binary with --run.
+    /// Run the real programs that are installed here, in virtual time, in the place of the model.
+    #[arg(long, conflicts_with = "backend")]
+    real: bool,
+    /// Where to run. Default: the model on the kernel, or binary with --real or --run.
     #[arg(long, value_enum)]
     backend: Option<Backend>,
-    /// Run this real program, such as redis-server, in the place of the model: in virtual time, or in real time with --backend tcp.
+    /// As --real, with this installation of the server, such as /opt/redis/bin/redis-server. With --backend tcp, it runs in real time.
     #[arg(long, value_name = "PROGRAM")]
     run: Option<String>,
-    /// With --run: also run redis-py or ioredis in the place of the modelled clients, or haproxy in the place of its model.
-    #[arg(long, value_name = "NAME", requires = "run")]
+    /// With --real: also run redis-py or ioredis in the place of the modelled clients, or haproxy in the place of its model.
+    #[arg(long, value_name = "NAME")]
     with: Vec<String>,
 }
 
 impl BackendArgs {
     pub(crate) fn new(backend: Option<Backend>, run: Option<String>) -> BackendArgs {
-        BackendArgs { backend, run, with: Vec::new() }
+        BackendArgs { backend, run, ..BackendArgs::default() }
     }
 
     pub(crate) fn backend(&self) -> Backend {
@@ -35,7 +39,7 @@ impl BackendArgs {
 
     /// The backend, if the command line says anything about it.
     pub(crate) fn chosen(&self) -> Option<Backend> {
-        self.backend.or(self.run.as_ref().map(|_| Backend::Binary))
+        self.backend.or((self.real || self.run.is_some()).then_some(Backend::Binary))
     }
 
     /// Where one side of a comparison runs, which its values `backend=` and `run=` may say, and its other values.
@@ -60,9 +64,20 @@ impl BackendArgs {
         Ok((if own.chosen().is_some() { own } else { BackendArgs { with, ..self.clone() } }, others))
     }
 
+    /// The same flags for another build, which may be older than `--real`.
+    pub(crate) fn arguments_for_any_build(&self) -> Vec<String> {
+        BackendArgs {
+            real: false,
+            backend: self.backend.or(self.real.then_some(Backend::Binary)),
+            ..self.clone()
+        }
+        .arguments()
+    }
+
     /// The same flags for another invocation of this program.
     pub(crate) fn arguments(&self) -> Vec<String> {
         let backend = self.backend.map(|backend| format!("--backend={}", backend.name()));
+        let backend = backend.or(self.real.then(|| "--real".to_owned()));
         let with = self.with.iter().map(|name| format!("--with={name}"));
         backend
             .into_iter()
@@ -74,6 +89,11 @@ impl BackendArgs {
     /// Writes the program into a scenario, so that results and capsules name it.
     pub(crate) fn put_into(&self, loaded: &mut Loaded) -> Result<(), Failure> {
         let before = loaded.scenario.system.clone();
+        if self.backend() == Backend::Binary {
+            installation::check_host().map_err(|why| Failure::Node(std::io::Error::other(why)))?;
+        } else if !self.with.is_empty() && self.chosen().is_none() {
+            return Err(Failure::Usage("--with needs real programs: add --real".to_owned()));
+        }
         match (self.backend(), &self.run) {
             (Backend::Binary, None) => loaded.scenario.system = before.with_usual_program(),
             (_, None) => {}
@@ -84,6 +104,13 @@ impl BackendArgs {
                         "{name}: --run cannot start servers of the system `{system}`: leave it out here"
                     );
                     return Err(Failure::Usage(what));
+                }
+                // Hints would say `--real` for the usual name, and that runs the program which the file names.
+                if !installation::is_usual(&before)
+                    && installation::is_usual(&loaded.scenario.system)
+                    && let Some(path) = installation::path_of(program)
+                {
+                    loaded.scenario.system.run(&path);
                 }
             }
             (other, Some(_)) => {
@@ -114,7 +141,14 @@ impl BackendArgs {
             // One line: places in it are those of no file.
             loaded.text = loaded.scenario.to_value().to_string();
         }
+        self.other_release(&loaded.scenario).into_iter().for_each(warn_once);
         Ok(())
+    }
+
+    /// Says so if the server that was found for a scenario is another release than the one that it describes.
+    pub(crate) fn other_release(&self, scenario: &Scenario) -> Option<String> {
+        let is_found = self.backend() == Backend::Binary && self.run.is_none();
+        is_found.then(|| installation::other_release(scenario)).flatten()
     }
 
     /// Refuses to repeat stored runs of real programs unless the command line asks for real programs too.
@@ -158,6 +192,16 @@ impl BackendArgs {
     pub(crate) fn prepare(&self, loaded: &mut Loaded) -> Result<(), Failure> {
         self.put_into(loaded)?;
         self.backend().supports(&loaded.scenario).map_err(Failure::Usage)
+    }
+}
+
+/// Many scenarios of a campaign have the same warning.
+fn warn_once(warning: String) {
+    static GIVEN: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
+    if !given.contains(&warning) {
+        eprintln!("warning: {}", printable(&warning));
+        given.push(warning);
     }
 }
 

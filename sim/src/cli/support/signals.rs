@@ -1,35 +1,95 @@
-//! Handles termination signals. After the first signal the program finishes the work in progress, and a second signal
-//! ends it at once.
+//! Handles termination signals. The first signal stops all real programs. A command that has results to keep then
+//! finishes the runs of models that are under way and writes what it has, and any other command ends. A second signal
+//! ends the program at once.
 
+use super::progress;
+use crate::backends::activity;
 use crate::campaign::Interrupt;
 use crate::cli::Exit;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use rustix::process::{Pid, kill_process};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Output, Stdio};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+/// `timeout` sends its signal twice, to the program and to its process group. Such a repetition is no second request.
+const REPETITION_WITHIN: Duration = Duration::from_millis(500);
+/// How long a command without results waits for its programs to end and for their files to be removed.
+const CLEAN_UP_WITHIN: Duration = Duration::from_millis(1_500);
+
 /// What has been asked for so far.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub(crate) struct StopRequest {
     /// Set by the first signal.
-    pub(crate) to_end: Arc<Interrupt>,
-    number: Arc<AtomicU8>,
+    pub(crate) to_end: Interrupt,
+    number: AtomicU8,
 }
+
+static ASKED: StopRequest = StopRequest { to_end: Interrupt::new(false), number: AtomicU8::new(0) };
+/// Whether the command looks at [`ASKED`] and ends by itself.
+static ENDS_BY_ITSELF: AtomicBool = AtomicBool::new(false);
+/// The other instances of Firedrill that this one waits for.
+static CHILDREN: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
 impl StopRequest {
     /// How the program ends if it was asked to: 130 after Ctrl-C, 143 after SIGTERM, 129 after SIGHUP.
     pub(crate) fn exit(&self) -> Option<Exit> {
         self.to_end.load(Ordering::Acquire).then(|| exit_after(self.number.load(Ordering::Relaxed)))
     }
+}
 
-    fn hear(&self, number: u8) {
-        if self.to_end.load(Ordering::Relaxed) {
-            std::process::exit(i32::from(exit_after(number).code()));
+/// How the program ends, if a signal has arrived.
+pub(crate) fn heard() -> Option<Exit> {
+    ASKED.exit()
+}
+
+#[expect(clippy::disallowed_methods, reason = "signals arrive in real time")]
+fn hear(number: u8) {
+    static FIRST: OnceLock<Instant> = OnceLock::new();
+    let quit = || std::process::exit(i32::from(exit_after(number).code()));
+    let first = *FIRST.get_or_init(Instant::now);
+    if heard().is_some() {
+        if first.elapsed() > REPETITION_WITHIN {
+            children().iter().for_each(|child| _ = kill_process(*child, rustix::process::Signal::KILL));
+            quit();
         }
-        // The number first: who sees the flag wants to know it.
-        self.number.store(number, Ordering::Relaxed);
-        self.to_end.store(true, Ordering::Release);
-        eprintln!("interrupted: finishing the runs under way; press Ctrl-C again to quit now");
+        return;
     }
+    // The number first: who sees the flag wants to know it.
+    ASKED.number.store(number, Ordering::Relaxed);
+    ASKED.to_end.store(true, Ordering::Release);
+    let ends_by_itself = ENDS_BY_ITSELF.load(Ordering::Relaxed);
+    // A full pipe may block the message, and must not keep the programs running.
+    activity::stop_all();
+    children().iter().for_each(|child| _ = kill_process(*child, rustix::process::Signal::TERM));
+    if ends_by_itself {
+        return progress::say("interrupted: keeping the finished runs; press Ctrl-C again to quit now");
+    }
+    while (!activity::all().is_empty() || !children().is_empty()) && first.elapsed() < CLEAN_UP_WITHIN {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    quit();
+}
+
+fn children() -> MutexGuard<'static, Vec<Pid>> {
+    CHILDREN.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Runs another instance of Firedrill, and passes an interrupt on to it.
+pub(crate) fn output_of(command: &mut Command) -> std::io::Result<Output> {
+    // In our process group it would get the terminal's Ctrl-C as well, and take that for a second signal.
+    command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let child = command.spawn()?;
+    let id = Pid::from_child(&child);
+    children().push(id);
+    if heard().is_some() {
+        let _ = kill_process(id, rustix::process::Signal::TERM);
+    }
+    let output = child.wait_with_output();
+    children().retain(|other| *other != id);
+    output
 }
 
 fn exit_after(number: u8) -> Exit {
@@ -40,16 +100,24 @@ fn exit_after(number: u8) -> Exit {
     }
 }
 
-/// Listen until the program ends.
-pub(crate) fn listen() -> StopRequest {
-    let asked = StopRequest::default();
-    if let Err(error) = listen_for(&asked) {
-        eprintln!("warning: Ctrl-C will end the program at once: {error}");
-    }
-    asked
+/// From now on, a signal stops real programs and removes their files before it ends the program.
+pub(crate) fn take() {
+    static TAKEN: Once = Once::new();
+    TAKEN.call_once(|| {
+        if let Err(error) = install() {
+            eprintln!("warning: Ctrl-C will end the program at once: {error}");
+        }
+    });
 }
 
-fn listen_for(asked: &StopRequest) -> std::io::Result<()> {
+/// From now on, the caller ends the program after a signal, so that it can keep its results.
+pub(crate) fn listen() -> &'static StopRequest {
+    ENDS_BY_ITSELF.store(true, Ordering::Relaxed);
+    take();
+    &ASKED
+}
+
+fn install() -> std::io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
     let heard = {
@@ -60,16 +128,16 @@ fn listen_for(asked: &StopRequest) -> std::io::Result<()> {
         wanted.map(|kind| Ok((kind, signal(kind)?))).collect::<std::io::Result<Vec<_>>>()?
     };
     for (kind, signal) in heard {
-        runtime.handle().spawn(each(kind, signal, asked.clone()));
+        runtime.handle().spawn(each(kind, signal));
     }
     let forever = move || runtime.block_on(std::future::pending::<()>());
     std::thread::Builder::new().name("signals".to_owned()).spawn(forever)?;
     Ok(())
 }
 
-async fn each(kind: SignalKind, mut signal: Signal, asked: StopRequest) {
+async fn each(kind: SignalKind, mut signal: Signal) {
     while signal.recv().await.is_some() {
-        asked.hear(kind.as_raw_value() as u8);
+        hear(kind.as_raw_value() as u8);
     }
 }
 

@@ -39,7 +39,10 @@ pub(crate) struct Args {
     /// Leave turmoil out.
     #[arg(long, conflicts_with = "turmoil")]
     kernel_only: bool,
-    /// Run the sets on this real program in virtual time, in the place of turmoil and with its seeds.
+    /// Run the sets on the installed servers in virtual time, in the place of turmoil and with its seeds.
+    #[arg(long, conflicts_with_all = ["kernel_only", "table"])]
+    real: bool,
+    /// As --real, with this installation of the server.
     #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["kernel_only", "table"])]
     run: Option<String>,
     /// Number of threads. Default: one per core.
@@ -65,7 +68,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let seeds = args.seeds.chosen()?.map_or_else(|| Seeds::new(SEEDS), Ok)?;
     let mut backends = vec![(Backend::Kernel, &seeds)];
     if !args.kernel_only {
-        backends.push((if args.run.is_some() { Backend::Binary } else { Backend::Turmoil }, &args.turmoil));
+        backends.push((
+            if args.real || args.run.is_some() { Backend::Binary } else { Backend::Turmoil },
+            &args.turmoil,
+        ));
     }
     let scenarios = tagged(cli)?;
     let names: Vec<&'static str> = backends.iter().map(|(backend, _)| backend.name()).collect();
@@ -97,6 +103,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         };
         select::warn_if_shortened(std::slice::from_ref(&loaded));
         args.run.iter().for_each(|program| _ = loaded.scenario.system.run(program));
+        if args.real && args.run.is_none() {
+            let other = crate::backends::installation::other_release(&loaded.scenario);
+            other.iter().for_each(|warning| eprintln!("warning: {}: {warning}", set.id));
+        }
         let models = backends.iter().map(|(backend, seeds)| model(*backend, seeds, args, &loaded, set));
         let (models, runs): (Vec<Option<Values>>, Vec<usize>) = models.collect::<Result<_, _>>()?;
         let made = runs.iter().zip(&names).map(|(runs, backend)| format!("{runs} on {backend}"));

@@ -68,7 +68,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     let asked = signals::listen();
     let threads = args.jobs.unwrap_or_else(cores);
-    let mut bar = ProgressBar::new((a.runs() + b.runs()) as f64);
+    let mut bar = ProgressBar::saying((a.runs() + b.runs()) as f64, "the runs of both sides".to_owned());
     let mut tell = |text: &str| bar.advance(1.0, || text.to_owned());
     let (mut a_lines, mut b_lines) = lines_of_both(&a, &b, threads, &asked.to_end, &mut tell)?;
     drop(bar);
@@ -81,7 +81,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if comparison.scenarios.iter().all(|scenario| scenario.pairs == 0)
         && let Some(exit) = asked.exit()
     {
-        eprintln!("no seed was run on both sides, so there is nothing to compare");
+        let why = "no seed was run on both sides, so there is nothing to compare";
+        crate::cli::support::stopped::without_result(args.format == Format::Json, why);
         return Ok(exit);
     }
     if comparison.scenarios.is_empty() {
@@ -92,7 +93,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let verdict = proof.conclude(&mut sides, &comparison, &args.gate);
     sides.settings = settings::differences(&a.settings(), &b.settings());
     if !sides.partial && is_one_backend {
-        sides.parts_at = parting(&a, &b, &a_lines, &b_lines);
+        let _bar = ProgressBar::saying(0.0, "replays to find where the two sides part".to_owned());
+        let replays = || parting(&a, &b, &a_lines, &b_lines);
+        sides.parts_at = crate::backends::activity::unless_stopped(replays).unwrap_or_default();
     }
     match args.format {
         Format::Human => print!("{}", sides.text(terminal::width(), terminal::style())),

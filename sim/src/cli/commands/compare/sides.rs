@@ -5,6 +5,7 @@ use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, Progress, Task, execute_alike, read_plan, read_results, unpack_run};
 use crate::cli::support::baseline;
 use crate::cli::support::real::BackendArgs;
+use crate::cli::support::signals;
 use crate::cli::{Cli, Failure};
 use crate::run::{Detail, run};
 use crate::scenario::{Loaded, Scenario, Seeds, load_recorded};
@@ -13,7 +14,7 @@ use firedrill_reports::json::read_lines;
 use firedrill_reports::result::RunLine;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::atomic::Ordering;
 
 pub(super) struct Side {
@@ -88,7 +89,8 @@ impl Side {
         }
         // Without a folder the shell's search path would be asked.
         let path = std::fs::canonicalize(path)?;
-        let (scenarios, folder, flags) = (names.to_vec(), cli.scenarios.clone(), real.arguments());
+        let (scenarios, folder, flags) =
+            (names.to_vec(), cli.scenarios.clone(), real.arguments_for_any_build());
         let label = path.display().to_string();
         Ok(Side { label, from: From::Program { path, scenarios, seeds: seeds.clone(), folder, flags } })
     }
@@ -155,7 +157,7 @@ impl Side {
                     .args(scenarios)
                     .args(flags)
                     .args(["--format", "jsonl", "--jobs", &threads, "--seeds"]);
-                let output = command.arg(seeds.to_string()).output()?;
+                let output = signals::output_of(command.arg(seeds.to_string()))?;
                 tell(&self.label);
                 let read = read_lines(output.stdout.as_slice()).map_err(|error| {
                     Failure::BadInput(format!("{} printed no runs: {error}", path.display()))
@@ -207,7 +209,7 @@ impl Side {
                     .args(["replay", scenario, "--seed", &seed.to_string(), "--records"])
                     .arg(&records)
                     .args(flags);
-                command.stdout(Stdio::null()).stderr(Stdio::null()).status().ok()?;
+                signals::output_of(&mut command).ok()?;
                 let bytes = std::fs::read(&records).ok()?;
                 Some(unpack_run(&bytes).ok()?.records)
             }

@@ -3,11 +3,11 @@
 
 mod fix;
 
-use crate::backends::Backend;
+use crate::backends::{Backend, activity};
 use crate::campaign::{Job, cores, judge, line_of, spread};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::real::BackendArgs;
-use crate::cli::support::select;
+use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Loaded, Scenario, Seeds, load_text};
 use firedrill_checkers::expect::{self, Verdict};
@@ -21,7 +21,7 @@ use std::sync::Mutex;
 pub(crate) struct Args {
     /// Known bugs or folders of them. Default: all.
     names: Vec<String>,
-    /// With --run, a bug is looked for in the real program: exit 0 if it shows there, and 8 if it does not.
+    /// With --real, a bug is looked for in the real program: exit 0 if it shows there, and 8 if it does not.
     #[command(flatten)]
     real: BackendArgs,
     /// Seeds for the real program. Default: the first 20 of each entry.
@@ -55,14 +55,14 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     if args.seeds.is_some() {
         return Err(Failure::Usage(
-            "the models run each entry's own seeds: leave --seeds out, or add --run".to_owned(),
+            "the models run each entry's own seeds: leave --seeds out, or add --real".to_owned(),
         ));
     }
     let real_only =
         entries.extract_if(.., |entry| entry.scenario.tags.iter().any(|tag| tag == REAL_ONLY)).count();
     if real_only > 0 {
         eprintln!(
-            "{} left out, which only the real program shows: add --run PROGRAM",
+            "{} left out, which only the real program shows: add --real",
             plural(real_only as u64, "known bug")
         );
     }
@@ -118,17 +118,28 @@ fn on_real_programs(entries: Vec<Loaded>, args: &Args, threads: usize) -> Result
         jobs.push(Job { loaded, seeds, own_seeds: false, backend: Backend::Binary });
     }
     let mut exit = Exit::Holds;
-    for job in select::supported(jobs)? {
-        let (scenario, bar) = (&job.loaded.scenario, Mutex::new(ProgressBar::new(job.seeds.len() as f64)));
+    let (jobs, asked) = (select::supported(jobs)?, signals::listen());
+    for job in jobs {
+        let scenario = &job.loaded.scenario;
+        let bar = Mutex::new(ProgressBar::saying(job.seeds.len() as f64, scenario.name.clone()));
         let lines = spread(&job.seeds, threads, |seed| {
-            let line = line_of(&job, *seed);
+            let line = activity::unless_stopped(|| line_of(&job, *seed))?;
             bar.lock()
                 .expect("no thread panics while holding the lock")
                 .advance(1.0, || scenario.name.clone());
-            line
+            Some(line)
         });
         drop(bar);
+        let lines: Vec<_> = lines.into_iter().flatten().collect();
         let runs: Vec<Measurement> = lines.iter().map(|line| line.measurement.clone()).collect();
+        if let Some(exit) = asked.exit().filter(|_| runs.len() < job.seeds.len()) {
+            let shows = !runs.is_empty()
+                && all_hold(&scenario.caught_by, &runs).and(must_name_its_signs(scenario)).is_ok();
+            let so_far = if shows { ", in which the bug shows" } else { "" };
+            let all = plural(job.seeds.len() as u64, "run");
+            println!("{:<56} stopped after {} of {all}{so_far}", printable(&scenario.name), runs.len());
+            return Ok(exit);
+        }
         let is_weak = lines.iter().all(|line| line.inert || line.cut_short);
         let summary = judge(&job, lines).summary;
         let software = summary.programs.map(|programs| programs.software).unwrap_or_default();
