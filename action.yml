@@ -11,7 +11,7 @@ inputs:
     description: Folder of the repository that keeps failures as capsules
     default: drill-failures
   arguments:
-    description: More arguments of `firedrill run`, separated by spaces, such as `--run redis-server`
+    description: More arguments of `firedrill run`, separated by spaces, such as `--real`
     default: ""
   program:
     description: The path or the address of the program. By default it is built from the action's own source, and cached.
