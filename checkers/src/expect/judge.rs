@@ -87,6 +87,9 @@ pub struct Judging<'a> {
 /// breaks the expectation.
 const SOME: Sample = Sample { value: 1.0, censored: false };
 
+/// A median that misses its bound by more than this share of the bound is broken, however few the runs are.
+const NEAR_MISS: f64 = 0.1;
+
 impl<'a> Judging<'a> {
     /// Starts an evaluation with no runs.
     pub fn new(expectation: &'a Expectation) -> Self {
@@ -183,7 +186,8 @@ impl<'a> Judging<'a> {
         }
         let needed = expectation.runs_to_decide(sample, maximum_of.is_some());
         let runs_needed = needed.filter(|needed| verdict == Verdict::Broken && self.found < *needed);
-        if runs_needed.is_some() {
+        let may_be_chance = verdict == Verdict::Broken && self.is_near_miss_of_median(sample);
+        if runs_needed.is_some() || may_be_chance {
             verdict = Verdict::Inconclusive;
         }
         let mut text = self.words(sample, maximum_of);
@@ -201,6 +205,9 @@ impl<'a> Judging<'a> {
         if let Some(needed) = runs_needed {
             text.push_str(&format!("; too few to rule it out, {needed} runs decide"));
         }
+        if may_be_chance {
+            text.push_str("; so small a miss may be chance, so run more seeds");
+        }
         Judged {
             verdict,
             measured: Some(sample.value),
@@ -210,6 +217,23 @@ impl<'a> Judging<'a> {
             runs_needed,
             text,
         }
+    }
+
+    /// Returns whether a median misses its bound so narrowly that the true median may still meet it. The median of a few runs
+    /// depends on their seeds.
+    fn is_near_miss_of_median(&self, median: Sample) -> bool {
+        let Expectation { aggregation, operator, bound, .. } = *self.expectation;
+        let is_near = !median.censored && (median.value - bound).abs() <= bound * NEAR_MISS && bound > 0.0;
+        if aggregation != Aggregation::Percentile(500) || !is_near {
+            return false;
+        }
+        let (lowest, highest) = self.samples.distribution().interval(500);
+        let best = match operator {
+            Operator::AtMost | Operator::Below => lowest,
+            Operator::AtLeast | Operator::Above => highest,
+            Operator::Equal | Operator::Unequal => return false,
+        };
+        best.is_none_or(|best| self.expectation.compare(best) != Verdict::Broken)
     }
 
     fn judged_by_share(&self, share: Share, worst_run: usize) -> Judged {

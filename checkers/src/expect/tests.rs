@@ -171,6 +171,22 @@ fn a_percentile_of_few_runs_is_their_maximum_and_says_so() {
 }
 
 #[test]
+fn a_median_that_narrowly_misses_is_inconclusive_until_the_runs_rule_out_chance() {
+    let verdict = |text: &str, times: &[f64]| {
+        read(text).judge(&times.iter().copied().map(recovered).collect::<Vec<_>>()).verdict
+    };
+    let five = [2_100.0, 2_500.0, 2_830.0, 2_900.0, 3_200.0];
+    assert_eq!(verdict("rto.p50 <= 2.8s", &five), Verdict::Inconclusive);
+    assert_eq!(verdict("rto.p50 >= 2.9s", &five), Verdict::Inconclusive);
+    assert_eq!(verdict("rto.p50 <= 2.8s", &five.repeat(40)), Verdict::Broken);
+    assert_eq!(verdict("rto.p50 <= 2.8s", &[2_830.0; 6]), Verdict::Broken);
+    // One run is enough for a clear miss, and for any miss of a limit on each run.
+    assert_eq!(verdict("rto.p50 <= 2.8s", &[3_100.0]), Verdict::Broken);
+    assert_eq!(verdict("rto.max <= 2.8s", &[2_830.0]), Verdict::Broken);
+    assert_eq!(read("rto.p50 <= 2.8s").judge(&[never_recovered(2_830.0)]).verdict, Verdict::Broken);
+}
+
+#[test]
 fn a_run_that_never_recovered_breaks_every_target_it_outlived() {
     let mut runs: Vec<Measurement> = (0..98).map(|_| recovered(1_000.0)).collect();
     runs.push(never_recovered(40_000.0));
