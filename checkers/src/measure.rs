@@ -249,6 +249,9 @@ pub struct Rpo {
     /// The number of acknowledged writes that are missing from the authoritative final state, or `None` if
     /// the final state is unknown.
     pub writes: Option<u64>,
+    /// Why the final state is unknown, as a clause such as `no data node was running when the run ended`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown_because: Option<String>,
     /// The payload bytes of the lost writes.
     pub bytes: Option<u64>,
     /// The age of the oldest lost write at the time of the fault. It is 0 if all lost writes were

@@ -140,6 +140,11 @@ impl Screen {
         for remark in remarks(s) {
             table.row(["note", &remark]);
         }
+        // A scenario that passes has no complaints, but the line on lost writes still needs its reason.
+        for note in s.notes.iter().filter(|note| s.verdict == Verdict::Ok && note.contains("no final state"))
+        {
+            table.row(["note", note]);
+        }
         if s.only_measured() {
             table.row(["note", UNCLAIMED]);
         } else if s.verdict == Verdict::Ok && s.rpo.runs_with_loss > 0 && !looks_at_losses(s) {

@@ -3,3 +3,4 @@
 pub(crate) mod final_state;
 pub(crate) mod reads;
 pub(crate) mod rpo;
+mod unread;

@@ -39,7 +39,8 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
         ..Rpo::default()
     };
     let mut lost = tally(run, &mut rpo);
-    if !(0..run.shards).all(|shard| run.finals.known(run.records, shard)) {
+    if let Some(shard) = (0..run.shards).find(|shard| !run.finals.known(run.records, *shard)) {
+        rpo.unknown_because = Some(super::unread::reason(run, shard));
         return rpo;
     }
     let of_workload = || lost.iter().filter(|lost| !is_probe(lost.operation));

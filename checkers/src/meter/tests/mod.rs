@@ -609,6 +609,27 @@ fn a_key_that_the_authority_did_not_answer_leaves_the_loss_unknown() {
 }
 
 #[test]
+fn an_unknown_final_state_has_a_reason() {
+    let is_final = |operation: &Operation| matches!(operation.purpose, Purpose::FinalRead { .. });
+    let reason = |story: RunBuilder| story.measure().rpo.unknown_because.unwrap_or_default();
+    assert_eq!(reason(crash_with_loss(0)), "");
+    let mut silent = crash_with_loss(0);
+    let reads = silent.records.history.operations.iter_mut().filter(|operation| is_final(operation));
+    reads.for_each(|read| read.outcome = Outcome::Info(crate::record::Failure::Timeout));
+    let silent = reason(silent);
+    assert!(silent.starts_with("no final read succeeded") && silent.ends_with("got no answer"), "{silent}");
+    let unread = |killed: &[NodeIndex]| {
+        let mut story = crash_with_loss(0);
+        story.records.history.operations.retain(|operation| !is_final(operation));
+        let end = story.records.end.0 / 1_000;
+        killed.iter().for_each(|node| story.kill(end - 1, *node));
+        reason(story)
+    };
+    assert_eq!(unread(&[]), "the history has no final reads");
+    assert_eq!(unread(&[A, B, C]), "no data node was running when the run ended");
+}
+
+#[test]
 fn the_lost_writes_themselves_can_be_had_but_not_without_final_reads() {
     let mut story = crash_with_loss(3);
     story.sort();

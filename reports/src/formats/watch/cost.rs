@@ -13,7 +13,10 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
     let lost = match damage::loss(&m.rpo) {
         Some(loss) => capitalised(&loss) + ".",
         None if m.rpo.writes.is_some() => "No acknowledged write was lost.".to_owned(),
-        None => "Lost writes could not be counted, because the final state is not known.".to_owned(),
+        None => {
+            let why = m.rpo.unknown_because.as_ref().map_or_else(String::new, |why| format!(": {why}"));
+            format!("Lost writes could not be counted, because the final state is not known{why}.")
+        }
     };
     let two = (m.split_brain.ms > 0.0).then(|| match m.split_brain.is_harmless() {
         true => format!(

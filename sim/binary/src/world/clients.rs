@@ -7,6 +7,7 @@ use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_protocols::contract::{
     Failure, Key, Observation, Op, Outcome, RequestId, Role, Shard, SocketAddrV4, Value,
 };
+use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::world::Happening;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, VecDeque};
@@ -99,6 +100,16 @@ impl BinaryWorld {
         self.real(node).client.as_mut().expect("callers know that it is a client")
     }
 
+    /// The name of a node for the start of a sentence. A scenario does not name its clients, so they are described.
+    pub(super) fn name_in_messages(&self, node: usize) -> String {
+        let member = &self.shared.members[node];
+        match (self.programs.get(&node).is_some_and(|real| real.client.is_some()), member.class) {
+            (false, _) => member.name.clone(),
+            (true, NodeClass::Service) => "the client program for the final reads".to_owned(),
+            (true, _) => format!("the client program of {}", member.name),
+        }
+    }
+
     pub(super) fn ask_client(&mut self, node: usize, id: RequestId, op: Op, patience: Duration) {
         if let Op::Command { node: address, words } = &op {
             return self.give_order(
@@ -187,8 +198,7 @@ impl BinaryWorld {
     pub(super) fn read_answer(&mut self, node: usize, line: &str) {
         let (values, sent) = (self.values, self.client(node).sent.take());
         let Some((outcome, reason)) = sent.as_ref().and_then(|sent| values.outcome(&sent.op, line)) else {
-            let shown =
-                firedrill_worlds::secrets::without_passwords(&line.chars().take(200).collect::<String>());
+            let shown = without_passwords(&line.chars().take(200).collect::<String>());
             let expected = match sent.as_ref().map(|sent| &sent.op) {
                 None => "it was not asked anything, and its log belongs on its standard error",
                 Some(Op::Cas { .. }) => "a `cas` is answered with `ok true`, `ok false`, `fail` or `unknown`",
@@ -205,7 +215,12 @@ impl BinaryWorld {
         if reason != std::mem::replace(&mut self.client(node).last_reason, reason.to_owned())
             && !reason.is_empty()
         {
-            self.announce(node, Shard(0), Observation::Note(reason.chars().take(200).collect()));
+            let fact = Observation::Note(without_passwords(&reason.chars().take(200).collect::<String>()));
+            // A result gives the reason why a final read failed, so that note is kept even if no others are.
+            if self.shared.notes || self.shared.members[node].class == NodeClass::Service {
+                let node = NodeIndex(node as u16);
+                self.shared.happenings.push(Happening::Observed { node, shard: Shard(0), fact });
+            }
         }
         if let Some(sent) = sent.filter(|sent| !sent.is_completed) {
             // An error that a client reports may be a refusal, so it does not show that the node took the operation.
@@ -232,9 +247,12 @@ impl BinaryWorld {
         let late = sent
             .map(|(node, sent)| (node, self.shared.linux.now() - sent.asked))
             .filter(|(_, late)| *late >= HANGS_AFTER);
-        let name = |node: usize| &self.shared.members[node].name;
         late.map(|(node, late)| {
-            format!("{} had not answered for {} s when the run ended", name(node), late / SECOND)
+            format!(
+                "{} had not answered for {} s when the run ended",
+                self.name_in_messages(node),
+                late / SECOND
+            )
         })
         .collect()
     }
@@ -270,7 +288,7 @@ impl BinaryWorld {
             Some(Exit::Code(0)) => Outcome::Text(output),
             Some(exit) => {
                 let words = format!("{exit}: {}", output.trim_end().lines().last().unwrap_or_default());
-                let fact = Op::refused(&firedrill_worlds::secrets::without_passwords(&words));
+                let fact = Op::refused(&without_passwords(&words));
                 self.shared.happenings.push(Happening::Observed {
                     node: NodeIndex(operator as u16),
                     shard: Shard(0),

@@ -178,7 +178,7 @@ impl BinaryWorld {
     pub(super) fn fail(&mut self, node: usize, what: &str) {
         let lines: String = self.real(node).last_lines.iter().map(|line| format!("\n  {line}")).collect();
         let log = if lines.is_empty() { String::new() } else { format!(". Its last lines:{lines}") };
-        let problem = format!("{} {what}{log}", self.shared.members[node].name);
+        let problem = format!("{} {what}{log}", self.name_in_messages(node));
         self.shared.linux.report_problem(problem);
         self.is_over = true;
     }

@@ -6,7 +6,7 @@ use crate::backends::Backend;
 use crate::run::{self, Way, run_alike};
 use crate::scenario::Scenario;
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
-use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::measure::{Linearizability, Measurement, Rpo};
 use firedrill_reports::result::{
     ExpectationResult, FailureLine, Judgement, RunExpectation, RunLine, ScenarioResult, ScenarioSummary,
     Seed, Verdict,
@@ -103,6 +103,10 @@ fn broken(measured: Measurement, seconds: f64) -> Measurement {
         faults,
         faults_effective: faults,
         strikes: measured.strikes,
+        rpo: Rpo {
+            unknown_because: Some("the run was stopped at its first violation".to_owned()),
+            ..Rpo::default()
+        },
         probes_apart: true,
         programs: measured.programs,
         ..Measurement::default()
