@@ -55,6 +55,9 @@ pub struct Crash {
     pub how: String,
     /// The end of its log.
     pub last_lines: Vec<String>,
+    /// The fault that gave the program a reason to end, such as an error of its disk. Only measurements have this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub provoked_by: Option<String>,
 }
 
 impl Fingerprints {

@@ -3,6 +3,7 @@
 use super::Job;
 use crate::backends::Backend;
 use crate::scenario::{Scenario, shortened};
+use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::programs::Crash;
 use firedrill_reports::result::{ExpectationResult, RunLine, ScenarioSummary, Seed, Verdict};
 use firedrill_reports::text::plural;
@@ -29,7 +30,11 @@ pub(super) struct Evidence {
     cut_short: bool,
     /// The runs whose real programs could not be started or simulated.
     problems: Incidents,
+    /// The runs with a crash that no fault explains, and those in which a fault gave a program a reason to end.
     crashes: Incidents,
+    provoked_exits: Incidents,
+    /// The runs whose lost writes could not be counted.
+    without_final_state: Incidents,
     hanging: Incidents,
     busy_loops: Incidents,
 }
@@ -55,8 +60,12 @@ impl Evidence {
     pub fn add(&mut self, line: &RunLine) {
         let m = &line.measurement;
         self.problems.add(line.seed, (!m.problems().is_empty()).then(|| m.problems().join("; ")));
-        let crash = m.programs.as_ref().and_then(|programs| programs.crashes.first());
-        self.crashes.add(line.seed, crash.map(Crash::describe));
+        self.crashes.add(line.seed, unprovoked_crash(m).map(Crash::describe));
+        let provoked =
+            crashes(m).iter().find_map(|crash| Some((crash.provoked_by.as_ref()?, crash.describe())));
+        self.provoked_exits
+            .add(line.seed, provoked.map(|(fault, how)| format!("after the fault \"{fault}\", {how}")));
+        self.without_final_state.add(line.seed, m.rpo.unknown_because.clone());
         self.hanging.add(
             line.seed,
             m.programs.as_ref().and_then(|programs| programs.hanging_clients.first().cloned()),
@@ -101,14 +110,10 @@ impl Evidence {
         all.filter(|(applies, ..)| *applies).map(|(_, verdict, note)| (verdict, note)).collect()
     }
 
-    fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 4] {
-        let (all, Evidence { problems, crashes, hanging, busy_loops, .. }) = (plural(runs, "run"), self);
-        // Servers end on purpose when their disk fails, and a sentinel does when it is told to.
-        let may_crash = scenario.expect.iter().any(|text| text.starts_with("crashes"))
-            || scenario.faults.iter().any(|fault| match fault {
-                crate::faults::Fault::Command(command) => command.words.contains("simulate-failure"),
-                other => matches!(other, crate::faults::Fault::Disk(_)),
-            });
+    fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 5] {
+        let (all, Evidence { problems, crashes, provoked_exits, hanging, busy_loops, .. }) =
+            (plural(runs, "run"), self);
+        let may_crash = counts_crashes(scenario);
         [
             (
                 problems.runs > 0,
@@ -145,6 +150,14 @@ impl Evidence {
                     crashes.first
                 ),
             ),
+            (
+                provoked_exits.runs > 0,
+                Verdict::Ok,
+                format!(
+                    "in {} of {all} a fault made a program end: {}",
+                    provoked_exits.runs, provoked_exits.first
+                ),
+            ),
         ]
     }
 
@@ -172,12 +185,19 @@ impl Evidence {
         ]
     }
 
-    fn of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 4] {
+    fn of_checks(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 5] {
         let all = plural(summary.runs, "run");
         let (unknown, disagree) = (summary.linearizable.unknown, summary.truth_disagreements);
         let Evidence { dead, stuck, .. } = *self;
         let about_stuck = scenario.expect.iter().any(|text| text.starts_with("stuck"));
+        let unread = &self.without_final_state;
         [
+            // The expectations about lost writes decide whether this makes the scenario inconclusive.
+            (
+                unread.runs > 0,
+                Verdict::Ok,
+                format!("in {} of {all} there is no final state: {}", unread.runs, unread.first),
+            ),
             (
                 unknown > 0,
                 Verdict::Inconclusive,
@@ -207,6 +227,25 @@ impl Evidence {
         let named: Vec<&str> = self.inert.iter().map(String::as_str).collect();
         if named.is_empty() { String::new() } else { format!(": {}", named.join(", ")) }
     }
+}
+
+fn crashes(measurement: &Measurement) -> &[Crash] {
+    measurement.programs.as_ref().map_or(&[], |programs| &programs.crashes)
+}
+
+fn unprovoked_crash(measurement: &Measurement) -> Option<&Crash> {
+    crashes(measurement).iter().find(|crash| crash.provoked_by.is_none())
+}
+
+/// Whether an expectation decides how many crashes are acceptable.
+fn counts_crashes(scenario: &Scenario) -> bool {
+    super::verdict::parsed(&scenario.expect).iter().any(|expectation| expectation.subject.name() == "crashes")
+}
+
+/// Returns whether a run is inconclusive because of a crash that neither a fault nor an expectation accounts for.
+#[doc(hidden)]
+pub fn has_unexplained_crash(scenario: &Scenario, measurement: &Measurement) -> bool {
+    unprovoked_crash(measurement).is_some() && !counts_crashes(scenario)
 }
 
 /// Checks that the runs cover what the scenario describes.

@@ -23,6 +23,10 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
         other => other,
     };
     measured.sessions = asks_for_sessions(scenario).then(|| sessions::measure(&records.history));
+    for crash in measured.programs.iter_mut().flat_map(|programs| &mut programs.crashes) {
+        crash.provoked_by =
+            super::crashes::cause(crash, &scenario.system, records).map(|fault| fault.label.clone());
+    }
     measured
 }
 

@@ -3,6 +3,7 @@
 mod accounts;
 mod agenda;
 mod backups;
+mod crashes;
 mod harness;
 mod judge;
 

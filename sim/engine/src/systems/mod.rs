@@ -108,6 +108,13 @@ pub trait SystemUnderTest {
         None
     }
 
+    /// The exit code with which a real server ends because an operator's command asks it to, if it does.
+    #[doc(hidden)]
+    fn exit_code_on_command(&self, words: &str) -> Option<u8> {
+        let _ = words;
+        None
+    }
+
     /// Whether its nodes can come back with another address.
     fn follows_addresses(&self) -> bool {
         false
@@ -293,6 +300,11 @@ impl SystemConfig {
     /// Why no node would take an operator's command, and what to write instead.
     pub fn refuses_command(&self, words: &str) -> Option<(String, String)> {
         whichever!(self, system => system.refuses_command(words))
+    }
+
+    /// The exit code with which a real server ends because an operator's command asks it to, if it does.
+    pub(crate) fn exit_code_on_command(&self, words: &str) -> Option<u8> {
+        whichever!(self, system => system.exit_code_on_command(words))
     }
 
     /// Who is there with these clients before anything has happened.

@@ -455,6 +455,11 @@ impl SystemUnderTest for Config {
         sentinel::operator_words::refusal(words, self.version())
     }
 
+    fn exit_code_on_command(&self, words: &str) -> Option<u8> {
+        let subcommand = words.split_whitespace().nth(1)?;
+        subcommand.eq_ignore_ascii_case("simulate-failure").then_some(99)
+    }
+
     fn shard_of(&self, key: Key) -> Shard {
         Router::group_of(key, self.groups())
     }

@@ -1,0 +1,112 @@
+//! Tells the exits that a fault asks for from the crashes that it does not explain.
+
+use crate::systems::SystemConfig;
+use firedrill_binary::Exit;
+use firedrill_checkers::record::programs::Crash;
+use firedrill_checkers::record::{FaultRecord, Records};
+
+const SIGABRT: u8 = 6;
+
+/// SIGILL, SIGBUS, SIGFPE and SIGSEGV. A shell reports such an end of its child as the exit code 128 plus the signal.
+const FAULTS_OF_THE_CODE: [u8; 4] = [4, 7, 8, 11];
+
+/// Returns the fault that was a reason for this program to end. It must have begun earlier, on the same node.
+pub(super) fn cause<'a>(
+    crash: &Crash,
+    system: &SystemConfig,
+    records: &'a Records,
+) -> Option<&'a FaultRecord> {
+    // A child process is called `NAME on NODE`.
+    let node = crash.node.rsplit(" on ").next()?;
+    let reaches = |fault: &&FaultRecord| {
+        let mut targets = fault.targets.iter().filter_map(|it| records.topology.nodes.get(usize::from(it.0)));
+        fault.began.at <= crash.at && targets.any(|target| target.name == node)
+    };
+    records.journal.faults.iter().filter(reaches).find(|fault| match fault.kind.as_str() {
+        // Servers stop on purpose when they cannot trust their disk.
+        "disk" => fault.effects > 0 && is_deliberate(crash),
+        "command" => {
+            let code = fault.label.split_once(": ").and_then(|(_, words)| system.exit_code_on_command(words));
+            code.is_some_and(|code| crash.how == Exit::Code(code).to_string())
+        }
+        _ => false,
+    })
+}
+
+/// Whether the program exited or aborted.
+fn is_deliberate(crash: &Crash) -> bool {
+    let is = |exit: Exit| crash.how == exit.to_string();
+    let exited = (1..=u8::MAX).any(|code| is(Exit::Code(code)))
+        && !FAULTS_OF_THE_CODE.iter().any(|signal| is(Exit::Code(128 + signal)));
+    // The runtimes of Go and Java catch a segmentation fault, report it, and then exit or abort.
+    let reports_fault = |line: &String| line.contains("SIGSEGV") || line.contains("Segmentation fault");
+    (exited || is(Exit::Signal(SIGABRT))) && !crash.last_lines.iter().any(reports_fault)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use firedrill_checkers::record::{Instant, NodeClass, NodeIndex, NodeInfo, SimTime};
+
+    /// Whether a fault on `db-1` at 10 s explains a crash.
+    fn explains((kind, label): (&str, &str), (node, seconds, how): (&str, u64, &str), log: &str) -> bool {
+        let mut records = Records::default();
+        let info = |name: &str| NodeInfo {
+            name: name.to_owned(),
+            class: NodeClass::Data,
+            host: name.to_owned(),
+            zone: String::new(),
+            region: String::new(),
+            shard: None,
+        };
+        records.topology.nodes = vec![info("db-1"), info("db-2")];
+        records.journal.faults.push(FaultRecord {
+            kind: kind.to_owned(),
+            label: label.to_owned(),
+            targets: vec![NodeIndex(0)],
+            began: Instant { at: SimTime(10_000_000), ..Instant::default() },
+            healed: None,
+            effects: 1,
+            planned: false,
+        });
+        let mut crash = Crash::default();
+        (crash.node, crash.at) = (node.to_owned(), SimTime(seconds * 1_000_000));
+        (crash.how, crash.last_lines) = (how.to_owned(), vec![log.to_owned()]);
+        cause(&crash, &SystemConfig::Sentinel(Box::default()), &records).is_some()
+    }
+
+    #[test]
+    fn a_disk_fault_explains_only_a_later_exit_or_abort_of_its_node() {
+        let disk = ("disk", "disk of db-1 is full");
+        for crash in
+            [("db-1", 11, "exit code 1"), ("db-1", 10, "signal 6"), ("postgres on db-1", 11, "signal 6")]
+        {
+            assert!(explains(disk, crash, "no space left"), "{crash:?}");
+        }
+        for crash in [
+            ("db-1", 9, "exit code 1"),
+            ("db-2", 11, "exit code 1"),
+            ("db-1 on db-2", 11, "signal 6"),
+            ("db-1", 11, "signal 11"),
+            ("db-1", 11, "signal 7"),
+            ("db-1", 11, "exit code 139"),
+        ] {
+            assert!(!explains(disk, crash, ""), "{crash:?}");
+        }
+        assert!(!explains(disk, ("db-1", 11, "exit code 2"), "[signal SIGSEGV: segmentation violation]"));
+        assert!(!explains(("cut", "cut db-1"), ("db-1", 11, "exit code 1"), ""));
+    }
+
+    #[test]
+    fn a_command_explains_only_the_exit_that_it_asks_for() {
+        let asks = ("command", "operator to db-1: SENTINEL SIMULATE-FAILURE crash-after-promotion");
+        assert!(explains(asks, ("db-1", 11, "exit code 99"), ""));
+        assert!(!explains(asks, ("db-1", 11, "exit code 1"), ""));
+        assert!(!explains(asks, ("db-2", 11, "exit code 99"), ""));
+        assert!(!explains(
+            ("command", "operator to db-1: sentinel reset *"),
+            ("db-1", 11, "exit code 99"),
+            ""
+        ));
+    }
+}
