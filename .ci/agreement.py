@@ -2,7 +2,7 @@
 """Runs the Sentinel and cluster scenarios on their models and on the real programs, and tells whether the two agree.
 
 SERVERS holds a folder for each release, such as `redis-7.2/bin/redis-server`. The exit code is 1 if fewer than 90 % of the
-scenarios can run on a real program, or if fewer than 95 % of the comparisons agree.
+scenarios can run on a real program, or if a comparison differs in a way that `KNOWN` does not list.
 """
 
 import argparse
@@ -12,7 +12,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +26,18 @@ SAMPLE_SIZE = 20
 MODEL_SEEDS = "1..30"
 INCONCLUSIVE = 6
 
+VERDICT, RECOVERY, LOSS = "exit code", "recovery", "lost writes"
+# The figures that are known to differ, by scenario and release. docs/calibration.md explains each.
+KNOWN: dict[tuple[str, str], set[str]] = {
+    ("cluster/rack-with-two-primaries-is-lost", "redis-8"): {VERDICT, RECOVERY, LOSS},
+    ("cluster/rack-with-two-primaries-is-lost", "valkey-9"): {VERDICT, RECOVERY, LOSS},
+    ("cluster/slots-move-and-the-target-dies", "valkey-8"): {VERDICT},
+    ("sentinel/clients-read-from-replicas", "redis-7.0"): {VERDICT},
+    ("sentinel/cut-off-with-its-sentinel", "redis-7.0"): {VERDICT},
+    ("sentinel/maxmemory-is-reached", "redis-7.0"): {VERDICT, LOSS},
+    ("sentinel/planned-restart-coordinated-redirect", "valkey-9"): {VERDICT, RECOVERY},
+}
+
 
 @dataclass
 class Comparison:
@@ -33,8 +45,17 @@ class Comparison:
     release: str
     is_sample: bool
     skipped: str = ""
-    differences: str = ""
+    differences: dict[str, str] = field(default_factory=dict)
     figures: str = ""
+
+    def is_new(self) -> bool:
+        """Whether it differs in a figure that is not known to differ."""
+        return not self.differences.keys() <= KNOWN.get((self.scenario, self.release), set())
+
+    def line(self) -> str:
+        word = "skipped" if self.skipped else "DIFFERS" if self.is_new() else "known" if self.differences else "agrees"
+        differences = "; ".join(f"{figure} {words}" for figure, words in self.differences.items())
+        return f"{word:8}{self.scenario} on {self.release}: {self.skipped or differences or self.figures}"
 
 
 def firedrill(program: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -82,11 +103,11 @@ def check(options: argparse.Namespace, scenario: Run, release: str, is_sample: b
     same_verdict = real.returncode in (verdict, model.returncode) or (is_undecided and verdict == INCONCLUSIVE)
     broken = "; ".join(sorted({failure for run in runs[1] for failure in run["failures"]}))
     checks = [
-        (same_verdict, f"exit code {verdict} against {real.returncode} {broken}"),
-        (times[0], f"recovery {times[1]}"),
-        (lost[0], f"lost writes {lost[1]}"),
+        (VERDICT, same_verdict, f"{verdict} against {real.returncode} {broken}"),
+        (RECOVERY, *times),
+        (LOSS, *lost),
     ]
-    result.differences = "; ".join(words for agrees, words in checks if not agrees)
+    result.differences = {figure: words for figure, agrees, words in checks if not agrees}
     result.figures = f"recovery {times[1]}; lost writes {lost[1]}"
     return result
 
@@ -149,16 +170,22 @@ def main() -> int:
     results = []
     with ThreadPoolExecutor(options.jobs) as pool:
         for result in pool.map(lambda item: check(options, *item), work(options)):
-            word = "skipped" if result.skipped else "DIFFERS" if result.differences else "agrees"
-            words = result.skipped or result.differences or result.figures
-            print(f"{word:8}{result.scenario} on {result.release}: {words}", flush=True)
+            print(result.line(), flush=True)
             results.append(result)
     print(table(results))
     own, ran = [result for result in results if not result.is_sample], [result for result in results if not result.skipped]
     runnable = sum(not result.skipped for result in own) / len(own)
     agreeing = sum(not result.differences for result in ran) / max(len(ran), 1)
     print(f"{runnable:.1%} of the scenarios run on real programs, and {agreeing:.1%} of {len(ran)} comparisons agree")
-    return 0 if runnable >= 0.9 and agreeing >= 0.95 else 1
+    for result in ran:
+        if not result.differences and (result.scenario, result.release) in KNOWN:
+            print(f"{result.scenario} on {result.release} agrees now: remove it from KNOWN if that lasts")
+    new = [result for result in ran if result.is_new()]
+    for result in new:
+        print(result.line())
+    if new:
+        print("Correct these new differences, or add them to KNOWN and explain them in docs/calibration.md")
+    return 0 if runnable >= 0.9 and not new else 1
 
 
 if __name__ == "__main__":
