@@ -136,3 +136,29 @@ fn new_shows_no_password_of_a_damaged_file() {
         assert!(matches!(output.status.code(), Some(0 | 65)) && !all.contains("hush"), "{all}");
     }
 }
+
+#[test]
+fn every_command_that_writes_a_capsule_names_its_passwords_once() {
+    let folder = crate::user::Folder::new("capsule-passwords");
+    let system = json!({"sentinel": {
+        "auth-pass": "hunter2", "client": {"password": "hunter2"}, "data": {"requirepass": "hunter2", "masterauth": "hunter2"},
+    }});
+    folder.scenario("a", &json!({"system": system, "expect": ["rpo.writes_max == 0"]}));
+    for line in [
+        "run a.json --out results",
+        "run a.json --known known",
+        "replay a.json --seed 1 --capsule one.capsule",
+        "shrink a.json --seed 1 --out small",
+        "hunt a.json --runs 3 --out worst",
+    ] {
+        let output = folder.command(line).output().expect("the program is built");
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(said.matches("contains a password").count(), 1, "{line}: {said}");
+        assert!(
+            said.contains("`system.sentinel.data.requirepass`") && !said.contains("hunter2"),
+            "{line}: {said}"
+        );
+    }
+    folder.scenario("b", &json!({"expect": ["rpo.writes_max == 0"]}));
+    assert!(!folder.run("run b.json --out plain", 1).contains("password"));
+}

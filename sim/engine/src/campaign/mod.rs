@@ -5,6 +5,7 @@ mod capsule;
 mod cross_check;
 mod evidence;
 mod made;
+mod passwords;
 mod plan;
 mod records;
 mod runs;
@@ -18,7 +19,10 @@ mod work;
 
 pub use capsule::{Capsule, CapsuleError};
 pub use cross_check::cross_check;
+pub use evidence::has_unexplained_crash;
 pub use made::MadeRuns;
+pub use passwords::fields_with_passwords;
+pub(crate) use passwords::holds_password;
 pub use plan::{Part, Plan, PlannedJob};
 pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline, unpack_run};
 pub use runs::{Lines, Runs};

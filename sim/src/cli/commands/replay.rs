@@ -2,7 +2,7 @@
 
 use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
-use crate::cli::support::outputs::{Kind, must_be_free};
+use crate::cli::support::outputs::{Kind, must_be_free, warn_of_passwords};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{select, stdout};
 use crate::cli::{Cli, Exit, Failure, write};
@@ -190,7 +190,9 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
         println!("no violation was found, so {} was not written", path.display());
     }
     if let Some(path) = &args.capsule {
-        write(path, Capsule::of(scenario, seed, &outcome, &line).to_json_with(&outcome).as_bytes())?;
+        let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json_with(&outcome);
+        write(path, capsule.as_bytes())?;
+        warn_of_passwords(&capsule);
     }
     let stored = StoredRun {
         seed: Seed(seed),
@@ -331,7 +333,8 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
     // A single run is no statistics: only what it broke by itself counts.
     let hangs =
         line.measurement.programs.as_ref().is_some_and(|programs| !programs.hanging_clients.is_empty());
-    let is_open = line.cut_short || hangs || !line.measurement.problems().is_empty();
+    let crashed = crate::campaign::has_unexplained_crash(&job.loaded.scenario, &line.measurement);
+    let is_open = line.cut_short || hangs || crashed || !line.measurement.problems().is_empty();
     if line.failed() { broken(result.summary.exit) } else { broken(if is_open { 6 } else { 0 }) }
 }
 

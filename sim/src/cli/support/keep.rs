@@ -133,10 +133,9 @@ impl Keeper<'_> {
             let outcome = whole_run(job, failure.seed.0, &Detail::default(), self.made)?;
             let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
             let name = capsule_name(&scenario.name, failure.seed);
-            self.store.write(
-                &name,
-                Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json_with(&outcome).as_bytes(),
-            )?;
+            let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json_with(&outcome);
+            self.store.write(&name, capsule.as_bytes())?;
+            super::outputs::warn_of_passwords(&capsule);
             failure.capsule = Some(name);
             failure.replay = replay_command(job, failure.seed.0);
         }

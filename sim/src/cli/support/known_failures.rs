@@ -104,7 +104,9 @@ fn keep(folder: &Path, job: &Job, seed: Seed, now: &str, made: &MadeRuns) -> Res
     let path = names.find(|path| !path.exists()).unwrap_or_default();
     let unwritable = |source| Failure::Unwritable { path: path.clone(), source };
     std::fs::create_dir_all(folder).map_err(unwritable)?;
-    crate::files::replace(&path, |out| out.write_all(text.as_bytes())).map_err(unwritable)
+    crate::files::replace(&path, |out| out.write_all(text.as_bytes())).map_err(unwritable)?;
+    super::outputs::warn_of_passwords(&text);
+    Ok(())
 }
 
 /// Adds the files below a folder in order. `seen` has the folders so far, because links can form a circle.

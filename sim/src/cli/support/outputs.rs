@@ -1,8 +1,10 @@
 //! Checks the output paths of commands, so that no command overwrites a file that the user may still want.
 
 use crate::cli::{Failure, write};
+use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 /// What a file is that the user names with a flag.
 #[derive(Clone, Copy, Debug)]
@@ -90,7 +92,27 @@ pub(crate) fn write_result(folder: &Path, files: &[(&str, &str)]) -> Result<(), 
         }
         eprintln!("note: the earlier result is kept as {}", kept.join(", "));
     }
-    files.iter().try_for_each(|(name, text)| write(&folder.join(name), text.as_bytes()))
+    files.iter().try_for_each(|(name, text)| write(&folder.join(name), text.as_bytes()))?;
+    files.iter().filter(|(name, _)| name.ends_with(".capsule")).for_each(|(_, text)| warn_of_passwords(text));
+    Ok(())
+}
+
+/// Warns if a capsule that was just written holds a password, because users commit and share capsules. A command warns of each
+/// field only once, however many capsules it writes.
+pub(crate) fn warn_of_passwords(capsule: &str) {
+    static NAMED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let Ok(capsule) = serde_json::from_str::<serde_json::Value>(capsule) else { return };
+    let mut fields = crate::campaign::fields_with_passwords(&capsule["scenario"]);
+    let mut named = NAMED.lock().unwrap_or_else(PoisonError::into_inner);
+    fields.retain(|field| named.insert(field.clone()));
+    if !fields.is_empty() {
+        eprintln!(
+            "warning: a capsule of {} contains a password in `{}`\n  help: if that password is real, do not commit or share \
+             the capsule, and use a test password in the scenario",
+            capsule["scenario"]["name"].as_str().unwrap_or_default(),
+            fields.join("`, `")
+        );
+    }
 }
 
 /// The path with a number before its ending.
