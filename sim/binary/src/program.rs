@@ -21,6 +21,8 @@ pub struct Command {
     pub path: Option<String>,
     /// Variables in addition to the few that every program gets. Nothing of the host's environment is passed on.
     pub environment: BTreeMap<String, String>,
+    /// How messages quote the command. Its words cannot be quoted, because they may hold a password.
+    pub shown_as: Option<String>,
 }
 
 impl Command {
@@ -32,14 +34,9 @@ impl Command {
         self.path.as_ref().or(self.words.first()).map_or("", String::as_str)
     }
 
-    /// The program, or the start of the text that it gives to a shell.
+    /// The command as messages quote it, or else its program.
     pub fn shown(&self) -> &str {
-        match &self.words[..] {
-            [_, flag, text] if flag == "-c" => {
-                text.trim_start_matches("exec ").split_whitespace().next().unwrap_or_default()
-            }
-            _ => self.program(),
-        }
+        self.shown_as.as_deref().unwrap_or_else(|| self.program())
     }
 
     /// The whole environment.

@@ -120,7 +120,7 @@ fn a_server_that_refuses_to_start_shows_its_last_lines() {
 #[test]
 fn mistakes_in_a_description_are_explained() {
     for (patch, words) in [
-        (process(&json!({"command": "db --name {{ nmae }}"})), "The variables are"),
+        (process(&json!({"command": "db --name {{ nmae }}"})), "`nmae`"),
         (process(&json!({"log": {"primary": "("}})), "processes.db.log"),
         (process(&json!({"port": null})), "needs the `port`"),
         (process(&json!({"comand": "db"})), "command"),
@@ -145,4 +145,56 @@ fn merging_starts_no_program_unless_the_command_line_asks_for_it() {
     let folder = folder("programs-merge", &json!({}));
     folder.run("run a.json --backend binary --partition slice:1/1 --out part", 0);
     folder.says("merge part --out whole --backend kernel", 2, &["only if the command line asks"]);
+}
+
+#[test]
+fn a_disk_fault_excuses_the_exit_of_its_node_and_no_other_crash() {
+    for (name, ending, target, exit, words) in [
+        ("exits", "exit 1", "side-1", 0, "a fault made a program end"),
+        ("elsewhere", "exit 1", "db-1", 6, "a program crashed"),
+        ("segfault", "kill -SEGV $$", "side-1", 6, "a program crashed"),
+    ] {
+        let service =
+            json!({"role": "service", "command": format!("sleep 4; echo a > f; sync f; sleep 5; {ending}")});
+        let machines = json!({"machines": {"side": {"processes": {"side": service}}}});
+        let folder = folder(&format!("programs-disk-{name}"), &machines);
+        let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).unwrap();
+        scenario["faults"] =
+            json!([{"disk": {"target": target, "at": "2s", "for": "5s", "harm": {"slow": "10ms"}}}]);
+        folder.write("a.json", &scenario.to_string());
+        folder.says("run a.json --backend binary --format json", exit, &[words]);
+        folder.run("replay a.json --backend binary --seed 1", exit);
+    }
+}
+
+#[test]
+fn a_failed_set_up_command_is_quoted_without_its_passwords() {
+    let mut patch = process(&json!({"set_up": ["true", "echo {{ word }} > f; ls /nope"]}));
+    patch["settings"] = json!({"word": "hunter2"});
+    let quoted = "`echo {{ word }} > f; ls /nope` of db-1 ended with exit code 2";
+    let said = folder("programs-set-up", &patch).says("run a.json --backend binary", 6, &[quoted]);
+    assert!(!said.contains("hunter2"), "{said}");
+    let literal =
+        folder("programs-set-up-password", &process(&json!({"set_up": ["true", "PASSWORD=hunter2 false"]})));
+    let said = literal.says("run a.json --backend binary", 6, &["`set_up[1]` of db-1"]);
+    assert!(!said.contains("hunter2"), "{said}");
+}
+
+#[test]
+fn a_client_that_cannot_start_is_called_a_client() {
+    let folder = folder("programs-client-import", &json!({}));
+    folder.write("client.sh", "echo no such module >&2; exit 1");
+    let said = folder.says("run a.json --backend binary", 6, &["the client program", "no such module"]);
+    assert!(!said.contains("operator"), "{said}");
+}
+
+#[test]
+fn a_result_without_a_final_state_gives_the_reason_of_the_client() {
+    let folder = folder("programs-final-state", &json!({}));
+    let refusal = "  field node && { echo fail only the proxy is known; continue; }\n  field key;";
+    folder.write("client.sh", &CLIENT.replace("  field key;", refusal));
+    let words = ["no final state", "from db-1 failed with `only the proxy is known`"];
+    folder.says("run a.json --backend binary", 6, &words);
+    folder.write("a.json", &folder.read("a.json").replace("\"rpo.writes_max == 0\",", ""));
+    folder.says("run a.json --backend binary", 0, &words);
 }

@@ -88,3 +88,14 @@ fn a_server_with_io_threads_gives_the_same_run_each_time() {
     let first = run();
     assert_eq!((&first["failures"], &first["trace_hash"]), (&json!([]), &run()["trace_hash"]));
 }
+
+#[test]
+#[ignore = "needs redis-server and python3"]
+fn a_library_that_fails_to_load_is_not_called_missing() {
+    let folder = Folder::new("real-broken-library");
+    folder.write("libraries/redis.py", "raise ImportError('built for another Python')");
+    let mut run = folder.command("run sentinel/primary-crash --run redis-server --with redis-py --seeds 1");
+    let output = run.env("PYTHONPATH", "libraries").output().expect("the program is built");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(said.contains("built for another Python") && !said.contains("pip install"), "{said}");
+}

@@ -88,7 +88,14 @@ pub fn load(path: &Path) -> Result<Loaded, LoadError> {
         _ => gallery::read(path),
     };
     let bytes = read.map_err(|source| LoadError::Missing { path: shown.clone(), source })?;
-    load_text(&inserted(decode(&bytes, &shown)?, path)?, &shown)
+    let written = decode(&bytes, &shown)?;
+    let text = inserted(written.clone(), path)?;
+    checked(&text, &shown).map_err(|(error, line)| match error {
+        LoadError::Bad(diagnosis) if text != written => {
+            LoadError::Bad(Box::new(locate::traced(*diagnosis, line, &written, path)))
+        }
+        other => other,
+    })
 }
 
 /// The text of a file as editors save it: UTF-8 with or without a byte-order mark, or UTF-16 with one.
@@ -127,12 +134,17 @@ pub fn decode(bytes: &[u8], path: &str) -> Result<String, LoadError> {
 /// # Errors
 /// As [`load`], but for reading.
 pub fn load_text(text: &str, path: &str) -> Result<Loaded, LoadError> {
-    let scenario = parse_scenario(text, path)?;
-    check::check(&scenario, text).map_err(|Invalid { place, what, help }| {
+    checked(text, path).map_err(|(error, _)| error)
+}
+
+/// An error in a template comes with its line in that template.
+fn checked(text: &str, path: &str) -> Result<Loaded, (LoadError, Option<usize>)> {
+    let scenario = parse_scenario(text, path).map_err(|error| (error, None))?;
+    check::check(&scenario, text).map_err(|Invalid { place, what, help, line: in_template }| {
         let what = message_without_passwords(&what, text);
         let (line, column) =
             line_and_column(text, locate::place(text, &place).map_or(0, |place| place.value));
-        bad(path, text, line, column, place, help, what)
+        (bad(path, text, line, column, place, help, what), in_template)
     })?;
     Ok(Loaded { scenario, path: path.to_owned(), text: text.to_owned() })
 }

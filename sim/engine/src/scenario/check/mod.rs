@@ -16,11 +16,13 @@ pub(super) struct Invalid {
     pub(super) what: String,
     /// What to write instead.
     pub(super) help: Option<String>,
+    /// The line inside the value, if that is a template.
+    pub(super) line: Option<usize>,
 }
 
 impl Invalid {
     fn new(place: impl Into<String>, what: impl Into<String>) -> Self {
-        Invalid { place: place.into(), what: what.into(), help: None }
+        Invalid { place: place.into(), what: what.into(), help: None, line: None }
     }
 
     fn help(self, help: impl Into<String>) -> Self {
@@ -156,6 +158,12 @@ fn check_extent(scenario: &Scenario) -> Checked {
             format!("{} for {} is more than {OPERATIONS_MAX} operations", load.rate, scenario.duration);
         Invalid::new(format!("workload.{kind}.rate"), what)
     })?;
+    if let SystemConfig::Programs(programs) = &scenario.system {
+        return programs.mistake().map_or(Ok(()), |mistake| {
+            let place = format!("system.programs{}", mistake.place);
+            Err(Invalid { place, what: mistake.what, help: mistake.help, line: mistake.line })
+        });
+    }
     let impossible = scenario.system.problems().into_iter().find_map(|problem| match problem {
         Problem::Impossible(what) => Some(what),
         Problem::Hopeless(_) => None,

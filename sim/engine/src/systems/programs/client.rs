@@ -1,9 +1,10 @@
 //! Sets up the client program, which either comes with Firedrill or is the user's own.
 
 use super::description::{ClientProgram, OwnClient, ShippedClient};
+use super::mistake::Mistake;
 use super::templates::Variables;
 use crate::systems::installed::Installed;
-use firedrill_binary::{Command, HOME, Program};
+use firedrill_binary::{Command, Exit, HOME, Program};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -12,6 +13,9 @@ const LIBRARY_PATHS: [&str; 2] = ["NODE_PATH", "PYTHONPATH"];
 
 /// The shipped clients in Python share their loop over the operations.
 const PYTHON_LOOP: (&str, &str) = ("operations.py", include_str!("../../../clients/operations.py"));
+
+/// The exit code with which the check of an interpreter says that the library is not installed.
+const NO_LIBRARY: u8 = 97;
 
 /// What clients are told.
 #[derive(Default)]
@@ -68,8 +72,18 @@ impl ShippedClient {
     ) -> Result<Program, String> {
         let (file, text, library, remedy) = self.parts();
         let (name, check) = match self {
-            ShippedClient::Ioredis => ("node", ["-e".to_owned(), format!("require('{library}')")]),
-            _ => ("python3", ["-c".to_owned(), format!("import {library}")]),
+            ShippedClient::Ioredis => {
+                let find =
+                    format!("try {{ require.resolve('{library}') }} catch {{ process.exit({NO_LIBRARY}) }}");
+                ("node", ["-e".to_owned(), format!("{find} require('{library}')")])
+            }
+            _ => {
+                let find = format!("importlib.util.find_spec('{library}') or sys.exit({NO_LIBRARY})");
+                (
+                    "python3",
+                    ["-c".to_owned(), format!("import importlib.util, sys; {find}; import {library}")],
+                )
+            }
         };
         let with_libraries = |interpreter: &Installed, arguments: &[String]| {
             let mut program =
@@ -78,13 +92,28 @@ impl ShippedClient {
             show_libraries(&mut program, environment);
             program
         };
+        let (mut is_installed, mut other_failure) = (false, None);
         let has_library = |interpreter: &Installed| {
-            firedrill_binary::output_of(&with_libraries(interpreter, &check)).is_ok()
+            let Err(why) = firedrill_binary::output_of(&with_libraries(interpreter, &check)) else {
+                return true;
+            };
+            is_installed = true;
+            if !why.starts_with(&format!("ended with {}", Exit::Code(NO_LIBRARY))) {
+                let path = interpreter.path();
+                other_failure.get_or_insert(format!("the client cannot load `{library}`: {path} {why}"));
+            }
+            false
         };
         let beside = installed.iter().filter_map(|other| Installed::in_folder(other.folder(), name));
         let interpreter = beside.chain(Installed::all(name)).filter(Installed::is_compiled).find(has_library);
-        let interpreter = interpreter.ok_or_else(|| {
-            format!("the client needs `{name}` with the library `{library}`: install {remedy}")
+        let interpreter = interpreter.ok_or_else(|| match other_failure {
+            Some(failure) => failure,
+            None if is_installed => {
+                format!("the client needs `{name}` with the library `{library}`: install {remedy}")
+            }
+            None => {
+                format!("the client needs `{name}`, which is not on the `PATH`: install it, and {remedy}")
+            }
         })?;
         let mut program = with_libraries(&interpreter, &[file.to_owned()]);
         program.files =
@@ -120,12 +149,13 @@ impl ClientProgram {
     }
 
     /// Finds mistakes without looking at this machine.
-    pub(in crate::systems) fn check(&self, variables: &Variables) -> Result<(), String> {
+    pub(in crate::systems) fn check(&self, variables: &Variables) -> Result<(), Mistake> {
         let own = self.spelled_out();
         variables.files(&own.files)?;
-        match variables.command(&own.command, &own.environment)?.words.is_empty() == own.library.is_some() {
+        let command = variables.command(&own.command, &variables.environment(&own.environment)?);
+        match command.map_err(|it| it.below(&["command"]))?.words.is_empty() == own.library.is_some() {
             true => Ok(()),
-            false => Err("it needs either a `command` or a `library`".to_owned()),
+            false => Err(Mistake::new("a client needs either a `command` or a `library`")),
         }
     }
 

@@ -6,9 +6,11 @@
 
 pub(super) mod client;
 pub mod description;
+mod mistake;
 mod observations;
 mod processes;
 mod search_path;
+mod template_errors;
 mod templates;
 
 pub use description::Config;
@@ -96,7 +98,7 @@ impl SystemUnderTest for Config {
     }
 
     fn problems(&self) -> Vec<Problem> {
-        self.mistake().map(Problem::Impossible).into_iter().collect()
+        self.mistake().map(|mistake| Problem::Impossible(mistake.into())).into_iter().collect()
     }
 
     fn accept<V: Visit>(&self, _: V) -> Option<V::Out> {

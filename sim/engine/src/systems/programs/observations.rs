@@ -1,6 +1,7 @@
 //! Turns a process's log lines and replies into the roles and steps that the checks read.
 
 use super::description::{Event, Question, Ready, Status};
+use super::mistake::Mistake;
 use crate::world::Log;
 use firedrill_binary::{Command, Monitor, Query};
 use firedrill_protocols::contract::{Mark, Observation, Role, Shard, SocketAddrV4};
@@ -9,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Makes the command of a question.
-pub(super) type MakeCommand<'a> = &'a dyn Fn(&super::description::Command) -> Result<Command, String>;
+pub(super) type MakeCommand<'a> = &'a dyn Fn(&super::description::Command) -> Result<Command, Mistake>;
 
 #[derive(Clone)]
 pub(super) struct Patterns {
@@ -18,23 +19,41 @@ pub(super) struct Patterns {
     me: SocketAddrV4,
 }
 
-fn regex(pattern: &str) -> Result<Regex, String> {
-    Regex::new(pattern).map_err(|error| format!("`{pattern}` is no regular expression: {error}"))
+fn regex(pattern: &str, key: &str) -> Result<Regex, Mistake> {
+    let wrong =
+        |error| Mistake::new(format!("`{pattern}` is not a regular expression: {error}")).below(&[key]);
+    Regex::new(pattern).map_err(wrong)
 }
 
 impl Patterns {
-    pub(super) fn new(patterns: &BTreeMap<Event, String>, me: SocketAddrV4) -> Result<Patterns, String> {
+    pub(super) fn new(patterns: &BTreeMap<Event, String>, me: SocketAddrV4) -> Result<Patterns, Mistake> {
         patterns
             .iter()
-            .map(|(event, pattern)| Ok((*event, regex(pattern)?)))
+            .map(|(event, pattern)| {
+                Ok((*event, regex(pattern, serde_json::json!(event).as_str().unwrap_or_default())?))
+            })
             .collect::<Result<_, _>>()
             .map(|events| Patterns { events, me })
     }
 
     fn facts(&self, text: &str) -> Vec<(Shard, Observation)> {
+        self.facts_in(&|_| text)
+    }
+
+    /// Reads an HTTP response. The body of an error, such as `no leader`, is no evidence that the process leads.
+    fn facts_of_response(&self, response: &str) -> Vec<(Shard, Observation)> {
+        let status_line = response.lines().next().unwrap_or_default();
+        let is_error = status_line.split(' ').nth(1).is_some_and(|code| code.starts_with(['4', '5']));
+        self.facts_in(&|event| match event {
+            Event::Primary | Event::Leader | Event::AcceptsWrites if is_error => status_line,
+            _ => response,
+        })
+    }
+
+    fn facts_in<'a>(&self, text_for: &dyn Fn(Event) -> &'a str) -> Vec<(Shard, Observation)> {
         let mut facts = Vec::new();
         for (event, found) in
-            self.events.iter().filter_map(|(event, regex)| Some((*event, regex.captures(text)?)))
+            self.events.iter().filter_map(|(event, regex)| Some((*event, regex.captures(text_for(*event))?)))
         {
             let epoch = found.iter().skip(1).flatten().find_map(|group| group.as_str().parse().ok());
             facts.extend(epoch.map(Observation::Epoch));
@@ -90,14 +109,20 @@ fn observations_of(event: Event, me: SocketAddrV4) -> Vec<Observation> {
 
 impl Question {
     /// `None` if it asks nothing.
-    fn query(&self, own_port: Option<u16>, make: MakeCommand<'_>) -> Result<Option<Query>, String> {
+    fn query(&self, own_port: Option<u16>, make: MakeCommand<'_>) -> Result<Option<Query>, Mistake> {
         if self.every.0 < std::time::Duration::from_millis(1) {
-            return Err("`every` must be at least 1ms".to_owned());
+            return Err(Mistake::new("`every` must be at least 1ms").below(&["every"]));
         }
-        let port = || self.port.or(own_port).ok_or("`http` and `send` need a `port`, here or in the process");
+        let port = || {
+            self.port
+                .or(own_port)
+                .ok_or_else(|| Mistake::new("`http` and `send` need a `port`, here or in the process"))
+        };
         Ok(Some(match (&self.command, &self.http, &self.send) {
             (None, None, None) => return Ok(None),
-            (Some(command), None, None) => Query::Command(make(command)?),
+            (Some(command), None, None) => {
+                Query::Command(make(command).map_err(|it| it.below(&["command"]))?)
+            }
             (None, Some(path), None) => {
                 let request = format!("GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").into_bytes();
                 Query::Exchange { port: port()?, request, is_complete: |_| false }
@@ -108,20 +133,22 @@ impl Question {
             (None, None, Some(text)) => {
                 Query::Exchange { port: port()?, request: text.clone().into_bytes(), is_complete: |_| false }
             }
-            _ => return Err("a question has only one of `command`, `http` and `send`".to_owned()),
+            _ => return Err(Mistake::new("a question has only one of `command`, `http` and `send`")),
         }))
     }
 }
 
 impl Ready {
-    pub(super) fn monitor(&self, port: Option<u16>, make: MakeCommand<'_>) -> Result<Monitor<bool>, String> {
-        let (pattern, is_http) =
-            (self.matches.as_deref().map(regex).transpose()?, self.question.http.is_some());
+    pub(super) fn monitor(&self, port: Option<u16>, make: MakeCommand<'_>) -> Result<Monitor<bool>, Mistake> {
+        let (pattern, is_http) = (
+            self.matches.as_deref().map(|it| regex(it, "matches")).transpose()?,
+            self.question.http.is_some(),
+        );
         let log = || {
             pattern
                 .as_ref()
                 .map(|_| Query::Log)
-                .ok_or("it needs `command`, `http`, `send` or `matches`".to_owned())
+                .ok_or_else(|| Mistake::new("`ready` needs `command`, `http`, `send` or `matches`"))
         };
         let query = self.question.query(port, make)?.map_or_else(log, Ok)?;
         let read = move |succeeded: bool, reply: &str| {
@@ -138,23 +165,51 @@ impl Status {
         &self,
         (port, me): (Option<u16>, SocketAddrV4),
         make: MakeCommand<'_>,
-    ) -> Result<Monitor<Vec<(Shard, Observation)>>, String> {
-        let query = self.question.query(port, make)?.ok_or("it needs `command`, `http` or `send`")?;
-        let patterns = Patterns::new(&self.events, me)?;
+    ) -> Result<Monitor<Vec<(Shard, Observation)>>, Mistake> {
+        let query = self
+            .question
+            .query(port, make)?
+            .ok_or_else(|| Mistake::new("`status` needs `command`, `http` or `send`"))?;
+        let patterns = Patterns::new(&self.events, me).map_err(|it| it.below(&["events"]))?;
         if self.events.is_empty() {
-            return Err("it needs `events`, such as {\"primary\": \"Mode: leader\"}".to_owned());
+            return Err(Mistake::new("`status` needs `events`, such as {\"primary\": \"Mode: leader\"}"));
         }
-        Ok(Monitor {
-            query,
-            every: self.question.every.0,
-            read: Box::new(move |_, reply| patterns.facts(reply)),
-        })
+        let (is_command, is_http) = (self.question.command.is_some(), self.question.http.is_some());
+        let read = move |succeeded: bool, reply: &str| match is_http {
+            true => patterns.facts_of_response(reply),
+            false if is_command && !succeeded => Vec::new(),
+            false => patterns.facts(reply),
+        };
+        Ok(Monitor { query, every: self.question.every.0, read: Box::new(read) })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The roles that a status query reads from a reply.
+    fn roles(mut status: serde_json::Value, succeeded: bool, reply: &str) -> Vec<Role> {
+        status["events"] = serde_json::json!({"primary": "leader", "replica": "follower"});
+        let status: Status = serde_json::from_value(status).unwrap();
+        let monitor = status.monitor((Some(1), "10.1.0.0:1".parse().unwrap()), &|_| Ok(Command::default()));
+        let facts = (monitor.unwrap().read)(succeeded, reply).into_iter();
+        facts
+            .filter_map(|(_, fact)| if let Observation::Role(role) = fact { Some(role) } else { None })
+            .collect()
+    }
+
+    #[test]
+    fn a_status_query_that_fails_announces_no_primary() {
+        let (command, http) =
+            (|| serde_json::json!({"command": "role"}), || serde_json::json!({"http": "/"}));
+        assert_eq!(roles(command(), true, "leader"), [Role::Primary]);
+        assert_eq!(roles(command(), false, "error: no leader and no follower"), []);
+        assert_eq!(roles(http(), true, "HTTP/1.0 200 OK\r\n\r\nleader"), [Role::Primary]);
+        assert_eq!(roles(http(), true, "HTTP/1.0 500 Error\r\n\r\nno leader"), []);
+        // A health check for load balancers answers with an error on every node but the primary.
+        assert_eq!(roles(http(), true, "HTTP/1.0 503 Unavailable\r\n\r\nfollower"), [Role::Replica]);
+    }
 
     #[test]
     fn a_role_is_announced_once_with_the_epoch_of_its_line() {

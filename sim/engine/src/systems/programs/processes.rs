@@ -2,9 +2,11 @@
 
 use super::client::ClientSetting;
 use super::description::{Command, Event, ProcessRole};
+use super::mistake::Mistake;
 use super::observations::Patterns;
 use super::templates::Variables;
 use super::{Config, Instance};
+use crate::campaign::holds_password;
 use crate::systems::installed::{Installed, release_in};
 use crate::systems::own::OwnCode;
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest};
@@ -26,38 +28,45 @@ const RESERVED: [&str; 2] = ["client", "probe"];
 
 impl Config {
     /// The first mistake in the description, with its place.
-    pub(super) fn mistake(&self) -> Option<String> {
+    pub(crate) fn mistake(&self) -> Option<Mistake> {
         self.check_names().and_then(|()| self.check_roles()).and_then(|()| self.check_templates()).err()
     }
 
-    fn check_names(&self) -> Result<(), String> {
+    fn check_names(&self) -> Result<(), Mistake> {
         let count: usize =
             self.machines.values().map(|group| usize::from(group.count) * group.processes.len()).sum();
         if count > PROCESSES_MAX {
-            return Err(format!("{count} processes are more than {PROCESSES_MAX}"));
+            return Err(
+                Mistake::new(format!("{count} processes are more than {PROCESSES_MAX}")).below(&["machines"])
+            );
         }
         let mut kinds = BTreeSet::new();
         for (machine, group) in &self.machines {
             let ports: BTreeSet<u16> =
                 group.processes.values().zip(1..).map(|(process, at)| process.port.unwrap_or(at)).collect();
             if group.processes.is_empty() || ports.len() < group.processes.len() {
-                return Err(format!("machines.{machine} needs `processes`, each with a `port` of its own"));
+                return Err(Mistake::new("a machine needs `processes`, each with a `port` of its own")
+                    .below(&["machines", machine]));
             }
             for name in [machine].into_iter().chain(group.processes.keys().filter(|name| *name != machine)) {
+                let at_name = |what: String| match name == machine {
+                    true => Mistake::new(what).below(&["machines", machine]),
+                    false => Mistake::new(what).below(&["machines", machine, "processes", name]),
+                };
                 let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase())
                     && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
                 if !is_plain {
-                    return Err(format!(
+                    return Err(at_name(format!(
                         "`{name}` becomes a host name: use small letters, digits and hyphens, and begin with a letter"
-                    ));
+                    )));
                 }
                 if !kinds.insert(variable_of(name))
                     || RESERVED.contains(&name.as_str())
                     || OWN_VARIABLES.contains(&name.as_str())
                 {
-                    return Err(format!(
+                    return Err(at_name(format!(
                         "the name `{name}` is in use already: call this machine or process differently"
-                    ));
+                    )));
                 }
             }
         }
@@ -67,24 +76,26 @@ impl Config {
             .find(|name| kinds.contains(*name) || OWN_VARIABLES.contains(&name.as_str()))
         {
             Some(name) => {
-                Err(format!("the setting `{name}` would hide the variable of that name: call it differently"))
+                let what =
+                    format!("the setting `{name}` would hide the variable of that name: call it differently");
+                Err(Mistake::new(what).below(&["settings", name]))
             }
             None => Ok(()),
         }
     }
 
-    fn check_roles(&self) -> Result<(), String> {
+    fn check_roles(&self) -> Result<(), Mistake> {
         let instances = self.instances();
         let data: Vec<&Instance<'_>> =
             instances.iter().filter(|it| it.process.role == ProcessRole::Data).collect();
         if data.is_empty() {
-            return Err("`machines` needs a process with the role `data`, as {\"db\": {\"count\": 3, \"processes\": {\"db\": {...}}}}".to_owned());
+            let what = "`machines` needs a process with the role `data`, as {\"db\": {\"count\": 3, \"processes\": {\"db\": {...}}}}";
+            return Err(Mistake::new(what).below(&["machines"]));
         }
         if let Some(it) = data.iter().find(|it| it.process.port.is_none()) {
-            return Err(format!(
-                "machines.{}.processes.{} holds data, so it needs the `port` that clients use",
-                it.machine, it.kind
-            ));
+            return Err(
+                it.has(Mistake::new("this process holds data, so it needs the `port` that clients use"))
+            );
         }
         for it in &instances {
             let events =
@@ -96,19 +107,25 @@ impl Config {
             };
             if events.filter(is_foreign).count() > 0 {
                 let rule = "`primary` and `replica` are events of the role `data`, and `leader` and `follower` of the role `arbiter`";
-                return Err(format!("machines.{}.processes.{}: {rule}", it.machine, it.kind));
+                return Err(it.has(Mistake::new(rule)));
             }
         }
         Ok(())
     }
 
-    fn check_templates(&self) -> Result<(), String> {
+    fn check_templates(&self) -> Result<(), Mistake> {
         let layout = self.layout(SIMULATED, &[]);
         self.servers_of(&layout, &BTreeMap::new())?;
-        let client = self.client.as_ref().ok_or(
-            "it needs a `client`, as \"etcd\" or {\"command\": \"python3 client.py\", \"files\": ...}",
-        )?;
-        client.check(&self.variables(&layout)).map_err(|why| format!("client: {why}"))
+        let variables = self.variables(&layout);
+        if let Some(command) = &self.version_command {
+            variables.command(command, &BTreeMap::new()).map_err(|it| it.below(&["version_command"]))?;
+        }
+        let client = self.client.as_ref().ok_or_else(|| {
+            Mistake::new(
+                "the system needs a `client`, as \"etcd\" or {\"command\": \"python3 client.py\", \"files\": ...}",
+            )
+        })?;
+        client.check(&variables).map_err(|mistake| mistake.below(&["client"]))
     }
 
     /// Whether some process can say that it is the primary.
@@ -137,16 +154,15 @@ impl Config {
         &self,
         layout: &Layout<OwnCode>,
         path: &BTreeMap<String, String>,
-    ) -> Result<BTreeMap<usize, Program>, String> {
+    ) -> Result<BTreeMap<usize, Program>, Mistake> {
         let shared = self.variables(layout);
         let program = |(at, instance): (usize, &Instance<'_>)| {
             let mut variables = shared.clone();
             variables.0.extend(own_variables(instance, layout, at).as_object().cloned().unwrap_or_default());
-            let place = format!("machines.{}.processes.{}", instance.machine, instance.kind);
             Ok((
                 at,
                 program_of((instance, layout.address(NodeIndex(at as u16))), variables, path)
-                    .map_err(|(field, why)| format!("{place}.{field}: {why}"))?,
+                    .map_err(|mistake| instance.has(mistake))?,
             ))
         };
         self.instances().iter().enumerate().map(program).collect()
@@ -189,6 +205,13 @@ impl Config {
     }
 }
 
+impl Instance<'_> {
+    /// Places a mistake in the description of this process.
+    fn has(&self, mistake: Mistake) -> Mistake {
+        mistake.below(&["machines", self.machine, "processes", self.kind])
+    }
+}
+
 fn variable_of(name: &str) -> String {
     name.replace('-', "_")
 }
@@ -198,27 +221,44 @@ fn own_variables(instance: &Instance<'_>, layout: &Layout<OwnCode>, at: usize) -
     json!({ "name": instance.name(), "machine": instance.machine(), "number": instance.number, "ip": ip, "port": instance.process.port })
 }
 
-/// An error names the field that it is about.
+/// How a failure quotes a set-up command. The template is quoted, because the values that fill it may be passwords.
+fn quotation(command: &Command, index: usize) -> String {
+    const LENGTH_MAX: usize = 120;
+    let text = match command {
+        Command::Shell(text) => text.split_whitespace().collect::<Vec<_>>().join(" "),
+        Command::Words(words) => words.join(" "),
+    };
+    match text.char_indices().nth(LENGTH_MAX) {
+        _ if holds_password(&text) => format!("set_up[{index}]"),
+        Some((end, _)) => format!("{} ...", &text[..end]),
+        None => text,
+    }
+}
+
 fn program_of(
     (instance, me): (&Instance<'_>, SocketAddrV4),
     variables: Variables,
     path: &BTreeMap<String, String>,
-) -> Result<Program, (&'static str, String)> {
+) -> Result<Program, Mistake> {
     let process = instance.process;
-    let in_field = |field: &'static str| move |why: String| (field, why);
-    let environment: BTreeMap<String, String> =
-        path.clone().into_iter().chain(process.environment.clone()).collect();
-    variables.environment(&environment).map_err(in_field("environment"))?;
+    let in_field = |field: &'static str| move |mistake: Mistake| mistake.below(&[field]);
+    let (path, own) = (path.clone(), process.environment.clone());
+    let environment_with = move |variables: &Variables| {
+        variables.environment(&own).map(|own| path.clone().into_iter().chain(own).collect::<BTreeMap<_, _>>())
+    };
+    let environment = environment_with(&variables)?;
     let make = |command: &Command| variables.command(command, &environment);
     let first = make(&process.command).map_err(in_field("command"))?;
     if first.words.is_empty() {
-        return Err(("command", "it is missing or empty".to_owned()));
+        return Err(Mistake::new("the `command` is missing or empty").below(&["command"]));
     }
     let mut program = Program::new(first.clone());
-    program.files = variables.files(&process.files).map_err(in_field("files"))?;
-    let set_up =
-        process.set_up.iter().map(make).collect::<Result<Vec<_>, _>>().map_err(in_field("set_up"))?;
-    program.set_up = set_up.into_iter().filter(|command| !command.words.is_empty()).collect();
+    program.files = variables.files(&process.files)?;
+    for (index, template) in process.set_up.iter().enumerate() {
+        let mut command = make(template).map_err(|mistake| mistake.in_item(index).below(&["set_up"]))?;
+        command.shown_as = Some(quotation(template, index));
+        program.set_up.extend((!command.words.is_empty()).then_some(command));
+    }
     program.pre_stop = process.pre_stop.as_ref().map(make).transpose().map_err(in_field("pre_stop"))?;
     program.ready = process
         .ready
@@ -236,7 +276,9 @@ fn program_of(
     let command = process.command.clone();
     program.launch = Box::new(move |start: &Start| {
         // The machine may have another address by now.
-        let now = variables.with("ip", start.ip.to_string()).command(&command, &environment);
+        let variables = variables.with("ip", start.ip.to_string());
+        let now =
+            environment_with(&variables).and_then(|environment| variables.command(&command, &environment));
         Launch { command: now.unwrap_or_else(|_| first.clone()), files: Vec::new() }
     });
     Ok(program)

@@ -1,6 +1,8 @@
 //! Fills names, addresses and settings into the commands and files of a description.
 
 use super::description::{Command, Text};
+use super::mistake::Mistake;
+use super::template_errors;
 use firedrill_binary::HOME;
 use minijinja::{Environment, UndefinedBehavior};
 use serde_json::{Map, Value};
@@ -20,7 +22,7 @@ impl Variables {
         more
     }
 
-    pub(super) fn fill(&self, template: &str) -> Result<String, String> {
+    pub(super) fn fill(&self, template: &str) -> Result<String, Mistake> {
         if !template.contains('{') {
             return Ok(template.to_owned());
         }
@@ -30,55 +32,62 @@ impl Variables {
         // Jinja drops the last line end.
         let filled = environment
             .render_str(&format!("{template}\n"), minijinja::Value::from(minijinja::value::Serde(&self.0)));
-        filled.map_err(|error| {
-            let line = error.line().and_then(|number| template.lines().nth(number - 1)).unwrap_or(template);
-            let names = self.0.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
-            let what = error.detail().map_or_else(|| error.kind().to_string(), str::to_owned);
-            format!("{what} in the template `{}`. The variables are {names}; text within {{% raw %}} and {{% endraw %}} stays as it is", line.trim())
-        })
+        filled.map_err(|error| template_errors::explain(&error, template, self))
     }
 
+    /// Fills the field `environment`.
     pub(super) fn environment(
         &self,
         variables: &BTreeMap<String, String>,
-    ) -> Result<BTreeMap<String, String>, String> {
-        variables.iter().map(|(name, value)| Ok((name.clone(), self.fill(value)?))).collect()
+    ) -> Result<BTreeMap<String, String>, Mistake> {
+        let fill = |name: &str, value| self.fill(value).map_err(|it| it.below(&["environment", name]));
+        variables.iter().map(|(name, value)| Ok((name.clone(), fill(name, value)?))).collect()
     }
 
-    /// The files by their absolute paths.
-    pub(super) fn files(&self, files: &BTreeMap<String, Text>) -> Result<Vec<(String, Vec<u8>)>, String> {
-        let file = |(path, text): (&String, &Text)| {
-            let path = self.fill(path)?;
-            if path.ends_with('/')
-                || path.is_empty()
-                || path.split('/').any(|name| name == ".." || name == ".")
-            {
-                return Err(format!("`{path}` is no plain path of a file"));
-            }
-            let path = if path.starts_with('/') { path } else { format!("{HOME}/{path}") };
-            Ok((path, self.fill(&text.content()?)?.into_bytes()))
-        };
-        files.iter().map(file).collect()
+    /// Fills the field `files`, and returns the files by their absolute paths.
+    pub(super) fn files(&self, files: &BTreeMap<String, Text>) -> Result<Vec<(String, Vec<u8>)>, Mistake> {
+        files
+            .iter()
+            .map(|(path, text)| self.file(path, text).map_err(|it| it.below(&["files", path])))
+            .collect()
     }
 
-    /// The command with these variables in its environment. Words that turn out empty are left out.
+    fn file(&self, path: &str, text: &Text) -> Result<(String, Vec<u8>), Mistake> {
+        // A line would be taken for one of the file's content.
+        let path = self.fill(path).map_err(|mistake| Mistake { line: None, ..mistake })?;
+        if path.ends_with('/') || path.is_empty() || path.split('/').any(|name| name == ".." || name == ".") {
+            let help = Some("write a path without `.` and `..` that ends in the name of a file".to_owned());
+            return Err(Mistake { help, ..Mistake::new(format!("`{path}` is not a plain path of a file")) });
+        }
+        let path = if path.starts_with('/') { path } else { format!("{HOME}/{path}") };
+        let content = self.fill(&text.content().map_err(Mistake::new)?).map_err(|mistake| {
+            let (Text::Lines(items), Some(line)) = (text, mistake.line) else { return mistake };
+            // One item can hold several lines.
+            let mut item_of_line =
+                items.iter().enumerate().flat_map(|(at, item)| item.split('\n').map(move |_| at));
+            Mistake { line: None, ..mistake }.in_item(item_of_line.nth(line - 1).unwrap_or_default())
+        })?;
+        Ok((path, content.into_bytes()))
+    }
+
+    /// The command with these variables, which are filled already, as its environment. Words that turn out empty are left out.
     pub(super) fn command(
         &self,
         command: &Command,
         environment: &BTreeMap<String, String>,
-    ) -> Result<firedrill_binary::Command, String> {
+    ) -> Result<firedrill_binary::Command, Mistake> {
         let words = match command {
             Command::Shell(text) => shell_words(self.fill(text)?.trim()),
             Command::Words(templates) => {
-                let words = templates.iter().map(|word| Ok((self.fill(word)?, word.is_empty())));
-                let words = words.collect::<Result<Vec<_>, String>>()?.into_iter();
+                let mut words = Vec::new();
+                for (at, template) in templates.iter().enumerate() {
+                    let word = self.fill(template).map_err(|mistake| mistake.in_item(at))?;
+                    words.extend((template.is_empty() || !word.is_empty()).then_some(word));
+                }
                 words
-                    .filter(|(word, was_empty)| *was_empty || !word.is_empty())
-                    .map(|(word, _)| word)
-                    .collect()
             }
         };
-        Ok(firedrill_binary::Command { words, path: None, environment: self.environment(environment)? })
+        Ok(firedrill_binary::Command { words, environment: environment.clone(), ..Default::default() })
     }
 }
 
@@ -112,12 +121,6 @@ mod tests {
     fn templates_loop_over_machines_and_keep_their_last_line_end() {
         let template = "{{ number }}: {% for node in db %}{{ node.name }}{{ ',' if not loop.last else '' }}{% endfor %}\n";
         assert_eq!(variables().fill(template).as_deref(), Ok("2: db-1,db-2\n"));
-    }
-
-    #[test]
-    fn an_unknown_variable_is_refused_with_its_line_and_the_known_ones() {
-        let error = variables().fill("a\nport {{ prot }}\n").unwrap_err();
-        assert!(error.contains("`port {{ prot }}`") && error.contains("db, number"), "{error}");
     }
 
     #[test]

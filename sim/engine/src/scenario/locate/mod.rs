@@ -1,17 +1,36 @@
 //! Finds the position of a value in the text of a JSON document.
 
+mod origin;
+
+pub(super) use origin::traced;
+
+use std::borrow::Cow;
+
 /// A step from a value to one inside it.
 enum Step<'a> {
-    Key(&'a str),
+    Key(Cow<'a, str>),
     Index(usize),
 }
 
-/// The steps of a path as `faults[1].crash.at`.
-fn steps(path: &str) -> impl Iterator<Item = Step<'_>> {
-    path.split(['.', '[']).filter(|part| !part.is_empty()).map(|part| {
+/// The steps of a path such as `faults[1].crash.at` or `files["client.py"]`.
+fn steps(mut path: &str) -> Vec<Step<'_>> {
+    let mut steps = Vec::new();
+    while !path.is_empty() {
+        if let Some(quoted) = path.strip_prefix('[').filter(|rest| rest.starts_with('"')) {
+            let mut keys = serde_json::Deserializer::from_str(quoted).into_iter::<String>();
+            if let Some(Ok(key)) = keys.next() {
+                steps.push(Step::Key(key.into()));
+                path = quoted[keys.byte_offset()..].trim_start_matches(']');
+                continue;
+            }
+        }
+        let rest = path.strip_prefix(['.', '[']).unwrap_or(path);
+        let (part, after) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
         let index = part.strip_suffix(']').and_then(|index| index.parse().ok());
-        index.map_or(Step::Key(part), Step::Index)
-    })
+        steps.extend((!part.is_empty()).then(|| index.map_or(Step::Key(part.into()), Step::Index)));
+        path = after;
+    }
+    steps
 }
 
 /// Where a value begins, as bytes of the text.
@@ -20,6 +39,8 @@ pub(super) struct Place {
     pub(super) value: usize,
     /// Its key; the value itself if it has none.
     pub(super) key: usize,
+    /// The number of steps at the end of the path that the text does not have.
+    pub(super) missing: usize,
 }
 
 /// The place of the value at `path`, or of the innermost value around it that is there. `None`: the text before it is no
@@ -27,10 +48,11 @@ pub(super) struct Place {
 pub(super) fn place(text: &str, path: &str) -> Option<Place> {
     let json = Json(text.as_bytes());
     let start = json.space(0);
-    let mut place = Place { value: start, key: start };
-    for step in steps(path) {
+    let steps = steps(path);
+    let mut place = Place { value: start, key: start, missing: steps.len() };
+    for step in steps {
         match json.enter(place.value, &step)? {
-            Some(inner) => place = inner,
+            Some(inner) => place = Place { missing: place.missing - 1, ..inner },
             None => break,
         }
     }
@@ -71,8 +93,8 @@ impl Json<'_> {
             let mut found = matches!(step, Step::Index(wanted) if *wanted == index);
             if object {
                 let end = self.skip(at)?;
-                let key = self.0.get(at + 1..end - 1)?;
-                found = matches!(step, Step::Key(wanted) if wanted.as_bytes() == key);
+                let key = serde_json::from_slice::<String>(self.0.get(at..end)?).ok();
+                found = matches!(step, Step::Key(wanted) if key.as_deref() == Some(wanted));
                 let colon = self.space(end);
                 if self.byte(colon)? != b':' {
                     return None;
@@ -80,7 +102,7 @@ impl Json<'_> {
                 at = self.space(colon + 1);
             }
             if found {
-                return Some(Some(Place { value: at, key: begins }));
+                return Some(Some(Place { value: at, key: begins, missing: 0 }));
             }
             at = self.space(self.skip(at)?);
             if self.byte(at)? == b',' {
@@ -130,6 +152,11 @@ mod tests {
         assert_eq!(at("a[7]"), Some('['));
         assert_eq!(place(text, "a[1].c").map(|place| &text[place.key..place.key + 3]), Some("\"c\""));
         assert!(place("{\"a\": [1, ", "a[3]").is_none());
+        let files = r#"{"files": {"a": 1, "a.b\/\"c": [2, 3]}}"#;
+        assert_eq!(
+            place(files, r#"files["a.b/\"c"][1]"#).map(|it| (&files[it.value..], it.missing)),
+            Some(("3]}}", 0))
+        );
         assert_eq!(line_and_column("é\nüx", 5), (2, 2));
     }
 }
