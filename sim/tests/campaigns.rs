@@ -322,3 +322,38 @@ fn a_folder_with_capsules_and_results_is_run_without_them() {
     std::fs::write(folder.join("summary.json"), "{}").expect("there is room");
     ends(&["list", text(&folder)], 65, &["summary.json:1"]);
 }
+
+#[test]
+fn parts_of_one_earlier_build_are_merged_with_the_runs_that_they_recorded() {
+    let folder = crate::user::Folder::new("merge-earlier");
+    folder.scenario("a", &serde_json::json!({"expect": ["rpo.writes_max == 0"], "seeds": "1..4"}));
+    // An earlier build has another id, and other defaults give its scenarios other digests.
+    let age = |part: &str, build: &str, digest: &str| {
+        let (plan, runs) = (format!("{part}/campaign.json"), format!("{part}/runs.jsonl"));
+        let mut fields: serde_json::Value = serde_json::from_str(&folder.read(&plan)).expect("a plan");
+        fields["engine"] = build.into();
+        folder.write(&plan, &fields.to_string());
+        folder.write(
+            &runs,
+            &folder.read(&runs).replace("scenario_hash\":\"", &format!("scenario_hash\":\"{digest}")),
+        );
+    };
+    for number in 1..=2 {
+        folder.run(&format!("run a.json --partition slice:{number}/2 --out part-{number}"), 1);
+    }
+    age("part-1", "earlier", "0");
+    folder.says("merge part-1 part-2 --out all", 65, &["part-1 was made by build earlier, and part-2 by"]);
+    age("part-2", "earlier", "");
+    folder.says("merge part-1 part-2 --out all", 65, &["part-2/runs.jsonl", "other settings"]);
+    age("part-2", "earlier", "0");
+    folder.says("merge part-1 part-2 --out all --advise", 2, &["leave out --advise"]);
+    folder.says("merge part-1 part-2 --out all", 1, &["4 of 4 runs failed", "build earlier made the parts"]);
+    assert_eq!(folder.read("all/capsules/a-2.json"), folder.read("part-2/capsules/a-2.json"));
+    assert!(folder.read("all/report.html").contains("Build earlier: 4 runs"));
+    assert!(folder.0.join("all/records").read_dir().is_ok_and(|mut files| files.next().is_some()));
+    folder.says("report all", 1, &["4 of 4 runs failed"]);
+    for part in ["part-1", "part-2"] {
+        std::fs::remove_dir_all(folder.0.join(part).join("records")).expect("the part has records");
+    }
+    folder.says("merge part-1 part-2 --out bare", 1, &["leaves out the pictures"]);
+}

@@ -78,10 +78,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         eprintln!("note: {} has a later campaign, which is not complete", later.display());
     }
     if matches!(args.format, Form::Html | Form::Trace) {
-        campaign.shelf = shelf(&folder);
-        for result in &mut campaign.scenarios {
-            result.stored = outlines(&folder, &result.summary.name);
-        }
+        add_recorded_runs(&mut campaign, &folder);
     }
     if args.format == Form::Trace && campaign.scenarios.iter().all(|scenario| scenario.stored.is_empty()) {
         let folder = folder.join("records");
@@ -165,8 +162,21 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
     let partial = !runs.missing(&jobs).is_empty();
     let mut campaign = crate::cli::support::conclude::judged(&jobs, &mut runs, None)?;
     campaign.partial = partial;
-    for (result, job) in campaign.scenarios.iter_mut().zip(&jobs) {
-        if plan.engine != ENGINE {
+    describe_stored(&mut campaign, &jobs, folder, &plan.engine);
+    // The defaults of this build need not be those of runs that another build made.
+    let described =
+        || if plan.engine == ENGINE { crate::cli::support::cover::of(&jobs) } else { Default::default() };
+    campaign.cover = crate::cli::support::cover::stored(folder)?.unwrap_or_else(described);
+    if campaign.partial && campaign.verdict() == Verdict::Ok {
+        campaign.exit = Some(Verdict::Inconclusive.exit());
+    }
+    Ok(Stored { jobs, runs, campaign })
+}
+
+/// Completes a campaign that was evaluated from the runs in a folder, which the build `engine` made.
+pub(super) fn describe_stored(campaign: &mut Campaign, jobs: &[Job], folder: &Path, engine: &str) {
+    for (result, job) in campaign.scenarios.iter_mut().zip(jobs) {
+        if engine != ENGINE {
             // They follow from the defaults of this build, which need not be those of the runs.
             let warnings = warnings(&job.loaded.scenario);
             result.summary.notes.retain(|note| !warnings.contains(note));
@@ -177,15 +187,15 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
                 Some(capsule_name(name, failure.seed)).filter(|capsule| folder.join(capsule).is_file());
         }
     }
-    // The defaults of this build need not be those of runs that another build made.
-    let described =
-        || if plan.engine == ENGINE { crate::cli::support::cover::of(&jobs) } else { Default::default() };
-    campaign.cover = crate::cli::support::cover::stored(folder)?.unwrap_or_else(described);
-    campaign.heading = crate::cli::support::conclude::heading(&plan.engine, &campaign);
-    if campaign.partial && campaign.verdict() == Verdict::Ok {
-        campaign.exit = Some(Verdict::Inconclusive.exit());
+    campaign.heading = crate::cli::support::conclude::heading(engine, campaign);
+}
+
+/// Lets the reports of a campaign draw the runs that are recorded in its folder.
+pub(super) fn add_recorded_runs(campaign: &mut Campaign, folder: &Path) {
+    campaign.shelf = shelf(folder);
+    for result in &mut campaign.scenarios {
+        result.stored = outlines(folder, &result.summary.name);
     }
-    Ok(Stored { jobs, runs, campaign })
 }
 
 /// The recorded runs of a scenario without their records; a broken file is left out.

@@ -1,5 +1,7 @@
 //! Implements `firedrill merge`, which joins the parts of a campaign that several machines ran into one folder.
 
+mod other_build;
+
 use super::report::planned_jobs;
 use crate::campaign::{ENGINE, Interrupt, Keep, Plan, Runs, cores, open_runs, read_plan, unfinished};
 use crate::cli::support::conclude::{Outputs, conclude, judged};
@@ -73,12 +75,24 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let parts = in_order(stored.collect::<Result<_, _>>()?)?;
     let plan = Plan { part: None, ..parts[0].plan.clone() };
     let jobs = planned_jobs(&plan)?;
-    // The runs that a report draws are made again.
-    jobs.iter()
-        .try_for_each(|job| args.real.must_allow(job.backend, &job.loaded.scenario, "this campaign"))?;
+    let is_own = plan.engine == ENGINE;
+    if is_own {
+        // The runs that a report draws are made again.
+        jobs.iter()
+            .try_for_each(|job| args.real.must_allow(job.backend, &job.loaded.scenario, "this campaign"))?;
+    } else if args.advise {
+        return Err(Failure::Usage(format!(
+            "--advise makes new runs, but build {} made the parts, and this is {ENGINE}\n  help: leave out --advise, or \
+             merge with the program that ran the parts",
+            plan.engine
+        )));
+    }
     let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
     let mut runs = complete(&parts)?;
-    let cover = cover::of_parts(&args.parts, &jobs)?;
+    let cover = match is_own {
+        true => cover::of_parts(&args.parts, &jobs)?,
+        false => other_build::cover(&args.parts, &jobs)?,
+    };
     let (mut store, mut all) = crate::cli::support::store::open(&args.out, &plan, &jobs, false)?;
     all.join(&jobs, &mut runs).map_err(|error| store.explained(error))?;
     store.replace_earlier()?;
@@ -97,7 +111,10 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         parts: &args.parts,
         resume: "",
     };
-    let concluded = conclude(&outputs, &jobs, &mut all, &campaign, Some(&store));
+    let concluded = match is_own {
+        true => conclude(&outputs, &jobs, &mut all, &campaign, Some(&store)),
+        false => other_build::conclude(&outputs, &jobs, &mut all, &mut campaign, &store, &plan.engine),
+    };
     if let Some(path) = &args.save_baseline {
         baseline::save(path, jobs.len(), &mut all, &(0..0), 0)?;
     }
@@ -119,9 +136,11 @@ fn in_order(stored: Vec<Stored>) -> Result<Vec<Stored>, Failure> {
                 format!("{folder} is a whole campaign\n  help: `run --partition slice:K/N` makes parts");
             return Err(Failure::BadInput(what));
         };
-        if next.plan.engine != ENGINE {
+        if let Some(first) = parts.values().next().filter(|first| first.plan.engine != next.plan.engine) {
             return Err(Failure::BadInput(format!(
-                "{folder} was made by build {}, and this is {ENGINE}\n  help: merge with the program that ran the parts",
+                "{} was made by build {}, and {folder} by build {}\n  help: run all parts with the same program",
+                first.folder.display(),
+                first.plan.engine,
                 next.plan.engine
             )));
         }
@@ -159,7 +178,7 @@ fn lacking(missing: &[String]) -> Failure {
 /// The runs of all parts, if they have been made to the last one.
 fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
     let mut all = Vec::new();
-    let mut missing = Vec::new();
+    let (mut missing, mut settings) = (Vec::new(), other_build::Settings::default());
     for Stored { folder, plan } in parts {
         if let Some(later) = unfinished(folder)
             && plan.difference(&read_plan(&later)?).is_some()
@@ -172,7 +191,10 @@ fn complete(parts: &[Stored]) -> Result<Vec<Runs>, Failure> {
         }
         let jobs = planned_jobs(plan)?;
         let mut runs = open_runs(folder, &jobs)?;
-        crate::cli::support::store::must_be_own(folder, &jobs, &mut runs)?;
+        match plan.engine == ENGINE {
+            true => crate::cli::support::store::must_be_own(folder, &jobs, &mut runs)?,
+            false => settings.must_agree(folder, &jobs, &mut runs)?,
+        }
         let lacks = runs.missing(&jobs).len();
         if let Some(part) = plan.part.filter(|_| lacks > 0) {
             missing.push(format!("{lacks} runs of {part} in {}", folder.display()));
