@@ -134,14 +134,6 @@ pub fn rename_old(value: &mut Value, form: &'static Value) {
     }
 }
 
-/// Returns the part of a path that leads to this key: `.command`, or `["client.py"]` if the key would split the path.
-pub(crate) fn path_step(key: &str) -> String {
-    match key.is_empty() || key.contains(['.', '[', ']', '"']) {
-        true => format!("[{}]", serde_json::Value::from(key)),
-        false => format!(".{key}"),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,6 +7,7 @@ mod installed;
 mod layout;
 mod memgraph;
 mod own;
+pub(crate) mod passwords;
 pub mod programs;
 mod raft;
 mod redis_server;
@@ -245,7 +246,7 @@ systems! { $
     memgraph::Memgraph
     /// Your own Rust code, which a test in your crate runs.
     own::Own
-    /// Any Linux programs, described as data. They have no model, and run with `--backend binary`.
+    /// Any Linux programs, described as data. They have no model, and run with `--real`.
     programs::Programs
     /// A small replicated store on Raft.
     raft::Raft

@@ -14,6 +14,7 @@ mod template_errors;
 mod templates;
 
 pub use description::Config;
+pub(super) use mistake::path_step;
 
 use super::own::OwnCode;
 use super::{Builder, Client, Network, Problem, RealPrograms, SystemUnderTest, Visit};

@@ -1,7 +1,7 @@
 //! Finds the passwords in a scenario, so that users can be warned before they share a capsule. A capsule must keep its
 //! passwords, because a replay needs them. A warning that is often wrong gets ignored, so a name such as `key` is not enough.
 
-use crate::scenario::form::path_step;
+use super::programs::path_step;
 use serde_json::Value;
 
 /// The fields of a scenario that hold prose, in which the word "password" is followed by no password.
