@@ -239,18 +239,10 @@ fn cluster(
             replicas
         }
     };
-    let primaries = named / (replicas + 1);
-    if primaries * (replicas + 1) < all {
-        let why = if named < all {
-            "`--cluster create` does not name them"
-        } else {
-            "each primary has the same number of replicas"
-        };
-        notes
-            .assumed
-            .push(format!("{} of {all} nodes are left out: {why}", all - primaries * (replicas + 1)));
+    if named < all {
+        notes.assumed.push(format!("{} of {all} nodes are left out: `--cluster create` does not name them", all - named));
     }
-    Ok((members, others, Nodes { primaries, replicas, ..Nodes::default() }))
+    Ok((members, others, Nodes::of_cluster(named / (replicas + 1), named)))
 }
 
 fn replicated(

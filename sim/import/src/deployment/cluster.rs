@@ -5,9 +5,32 @@ use crate::error::Error;
 use crate::input::unknown;
 use crate::redis::options::CLUSTER;
 use firedrill_protocols::redis::version::Version;
-use firedrill_reports::text::ms;
+use firedrill_reports::text::{ms, plural};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+
+/// The key that sorts shards by their numbers of replicas. The drills strike the first shard, so that is the weakest one that can
+/// fail over. Shards without a replica come last, and get a drill of their own.
+pub(crate) fn drill_order(replicas: u32) -> (bool, u32) {
+    (replicas == 0, replicas)
+}
+
+/// Returns the shard of each replica in the order of the nodes' names: the first replica of each shard, then the second, and so on.
+pub(crate) fn shards_of_replicas(shards: &[u32]) -> Vec<usize> {
+    let rounds = 1..=shards.iter().copied().max().unwrap_or(0);
+    rounds.flat_map(|round| (0..shards.len()).filter(move |shard| shards[*shard] >= round)).collect()
+}
+
+impl Nodes {
+    /// A cluster of `all` nodes, in which those that are no primaries are spread evenly, as `redis-cli --cluster create` does.
+    pub fn of_cluster(primaries: u32, all: u32) -> Nodes {
+        let replicas = all.saturating_sub(primaries);
+        let of_shard = |shard| replicas / primaries + u32::from(shard < replicas % primaries);
+        let mut shards: Vec<u32> = (0..primaries).map(of_shard).collect();
+        shards.sort_by_key(|replicas| drill_order(*replicas));
+        Nodes { shards, ..Nodes::default() }
+    }
+}
 
 impl Deployment {
     pub(super) fn cluster(
@@ -35,12 +58,13 @@ impl Deployment {
             self.warnings.push(format!("shutdown-on-sigterm failover: {version} does not start with it"));
             self.only_for_real_servers(format!("shutdown-on-sigterm failover with {version}"));
         }
-        let (shards, replicas) = nodes.map_or((3, 1), |nodes| (nodes.primaries, nodes.replicas));
-        (self.nodes, self.replicas) = (shards * (replicas + 1), replicas);
         if nodes.is_none() {
             self.assumed
                 .push("3 primaries with 1 replica each: the files do not say how many there are".to_owned());
         }
+        self.shards = nodes.map_or_else(|| vec![1; 3], |nodes| nodes.shards);
+        let (primaries, replicas) = (self.shards.len() as u32, self.shards.iter().sum::<u32>());
+        (self.nodes, self.replicas) = (primaries + replicas, self.shards.first().copied().unwrap_or(0));
         let stays =
             data.get("cluster-replica-no-failover").is_some_and(|value| value.eq_ignore_ascii_case("yes"));
         if stays && replicas > 0 {
@@ -49,16 +73,50 @@ impl Deployment {
             settings.insert("no_failover".to_owned(), json!(nodes));
             self.warnings.push("cluster-replica-no-failover yes: no replica takes over by itself, only after `cluster failover`".to_owned());
         }
-        settings.insert("shards".to_owned(), json!(shards));
-        settings.insert("replicas".to_owned(), json!(replicas));
+        let fewest = self.shards.iter().copied().min().unwrap_or(0);
+        settings.insert("shards".to_owned(), json!(primaries));
+        settings.insert("replicas".to_owned(), json!(fewest));
+        if replicas > primaries * fewest {
+            let extra: Vec<u32> = self.shards.iter().map(|own| own - fewest).collect();
+            settings.insert("extra_replicas_by_shard".to_owned(), json!(extra));
+            let counts: Vec<String> = self.shards.iter().map(u32::to_string).collect();
+            self.used
+                .push(format!("replicas of each shard: {} (the drills strike the first)", counts.join(", ")));
+        }
+        self.warn_of_shards();
         settings.insert("version".to_owned(), json!(version));
         self.summary = format!(
-            "a cluster of {shards} primaries and {} replicas, cluster-node-timeout {}",
-            shards * replicas,
+            "a cluster of {primaries} {} and {}, cluster-node-timeout {}",
+            if primaries == 1 { "primary" } else { "primaries" },
+            plural(replicas.into(), "replica"),
             ms(self.detection_ms as f64)
         );
         self.system = json!({ "cluster": settings });
         Ok(())
+    }
+
+    /// Returns the primaries that have no replica, if others have one.
+    pub fn lone_primaries(&self) -> Vec<String> {
+        let lone = self.shards.iter().zip(1..).filter(|(replicas, _)| **replicas == 0 && self.replicas > 0);
+        lone.map(|(_, number)| format!("node-{number}")).collect()
+    }
+
+    /// Warns of primaries that no replica can replace.
+    fn warn_of_shards(&mut self) {
+        if self.replicas > 0 && self.shards.len() < 3 {
+            self.warnings.push(format!(
+                "no replica is promoted: only primaries that own slots may vote, and this cluster has {}, so no majority is left when \
+                 one fails. Give slots to at least three primaries",
+                self.shards.len()
+            ));
+        }
+        let lone = self.lone_primaries();
+        if !lone.is_empty() {
+            self.warnings.push(format!(
+                "no replica of {}: if such a primary fails, nothing takes over its slots. Give each primary a replica",
+                lone.join(", ")
+            ));
+        }
     }
 
     /// How cluster nodes say where they are. The files are those of one node: the others announce theirs alike.

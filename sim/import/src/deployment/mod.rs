@@ -1,7 +1,7 @@
 //! Defines `Deployment`, which holds what the input files describe, expressed as the `system` of a scenario.
 
 mod access;
-mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod copies;
 mod data_nodes;
 pub(crate) mod known_bugs;
@@ -41,8 +41,10 @@ pub(crate) struct Deployment {
     pub system: Value,
     /// How many data nodes, for the drills that restart each.
     pub nodes: u32,
-    /// Replicas of each primary.
+    /// The replicas of the primary that the drills strike.
     pub replicas: u32,
+    /// The number of replicas of each shard of a cluster.
+    pub shards: Vec<u32>,
     /// Nobody replaces a primary.
     pub is_unwatched: bool,
     /// A killed process is not started again.
@@ -124,11 +126,11 @@ pub(crate) enum Kind {
 }
 
 /// How many nodes there are, where the files say it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Nodes {
-    /// Of a cluster.
-    pub primaries: u32,
-    /// Of each primary.
+    /// The number of replicas of each shard of a cluster, sorted by [`cluster::drill_order`].
+    pub shards: Vec<u32>,
+    /// The replicas of a primary outside of a cluster.
     pub replicas: u32,
     pub sentinels: u32,
     /// Sentinels run on the machines of the data nodes.

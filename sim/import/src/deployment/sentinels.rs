@@ -38,7 +38,7 @@ impl Deployment {
         let mut settings = Map::new();
         let mut options = group.options;
         self.take(&mut settings, &mut options, SENTINEL)?;
-        let (replicas, sentinels) = if let Some(nodes) = nodes {
+        let (replicas, sentinels) = if let Some(nodes) = &nodes {
             (nodes.replicas, nodes.sentinels)
         } else {
             // A file that no sentinel has written to yet names no other node.

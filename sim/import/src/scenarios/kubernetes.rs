@@ -3,6 +3,7 @@
 
 use super::expect::Expect::{Converged, LostWrites, OnePrimary, RecoveryWithin, WriteGapWithin};
 use super::{AT, Drill, ms};
+use crate::deployment::cluster::shards_of_replicas;
 use crate::deployment::pods::{HookFailover, Pods};
 use crate::deployment::{Deployment, Kind};
 use firedrill_protocols::cluster::slots::even_split;
@@ -224,7 +225,7 @@ fn by_time(deployment: &Deployment, pods: Pods) -> Drill {
     let mut faults: Vec<Value> = turns.into_iter().map(replaced).collect();
     let is_created = is_cluster && deployment.loses_volumes;
     if is_created {
-        faults.extend(creation(nodes, nodes / (deployment.replicas + 1), at(nodes - 1) + 15_000));
+        faults.extend(creation(nodes, &deployment.shards, at(nodes - 1) + 15_000));
     }
     let then = match (is_created, pods.primary_apart, is_cluster) {
         (true, ..) => " The first pod then creates a new cluster of all.",
@@ -242,14 +243,14 @@ fn by_time(deployment: &Deployment, pods: Pods) -> Drill {
 }
 
 /// What `redis-cli --cluster create` does with nodes that have all lost their data, and with it their ids, once.
-fn creation(nodes: u32, shards: u32, at: u64) -> Vec<Value> {
+fn creation(nodes: u32, shards: &[u32], at: u64) -> Vec<Value> {
     let command = |node: u32, at: u64, words: String| json!({ "command": { "target": format!("node-{node}"), "at": ms(at), "words": words } });
-    let slots = even_split(shards as u16).into_iter().zip(1..);
+    let slots = even_split(shards.len() as u16).into_iter().zip(1..);
     let owns =
         slots.map(|((first, last), node)| command(node, at, format!("cluster addslotsrange {first} {last}")));
     let meets = (2..=nodes).map(|node| command(node, at + 1_000, "cluster meet node-1 7000".to_owned()));
-    let follows = (shards + 1..=nodes).map(|node| {
-        let new_id = (node - 1) % shards + nodes;
+    let follows = (shards.len() as u32 + 1..).zip(shards_of_replicas(shards)).map(|(node, shard)| {
+        let new_id = shard as u32 + nodes;
         command(node, at + 6_000, format!("cluster replicate {new_id}"))
     });
     owns.chain(meets).chain(follows).collect()

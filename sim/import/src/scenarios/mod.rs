@@ -209,6 +209,7 @@ pub(crate) fn notes(deployment: &Deployment) -> Vec<String> {
 /// the short faults end before `detection`.
 fn drills(deployment: &Deployment, recovery: u64, detection: u64) -> Vec<Drill> {
     let mut drills = losses(recovery, deployment);
+    drills.extend(lone_primary_lost(recovery, deployment));
     drills.extend(moments(detection));
     drills.extend(disks::drill_for(deployment, recovery));
     let restart = match deployment.pods {
@@ -292,6 +293,18 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
             vec![Recovery, LostWrites(200), Converged],
         ),
     ]
+}
+
+/// The other drills strike a primary that has a replica, so they alone would make a cluster look safer than it is.
+fn lone_primary_lost(recovery: u64, deployment: &Deployment) -> Option<Drill> {
+    let (node, gone) = (deployment.lone_primaries().into_iter().next()?, gone_ms(recovery));
+    Some(drill(
+        "lone-primary-lost",
+        &format!("The machine of {node}, a primary without a replica, loses power for {}.", in_words(gone)),
+        json!({ "host_crash": { "target": node, "at": AT, "restart_after": ms(gone) } }),
+        gone,
+        vec![Recovery, LostWrites(5), Converged],
+    ))
 }
 
 /// Without a failover, if it is back soon.
@@ -479,13 +492,14 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
             faults.push(restart("data-1", at + pause));
         }
         Kind::Cluster => {
-            let shards = deployment.nodes / (deployment.replicas + 1);
+            let shards = deployment.shards.len() as u32;
             for node in shards + 1..=deployment.nodes {
                 faults.push(restart(&format!("node-{node}"), at));
                 at += pause;
             }
-            for primary in 1..=shards {
-                if deployment.replicas > 0 {
+            for (primary, replicas) in (1..).zip(&deployment.shards) {
+                // The shards without a replica come last, so the first replicas have the order of their primaries.
+                if *replicas > 0 {
                     let replica = format!("node-{}", primary + shards);
                     faults.push(
                         json!({ "command": { "target": replica, "at": ms(at), "words": "cluster failover" } }),

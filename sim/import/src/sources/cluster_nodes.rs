@@ -1,6 +1,7 @@
 //! Parses the output of `redis-cli cluster nodes`, `--cluster check` and `cluster info`, to find how many
 //! shards and replicas a cluster has and on which machines they run.
 
+use crate::deployment::cluster::{drill_order, shards_of_replicas};
 use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;
 use crate::input::{Ledger, Place, limits};
@@ -240,20 +241,21 @@ impl ClusterNodes {
                 None => idle += 1,
             }
         }
-        let counts = || shards.iter().map(|shard| shard.len() - 1);
-        let (least, most) = (counts().min()?, counts().max()?);
-        found.nodes = Nodes { primaries: shards.len() as u32, replicas: least as u32, ..Nodes::default() };
-        if most > least {
-            let each = plural(least as u64, "replica");
-            found.assumed.push(format!("{each} of each primary: the shards have {least} to {most}"));
+        if shards.is_empty() {
+            return None;
         }
+        let replicas = |shard: &Vec<&Member>| shard.len() as u32 - 1;
+        shards.sort_by_key(|shard| drill_order(replicas(shard)));
+        found.nodes = Nodes { shards: shards.iter().map(replicas).collect(), ..Nodes::default() };
         if idle > 0 {
             let nodes = plural(idle, "node");
-            found.assumed.push(format!("{nodes} left out: no slots, and no primary that has some"));
+            found.assumed.push(format!(
+                "{nodes} left out: a primary without slots serves no keys and has no vote in a failover"
+            ));
         }
         found.look_at_slots(&primaries);
         found.look_at_failures(&primaries);
-        found.share_machines(&shards, least);
+        found.share_machines(&shards);
         let named = members.iter().find(|node| !node.name.is_empty());
         found.lines.extend(named.map(|node| Line::of(&format!("cluster-announce-hostname {}", node.name))));
         Some(found)
@@ -267,9 +269,11 @@ impl ClusterNodes {
             text.lines().find_map(value).filter(|number| *number <= SLOTS)
         };
         let (primaries, all) = (number("cluster_size")?.max(1), number("cluster_known_nodes")?);
-        let nodes = Nodes { primaries, replicas: (all / primaries).max(1) - 1, ..Nodes::default() };
+        let spread =
+            "the nodes without slots are replicas, spread evenly (add what `redis-cli cluster nodes` prints)";
         let mut found = ClusterNodes {
-            nodes,
+            nodes: Nodes::of_cluster(primaries, all),
+            assumed: Vec::from_iter((all > primaries).then(|| spread.to_owned())),
             lines: vec![Line::of("cluster-enabled yes")],
             only_counts: true,
             ..ClusterNodes::default()
@@ -317,19 +321,21 @@ impl ClusterNodes {
     }
 
     /// The simulated nodes are numbered by rounds: all primaries, then a replica of each, and so on.
-    fn share_machines(&mut self, shards: &[Vec<&Member>], replicas: usize) {
-        let nodes = (0..=replicas).flat_map(|round| shards.iter().map(move |shard| shard[round]));
+    fn share_machines(&mut self, shards: &[Vec<&Member>]) {
+        let mut left: Vec<_> = shards.iter().map(|shard| shard.iter().copied()).collect();
+        let order = (0..shards.len()).chain(shards_of_replicas(&self.nodes.shards));
+        let nodes: Vec<&Member> = order.filter_map(|shard| left[shard].next()).collect();
         let mut hosts: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for (node, number) in nodes.clone().zip(1..) {
+        for (node, number) in nodes.iter().zip(1..) {
             hosts.entry(&node.host).or_default().push(format!("node-{number}"));
         }
-        let addresses: Vec<&str> = nodes.map(|node| &*node.address).collect();
+        let addresses: Vec<&str> = nodes.iter().map(|node| &*node.address).collect();
         self.used.push(format!("node-1 to node-{} are {}", addresses.len(), addresses.join(", ")));
         let machines: Vec<Vec<String>> = match hosts.len() {
             1 => Vec::new(),
             _ => hosts.values().filter(|names| names.len() > 1).cloned().collect(),
         };
-        let zones = match replicas {
+        let zones = match nodes.len() - shards.len() {
             _ if !machines.is_empty() => Some("the machines in three zones, in turn"),
             0 => None,
             _ => Some("each replica in another zone than its primary"),
@@ -380,7 +386,7 @@ mod tests {
             node('c', "10.0.0.2:6380@16380,", 'a', ""),
             node('d', "10.0.0.1:6380", 'b', ""),
         ]);
-        assert_eq!((found.nodes.primaries, found.nodes.replicas), (2, 1));
+        assert_eq!(found.nodes.shards, [1, 1]);
         assert_eq!(found.machines, [["node-1", "node-4"], ["node-2", "node-3"]]);
         assert_eq!(found.lines[1], Line::of("cluster-announce-hostname one"));
         assert!(found.assumed.len() == 1 && found.warnings.is_empty(), "{found:?}");
@@ -398,7 +404,7 @@ mod tests {
             format!("2026-12-23 04:00:00 {a}"),
             format!("\"{b}\\n"),
         ];
-        assert_eq!(read(&logged).nodes.replicas, 1);
+        assert_eq!(read(&logged).nodes.shards, [1]);
         let escaped = members(&format!("\"{a}\\n{b}\\n\"")).expect("no line is damaged");
         assert_eq!(escaped.len(), 2, "one line of a client that escapes");
     }
@@ -440,7 +446,8 @@ mod tests {
             node('b', "i:1", 'a', ""),
             node('c', "j:1", '-', "101-9999"),
         ]);
-        assert_eq!((found.nodes.replicas, found.assumed.len(), found.warnings.len()), (0, 3, 1), "{found:?}");
+        assert_eq!(found.nodes.shards, [1, 0]);
+        assert_eq!((found.assumed.len(), found.warnings.len()), (3, 1), "{found:?}");
     }
 
     #[test]
@@ -461,7 +468,7 @@ mod tests {
             assert_eq!(members(&check(slots)), Ok(Vec::new()));
             let members = checked(&check(slots)).expect("no line is damaged");
             let found = ClusterNodes::of(&members).expect("some primary has slots");
-            assert_eq!((found.nodes.primaries, found.nodes.replicas), (2, 0), "one of them has a replica");
+            assert_eq!(found.nodes.shards, [1, 0], "one of them has a replica");
             assert!(found.warnings.is_empty(), "all slots are there: {found:?}");
         }
         assert!(
@@ -476,7 +483,7 @@ mod tests {
     fn the_numbers_of_cluster_info_are_enough() {
         let info = "cluster_state:ok\r\ncluster_known_nodes:10\r\ncluster_size:5\r\n";
         let nodes = ClusterNodes::of_info(info).expect("it is one").nodes;
-        assert_eq!((nodes.primaries, nodes.replicas), (5, 1));
+        assert_eq!(nodes.shards, [1; 5]);
         assert!(ClusterNodes::of_info("port 6379").is_none());
         let down = info.replace(":ok", ":fail") + "cluster_slots_ok:5461\r\n";
         let warnings = ClusterNodes::of_info(&down).expect("it is one").warnings;

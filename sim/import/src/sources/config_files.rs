@@ -145,7 +145,7 @@ fn of_files(
     files
         .extend(cluster.as_ref().map(|cluster| [&[Line::of(printed::PRINTED)][..], &cluster.lines].concat()));
     let seen = topology::seen(&files, behind_proxy)?;
-    let nodes = cluster.as_ref().map(|cluster| cluster.nodes).or(seen.nodes);
+    let nodes = cluster.as_ref().map(|cluster| cluster.nodes.clone()).or(seen.nodes);
     let mut found = Deployment::of_files(files, "files", release, nodes)?;
     found.assumed.extend(seen.assumed);
     if found.system["sentinel"]["monitors_loopback"] != true {

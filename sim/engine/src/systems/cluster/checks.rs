@@ -14,7 +14,12 @@ const NODES_MAX: u64 = 10_000;
 impl Config {
     pub(super) fn find_problems(&self) -> Vec<Problem> {
         let shards = u64::from(self.shards);
-        let extra = u64::from(self.extra_replicas) + u64::from(self.extra_primaries);
+        let by_shard = &self.extra_replicas_by_shard;
+        let extra: u64 = by_shard
+            .iter()
+            .chain([&self.extra_replicas, &self.extra_primaries])
+            .map(|count| u64::from(*count))
+            .sum();
         let nodes = shards * (u64::from(self.replicas) + 1) + extra;
         let never_pauses = |pause: Option<Span>| pause.is_some_and(|pause| pause.0.is_zero());
         if never_pauses(self.client.retry_after) && never_pauses(self.client.refresh_timeout) {
@@ -36,6 +41,13 @@ impl Config {
             let what = format!("{shards} shards are more than there are slots: {SLOTS}");
             return vec![Problem::Impossible(what)];
         }
+        if by_shard.len() > usize::from(self.shards) {
+            let what = format!(
+                "`extra_replicas_by_shard` has {} entries, but `shards` is {shards}: give at most one for each shard",
+                by_shard.len()
+            );
+            return vec![Problem::Impossible(what)];
+        }
         if nodes > NODES_MAX {
             return vec![Problem::Impossible(format!("{nodes} nodes are more than {NODES_MAX}"))];
         }
@@ -43,10 +55,12 @@ impl Config {
         if shards == 0 {
             found.push(Problem::Hopeless("There is no shard: no client can be served.".to_owned()));
         }
-        if self.replication.required_replicas() > self.replicas.into() {
+        let fewest =
+            (0..self.shards).map(|shard| self.replicas_of(shard)).min().unwrap_or(self.replicas.into());
+        if self.replication.required_replicas() as usize > fewest {
             found.push(Problem::Hopeless(format!(
-                "`min-replicas-to-write` is {}, with {} replicas in a shard: every write is refused.",
-                self.replication.min_replicas, self.replicas
+                "`min-replicas-to-write` is {}, with {fewest} replicas in a shard: every write is refused.",
+                self.replication.min_replicas
             )));
         }
         if self.options.hand_over != HandOver::None && *self.version != Version::Valkey9 {
@@ -165,6 +179,8 @@ mod tests {
         let impossible = [
             Config { shards: 20_000, ..Config::default() },
             Config { replicas: 5_000, ..Config::default() },
+            Config { extra_replicas_by_shard: vec![0, 20_000], ..Config::default() },
+            Config { extra_replicas_by_shard: vec![1; 4], ..Config::default() },
             reshard("node-1", "node-2", 9, 5),
             reshard("node-1", "node-2", 16_380, 16_384),
             atomic(Version::Valkey8),
@@ -193,6 +209,14 @@ mod tests {
         for config in [Config::default(), reshard("node-1", "node-2", 0, 5_460), atomic(Version::Valkey9)] {
             assert_eq!(config.find_problems(), []);
         }
+    }
+
+    #[test]
+    fn shards_have_their_own_numbers_of_replicas_in_other_zones_than_their_primaries() {
+        let config = Config { replicas: 0, extra_replicas_by_shard: vec![1, 0, 2], ..Config::default() };
+        let places: Vec<_> = config.members().iter().map(|member| (member.shard, member.zone)).collect();
+        assert_eq!(places, [(0, 1), (1, 2), (2, 3), (0, 2), (2, 1), (2, 2)]);
+        assert_eq!(config.find_problems(), []);
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Defines the system `cluster`, a Redis or Valkey cluster in which each shard has a primary and replicas.
 //!
 //! Nodes are named `node-1`, `node-2` and so on. The primaries come first, in shard order, then the first replica of
-//! each shard, then the second replica of each shard, and so on. The `extra_primaries`, which have no slots, come last.
+//! each shard, then the second replica of each shard that has one, and so on. The `extra_replicas` follow, and the
+//! `extra_primaries`, which have no slots, come last.
 
 use super::redis_server::Real;
 use super::release::Release;
@@ -72,6 +73,10 @@ settings! {
         seeded_shard_ids: bool = false,
         /// The number of additional replicas of shard 0.
         extra_replicas: u16 = 0,
+        /// The number of replicas that each shard has in addition to `replicas`, in shard order. For example, `[2, 1]`
+        /// with `replicas` 0 gives the first shard two replicas, the second one, and the others none.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        extra_replicas_by_shard: Vec<u16> = Vec::new(),
         /// The server and its release.
         "version" | "flavor" => version: Release<Version> = Release::default(),
         /// Individual protocol rules that override those of `version`.
@@ -229,6 +234,8 @@ fn batch() -> u32 {
 struct Member {
     name: String,
     shard: u16,
+    /// Of three. A shard's primary and its first two replicas are in different zones.
+    zone: usize,
     replica_of: Option<NodeId>,
     slots: SlotSet,
 }
@@ -312,8 +319,9 @@ impl SystemUnderTest for Config {
         let mut build = Builder::new(network);
         build.shards(self.shards + self.extra_primaries);
         let members = self.members();
-        let hosts: Vec<HostIndex> = (members.iter().enumerate())
-            .map(|(at, member)| build.host(&member.name, &format!("zone-{}", self.zone(at, member)), "here"))
+        let hosts: Vec<HostIndex> = members
+            .iter()
+            .map(|member| build.host(&member.name, &format!("zone-{}", member.zone), "here"))
             .collect();
         let specs = self.specs(&members, |host| *build.address(host, 0).ip());
         let seeds: Vec<SocketAddrV4> = specs.iter().map(|spec| spec.client).collect();
@@ -418,10 +426,10 @@ impl Config {
         members.iter().enumerate().map(spec).collect()
     }
 
-    /// Three zones; a shard's primary and replicas are in different ones.
-    fn zone(&self, at: usize, member: &Member) -> usize {
-        let round = at / usize::from(self.shards.max(1));
-        (usize::from(member.shard) + round) % 3 + 1
+    /// The number of replicas of a shard, without the `extra_replicas` of shard 0.
+    fn replicas_of(&self, shard: u16) -> usize {
+        let extra = self.extra_replicas_by_shard.get(usize::from(shard)).copied().unwrap_or(0);
+        usize::from(self.replicas) + usize::from(extra)
     }
 
     /// Each primary founds a shard, unless somebody wrote other names into the nodes' files.
@@ -437,18 +445,21 @@ impl Config {
 
     fn members(&self) -> Vec<Member> {
         let mut members: Vec<Member> = Vec::new();
-        let mut add = |shard: u16, replica_of: Option<u16>, slots: SlotSet| {
+        let mut add = |shard: u16, round: Option<usize>, replica_of: Option<u16>, slots: SlotSet| {
             let name = format!("node-{}", members.len() + 1);
-            members.push(Member { name, shard, replica_of: replica_of.map(NodeId), slots });
+            let round = round.unwrap_or(members.len() / usize::from(self.shards.max(1)));
+            let zone = (usize::from(shard) + round) % 3 + 1;
+            members.push(Member { name, shard, zone, replica_of: replica_of.map(NodeId), slots });
         };
         for (shard, range) in even_split(self.shards).into_iter().enumerate() {
-            add(shard as u16, None, SlotSet::from_ranges(&[range]));
+            add(shard as u16, Some(0), None, SlotSet::from_ranges(&[range]));
         }
-        for _ in 0..self.replicas {
-            (0..self.shards).for_each(|shard| add(shard, Some(shard), SlotSet::empty()));
+        for round in 1..=(0..self.shards).map(|shard| self.replicas_of(shard)).max().unwrap_or(0) {
+            let shards = (0..self.shards).filter(|shard| self.replicas_of(*shard) >= round);
+            shards.for_each(|shard| add(shard, Some(round), Some(shard), SlotSet::empty()));
         }
-        (0..self.extra_replicas).for_each(|_| add(0, Some(0), SlotSet::empty()));
-        (0..self.extra_primaries).for_each(|extra| add(self.shards + extra, None, SlotSet::empty()));
+        (0..self.extra_replicas).for_each(|_| add(0, None, Some(0), SlotSet::empty()));
+        (0..self.extra_primaries).for_each(|extra| add(self.shards + extra, None, None, SlotSet::empty()));
         members
     }
 

@@ -179,11 +179,7 @@ impl<'a> Pods<'a> {
     }
 
     fn primaries(&self) -> usize {
-        if self.deployment.kind == Kind::Cluster {
-            self.data.len() / (self.deployment.replicas as usize + 1)
-        } else {
-            1
-        }
+        if self.deployment.kind == Kind::Cluster { self.deployment.shards.len() } else { 1 }
     }
 
     fn by_labels(&self, selector: Cursor<'_>) -> Result<Selection, Error> {

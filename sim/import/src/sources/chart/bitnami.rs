@@ -227,7 +227,7 @@ pub(super) fn cluster(values: &Values<'_>, release: Release) -> Result<Deploymen
     let is_external = values.is_on("/cluster/externalAccess/enabled");
     lines.extend(announced(values, server, is_external)?);
     let (nodes, replicas) = (values.count("/cluster/nodes", 6)?, values.count("/cluster/replicas", 1)?);
-    let nodes = Nodes { primaries: nodes / (replicas + 1), replicas, ..Nodes::default() };
+    let nodes = Nodes::of_cluster(nodes / (replicas + 1), nodes);
     let probe = at("readinessProbe");
     let pods = Pods::without_hook(values.ready_after_ms(&[(&*probe, [5, 5, 1])], "/minReadySeconds")?);
     let pods = Pods { keeps_address: is_external, ..pods };

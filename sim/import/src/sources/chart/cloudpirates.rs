@@ -85,7 +85,7 @@ fn cluster(
     lines.splice(..0, own.lines().map(Line::of));
     values.at("/sentinel").ignore("a cluster has no sentinels");
     let replicas = values.count("/clusterReplicaCount", 0)?;
-    let nodes = Nodes { primaries: pods / (replicas + 1), replicas, ..Nodes::default() };
+    let nodes = Nodes::of_cluster(pods / (replicas + 1), pods);
     let pods = Some(Pods::without_hook(ready));
     let start_script = Some("the chart's job that repairs the cluster".to_owned());
     Ok(Deployment { pods, start_script, ..Deployment::of(lines, release, Some(nodes))? })
