@@ -34,6 +34,7 @@ impl Config {
 
     pub(super) fn real_programs(&self, layout: &Layout<Cluster>, run: &str) -> Result<RealPrograms, String> {
         let server = Server::find(run, &self.real, &["node"])?;
+        self.real.check_release(run, &server.software())?;
         let mut settings = self.only_modelled(&|line| !server.has(line));
         settings.retain(|setting| !["bind and protected-mode", "file_system"].contains(setting));
         let notifies = self.options.hand_over == HandOver::Notify;

@@ -80,6 +80,11 @@ impl Server {
         })
     }
 
+    /// Its product and release, such as `Redis 7.0.15`, or the program's name if it reports none.
+    pub(in crate::systems) fn software(&self) -> String {
+        self.release.map_or_else(|| self.installed.name().to_owned(), |release| release.to_string())
+    }
+
     /// Whether it knows the option or command that this line begins with.
     pub(in crate::systems) fn has(&self, line: &str) -> bool {
         self.release.is_none_or(|release| release.has(line))
@@ -143,9 +148,7 @@ impl Server {
     pub(in crate::systems) fn deployment(&self, programs: BTreeMap<usize, Program>) -> RealPrograms {
         let environment = Installed::search_path(std::slice::from_ref(&self.installed));
         RealPrograms {
-            software: self
-                .release
-                .map_or_else(|| self.installed.name().to_owned(), |release| release.to_string()),
+            software: self.software(),
             changes: self
                 .changes
                 .borrow()

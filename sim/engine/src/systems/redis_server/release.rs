@@ -7,7 +7,9 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 /// Options and commands that not all servers have, with the first release of Redis and of Valkey that has them.
-const SINCE: [(&str, Option<Number>, Option<Number>); 10] = [
+const SINCE: [(&str, Option<Number>, Option<Number>); 12] = [
+    ("cluster-allow-reads-when-down", Some((6, 0)), Some((7, 2))),
+    ("cluster-allow-replica-migration", Some((6, 2)), Some((7, 2))),
     ("bind-source-addr", Some((7, 0)), Some((7, 2))),
     ("enable-debug-command", Some((7, 0)), Some((7, 2))),
     ("waitaof", Some((7, 2)), Some((7, 2))),

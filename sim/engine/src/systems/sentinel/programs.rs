@@ -43,6 +43,8 @@ impl Config {
         run: &str,
     ) -> Result<RealPrograms, String> {
         let (server, pika) = self.find_servers(run)?;
+        let software = pika.as_ref().map_or_else(|| server.software(), |pika| pika.software.clone());
+        self.real.check_release(run, &software)?;
         let places = |class: NodeClass| -> Vec<Place> {
             let processes = layout.processes.iter().enumerate().filter(|(_, process)| process.class == class);
             processes
