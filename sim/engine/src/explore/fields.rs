@@ -85,9 +85,26 @@ fn walk(schema: &Value, value: Option<&Value>, path: &str, found: &mut Vec<Field
             walk(items, Some(item), &format!("{path}[{at}]"), found);
         }
     }
+    if path == OWN_SETTINGS {
+        found.extend(value.and_then(Value::as_object).into_iter().flatten().filter_map(own_setting));
+    }
     let other_names =
         server_name(schema).or_else(|| server_name(form)).into_iter().chain(old_names(schema)).collect();
     found.push(Field { path: path.to_owned(), other_names, value: value.cloned(), kind: kind(schema) });
+}
+
+/// A description of programs names these settings itself, so the schema does not list them.
+const OWN_SETTINGS: &str = "system.programs.settings";
+
+fn own_setting((name, value): (&String, &Value)) -> Option<Field> {
+    let kind = match value {
+        Value::Bool(_) => Kind::Flag,
+        Value::Number(number) if number.is_u64() => Kind::Whole,
+        _ => Kind::Other,
+    };
+    // These characters separate the parts of a path.
+    let path = (!name.contains(['.', '['])).then(|| format!("{OWN_SETTINGS}.{name}"))?;
+    Some(Field { path, other_names: Vec::new(), value: Some(value.clone()), kind })
 }
 
 /// The variant of a choice that this object is an example of.
