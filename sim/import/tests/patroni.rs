@@ -2,6 +2,8 @@
 
 use crate::project::{Project, assert_says, not_understood, read, refusal};
 use crate::samples::Sample;
+use firedrill_engine::explore::{find, set_text};
+use firedrill_engine::scenario::load;
 use serde_json::json;
 
 const NODE: &str = "scope: shop\nrestapi: {listen: '10.0.0.1:8008'}\n";
@@ -18,7 +20,8 @@ fn the_copy_keeps_what_decides_a_failover_and_nothing_of_the_machine() {
     for gone in ["192.0.2", "/srv", "8GB", "upload", "admin"] {
         assert!(!copy.contains(gone), "{gone}: {copy}");
     }
-    let settings = json!({ "ttl": 20, "loop_wait": 5, "retry_timeout": 5, "synchronous_mode": true });
+    let settings = json!({ "ttl": 20, "loop_wait": 5, "retry_timeout": 5, "synchronous_mode": true,
+        "synchronous_mode_strict": false, "check_timeline": false, "maximum_lag_on_failover": 1_048_576 });
     assert_eq!(project.output("deployment.json")["programs"]["settings"], settings);
     assert_eq!(project.output("machine-lost.json")["expect"][0], "rto.max <= 30s");
 }
@@ -79,4 +82,45 @@ fn the_password_postgres_does_not_garble_the_files() {
     )]);
     project.import(&["a.yml"]).expect("it is valid");
     assert!(!project.all_output().contains("***"));
+}
+
+#[test]
+fn defaults_that_put_data_at_risk_are_named_until_they_are_changed() {
+    let with = |dcs: &str| read(&format!("{NODE}bootstrap: {{dcs: {{{dcs}}}}}\n"));
+    for name in
+        ["check_timeline", "synchronous_mode ", "maximum_lag_on_failover", "use_pg_rewind", "watchdog"]
+    {
+        assert_says(&with("ttl: 30"), "warnings", name);
+    }
+    assert!(!with("check_timeline: true")["warnings"].to_string().contains("check_timeline"));
+    assert_says(&with("synchronous_mode: quorum"), "warnings", "synchronous_mode_strict is off by default");
+    let safe = "bootstrap: {dcs: {synchronous_mode: on, synchronous_mode_strict: on}}\nwatchdog: {mode: required}\n\
+        postgresql: {use_pg_rewind: true}\n";
+    assert_eq!(read(&format!("{NODE}{safe}"))["warnings"], json!([]));
+}
+
+#[test]
+fn the_settings_can_be_varied_by_their_names() {
+    let project = Project::new(&[("a.yml", NODE)]);
+    project.import(&["a.yml"]).expect("it is valid");
+    let drill = load(&project.folder.join("out/machine-lost.json")).expect("it is valid").scenario;
+    for (name, value) in [("check_timeline", json!(true)), ("ttl", json!(45))] {
+        let field = find(&drill, name).expect("it is a setting");
+        let changed = set_text(&drill, &field.path, &value.to_string()).expect("the value fits").scenario;
+        assert_eq!(changed.to_value()["system"]["programs"]["settings"][name], value);
+    }
+}
+
+#[test]
+fn quoted_numbers_and_switches_become_settings() {
+    let dcs = "maximum_lag_on_failover: '5000', synchronous_mode: 'on', check_timeline: 'true'";
+    let project = Project::new(&[("a.yml", &format!("{NODE}bootstrap: {{dcs: {{{dcs}}}}}\n"))]);
+    let report = project.import(&["a.yml"]).expect("it is valid");
+    let settings = &project.output("deployment.json")["programs"]["settings"];
+    assert_eq!(
+        (&settings["maximum_lag_on_failover"], &settings["synchronous_mode"]),
+        (&json!(5000), &json!(true))
+    );
+    assert!(project.copy("patroni.yml").contains("check_timeline: {{ check_timeline }}"));
+    assert_eq!(not_understood(&report), ["3: bootstrap.dcs.check_timeline"]);
 }

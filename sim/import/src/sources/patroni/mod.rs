@@ -1,10 +1,11 @@
 //! Imports Patroni's configuration files. There is no model of Patroni, so the deployment describes the real
 //! programs.
 //!
-//! `options` selects the options that are copied from each file, `store` describes etcd or Consul, and
-//! `system` writes the description and the copies.
+//! `options` selects the options that are copied from each file, `risks` warns of those that put data at risk,
+//! `store` describes etcd or Consul, and `system` writes the description and the copies.
 
 mod options;
+mod risks;
 mod store;
 mod system;
 
@@ -67,6 +68,7 @@ pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
     }
     (found.nodes, found.replicas, found.detection_ms) = (nodes as u32, nodes as u32 - 1, ttl * 1_000);
     found.summary = format!("Patroni with {} and {store}, ttl {ttl} s", plural(nodes as u64, "node"));
+    found.warnings.extend(risks::warnings(&dynamic, &members));
     // pg_rewind needs checksums or `wal_log_hints`.
     let mut initdb = files.iter().flat_map(|file| file.at("bootstrap/initdb").items());
     let has_checksums =

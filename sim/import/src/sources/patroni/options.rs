@@ -20,6 +20,9 @@ const DYNAMIC: &str = "maximum_lag_on_failover maximum_lag_on_syncnode max_timel
     primary_start_timeout master_stop_timeout primary_stop_timeout synchronous_mode synchronous_mode_strict synchronous_node_count \
     failsafe_mode check_timeline member_slots_ttl slots ignore_slots";
 
+/// The switches among them.
+const SWITCHES: &str = "synchronous_mode synchronous_mode_strict failsafe_mode check_timeline";
+
 /// Those below `postgresql`, in the dynamic configuration and in the file of a node.
 const OF_POSTGRESQL: &str = "use_pg_rewind use_slots remove_data_directory_on_rewind_failure \
     remove_data_directory_on_diverged_timelines pg_ctl_timeout";
@@ -48,6 +51,8 @@ const OBSERVERS: &str =
 pub(super) struct Member {
     pub postgresql: Options,
     pub tags: Options,
+    /// Whether it refuses to lead without a watchdog.
+    pub requires_watchdog: bool,
 }
 
 impl Member {
@@ -61,6 +66,7 @@ impl Member {
         Member {
             postgresql: postgresql(file.get("postgresql"), found),
             tags: listed(file.get("tags"), TAGS, found),
+            requires_watchdog: watchdog.peek().is_some_and(|mode| mode.to_lowercase().starts_with("require")),
         }
     }
 }
@@ -78,9 +84,32 @@ pub(super) fn dynamic(section: Cursor<'_>, found: &mut Deployment) -> Result<Opt
         found.used.extend(given.map(|seconds| format!("{name} {seconds}")));
         options.insert(name.to_owned(), given.unwrap_or(usual).into());
     }
-    options.extend(listed(section, DYNAMIC, found));
+    for (name, value) in listed(section, DYNAMIC, found) {
+        let value = typed(&name, value, section.get(&name));
+        options.insert(name, value);
+    }
     options.insert("postgresql".to_owned(), postgresql(section.get("postgresql"), found).into());
     Ok(options)
+}
+
+/// Converts a quoted number or switch as Patroni does (`_safe_copy_dynamic_configuration`, `parse_bool`), so that it becomes a setting.
+fn typed(name: &str, value: Value, given: Cursor<'_>) -> Value {
+    if !is_listed(SWITCHES, name) {
+        let number = value.as_str().and_then(|text| text.trim().parse::<i64>().ok());
+        return number.map_or(value, Value::from);
+    }
+    let text = given.peek().unwrap_or_default().to_lowercase();
+    let is_on = is_listed("on true yes 1", &text);
+    if !is_on && !is_listed("off false no 0", &text) {
+        return value;
+    }
+    // Patroni 3.0 fails on a word in `check_timeline`, and some of its code takes every text in the synchronous modes for true.
+    let is_ambiguous =
+        if name == "check_timeline" { text.len() > 1 } else { !is_on && name != "failsafe_mode" };
+    if value.is_string() && is_ambiguous {
+        given.reject("Patroni does not read this switch reliably if it has quotes; write it without them");
+    }
+    is_on.into()
 }
 
 fn postgresql(section: Cursor<'_>, found: &mut Deployment) -> Options {

@@ -1,6 +1,7 @@
 //! Describes a cluster of Patroni as the system `programs`, and writes the copies of its files.
 
 use super::options::{Member, Options};
+use super::risks;
 use super::store::Store;
 use crate::deployment::Deployment;
 use crate::deployment::copies::{COPIES, HEADING};
@@ -16,7 +17,9 @@ pub(super) fn describe(
 ) {
     // Numbers and switches become settings, so that `sweep` and `compare` can vary them.
     let mut settings = Options::new();
-    dynamic.entry("synchronous_mode").or_insert(false.into());
+    for (name, default) in risks::defaults() {
+        dynamic.entry(name).or_insert(default);
+    }
     for (name, value) in dynamic.iter_mut().filter(|(_, value)| value.is_number() || value.is_boolean()) {
         settings.insert(name.clone(), std::mem::replace(value, format!("{{{{ {name} }}}}").into()));
     }
