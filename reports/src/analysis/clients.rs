@@ -126,8 +126,9 @@ pub(crate) fn why_lost(lost: u64, by_storage: u64, everything: bool) -> Option<S
 }
 
 /// The settings that decide how much is not on disk yet.
-fn settings_of_logs(system: &str) -> &'static str {
-    match system {
+fn settings_of_logs(s: &ScenarioSummary) -> &'static str {
+    match &*s.system {
+        _ if s.is_pika => "",
         "memgraph" => "; `storage-wal-file-flush-every-n-tx` limits how many that can be",
         "sentinel" | "cluster" => "; `appendonly` and `appendfsync` limit how many that can be",
         _ => "",
@@ -198,7 +199,7 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
     let why_lost = |everything| why_lost(s.rpo.writes_total, s.rpo.causes.storage, everything);
     out.extend(nothing_left(s));
     if s.rpo.runs_with_nothing_left < s.rpo.runs_with_loss {
-        out.extend(why_lost(false).map(|why| why + settings_of_logs(&s.system)));
+        out.extend(why_lost(false).map(|why| why + settings_of_logs(s)));
     }
     if let Some(not_promoted) = not_promoted(s) {
         let why = if clients.why_without_promotion.is_empty() { ':' } else { ';' };
@@ -256,6 +257,7 @@ pub(crate) fn nothing_left(s: &ScenarioSummary) -> Option<String> {
 /// Where most lost writes went, unless the storage lost them.
 pub(crate) fn lost_by_failover(s: &ScenarioSummary) -> Option<String> {
     let helps = match &*s.system {
+        _ if s.is_pika => "",
         "sentinel" | "cluster" => {
             "; `min-replicas-to-write` shortens that (if the failover was planned, `client pause` prevents it)"
         }

@@ -223,6 +223,9 @@ pub struct ScenarioSummary {
     pub name: String,
     /// The system under test.
     pub system: String,
+    /// Whether its servers are Pika, which lacks the options of Redis that remarks would recommend.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_pika: bool,
     /// The backend that ran it.
     pub backend: String,
     /// The real programs of the first run, with their fingerprints. It is `null` if no real program ran in

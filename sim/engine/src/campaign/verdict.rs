@@ -265,6 +265,7 @@ fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
     let mut summary = ScenarioSummary {
         name: scenario.name.clone(),
         system: scenario.system.name().to_owned(),
+        is_pika: matches!(&scenario.system, crate::systems::SystemConfig::Sentinel(it) if it.version.is_pika()),
         backend: world_of(job).to_owned(),
         story: scenario.story.clone(),
         source: scenario.source.clone().unwrap_or_default(),
