@@ -231,3 +231,22 @@ fn a_server_starts_as_it_was_if_no_sentinel_answers() {
     std::fs::write(folder.join("asks-in-vain.json"), scenario).expect("there is room");
     assert_eq!(exit(&folder, "asks-in-vain.json"), Some(0));
 }
+
+#[test]
+fn another_release_of_a_chart_or_its_server_is_inconclusive() {
+    let (described, _) = made("described", WATCHED, &["--chart", "redis-23.1.1"]);
+    let (chart, _) = made("other-chart", WATCHED, &["--chart", "redis-23.1.0"]);
+    let (server, _) = made("other-server", WATCHED, &["--version", "redis-6.0"]);
+    let exits = [described, chart, server].map(|folder| exit(&folder, "short-stall.json"));
+    assert_eq!(exits, [Some(0), Some(6), Some(6)]);
+}
+
+#[test]
+fn a_shard_fails_over_although_another_has_no_replica() {
+    let (folder, _) = made("uneven", "cluster_size:3\ncluster_known_nodes:4\n", &[]);
+    let run = |name: &str| {
+        program(&["run", "--runs", "1"]).arg(folder.join(name)).output().expect("the program is built")
+    };
+    assert_eq!(run("machine-lost.json").status.code(), Some(0));
+    assert!(String::from_utf8_lossy(&run("lone-primary-lost.json").stdout).contains("no replica was up"));
+}

@@ -2,7 +2,7 @@
 
 use crate::deployment::copies::COPIES;
 use crate::deployment::node_config::{self, NodeConfig};
-use crate::deployment::{Deployment, Kind};
+use crate::deployment::{Deployment, Kind, releases};
 use crate::folder::Changes;
 use crate::input::secrets::Secrets;
 use crate::input::{Account, NotUnderstood, Place};
@@ -11,7 +11,6 @@ use crate::redis::options::is_bookkeeping;
 use crate::scenarios::{self, expect::Objectives};
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::NOT_SIMULATED;
-use firedrill_protocols::redis::version::Product;
 use firedrill_reports::text::{plural, printable, shell_word};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -153,7 +152,7 @@ impl Report {
 
     /// Returns the report as lines of text for a terminal.
     pub fn to_text(&self) -> String {
-        self.content.to_text(&self.folder, if self.needs_programs { " --backend binary" } else { "" })
+        self.content.to_text(&self.folder, if self.needs_programs { " --real" } else { "" })
     }
 }
 
@@ -210,14 +209,19 @@ impl Content {
 
 /// Points to real servers if their copies have an option that the model lacks.
 fn real_note(deployment: &Deployment) -> Option<String> {
-    let version = deployment.version().filter(|_| !deployment.copies.is_empty())?;
-    let program = if version.product() == Product::Valkey { "valkey-server" } else { "redis-server" };
+    deployment.version().filter(|_| !deployment.copies.is_empty())?;
+    let flag = match deployment.real_release {
+        Some(release) => releases::can_run(release).then_some("--run")?,
+        None => "--real",
+    };
     let covered = match deployment.covered.join("; ") {
         all if all.is_empty() => all,
         all => format!(". These entries of `{NOT_SIMULATED}` then do not count: {all}"),
     };
     (!deployment.cannot.is_empty() || !covered.is_empty()).then(|| {
-        format!("with `--run {program}`, real servers get your options, except addresses, paths, logins and TLS{covered}")
+        format!(
+            "with `{flag}`, real servers get your options, except addresses, paths, logins and TLS{covered}"
+        )
     })
 }
 

@@ -24,7 +24,11 @@ fn hooks_probes_and_volumes_reach_the_drills() {
 #[test]
 fn the_drill_in_which_all_pods_start_together_cannot_pass_if_a_script_chooses_the_primary() {
     let project = sample().project();
-    assert_says(&project.import(sample().from).expect("it is valid"), "notes", "--run");
+    let report = project.import(sample().from).expect("it is valid");
+    assert_says(&report, "notes", "firedrill export");
+    assert_says(&report, "cannot", "start.sh");
+    // Real servers do not get the script either.
+    assert!(!project.output("pods-start-together.json").to_string().contains("--r"));
     assert_says(&project.output("pods-start-together.json"), "not_simulated", "start.sh");
     assert!(project.output("deployment.json")["not_simulated"].is_null());
 }

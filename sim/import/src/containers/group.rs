@@ -9,9 +9,10 @@ use crate::input::rules::is_listed;
 use crate::input::{Ledger, Place, unknown};
 use crate::redis::line::{Line, Origin, last};
 use crate::redis::options::SECRETS;
-use crate::redis::release::{self, Release};
+use crate::redis::release::Release;
+use crate::redis::stated::Stated;
 use firedrill_protocols::redis::access::is_loopback;
-use firedrill_protocols::redis::version::{Product, Version};
+use firedrill_protocols::redis::version::Product;
 use std::collections::BTreeSet;
 
 /// The labels of values that are not known here, but that are addresses.
@@ -65,6 +66,16 @@ impl Process {
 
     pub fn is_sentinel(&self) -> bool {
         self.program == Program::Sentinel
+    }
+
+    /// Returns the release in the tag of its image, if that is an image of the server.
+    fn release(&self) -> Option<Stated> {
+        let product = match self.program {
+            Program::Pika => Product::Pika,
+            _ if self.is_valkey || self.image.is_valkey() => Product::Valkey,
+            _ => Product::Redis,
+        };
+        Stated::read(product, &self.image.tag).filter(|_| self.image.is_of_server())
     }
 
     fn is_of_cluster(&self) -> bool {
@@ -153,11 +164,15 @@ pub(crate) fn join(
     members.iter_mut().for_each(drop_unused_names);
     members.iter_mut().for_each(drop_own_addresses);
     notes.assumed.extend(agree_on_unknown_passwords(&mut members));
-    let (primary, product) =
-        (&members[0], if members[0].is_valkey { Product::Valkey } else { Product::Redis });
+    let releases = |of_sentinels: bool| {
+        members.iter().filter(move |member| member.is_sentinel() == of_sentinels).filter_map(Process::release)
+    };
+    let primary = &members[0];
     let release = Release {
-        is_valkey: release.is_valkey || primary.is_valkey,
+        // Valkey's image also starts its server under the name `redis-server`.
+        is_valkey: release.is_valkey || primary.is_valkey || primary.image.is_valkey(),
         is_pika: primary.program == Program::Pika,
+        of_sentinels: releases(true).min_by_key(|own| own.is_described()),
         ..release
     };
     let release = release.or_tag(if primary.image.is_of_server() { &primary.image.tag } else { "" });
@@ -165,14 +180,7 @@ pub(crate) fn join(
     let files = members.iter().map(|member| files(ledger, member)).collect::<Result<Vec<_>, _>>()?.concat();
     let mut deployment =
         Deployment::of_files(crate::redis::sides::arranged(files), noun, release, Some(nodes))?;
-    let tags = members
-        .iter()
-        .filter(|member| !member.is_sentinel() && member.image.is_of_server())
-        .map(|member| &*member.image.tag);
-    deployment.warn_of_releases(release::mixed(
-        product,
-        &tags.filter(|tag| tag.starts_with(|c: char| c.is_ascii_digit())).collect::<Vec<_>>(),
-    ));
+    deployment.warn_of_mixed(&Vec::from_iter(releases(false)), release);
     deployment.warnings.extend(notes.warnings);
     deployment.assumed.extend(notes.assumed);
     deployment.cannot.extend(notes.cannot);
@@ -240,7 +248,10 @@ fn cluster(
         }
     };
     if named < all {
-        notes.assumed.push(format!("{} of {all} nodes are left out: `--cluster create` does not name them", all - named));
+        notes.assumed.push(format!(
+            "{} of {all} nodes are left out: `--cluster create` does not name them",
+            all - named
+        ));
     }
     Ok((members, others, Nodes::of_cluster(named / (replicas + 1), named)))
 }
@@ -393,8 +404,7 @@ fn agree_on_unknown_passwords(members: &mut [Process]) -> Option<String> {
 
 /// Warns of a sentinel that names its primary by a host name which it may not look up.
 fn unresolved_name(members: &[Process], release: Release) -> Option<String> {
-    let is_older =
-        release.version() == Version::Redis6_2 && release.number.is_none_or(|number| number < [6, 2, 0]);
+    let is_older = release.for_sentinels().stated.is_some_and(|own| own.is_redis_before([6, 2]));
     let resolves = |line: &Line| {
         line.is_sentinel("resolve-hostnames") && line.word(2).eq_ignore_ascii_case("yes")
             || line[0] == "include"

@@ -1,7 +1,7 @@
-//! Makes copies of the user's configuration files without their secrets. With `--run`, the real servers start
+//! Makes copies of the user's configuration files without their secrets. With `--real`, the real servers start
 //! from these copies.
 
-use super::{Deployment, Kind, node_config};
+use super::{Deployment, Kind, node_config, releases};
 use crate::input::unknown;
 use serde_json::json;
 
@@ -18,6 +18,11 @@ impl Deployment {
         let is_redis = matches!(self.kind, Kind::Sentinel | Kind::Cluster)
             && self.version().is_some_and(|version| !version.is_pika());
         let configs = node_config::of(self);
+        let release = self.real_release.filter(|release| releases::can_run(*release));
+        let mut covers = Vec::from_iter(release.map(releases::entry_for));
+        if let Some(release) = release {
+            self.settings()["real"] = json!({ "release": release.to_string(), "covers": covers });
+        }
         if !is_redis || self.is_assumed || configs.iter().all(|config| config.lines.is_empty()) {
             return;
         }
@@ -31,8 +36,9 @@ impl Deployment {
             self.copies.push((name.clone(), [HEADING].into_iter().chain(lines).collect()));
             self.settings()["real"]["files"][&config.nodes[0]] = json!({ "from": name });
         }
-        if !self.covered.is_empty() {
-            self.settings()["real"]["covers"] = json!(self.covered);
+        covers.extend(self.covered.iter().cloned());
+        if !covers.is_empty() {
+            self.settings()["real"]["covers"] = json!(covers);
         }
     }
 

@@ -90,7 +90,7 @@ impl Deployment {
         found.rest(data);
         let own = own_options(own, &mut found);
         found.rest(own);
-        if let Some(number) = release.number {
+        if let Some(number) = release.number() {
             known_bugs::apply(&mut found, version.product().name(), number);
             known_bugs::needs_right_to_abort(&mut found, version.product(), number, &users);
         }
@@ -221,35 +221,6 @@ impl Deployment {
         };
         self.assumed
             .push(format!("{option} {address}: all nodes and clients reach this node there{otherwise}"));
-    }
-
-    fn say_version(&mut self, release: Release) {
-        let version = release.version();
-        if version == Version::Pika3_5_4 {
-            let comes = "a Pika 3.5.2 to 3.5.4 or 4.0.0 refuses the transaction by which sentinels promote it, so no replica takes over";
-            self.warnings.push(format!("{comes}; 3.5.5 and 4.0.1 accept it"));
-        } else if version.is_pika() && release.version.is_none() {
-            self.warnings.push(
-                "the files do not tell the release of Pika, and 3.5.2 to 3.5.4 and 4.0.0 never become primary under sentinels: give yours \
-                 with `--version` (the INFO of 4.0.1 says 4.0.0 too)"
-                    .to_owned(),
-            );
-        }
-        let is_older = |number: &[u32; 3]| version == Version::Redis6_2 && *number < [6, 2, 0];
-        if let Some([major, minor, patch]) = release.number.filter(is_older) {
-            self.assumed.push(format!(
-                "Redis {major}.{minor}.{patch} behaves like 6.2, the oldest release that the model describes"
-            ));
-        }
-        match release.version {
-            Some(_) => self.used.push(format!("version {version}")),
-            None if release.is_newest && !release.is_pika => self.assumed.push(format!(
-                "{version}: the newest, for the files name no release (choose one with `--version`)"
-            )),
-            None => self
-                .assumed
-                .push(format!("{version}: the files name no release (choose one with `--version`)")),
-        }
     }
 
     fn secret(&mut self, name: &str, value: &str) {

@@ -11,6 +11,7 @@ mod passwords;
 mod peers;
 mod per_node;
 pub(crate) mod pods;
+pub(crate) mod releases;
 mod renamed_commands;
 mod sentinels;
 pub(crate) mod tls;
@@ -20,6 +21,7 @@ mod users;
 use crate::error::Error;
 use crate::redis::line::Line;
 use crate::redis::release::Release;
+use crate::redis::stated::Stated;
 use access::Access;
 use firedrill_protocols::redis::version::Version;
 use per_node::PerNode;
@@ -87,6 +89,8 @@ pub(crate) struct Deployment {
     pub not_simulated: Vec<String>,
     /// The entries of `not_simulated` that do not apply to real servers, because these get the copies.
     pub covered: Vec<String>,
+    /// The release of the servers, if the model does not describe it.
+    pub real_release: Option<Stated>,
     /// The name and the text of each file for real servers.
     pub copies: Vec<(String, String)>,
     /// Nodes that share a machine, as scenarios have them.
@@ -95,7 +99,7 @@ pub(crate) struct Deployment {
     pub by_name: BTreeSet<String>,
     /// The options of each process, as far as the input has them.
     pub files: Vec<Vec<Line>>,
-    /// The script that chooses the primary when a pod starts. The model does not follow it when no other pod answers.
+    /// The script that chooses the primary when a pod starts. No drill runs it, on the model or with real servers.
     pub start_script: Option<String>,
     /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,
@@ -230,6 +234,12 @@ impl Deployment {
             let otherwise = "the chart's Service leads to replicas too, which refuse writes";
             self.assumed.push(format!("clients ask the sentinels for the primary: {otherwise}"));
         }
+    }
+
+    /// Says that the drills do not contain the script or the operator that chooses the roles.
+    pub fn say_start_script(&mut self) {
+        let comes = "the drills do not contain it, so they cannot show a mistake in it";
+        self.cannot.extend(self.start_script.iter().map(|script| format!("{script} ({comes})")));
     }
 
     /// How many sentinels there are.

@@ -58,7 +58,8 @@ pub(crate) fn accepted(lines: Vec<Line>, release: Release) -> Result<Vec<Line>, 
         let is_kept = match line.entry {
             None => true,
             Some(_) if release.version().is_pika() && !is_of_sentinel => pika::accept(&plain)?,
-            Some(_) => accept(&plain, release)?,
+            Some(_) if is_of_sentinel => accept(&plain, release.for_sentinels(), true)?,
+            Some(_) => accept(&plain, release, false)?,
         };
         kept.extend(is_kept.then_some(line));
     }
@@ -66,7 +67,7 @@ pub(crate) fn accepted(lines: Vec<Line>, release: Release) -> Result<Vec<Line>, 
     Ok(kept)
 }
 
-fn accept(line: &Line, release: Release) -> Result<bool, Error> {
+fn accept(line: &Line, release: Release, is_of_sentinel: bool) -> Result<bool, Error> {
     let option = line.word(usize::from(line[0] == "sentinel")).to_lowercase();
     let is_identity = is_listed(OF_IDENTITY, &option) || SECRETS.contains(&&*option);
     let is_harmless = || super::options::is_harmless(&present(&line[0]));
@@ -108,11 +109,25 @@ fn accept(line: &Line, release: Release) -> Result<bool, Error> {
                 suggestion(line).unwrap_or_default()
             ));
         }
+        // Redis 8 keeps an unknown option for its modules, and a sentinel never checks that a module has taken it.
+        Fault::Unknown | Fault::OtherRelease
+            if is_of_sentinel
+                && line[0] != "sentinel"
+                && line.len() > 1
+                && release.version == Some(Version::Redis8) =>
+        {
+            line.reject(&format!(
+                "Redis 8 has no such option, and its sentinels skip the line{}",
+                suggestion(line).filter(|_| matches!(fault, Fault::Unknown)).unwrap_or_default()
+            ));
+        }
         // A running server accepts whatever it prints, and releases differ in how they print an empty value.
         _ if line.origin == Origin::Printed && (is_identity || is_harmless() || line.word(1).is_empty()) => {
             return Ok(true);
         }
-        _ if line.origin != Origin::Written => line.reject("its value is not one that we know"),
+        _ if line.origin != Origin::Written || release.undescribed().is_some() => {
+            line.reject("its value is not one that we know")
+        }
         fault => return Err(refusal(line, &fault, release)),
     }
     Ok(false)
@@ -123,7 +138,12 @@ fn refusal(line: &Line, fault: &Fault, release: Release) -> Error {
     match fault {
         Fault::Unknown => line.error(
             &format!("there is no such option, and {refuses}{}", suggestion(line).unwrap_or_default()),
-            "correct or remove it. If a newer release has this option, say `--version redis-8` or `--version valkey-9`",
+            match release.version {
+                Some(_) => "correct or remove it",
+                None => {
+                    "correct or remove it. If your release has this option, name that release with --version"
+                }
+            },
         ),
         Fault::OtherRelease => line.error(
             &format!("{} has no such option, and {refuses}", release.version()),
@@ -133,8 +153,12 @@ fn refusal(line: &Line, fault: &Fault, release: Release) -> Error {
             let has_comment = line.iter().skip(2).any(|word| word.starts_with('#'));
             let help = match line.iter().skip(2).any(|word| is_option(word)) {
                 _ if has_comment => "give the comment a line of its own",
-                true => "give each option a line of its own; in YAML, write `|` instead of `>` before the lines",
-                false if line.word(1) == "true" || line.word(1) == "false" => "write yes or no; in YAML, put quotes around it",
+                true => {
+                    "give each option a line of its own; in YAML, write `|` instead of `>` before the lines"
+                }
+                false if line.word(1) == "true" || line.word(1) == "false" => {
+                    "write yes or no; in YAML, put quotes around it"
+                }
                 false => "correct the value",
             };
             line.error(&format!("expected {expected}, and {refuses}"), help)
@@ -165,7 +189,8 @@ fn check(line: &Line, release: Release) -> Result<(), Fault> {
     }
     // A directive that no list of ours classifies counts as unknown, so a new row of the table cannot pass as harmless.
     let rows = TABLE.get(&*line[0]).filter(|_| is_option(&line[0])).ok_or(Fault::Unknown)?;
-    let column = match release.version.filter(|_| line.origin != Origin::Printed && !release.is_valkey) {
+    let has_column = line.origin != Origin::Printed && !release.is_valkey && release.undescribed().is_none();
+    let column = match release.version.filter(|_| has_column) {
         Some(Version::Redis6_2) => Some("6.2"),
         Some(Version::Redis7_0) => Some("7.0"),
         Some(Version::Redis7_2) => Some("7.2"),

@@ -9,3 +9,4 @@ pub(crate) mod pika;
 pub(crate) mod printed;
 pub(crate) mod release;
 pub(crate) mod sides;
+pub(crate) mod stated;

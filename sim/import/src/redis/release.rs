@@ -2,10 +2,11 @@
 //! of an image.
 
 use crate::redis::line::Line;
-use firedrill_engine::systems::release::{Number, Simulated};
-use firedrill_protocols::memgraph::version as memgraph;
+use crate::redis::stated::Stated;
+use firedrill_engine::systems::release::Number;
 use firedrill_protocols::redis::version::{Product, Version};
 use serde_json::json;
+use std::collections::BTreeSet;
 
 /// What is known of it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -17,10 +18,16 @@ pub(crate) struct Release {
     pub version: Option<Version>,
     /// Images without a number are those of today, and files alone say nothing.
     pub is_newest: bool,
-    /// `--version` names one of Memgraph.
-    pub memgraph: Option<memgraph::Version>,
-    /// Its full number, where the files say it.
-    pub number: Option<Number>,
+    /// `--version` names this release of Memgraph.
+    pub memgraph: Option<Number>,
+    /// The release for which `version` stands.
+    pub stated: Option<Stated>,
+    /// Whether `version` comes from `--version`.
+    pub is_named: bool,
+    /// The release in the files, if `--version` names another.
+    pub overruled: Option<Stated>,
+    /// The release in the image of the sentinels.
+    pub of_sentinels: Option<Stated>,
 }
 
 /// Fields of INFO. Valkey has a `redis_version` too, which says with what it is compatible.
@@ -31,39 +38,62 @@ pub(crate) const FIELDS: [(&str, Product); 3] =
 pub(crate) const PIKA_4_UNDECIDED: &str = "4.0";
 
 impl Release {
-    /// With what the tag of an image says: `7.2.4-debian-12-r9`. Others, such as `latest`, say nothing.
+    /// Adds what the tag of an image says, such as `7.2.4-debian-12-r9`. Others, such as `latest`, say nothing.
     pub fn or_tag(self, tag: &str) -> Release {
         let product = match (self.is_pika, self.is_valkey) {
             (true, _) => Product::Pika,
             (_, true) => Product::Valkey,
             _ => Product::Redis,
         };
-        let number = tag.trim_start_matches('v');
-        // The tag `7` follows the newest release of Redis 7.
-        let number =
-            if product == Product::Redis && number.split('-').next() == Some("7") { "7.4" } else { number };
-        let told = number.starts_with(|c: char| c.is_ascii_digit()).then(|| Version::of(product, number));
-        Release { is_newest: true, ..self }.or(told, number)
+        Release { is_newest: true, ..self }.or(Stated::read(product, tag))
+    }
+
+    /// Adds the release that a chart or an operator installs, unless another one is known.
+    pub fn or_installed(self, number: &str) -> Release {
+        if self.version.is_some() { self } else { self.or_tag(number) }
     }
 
     /// Takes the fields of INFO out of the lines.
     pub fn or_info(self, lines: &mut Vec<Line>) -> Release {
-        let value = |name: &str| lines.iter().rev().find(|words| words[0] == name)?.get(1).cloned();
-        let told = FIELDS.iter().find_map(|(name, product)| Some((value(name)?, *product)));
+        let told = field_of_info(lines);
         let is_release = |line: &Line| FIELDS.iter().any(|(name, _)| line[0] == *name);
         lines.extract_if(.., |line| is_release(line)).for_each(|line| line.mark_used());
         let Some((number, product)) = told else { return self };
         if product == Product::Pika && number == PIKA_4_UNDECIDED {
             return Release { is_pika: true, ..self };
         }
-        self.or(Some(Version::of(product, &number)), &number)
+        self.or(Stated::read(product, &number))
     }
 
     /// What was said before counts more.
-    fn or(self, version: Option<Version>, number: &str) -> Release {
-        match self.version {
-            Some(_) => self,
-            None => Release { version, number: firedrill_engine::systems::release::number(number), ..self },
+    fn or(self, stated: Option<Stated>) -> Release {
+        let Some(version) = self.version else {
+            return Release { version: stated.map(Stated::simulated), stated, ..self };
+        };
+        let is_other = |own: &Stated| {
+            self.stated
+                .map_or(!own.is_described() || own.simulated() != version, |named| !named.is_like(*own))
+        };
+        Release { overruled: self.overruled.or(stated.filter(|own| self.is_named && is_other(own))), ..self }
+    }
+
+    /// Returns the full number, where the input has it.
+    pub fn number(self) -> Option<Number> {
+        self.stated?.number()
+    }
+
+    /// Returns the stated release if the model does not describe it.
+    pub fn undescribed(self) -> Option<Stated> {
+        self.stated.filter(|stated| !stated.is_described())
+    }
+
+    /// Returns the release that reads the options of the sentinels.
+    pub fn for_sentinels(self) -> Release {
+        match self.of_sentinels.filter(|_| !self.is_named || self.version().is_pika()) {
+            Some(own) => {
+                Release { is_valkey: own.product == Product::Valkey, ..Release::default() }.or(Some(own))
+            }
+            None => self,
         }
     }
 
@@ -71,12 +101,12 @@ impl Release {
     pub fn has_unknown_options(self) -> bool {
         let examined = match self.version() {
             _ if self.version.is_none() => return self.is_newest,
-            Version::Redis6_2 => return self.number.is_some_and(|number| number < [6, 2, 0]),
+            _ if self.undescribed().is_some() => return true,
             Version::Redis8 => [8, 9, 0],
             Version::Valkey9 => [9, 2, 0],
             _ => return false,
         };
-        self.number.is_none_or(|number| number >= examined)
+        self.number().is_none_or(|number| number >= examined)
     }
 
     pub fn version(self) -> Version {
@@ -90,20 +120,25 @@ impl Release {
     }
 }
 
-/// The consequence of running servers of different releases, if these numbers differ so much.
-pub(crate) fn mixed(product: Product, numbers: &[&str]) -> Option<String> {
-    let mut releases: Vec<Version> = numbers.iter().map(|number| Version::of(product, number)).collect();
-    releases.sort_unstable();
-    releases.dedup();
+fn field_of_info(lines: &[Line]) -> Option<(String, Product)> {
+    let value = |name: &str| lines.iter().rev().find(|words| words[0] == name)?.get(1).cloned();
+    FIELDS.iter().find_map(|(name, product)| Some((value(name)?, *product)))
+}
+
+/// Returns the release in the output of INFO, if these lines have one.
+pub(crate) fn of_info(lines: &[Line]) -> Option<Stated> {
+    field_of_info(lines).and_then(|(number, product)| Stated::read(product, &number))
+}
+
+/// Returns the consequence of running servers of different releases, if these differ so much.
+pub(crate) fn mixed(releases: &[Stated]) -> Option<String> {
     let comes =
         "a server of a lower release cannot copy from one of a higher: it has no data once such a one leads";
-    (releases.len() > 1).then(|| {
-        let mut numbers = numbers.to_vec();
-        numbers.sort_unstable();
-        numbers.dedup();
+    releases.iter().any(|release| !release.is_like(releases[0])).then(|| {
+        let names: BTreeSet<String> = releases.iter().map(Stated::to_string).collect();
         format!(
             "the servers have different releases ({}), and all are simulated with one: {comes}",
-            numbers.join(", ")
+            Vec::from_iter(names).join(", ")
         )
     })
 }
@@ -111,39 +146,37 @@ pub(crate) fn mixed(product: Product, numbers: &[&str]) -> Option<String> {
 /// What `--version` names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Named {
-    /// A release of Redis, Valkey or Pika, and its full number if that was given.
-    Server(Version, Option<Number>),
-    Memgraph(memgraph::Version),
+    /// A release of Redis, Valkey or Pika that is simulated, and the number for which it stands if one was given.
+    Server(Version, Option<Stated>),
+    Memgraph(Number),
 }
 
-/// The value of `--version`, as scenarios write it.
+/// Parses the value of `--version`: a name that scenarios have for a release, or a server and its number.
 pub(crate) fn parse(text: &str) -> Result<Named, String> {
-    let memgraph = text.strip_prefix("memgraph-").map(|number| serde_json::from_value(json!(number)));
-    if let Some(Ok(version)) = memgraph {
-        return Ok(Named::Memgraph(version));
+    if let Ok(version) = serde_json::from_value(json!(text)) {
+        return Ok(Named::Server(version, None));
     }
-    if let Some(named) = numbered(text) {
-        return Ok(named);
-    }
-    serde_json::from_value(json!(text)).map(|version| Named::Server(version, None)).map_err(|error| {
-        let error = error.to_string();
-        let known = error.rsplit_once("expected one of ").map_or("", |(_, known)| known);
-        format!(
-            "this release is not simulated: take the nearest of {known}, `memgraph-3.12`, `memgraph-3.13`"
-        )
+    numbered(text).ok_or_else(|| {
+        "write the server and its release, such as `redis-7.2.4`, `valkey-9`, `pika-3.5.5` or `memgraph-3.12`".to_owned()
     })
 }
 
 /// A number alone may be one of Memgraph, unless it is larger.
 const ONLY_OF_REDIS: u32 = 5;
 
-/// A number such as `redis-7.2.4` or `7.2`, which stands for the release that is simulated.
 fn numbered(text: &str) -> Option<Named> {
-    let major = text.split('.').next().and_then(|major| major.parse::<u32>().ok());
-    if major.is_some_and(|major| major < ONLY_OF_REDIS) {
-        return None;
-    }
-    Version::numbered(text).map(|release| Named::Server(release.simulated, release.number()))
+    let (name, digits) = text.split_once('-').unwrap_or(("", text));
+    let parts: Vec<u32> = digits.split('.').map(|part| part.parse().ok()).collect::<Option<_>>()?;
+    let product = match (&*name.to_lowercase(), &parts[..]) {
+        (_, [_, _, _, _, ..]) => return None,
+        ("memgraph", [major, minor]) => return Some(Named::Memgraph([*major, *minor, 0])),
+        ("memgraph", [major, minor, patch]) => return Some(Named::Memgraph([*major, *minor, *patch])),
+        ("", [(ONLY_OF_REDIS..), ..]) | ("redis", _) => Product::Redis,
+        ("valkey", _) => Product::Valkey,
+        ("pika", _) => Product::Pika,
+        _ => return None,
+    };
+    Stated::read(product, digits).map(|stated| Named::Server(stated.simulated(), Some(stated)))
 }
 
 #[cfg(test)]
@@ -164,15 +197,20 @@ mod tests {
     }
 
     #[test]
-    fn releases_of_memgraph_can_be_named_too() {
-        assert_eq!(parse("memgraph-3.13"), Ok(Named::Memgraph(memgraph::Version::V3_13)));
+    fn every_numbered_release_of_the_servers_can_be_named() {
+        assert_eq!(parse("memgraph-3.13"), Ok(Named::Memgraph([3, 13, 0])));
         assert_eq!(parse("valkey-9"), Ok(Named::Server(Version::Valkey9, None)));
-        assert_eq!(parse("redis-6.2.6"), Ok(Named::Server(Version::Redis6_2, Some([6, 2, 6]))));
-        assert_eq!(parse("7.2"), Ok(Named::Server(Version::Redis7_2, None)));
-        assert!(["redis-2.8", "redis-99.9", "valkey-10.0"].iter().all(|text| parse(text).is_err()));
-        assert_eq!(parse("pika-3.5.3"), Ok(Named::Server(Version::Pika3_5_4, Some([3, 5, 3]))));
-        let known = parse("2.22").expect_err("there is none");
-        assert!(known.ends_with("`pika-3.5.4`, `memgraph-3.12`, `memgraph-3.13`"), "{known}");
+        for (text, simulated, is_described) in [
+            ("redis-6.2.6", Version::Redis6_2, true),
+            ("7.2", Version::Redis7_2, true),
+            ("pika-3.5.3", Version::Pika3_5_4, true),
+            ("redis-2.8", Version::Redis6_2, false),
+            ("valkey-10.0", Version::Valkey9, false),
+        ] {
+            let Ok(Named::Server(version, Some(stated))) = parse(text) else { panic!("{text} is refused") };
+            assert_eq!((version, stated.is_described()), (simulated, is_described), "{text}");
+        }
+        assert!(["2.22", "mysql-8.0", "redis-7.x", "redis-"].iter().all(|text| parse(text).is_err()));
     }
 
     #[test]

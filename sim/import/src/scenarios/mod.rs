@@ -21,6 +21,10 @@ pub(crate) const KEYS: [&str; 9] =
 const ASSUMED_LOAD: &str = "a load of 200 operations a second from 4 clients, half of them writes, with a timeout of 500 ms \
     (`workload` in each scenario sets yours)";
 
+/// The next step for a drill that depends on a script of the pods. Real servers in the simulation do not get that script either.
+const ON_STAGING: &str =
+    "to test it, run this drill on a staging cluster with `firedrill export --to chaos-mesh`";
+
 /// A scenario to write: its name, what happens, the faults, and what must hold.
 struct Drill {
     name: &'static str,
@@ -80,10 +84,11 @@ impl Drill {
             ("expect", self.expect.iter().map(|expect| objectives.text(*expect)).collect()),
             ("seeds", json!("1..20")),
         ];
-        let script = deployment.start_script.as_ref().filter(|_| self.name == kubernetes::TOGETHER).map(|script| {
-            let why = format!("{script}, on which the outcome depends; the model does not follow it, so run the real programs with `--run`");
-            (NOT_SIMULATED, json!([why]))
-        });
+        let script =
+            deployment.start_script.as_ref().filter(|_| self.name == kubernetes::TOGETHER).map(|script| {
+                let why = format!("{script}, on which the outcome depends ({ON_STAGING})");
+                (NOT_SIMULATED, json!([why]))
+            });
         lines.into_iter().chain(script).chain(heal_at).chain(probe).chain(machines).chain(zones).collect()
     }
 
@@ -198,7 +203,7 @@ pub(crate) fn notes(deployment: &Deployment) -> Vec<String> {
         deployment.start_script.as_ref().filter(|_| kubernetes::start_together(deployment, 0).is_some());
     let together = script.map(|script| {
         format!(
-            "{} is inconclusive on the model, which does not follow {script}; `--run` runs the real programs",
+            "{} cannot pass, on the model or with real servers, because its outcome depends on {script} ({ON_STAGING})",
             kubernetes::TOGETHER
         )
     });

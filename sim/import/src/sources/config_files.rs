@@ -10,6 +10,7 @@ use crate::error::Error;
 use crate::input::{Ledger, Place};
 use crate::redis::line::{Line, last};
 use crate::redis::release::{self, Release};
+use crate::redis::stated::Stated;
 use crate::redis::{conf, foreign, pika, printed, sides};
 use std::path::PathBuf;
 
@@ -19,6 +20,8 @@ pub(super) struct ConfigFiles {
     files: Vec<Vec<Line>>,
     proxy: Option<HaProxy>,
     cluster: Option<(ClusterNodes, Place)>,
+    /// The release that a sentinel reports.
+    of_sentinels: Option<Stated>,
 }
 
 impl ConfigFiles {
@@ -56,6 +59,8 @@ impl ConfigFiles {
             )?;
         }
         all.files.retain(|file| !file.is_empty());
+        let of_sentinels = sides::sentinels(&all.files).into_iter().filter_map(|file| release::of_info(file));
+        all.of_sentinels = of_sentinels.min_by_key(|own| (own.is_described(), own.to_string()));
         all.files = sides::arranged(all.files);
         Ok(all)
     }
@@ -104,7 +109,7 @@ impl ConfigFiles {
         described: Option<Deployment>,
         release: Release,
     ) -> Result<Deployment, Error> {
-        let ConfigFiles { files, proxy, cluster } = self;
+        let ConfigFiles { files, proxy, cluster, of_sentinels } = self;
         let mut deployment = match described {
             Some(deployment) => {
                 let why = "the other files describe the deployment, and no server in them loads this file; mount it, or give it alone";
@@ -121,7 +126,7 @@ impl ConfigFiles {
                 files,
                 proxy.as_ref().map_or(0, |proxy| proxy.servers),
                 cluster.map(|(cluster, _)| cluster),
-                release,
+                Release { of_sentinels, ..release },
             )?,
         };
         proxy.into_iter().for_each(|proxy| proxy.apply(&mut deployment));
@@ -136,11 +141,12 @@ fn of_files(
     cluster: Option<ClusterNodes>,
     release: Release,
 ) -> Result<Deployment, Error> {
-    let mixed = release::FIELDS.iter().find_map(|(field, product)| {
-        let numbers: Vec<&str> =
-            files.iter().flatten().filter(|line| line[0] == *field).map(|line| line.word(1)).collect();
-        release::mixed(*product, &numbers)
-    });
+    // A saved session may have the output of several servers.
+    let stated = |(field, product): &(&str, _)| -> Vec<Stated> {
+        let lines = files.iter().flatten().filter(|line| line[0] == *field);
+        lines.filter_map(|line| Stated::read(*product, line.word(1))).collect()
+    };
+    let mixed = release::FIELDS.iter().find_map(|field| release::mixed(&stated(field)));
     let is_log_new = turns_log_on(&files);
     files
         .extend(cluster.as_ref().map(|cluster| [&[Line::of(printed::PRINTED)][..], &cluster.lines].concat()));

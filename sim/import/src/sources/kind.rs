@@ -1,6 +1,8 @@
 //! Recognises the kind of an input file or a YAML document, which decides the reader that gets it.
 
+use super::other_software::{self, Software};
 use super::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
 use crate::input::Place;
@@ -15,7 +17,7 @@ const SUPPORTED: &str = "give a redis.conf, sentinel.conf, pika.conf or patroni.
 /// The keys at the top of a Compose file.
 const OF_COMPOSE: &str = "version name services include networks volumes configs secrets models x-*";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TextKind {
     /// Nothing but comments.
     Empty,
@@ -28,6 +30,8 @@ pub(super) enum TextKind {
     PikaConf,
     /// What `redis-cli` printed for one or more commands.
     ClientOutput,
+    /// The configuration of software that is not read.
+    Other(&'static Software),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,28 +82,62 @@ pub(super) fn of_text(path: &Path, text: &str, place: &Place) -> Result<TextKind
         })
     };
     let options = lines().filter(|line| is_option(&first_word(line))).count();
-    let refused = match () {
-        () if haproxy::is_config(text) => return Ok(TextKind::HaProxy),
-        () if session::outputs(text).iter().any(|(_, output)| is_output(output)) => {
+    // The options of other servers often have the same names, but an equals sign or a semicolon.
+    let is_of_redis =
+        |line: &&str| is_option(&first_word(line)) && !line.contains(" = ") && !line.ends_with(';');
+    // The variables of a Compose file may be about any software.
+    let name = first.trim_start_matches("export ").split('=').next().unwrap_or_default();
+    let is_environment = is_assignment(first) && name == name.to_uppercase();
+    let may_be_other = !is_environment && lines().filter(is_of_redis).count() * 2 <= lines().count();
+    let other = may_be_other.then(|| other_software::of_text(path, text)).flatten();
+    let is_dockerfile = lines().map(first_word).find(|word| word != "arg").is_some_and(|word| word == "from");
+    let refused = match other {
+        _ if haproxy::is_config(text) => return Ok(TextKind::HaProxy),
+        _ if session::outputs(text).iter().any(|(_, output)| is_output(output)) => {
             return Ok(TextKind::ClientOutput);
         }
-        () if text.starts_with("#!") => {
+        _ if text.starts_with("#!") => {
             "this is a script; give the Compose file or manifest that runs it, or the files that it writes"
         }
-        () if first_word(first) == "from" => "this is a Dockerfile; give the Compose file that builds it",
-        () if first.starts_with("spring.") => {
+        _ if is_dockerfile => {
+            let help = "give the Compose file that builds it, or the manifests that run its image";
+            let of_other = other_software::of_dockerfile(text, place);
+            return Err(of_other.unwrap_or_else(|| {
+                place.error("this is a Dockerfile, which describes no deployment", help)
+            }));
+        }
+        Some(software) => return Ok(TextKind::Other(software)),
+        _ if first.starts_with("spring.") => {
             "this configures a client in Spring; set `client.library` in deployment.json instead"
         }
-        () if first.starts_with("--") => {
+        _ if first.starts_with("--") => {
             "these are flags of one process; give the Compose file, chart values or manifests of all servers"
         }
-        () if options > 0 && options * 3 >= lines().count() => return Ok(TextKind::RedisConf),
-        () if is_assignment(first) => return Ok(TextKind::Variables),
+        _ if options > 0 && options * 3 >= lines().count() => return Ok(TextKind::RedisConf),
+        _ if is_assignment(first) => return Ok(TextKind::Variables),
         // Lines of text before the first key make a parser's error that names them.
-        () if is_indented => return Ok(TextKind::Yaml),
-        () => "this file sets no options of Redis, Valkey or Sentinel, or hardly any",
+        _ if is_indented => return Ok(TextKind::Yaml),
+        _ => return Err(unknown_file(place)),
     };
     Err(place.error(refused, SUPPORTED))
+}
+
+fn unknown_file(place: &Place) -> Error {
+    place.error(
+        "this is no kind of file that `new` reads",
+        &format!("{SUPPORTED}. To test another server, {AS_PROGRAMS}"),
+    )
+}
+
+/// Returns the software of a file that looks like YAML but is none, such as an INI file.
+pub(super) fn of_broken_yaml(path: &Path, text: &str) -> Option<&'static Software> {
+    // Manifests and Compose files often contain the configuration of other software, and their mistakes are those of YAML.
+    let is_deployment = text.lines().any(|line| {
+        ["apiVersion:", "services:", "scope:", "bootstrap:"].iter().any(|key| line.starts_with(key))
+    });
+    let is_yaml = path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
+    let software = other_software::of_text(path, text).filter(|_| !is_deployment && !is_yaml)?;
+    Some(software).filter(|software| software.name == "systemd" || !other_software::mentions_ours(text))
 }
 
 /// Recognises a YAML document. `follows_compose` says that an earlier one is a Compose file, which this one may add to.
@@ -115,13 +153,19 @@ pub(super) fn of_document(document: Cursor<'_>, follows_compose: bool) -> Result
     };
     let mut services = document.get("services").fields();
     let has_compose_keys = document.fields().all(|(key, _)| is_listed(OF_COMPOSE, key));
-    let refused = match () {
-        () if !document.is_map() => "this document is no mapping of keys to values",
+    let is_play = |item: Cursor<'_>| item.get("hosts").exists();
+    let (what, help) = match () {
+        () if document.items().any(is_play) => {
+            ("this is a playbook of Ansible", "give the configuration files that it writes to the servers")
+        }
+        () if !document.is_map() => ("this document is no mapping of keys to values", SUPPORTED),
         () if chaos_mesh::is_one(document) || document.get("items").items().any(chaos_mesh::is_one) => {
             return Ok(DocumentKind::Experiment);
         }
-        () if document.get("kind").peek() == Some("Kustomization") => {
-            "this is a kustomization; give the output of `kubectl kustomize`"
+        () if document.get("kind").peek() == Some("Kustomization")
+            || !has("kind") && document.get("resources").items().any(|item| item.peek().is_some()) =>
+        {
+            ("this is a kustomization", "give the output of `kubectl kustomize`")
         }
         () if document.get("kind").peek().is_some()
             && (has("apiVersion") || has("spec") || has("metadata") || has("items")) =>
@@ -136,15 +180,19 @@ pub(super) fn of_document(document: Cursor<'_>, follows_compose: bool) -> Result
         }
         () if patroni::is_one(document) => return Ok(DocumentKind::Patroni),
         () if has("apiVersion") && has("name") && has("version") => {
-            "this is the Chart.yaml of a chart; give the output of `helm template`"
+            ("this is the Chart.yaml of a chart", "give the output of `helm template`")
+        }
+        () if has("system") && has("faults") => {
+            ("this is a scenario of Firedrill", "run it with `firedrill run`")
         }
         () if has("spring") => {
-            "this configures a client in Spring; set `client.library` in deployment.json instead"
+            ("this configures a client in Spring", "set `client.library` in deployment.json instead")
         }
-        () if document.fields().next().is_some() && document.fields().all(is_service) => {
-            "this is a Compose file of format 1, which Compose no longer reads; put the services below `services:`"
-        }
+        () if document.fields().next().is_some() && document.fields().all(is_service) => (
+            "this is a Compose file of format 1, which Compose no longer reads",
+            "put the services below `services:`",
+        ),
         () => return Ok(DocumentKind::Values),
     };
-    Err(document.place().error(refused, SUPPORTED))
+    Err(document.place().error(what, help))
 }

@@ -9,10 +9,12 @@ mod haproxy;
 mod kind;
 mod kubernetes;
 mod memgraph;
+mod other_software;
 mod patroni;
 mod session;
 
 use crate::deployment::Deployment;
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::formats::yaml::{self, Node};
 use crate::input::{Ledger, Place, text};
@@ -47,13 +49,29 @@ struct Documents {
 pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, Error> {
     let (mut documents, mut texts, mut env_files) =
         (Documents::default(), Vec::new(), inputs.env_files.to_vec());
+    // The error for a file of variables without a Compose file.
+    let mut stray_variables = None;
     for path in inputs.from {
         let (text, place) = (text::read(ledger, path)?, Place::of(path));
         let text = session::without_noise(ledger, &text, &place)?;
         match kind::of_text(path, &text, &place)? {
             TextKind::Empty => {}
-            TextKind::Yaml => documents.add(path, yaml::documents(ledger, &text, &place)?)?,
-            TextKind::Variables => env_files.push(path.clone()),
+            TextKind::Yaml => match yaml::documents(ledger, &text, &place) {
+                Ok(found) if found.iter().all(|document| document.cursor().is_map()) => {
+                    documents.add(path, found)?
+                }
+                found => match kind::of_broken_yaml(path, &text) {
+                    Some(software) => texts.push((TextKind::Other(software), path.clone(), text)),
+                    None => documents.add(path, found?)?,
+                },
+            },
+            TextKind::Variables => {
+                let software =
+                    other_software::of_text(path, &text).filter(|_| !other_software::mentions_ours(&text));
+                stray_variables =
+                    stray_variables.or(software.map(|software| software.refusal_of_file(&place)));
+                env_files.push(path.clone());
+            }
             kind => texts.push((kind, path.clone(), text)),
         }
     }
@@ -61,12 +79,25 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
         let others = texts.iter().map(|(_, path, _)| path).chain(&env_files);
         return documents.read_patroni(ledger, inputs, others).map(without_repetitions);
     }
+    for (kind, path, _) in &texts {
+        if let TextKind::Other(software) = kind {
+            let error = software.refusal_of_file(&Place::of(path));
+            let others = if inputs.from.len() > 1 {
+                "\n  help: to import the other files, leave this one out"
+            } else {
+                ""
+            };
+            return Err(Error::BadInput(format!("{error}{others}")));
+        }
+    }
     let named = inputs.version;
     let release =
         Release { is_valkey: inputs.from.iter().any(|path| is_of_valkey(path)), ..Release::default() };
     let release = match named {
-        Some(Named::Server(version, number)) => Release { version: Some(version), number, ..release },
-        Some(Named::Memgraph(version)) => Release { memgraph: Some(version), ..release },
+        Some(Named::Server(version, stated)) => {
+            Release { version: Some(version), stated, is_named: true, ..release }
+        }
+        Some(Named::Memgraph(number)) => Release { memgraph: Some(number), ..release },
         None => release,
     };
     let has_documents =
@@ -75,10 +106,11 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
         return Err(Error::Usage("--chart: these are not the values of a chart".to_owned()));
     }
     if documents.compose.is_empty() && (!env_files.is_empty() || !inputs.profiles.is_empty()) {
-        let help = "give the compose.yaml too";
-        return Err(Error::Usage(format!(
-            "variables and profiles belong to a Compose file, and none is among the inputs\n  help: {help}"
-        )));
+        let file = env_files.first().map(|path| format!("{}: ", Place::of(path))).unwrap_or_default();
+        let help = format!("give the compose.yaml too. If this configures another server, {AS_PROGRAMS}");
+        return Err(stray_variables.unwrap_or(Error::Usage(format!(
+            "{file}variables and profiles belong to a Compose file, and none is among the inputs\n  help: {help}"
+        ))));
     }
     let experiments = std::mem::take(&mut documents.experiments);
     let mut deployment =
@@ -103,6 +135,7 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
     chaos_mesh::add_experiments(ledger, &experiments, &mut deployment)?;
     deployment.warn_of_priorities();
     deployment.assume_surroundings();
+    deployment.say_start_script();
     Ok(without_repetitions(deployment))
 }
 

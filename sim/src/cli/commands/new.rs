@@ -24,7 +24,7 @@ pub(crate) struct Args {
     /// Begin the names of the scenarios with this, such as `staging/`, to run them together with those of another deployment.
     #[arg(long, value_name = "TEXT")]
     prefix: Option<String>,
-    /// Chart of a values.yaml as `helm list` shows it, such as redis-22.0.6, if the values fit several or its release matters.
+    /// Chart of a values.yaml as `helm list` shows it, such as redis-23.1.1. The drills pass only for the release that is described.
     #[arg(long, value_name = "CHART")]
     chart: Option<ChartVersion>,
     /// Active profile of a Compose project. Default: COMPOSE_PROFILES.

@@ -3,6 +3,7 @@
 use super::values::dotted;
 use crate::deployment::Deployment;
 use crate::deployment::known_bugs::{Number, number};
+use crate::deployment::releases::RENDER;
 use crate::formats::yaml::Cursor;
 use serde_json::Value;
 
@@ -53,6 +54,8 @@ pub(super) fn say(root: Cursor<'_>, named: Option<Number>, found: &mut Deploymen
             "a release of the chart before 14.0.0, whose names these values have (`--chart` names another)"
                 .to_owned(),
         );
+        found.assumed.retain(|text| !text.starts_with("the chart is "));
+        found.not_simulated.push(format!("a release of the chart before 14.0.0 ({RENDER})"));
     }
     if found.has_sentinels() && release.is_some_and(|release| release < HOST_NAMES_SINCE) {
         found.warnings.push(OTHER_SCRIPTS.to_owned());

@@ -20,6 +20,11 @@ const PAUSE_MS: u64 = 22_000;
 const HOOK_SINCE: [Number; 2] = [[0, 20, 0], [0, 24, 0]];
 const SIGTERM_SINCE: [Number; 2] = [[0, 34, 10], [0, 24, 1]];
 
+/// The first release of the chart `redis` that gives every pod a `masterauth` (CloudPirates-io/helm-charts #751).
+const MASTERAUTH_SINCE: Number = [0, 17, 5];
+const LACKS_MASTERAUTH: &str = "before 0.17.5 the chart writes no masterauth for the first primary, so after a failover that pod cannot \
+    follow the new primary (NOAUTH). Update the chart";
+
 const NOT_SIMULATED: [(&str, &str); 1] =
     [("/cluster/externalAccess/enabled", "clients are simulated inside of Kubernetes")];
 
@@ -118,6 +123,9 @@ fn watched(
             "the preStop hook and the SIGTERM of {name} {first} and later: before, pods with the primary are killed (`--chart {name}-0.19.0` \
              simulates that)"
         ));
+    }
+    if !values.chart.is_valkey && values.is_before(MASTERAUTH_SINCE) && values.stays_on("/auth/enabled") {
+        found.warnings.push(LACKS_MASTERAUTH.to_owned());
     }
     if values.is_on("/sentinel/masterService/enabled") {
         dial_service(

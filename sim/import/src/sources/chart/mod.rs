@@ -10,24 +10,36 @@ mod redis_ha;
 mod valkey;
 mod values;
 
-use super::memgraph;
+use super::{memgraph, other_software};
+use crate::deployment::known_bugs::number;
 use crate::deployment::{Deployment, tls};
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
-use crate::input::Ledger;
+use crate::input::rules::is_listed;
+use crate::input::{Entry, Ledger};
 use crate::redis::release::Release;
+use crate::redis::stated::Stated;
 pub(super) use bitnami::with_known_faults;
+use firedrill_protocols::redis::version::Product;
 use known::{Chart, Found, Kind, MEMGRAPH, recognise};
 pub(crate) use known::{Named, parse};
 use serde_json::Value;
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use values::Values;
 
-/// Charts whose names are no values: below them stand the values that an umbrella chart hands on.
+/// No chart has a value with one of these names, so such a key holds the values that an umbrella chart passes to that dependency.
 const HANDED_ON: [&str; 4] = ["redis-cluster", "valkey-cluster", "redis-ha", MEMGRAPH[0]];
 
 /// The error for an unknown chart names this many of the keys.
 const KEYS_NAMED: usize = 20;
+
+/// Values of a known chart may have so many unknown keys at the top, however few known ones they have.
+const STRAY_KEYS_MAX: usize = 2;
+
+/// The keys by which charts choose their servers and their numbers, in lower case.
+const OF_TOPOLOGY: &str = "*shard* cluster clustermode clusterenabled clustersize mode architecture topology ha highavailability \
+    replication nodes size *replicas replicacount replicasper* masters primaries leaders followers sentinel sentinels redis valkey image";
 
 const UNKNOWN: &str = "give the rendered manifests, which work for any chart: `helm template NAME CHART -f values.yaml | firedrill new --from - ..`. \
     If this is a chart of Bitnami, CloudPirates, Valkey or Memgraph, or redis-ha, name it as `helm list` shows it: `--chart redis-23.1.1`";
@@ -46,11 +58,15 @@ pub(super) fn deployment(
         let found = deployment(ledger, root.get(name), release, named.or(of_name.as_ref()))?;
         return Ok(as_dependency(root, name, found));
     }
-    let of_memgraph = named.map(|named| MEMGRAPH.iter().position(|name| *name == named.name));
-    if of_memgraph
-        .map_or_else(|| release.memgraph.is_some() || memgraph::chart::is_one(&given), |at| at.is_some())
-    {
-        return memgraph::chart::deployment(ledger, root, release, of_memgraph.flatten().map(|at| at == 1));
+    if named.is_none() {
+        other_software::check_values(root)?;
+    }
+    let is_of_memgraph = match named {
+        Some(named) => MEMGRAPH.contains(&&*named.name),
+        None => release.memgraph.is_some() || memgraph::chart::is_one(&given),
+    };
+    if is_of_memgraph {
+        return memgraph::chart::deployment(ledger, root, release, named);
     }
     match chart_of(&given, release.is_valkey, named) {
         Some((Some(name), chart)) => {
@@ -59,14 +75,37 @@ pub(super) fn deployment(
         Some((None, chart)) => read(ledger, root, chart, release, named),
         None => {
             let keys: Vec<String> =
-                root.fields().filter_map(|(_, value)| Some(value.entry()?.path())).take(KEYS_NAMED).collect();
-            let what = format!(
-                "no chart that is known has these values, so they are not understood: {}",
-                keys.join(", ")
-            );
-            Err(root.place().at(0).error(&what, UNKNOWN))
+                root.fields().filter_map(|(_, value)| Some(value.entry()?.path())).collect();
+            Err(unknown_chart(root, &keys))
         }
     }
+}
+
+/// Returns the error for values whose `keys` no known chart has.
+fn unknown_chart(root: Cursor<'_>, keys: &[String]) -> Error {
+    other_software::refusal(&root.place().at(0), &root.peek_json(), &[]).unwrap_or_else(|| {
+        let keys = keys[..keys.len().min(KEYS_NAMED)].join(", ");
+        let what = format!("no chart that is known has these values, so they are not understood: {keys}");
+        root.place().at(0).error(&what, UNKNOWN)
+    })
+}
+
+/// Fails if the chart was only guessed and the values contradict the guess, because the drills would test another deployment. `fits` is
+/// the number of values that support the guess.
+fn check_guess(ledger: &Ledger, root: Cursor<'_>, fits: usize) -> Result<(), Error> {
+    let all = ledger.account().not_understood;
+    let unknown: BTreeSet<String> =
+        all.into_iter().filter(|item| item.why.is_none()).map(|item| item.name).collect();
+    let path = |value: Cursor<'_>| value.entry().map(Entry::path).filter(|path| unknown.contains(path));
+    let at_top: Vec<String> = root.fields().filter_map(|(_, value)| path(value)).collect();
+    let keys = root.fields().chain(root.fields().flat_map(|(_, value)| value.fields()));
+    let of_topology = keys.filter(|(key, _)| is_listed(OF_TOPOLOGY, &key.to_lowercase()));
+    let mut keys: BTreeSet<String> = of_topology.filter_map(|(_, value)| path(value)).collect();
+    if keys.is_empty() && at_top.len() <= fits.max(STRAY_KEYS_MAX) {
+        return Ok(());
+    }
+    keys.extend(at_top);
+    Err(unknown_chart(root, &Vec::from_iter(keys)))
 }
 
 /// Accounts for the values of an umbrella chart, of which only those below `name` reach the servers.
@@ -88,7 +127,7 @@ fn as_dependency(root: Cursor<'_>, name: &str, mut found: Deployment) -> Deploym
 fn read(
     ledger: &Ledger,
     root: Cursor<'_>,
-    Found { chart, other, .. }: Found,
+    Found { chart, other, fits }: Found,
     release: Release,
     named: Option<&Named>,
 ) -> Result<Deployment, Error> {
@@ -100,14 +139,19 @@ fn read(
     let values = Values { ledger, root, chart, named: meant, has_old_names, asked: RefCell::default() };
     // A digest may follow the tag.
     let tag = root.at("image/tag").text().and_then(|tag| tag.split('@').next()).unwrap_or_default();
-    let told = Release { is_valkey: chart.is_valkey, ..release }.or_tag(tag);
-    let is_told = told.version.is_some();
-    let mut found = of_chart(&values, told.or_tag(chart.installs))?;
-    found.chart = described(chart, named);
+    // Some charts for Redis also run the image of Valkey, whose tags are then releases of Valkey.
+    let is_valkey = chart.is_valkey || image(&root.peek_json()).contains("valkey");
+    let product = if is_valkey { Product::Valkey } else { Product::Redis };
+    let of_sentinels = root.at("sentinel/image/tag").peek().filter(|_| values.is_on("/sentinel/enabled"));
+    let of_sentinels = of_sentinels.and_then(|tag| Stated::read(product, tag));
+    let told = Release { is_valkey, of_sentinels, ..release }.or_tag(tag);
+    let is_installed = told.version.is_none() && is_valkey == chart.is_valkey;
+    let mut found = of_chart(&values, if is_installed { told.or_installed(chart.installs) } else { told })?;
+    found.say_chart(chart.maker, chart.name, chart.release, release_of_chart);
     if values.is_on("/tls/enabled") {
         found.assumed.push(tls::ASSUMED.to_owned());
     }
-    if !is_told {
+    if is_installed {
         say_release(&mut found, chart, named, tag);
     }
     if has_past {
@@ -123,6 +167,9 @@ fn read(
     found.cannot.push("liveness probes, which end a server that is frozen for some 30 s".to_owned());
     root.apply_rules(&chart.kind.rules());
     values.explain_misspelt();
+    if named.is_none() {
+        check_guess(ledger, root, fits)?;
+    }
     Ok(found)
 }
 
@@ -155,27 +202,15 @@ fn of_chart(values: &Values<'_>, release: Release) -> Result<Deployment, Error> 
     }
 }
 
-/// Begins the report: the defaults of another release may be others.
-fn described(chart: Chart, named: Option<&Named>) -> String {
-    let Chart { maker, name, release, .. } = chart;
-    let maker = if maker.ends_with('s') { format!("{maker}'") } else { format!("{maker}'s") };
-    let read = format!("{maker} {name} {release}, whose defaults hold for what the values leave out");
-    match named.and_then(|named| named.release) {
-        Some([major, minor, patch]) if format!("{major}.{minor}.{patch}") != release => {
-            format!("{maker} {name} {major}.{minor}.{patch}, with the defaults of {release}")
-        }
-        _ => read,
-    }
-}
-
-/// The values name no release of the server, so it is the one that the chart installs.
+/// Says that the release of the server is the one that the chart installs, because the values name none.
 fn say_release(found: &mut Deployment, chart: Chart, named: Option<&Named>, tag: &str) {
     let is_release = |text: &String| text.starts_with("version ");
     let version = found.used.iter().find(|text| is_release(text)).cloned().unwrap_or_default();
     found.used.retain(|text| !is_release(text));
     let tag =
         if tag.is_empty() { "name no `image.tag`".to_owned() } else { format!("say `image.tag: {tag}`") };
-    let is_other = named.is_some_and(|named| named.release.is_some());
+    let is_other =
+        named.and_then(|named| named.release).is_some_and(|own| Some(own) != number(chart.release));
     let installs = match is_other {
         true => format!(
             "release {} of the chart installs {}; another may install another (`--version`)",

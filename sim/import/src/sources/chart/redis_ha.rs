@@ -45,6 +45,9 @@ pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deploy
     if !waits {
         found.pods = Some(after_the_loss(values, pods, found.detection_ms)?);
     }
+    found
+        .cannot
+        .push("the container split-brain-fix, which restarts servers that follow a wrong primary".to_owned());
     if values.is_on("/haproxy/enabled") {
         proxy(values, &mut found)?;
     } else {

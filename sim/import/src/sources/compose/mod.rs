@@ -3,10 +3,11 @@
 mod project;
 mod service;
 
-use super::{Inputs, haproxy, memgraph};
+use super::{Inputs, haproxy, memgraph, other_software};
 use crate::containers::group::{self, Group, Process};
 use crate::containers::image::Family;
 use crate::containers::{Program, files};
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::{Cursor, Node};
@@ -85,14 +86,17 @@ pub(super) fn deployment(
 }
 
 fn no_servers(project: Cursor<'_>, services: &[Service<'_>], inactive: &[String]) -> Error {
+    let images: Vec<&str> = services.iter().map(|service| &*service.container.image.name).collect();
+    if let Some(error) = other_software::refusal(&project.place().at(0), &project.peek_json(), &images) {
+        return error;
+    }
     let reasons = services.iter().filter_map(|service| {
         service.container.why_no_server(service.name, &service.started, &service.problems)
     });
     let help = match inactive {
-        [] => {
-            "give the configuration files of the servers instead, or what `redis-cli config get '*'` prints"
-                .to_owned()
-        }
+        [] => format!(
+            "give the servers' configuration files instead, such as redis.conf or patroni.yml. To test another server, {AS_PROGRAMS}"
+        ),
         _ => {
             format!("choose a profile with --profile; these services are not active: {}", inactive.join(", "))
         }

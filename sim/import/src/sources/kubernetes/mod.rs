@@ -6,10 +6,11 @@ mod objects;
 mod operator;
 mod pod;
 
-use super::{haproxy, memgraph};
+use super::{haproxy, memgraph, other_software};
 use crate::containers::group::{self, Group, Process};
 use crate::containers::image::Family;
 use crate::containers::{Program, files};
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::Node;
@@ -86,14 +87,26 @@ pub(super) fn deployment(ledger: &Ledger, documents: &[Node], release: Release) 
 }
 
 fn no_servers(objects: &Objects<'_>, workloads: &[Workload<'_>], place: Place) -> Error {
-    let is_custom =
-        |object: &&Object<'_>| is_listed("*Redis* *Valkey* *Memgraph* HelmRelease Application", object.kind);
+    let all = objects.all().map(|object| object.node.peek_json()).collect();
+    if let Some(error) = other_software::refusal(&place.at(0), &all, &[]) {
+        return error;
+    }
+    let help =
+        format!("{GET_ALL}. To test a server other than Redis, Valkey, Pika or Memgraph, {AS_PROGRAMS}");
+    let is_custom = |object: &&Object<'_>| {
+        let group =
+            object.node.get("apiVersion").peek().and_then(|text| text.split_once('/')).unwrap_or_default().0;
+        let is_of_operator =
+            group.contains('.') && !group.ends_with(".k8s.io") && !is_listed(HARMLESS_KINDS, object.kind);
+        is_of_operator && workloads.is_empty()
+            || is_listed("*Redis* *Valkey* *Memgraph* HelmRelease Application", object.kind)
+    };
     if let Some(object) = objects.all().find(is_custom) {
         let what = format!(
             "`kind: {}` is not known; of the resources of operators, only RedisFailover is read",
             object.kind
         );
-        return object.node.place().error(&what, GET_ALL);
+        return object.node.place().error(&what, &help);
     }
     let containers =
         workloads.iter().filter_map(|workload| workload.pods.first()).flat_map(|pod| &pod.containers);
@@ -104,7 +117,7 @@ fn no_servers(objects: &Objects<'_>, workloads: &[Workload<'_>], place: Place) -
             "we found no pod that runs a server of Redis, Valkey, Pika or Memgraph{}",
             reasons.collect::<String>()
         ),
-        GET_ALL,
+        &help,
     )
 }
 

@@ -1,13 +1,17 @@
 //! The resource `RedisFailover` of Spotahome's operator for Kubernetes.
 
+use crate::containers::image::Image;
 use crate::deployment::pods::{HookFailover, Pods};
 use crate::deployment::{Deployment, Nodes, millis};
 use crate::error::Error;
+use crate::formats::dotenv::Variables;
 use crate::formats::yaml::Cursor;
 use crate::input::Ledger;
 use crate::redis::line::{Line, Origin};
 use crate::redis::release::Release;
+use crate::redis::stated::Stated;
 use crate::redis::{conf, foreign};
+use firedrill_protocols::redis::version::Product;
 use serde_json::json;
 
 const RULES: [&str; 2] =
@@ -77,19 +81,29 @@ pub(super) fn deployment(
         lines.push(Line::read(ledger, renamed.place(), words.map(str::to_owned).into(), Origin::Written)?);
     }
     let image = spec.at("redis/image").text().unwrap_or_default();
+    // A digest may follow the tag.
+    let image = image.split('@').next().unwrap_or_default();
     let tag = image.rsplit('/').next().and_then(|name| name.split_once(':')).map(|(_, tag)| tag);
     // Its first releases had the tag in a field of its own.
     let tag = tag.or(spec.at("redis/version").text()).unwrap_or_default();
     let is_valkey = release.is_valkey || image.contains("valkey");
     let nodes = Nodes { replicas: servers - 1, sentinels, ..Nodes::default() };
-    let told = Release { is_valkey, ..release }.or_tag(tag);
-    let release = told.or_tag(INSTALLS);
+    let of_sentinels = spec.at("sentinel/image").peek().and_then(|image| {
+        let image = Image::of(image, &Variables::default());
+        Stated::read(if image.is_valkey() { Product::Valkey } else { Product::Redis }, &image.tag)
+    });
+    let told = Release { is_valkey, of_sentinels, ..release }.or_tag(tag);
+    let is_installed = told.version.is_none() && image.is_empty() && tag.is_empty();
+    let release = if is_installed { told.or_installed(INSTALLS) } else { told };
     // `getRedisDataVolume`: an `emptyDir` unless there is a claim.
     let is_kept = spec.at("redis/storage/persistentVolumeClaim").is_map();
     let hook = Pods { failover: HookFailover::Unpaused(GRACE_MS), ..Pods::without_hook(READY_AFTER_MS) };
     let mut found = Deployment { pods: Some(hook), ..Deployment::of(lines, release, Some(nodes))? };
     found.chart = OPERATOR.to_owned();
-    if told.version.is_none() {
+    found
+        .assumed
+        .push(format!("the operator is {OPERATOR}: other releases and forks may write other options"));
+    if is_installed {
         found.used.retain(|text| !text.starts_with("version "));
         found.assumed.insert(
             0,

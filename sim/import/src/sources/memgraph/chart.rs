@@ -7,12 +7,14 @@ use crate::error::Error;
 use crate::formats::yaml::Cursor;
 use crate::input::Ledger;
 use crate::redis::release::Release;
+use crate::sources::chart::Named;
 use serde_json::Value;
 
 const RULES: [&str; 2] =
     [include_str!("../../../rules/charts.txt"), include_str!("../../../rules/memgraph.txt")];
 
-const CHARTS: [&str; 2] = ["memgraph-high-availability 1.3.3", "memgraph 1.0.5"];
+/// The charts, each with the release that is described.
+const CHARTS: [(&str, &str); 2] = [("memgraph-high-availability", "1.3.3"), ("memgraph", "1.0.5")];
 
 /// Whether these are values of one of the charts. No chart of the other servers names Memgraph or coordinators.
 pub(crate) fn is_one(values: &Value) -> bool {
@@ -43,16 +45,16 @@ impl<'a> Values<'a> {
     }
 }
 
-/// Reads the values. `is_plain` says which chart was named, if one was.
+/// Reads the values. `named` is the chart that the user has named.
 pub(crate) fn deployment(
     ledger: &Ledger,
     root: Cursor<'_>,
     release: Release,
-    is_plain: Option<bool>,
+    named: Option<&Named>,
 ) -> Result<Deployment, Error> {
     let values = Values(root);
     let has = |keys: &[&str]| keys.iter().any(|key| values.at(key).exists());
-    let is_plain = is_plain.unwrap_or_else(|| {
+    let is_plain = named.map(|named| named.name == CHARTS[1].0).unwrap_or_else(|| {
         has(&["memgraphConfig", "replicaCount", "persistentVolumeClaim", "service"])
             && !has(&["coordinators", "data", "commonArgs"])
     });
@@ -84,13 +86,14 @@ pub(crate) fn deployment(
             .flags
             .extend(flags::parse(ledger, &list.items().filter_map(Chunk::take).collect::<Vec<_>>())?);
     }
-    let (instances, coordinators, number) =
-        (servers.instances, servers.coordinators, servers.tags.first().and_then(|tag| number_of(tag)));
-    let mut found = servers.deployment(release)?;
-    found.chart = format!(
-        "Memgraph's {}, whose defaults hold for what the values leave out",
-        CHARTS[usize::from(is_plain)]
+    let (instances, coordinators, number) = (
+        servers.instances,
+        servers.coordinators,
+        release.memgraph.or(servers.tags.first().and_then(|tag| number_of(tag))),
     );
+    let mut found = servers.deployment(release)?;
+    let (name, described) = CHARTS[usize::from(is_plain)];
+    found.say_chart("Memgraph", name, described, named.and_then(|named| named.release));
     found.in_kubernetes = true;
     if is_plain {
         let claim = values.at("persistentVolumeClaim");

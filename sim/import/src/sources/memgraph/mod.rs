@@ -8,6 +8,7 @@ mod flags;
 use crate::containers::files::{Chunk, Volumes};
 use crate::containers::{Container, Program, Started};
 use crate::deployment::known_bugs::{self, Number};
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::input::{Ledger, Place};
@@ -171,8 +172,17 @@ impl Servers {
                 tags.join(", ")
             )));
         }
-        let number = tags.first().and_then(|tag| number_of(tag)).filter(|_| release.memgraph.is_none());
-        let version = found.choose_version(number, release.memgraph);
+        let of_image = tags.first().and_then(|tag| number_of(tag));
+        if let (Some([major, minor, _]), Some(named)) = (of_image, release.memgraph)
+            && named[..2] != [major, minor]
+        {
+            found.warnings.push(format!(
+                "the files name Memgraph {major}.{minor}, but the drills test {}.{}, because `--version` says so",
+                named[0], named[1]
+            ));
+        }
+        let number = release.memgraph.or(of_image);
+        let version = found.choose_version(number);
         let mut system = json!({ "version": version, "coordinators": coordinators });
         if !settings.is_empty() {
             found.used.extend(settings.iter().map(|(name, value)| format!("{name} {value}")));
@@ -220,7 +230,7 @@ impl Servers {
 fn number_of(tag: &str) -> Option<Number> {
     let tag = tag.rsplit("memgraph").next().unwrap_or(tag).trim_start_matches(['-', 'v']);
     let digits = tag.split(['_', '-']).next().unwrap_or(tag);
-    known_bugs::number(digits).or_else(|| known_bugs::number(&format!("{digits}.0")))
+    ["", ".0", ".0.0"].iter().find_map(|zeros| known_bugs::number(&format!("{digits}{zeros}")))
 }
 
 impl Deployment {
@@ -245,18 +255,16 @@ impl Deployment {
     }
 
     /// Returns the release that is simulated, and reports it if that is not the image's.
-    fn choose_version(&mut self, number: Option<Number>, named: Option<Version>) -> Version {
-        let version =
-            named.unwrap_or(if number >= Some([3, 13, 0]) { Version::V3_13 } else { Version::V3_12 });
+    fn choose_version(&mut self, number: Option<Number>) -> Version {
+        let version = if number >= Some([3, 13, 0]) { Version::V3_13 } else { Version::V3_12 };
         let text = json!(version).as_str().unwrap_or_default().to_owned();
         match number {
             Some([3, 12 | 13, _]) => self.used.push(format!("version {text}")),
             Some([major, minor, patch]) => {
                 let release = format!("Memgraph {major}.{minor}.{patch}");
-                self.warnings.push(format!("{release} is not simulated: the model describes 3.12 and 3.13, and {text} stands in for it"));
+                self.warnings.push(format!("{release} is not simulated: the model describes 3.12 and 3.13, and {text} stands in for it. To test it, {AS_PROGRAMS}"));
                 self.not_simulated.push(release);
             }
-            None if named.is_some() => self.used.push(format!("version {text}")),
             None => self
                 .assumed
                 .push(format!("Memgraph {text}: the files name no release (choose one with `--version`)")),

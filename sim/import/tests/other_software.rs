@@ -1,0 +1,113 @@
+//! A file of a kind that is not read is named as such, with a next step that fits it.
+
+use crate::project::{Project, assert_says, not_understood, read, refusal, tried};
+
+/// Each file is recognised by its content alone. The error has the two texts.
+const FILES: [(&str, &str, &str); 33] = [
+    ("dataDir=/zk\ntickTime=3000\nserver.1=a:2888:3888\n", "ZooKeeper", "firedrill run zookeeper --real"),
+    ("name: one\ndata-dir: /etcd\ninitial-cluster: one=http://a:2380\n", "etcd", "firedrill run etcd --real"),
+    ("ETCD_NAME=one\nETCD_DATA_DIR=/etcd\n", "etcd", "any-server"),
+    ("datacenter = \"one\"\nserver = true\nbootstrap_expect = 3\n", "Consul", "any-server"),
+    ("{\"server\": true, \"retry_join\": [\"a\"]}\n", "Consul", "patroni.yml"),
+    ("port = 5432\nwal_level = replica\n", "PostgreSQL", "patroni.yml"),
+    ("[mysqld]\nport=3306\nlog_bin=on\n", "MySQL", "any-server"),
+    ("net:\n  port: 27017\nreplication:\n  replSetName: rs0\n", "MongoDB", "any-server"),
+    ("cluster_partition_handling = pause_minority\n", "RabbitMQ", "any-server"),
+    ("port: 4222\ncluster {\n  routes = [\n    nats://a:6222\n  ]\n}\n", "NATS", "any-server"),
+    (
+        "vrrp_instance one {\n  state MASTER\n  track_script {\n    check_redis\n  }\n}\n",
+        "keepalived",
+        "any-server",
+    ),
+    ("[databases]\nshop = host=a\n[pgbouncer]\npool_mode = session\n", "PgBouncer", "patroni.yml"),
+    ("user www;\nworker_processes 2;\ninclude /etc/more.conf;\n", "nginx", "any-server"),
+    ("broker.id=1\nlog.dirs=/kafka\n", "Kafka", "any-server"),
+    (
+        "resource \"aws_elasticache_cluster\" \"a\" {\n  engine = \"redis\"\n}\n",
+        "Terraform",
+        "helm get manifest",
+    ),
+    (
+        "[Unit]\nDescription=Cache\n[Service]\nExecStart=/bin/redis-server /etc/a.conf\n",
+        "systemd",
+        "ExecStart",
+    ),
+    ("ARG TAG=7\nFROM redis:$TAG\n", "Dockerfile", "Compose file that builds it"),
+    ("FROM postgres:16\nRUN pip install patroni\n", "Dockerfile of Patroni", "patronictl show-config"),
+    ("apiVersion: v2\nname: cache\nversion: 1.0.0\n", "Chart.yaml", "helm template"),
+    ("resources:\n  - redis.yaml\n", "kustomization", "kubectl kustomize"),
+    ("- hosts: cache\n  roles: [redis]\n", "Ansible", "configuration files"),
+    (
+        "services:\n  a: {image: 'my/db', environment: [PATRONI_NAME=a]}\n  b: {image: haproxy}\n  c: {image: etcd}\n",
+        "Patroni",
+        "patroni.yml",
+    ),
+    ("services:\n  a: {image: 'mongo:7'}\n  web: {image: nginx}\n", "MongoDB", "any-server"),
+    ("services:\n  a: {image: 'my/store'}\n", "no service", "any-server"),
+    (
+        "kind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: ghcr.io/zalando/spilo-16}]}\n",
+        "Patroni",
+        "patronictl",
+    ),
+    (
+        "apiVersion: postgres-operator.crunchydata.com/v1beta1\nkind: PostgresCluster\n",
+        "Patroni",
+        "patronictl",
+    ),
+    ("apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\n", "PostgreSQL", "any-server"),
+    ("apiVersion: rabbitmq.com/v1beta1\nkind: RabbitmqCluster\n", "RabbitMQ", "any-server"),
+    ("apiVersion: example.org/v1\nkind: Store\n", "kind: Store", "kubectl get"),
+    ("architecture: replication\nprimary: {}\nreadReplicas: {replicaCount: 2}\n", "PostgreSQL", "any-server"),
+    ("architecture: replication\nimage: {repository: bitnami/mariadb}\n", "MariaDB", "any-server"),
+    ("auth: {password: hush, erlangCookie: hush}\nreplicaCount: 3\npdb: {}\n", "RabbitMQ", "any-server"),
+    ("once upon a time\n", "no kind of file", "any-server"),
+];
+
+#[test]
+fn the_error_names_the_kind_of_file_and_a_step_that_fits_it() {
+    for (text, kind, step) in FILES {
+        let message = refusal(text);
+        assert!(message.contains(kind) && message.contains(step), "{text}\n{message}");
+        assert!(!message.contains("--chart") && !message.contains("hush"), "{text}\n{message}");
+    }
+}
+
+#[test]
+fn a_file_with_few_options_is_recognised_by_its_name() {
+    for (name, text, kind) in
+        [("postgresql.conf", "port = 5433\n", "PostgreSQL"), ("mongod.conf", "net: {port: 1}\n", "MongoDB")]
+    {
+        assert!(tried(&[(name, text)]).expect_err("it is refused").contains(kind), "{name}");
+    }
+}
+
+#[test]
+fn other_software_beside_the_servers_does_not_hide_them() {
+    assert_says(
+        &read("postgresql: {enabled: true}\nredis:\n  sentinel: {enabled: true}\n"),
+        "summary",
+        "3 sentinels",
+    );
+    assert_says(&read("services:\n  a: {image: redis}\n  b: {image: postgres}\n"), "summary", "1 primary");
+    let project = Project::new(&[
+        ("a.yml", "scope: shop\nrestapi: {listen: 'a:8008'}\n"),
+        ("pool.ini", "[pgbouncer]\npool_mode = session\n"),
+    ]);
+    assert_eq!(not_understood(&project.import(&["a.yml", "pool.ini"]).expect("it is valid")).len(), 1);
+}
+
+#[test]
+fn values_whose_topology_is_not_understood_are_refused_unless_their_chart_is_named() {
+    for (values, key) in [
+        ("auth: {existingSecret: a}\ncluster: {shards: 3, replicasPerShard: 1}\n", "cluster"),
+        ("architecture: replication\nshardCount: 3\n", "shardCount"),
+        ("pdb: {}\nengine: {appendonly: 'no'}\nstorage: {class: fast}\nui: true\n", "engine, storage, ui"),
+    ] {
+        let message = refusal(values);
+        assert!(message.contains(key) && message.contains("helm template"), "{message}");
+        let project = Project::new(&[("values.yaml", values)]);
+        let mut options = project.options(&["values.yaml"]);
+        options.chart = "redis-23.1.1".parse().ok();
+        assert!(!not_understood(&project.import_with(&options).expect("it is read")).is_empty());
+    }
+}
