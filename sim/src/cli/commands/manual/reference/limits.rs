@@ -48,11 +48,11 @@ const LIMITS: [(&str, &[Limit]); 4] = [
             ("Size of one file", IMPORT, "FILE_BYTES"),
             ("Size of all text, with aliases, variables and scripts expanded", IMPORT, "TEXT_BYTES"),
             ("Files, with those that are included or mounted", IMPORT, "FILES"),
-            ("Keys, options and variables", IMPORT, "ENTRIES"),
+            ("Keys, options and variables, and lines of one file", IMPORT, "ENTRIES"),
             ("Colons, commas, brackets and quotes in one YAML or JSON file", IMPORT, "YAML_MARKS"),
             ("Levels of nesting", IMPORT, "DEPTH"),
             ("Shell commands that are evaluated", IMPORT, "SCRIPT_STEPS"),
-            ("Containers or pods of one service", IMPORT, "REPLICAS"),
+            ("Servers, and containers or pods of one service", IMPORT, "REPLICAS"),
         ],
     ),
 ];
