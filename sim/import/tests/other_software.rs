@@ -3,7 +3,7 @@
 use crate::project::{Project, assert_says, not_understood, read, refusal, tried};
 
 /// Each file is recognised by its content alone. The error has the two texts.
-const FILES: [(&str, &str, &str); 33] = [
+const FILES: [(&str, &str, &str); 35] = [
     ("dataDir=/zk\ntickTime=3000\nserver.1=a:2888:3888\n", "ZooKeeper", "firedrill run zookeeper --real"),
     ("name: one\ndata-dir: /etcd\ninitial-cluster: one=http://a:2380\n", "etcd", "firedrill run etcd --real"),
     ("ETCD_NAME=one\nETCD_DATA_DIR=/etcd\n", "etcd", "any-server"),
@@ -60,6 +60,8 @@ const FILES: [(&str, &str, &str); 33] = [
     ("architecture: replication\nprimary: {}\nreadReplicas: {replicaCount: 2}\n", "PostgreSQL", "any-server"),
     ("architecture: replication\nimage: {repository: bitnami/mariadb}\n", "MariaDB", "any-server"),
     ("auth: {password: hush, erlangCookie: hush}\nreplicaCount: 3\npdb: {}\n", "RabbitMQ", "any-server"),
+    ("architecture: replicaset\nreplicaCount: 3\n", "MongoDB", "any-server"),
+    ("events {}\nhttp {\n  server {\n    server_name a;\n  }\n}\n", "nginx", "any-server"),
     ("once upon a time\n", "no kind of file", "any-server"),
 ];
 
@@ -82,6 +84,12 @@ fn a_file_with_few_options_is_recognised_by_its_name() {
 }
 
 #[test]
+fn a_damaged_file_of_patroni_is_not_taken_for_one_of_postgresql() {
+    let message = refusal("scope:\u{a0}shop\npostgresql:\n  parameters:\n    wal_level: replica\n");
+    assert!(!message.contains("PostgreSQL"), "{message}");
+}
+
+#[test]
 fn other_software_beside_the_servers_does_not_hide_them() {
     assert_says(
         &read("postgresql: {enabled: true}\nredis:\n  sentinel: {enabled: true}\n"),
@@ -100,6 +108,7 @@ fn other_software_beside_the_servers_does_not_hide_them() {
 fn values_whose_topology_is_not_understood_are_refused_unless_their_chart_is_named() {
     for (values, key) in [
         ("auth: {existingSecret: a}\ncluster: {shards: 3, replicasPerShard: 1}\n", "cluster"),
+        ("architecture: replication\nauth: {password: hush, database: shop}\n", "auth.database"),
         ("architecture: replication\nshardCount: 3\n", "shardCount"),
         ("pdb: {}\nengine: {appendonly: 'no'}\nstorage: {class: fast}\nui: true\n", "engine, storage, ui"),
     ] {

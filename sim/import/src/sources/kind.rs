@@ -88,7 +88,8 @@ pub(super) fn of_text(path: &Path, text: &str, place: &Place) -> Result<TextKind
     // The variables of a Compose file may be about any software.
     let name = first.trim_start_matches("export ").split('=').next().unwrap_or_default();
     let is_environment = is_assignment(first) && name == name.to_uppercase();
-    let may_be_other = !is_environment && lines().filter(is_of_redis).count() * 2 <= lines().count();
+    let may_be_other =
+        !is_environment && !is_of_ours(text) && lines().filter(is_of_redis).count() * 2 <= lines().count();
     let other = may_be_other.then(|| other_software::of_text(path, text)).flatten();
     let is_dockerfile = lines().map(first_word).find(|word| word != "arg").is_some_and(|word| word == "from");
     let refused = match other {
@@ -129,14 +130,17 @@ fn unknown_file(place: &Place) -> Error {
     )
 }
 
+/// Whether a text has a key of a manifest, a Compose file or a `patroni.yml`. These often contain the configuration of other software,
+/// and a mistake in them must be reported as one of YAML.
+fn is_of_ours(text: &str) -> bool {
+    let keys = ["apiVersion:", "services:", "scope:", "bootstrap:"];
+    text.lines().any(|line| keys.iter().any(|key| line.starts_with(key)))
+}
+
 /// Returns the software of a file that looks like YAML but is none, such as an INI file.
 pub(super) fn of_broken_yaml(path: &Path, text: &str) -> Option<&'static Software> {
-    // Manifests and Compose files often contain the configuration of other software, and their mistakes are those of YAML.
-    let is_deployment = text.lines().any(|line| {
-        ["apiVersion:", "services:", "scope:", "bootstrap:"].iter().any(|key| line.starts_with(key))
-    });
     let is_yaml = path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
-    let software = other_software::of_text(path, text).filter(|_| !is_deployment && !is_yaml)?;
+    let software = other_software::of_text(path, text).filter(|_| !is_of_ours(text) && !is_yaml)?;
     Some(software).filter(|software| software.name == "systemd" || !other_software::mentions_ours(text))
 }
 

@@ -81,7 +81,8 @@ static ALL: [Software; 26] = [
         "MongoDB",
         "mongo mongod mongodb psmdb",
         "mongod*.conf mongod.y*",
-        "replSet replSetName systemLog replication.replSetName storage.dbPath replicaSetName auth.replicaSetKey arbiter MONGO_* MONGODB_*",
+        "replSet replSetName systemLog replication.replSetName storage.dbPath replicaSetName auth.replicaSetKey arbiter \
+         architecture=replicaset MONGO_* MONGODB_*",
         Step::Describe,
     ),
     software(
@@ -96,7 +97,7 @@ static ALL: [Software; 26] = [
         "NATS",
         "nats",
         "nats*.conf",
-        "jetstream leafnodes http_port routes config.jetstream natsBox",
+        "jetstream server_name leafnodes http_port routes config.jetstream natsBox",
         Step::Describe,
     ),
     software(
@@ -159,14 +160,14 @@ static ALL: [Software; 26] = [
         "nginx",
         "nginx",
         "nginx*.conf",
-        "worker_processes worker_connections upstream proxy_pass",
+        "worker_processes worker_connections upstream proxy_pass http events location",
         Step::Describe,
     ),
     software(
         "Terraform",
         "",
         "*.tf *.tfvars *.tf.json *.tfstate terragrunt.hcl",
-        "terraform terraform_version resource provider module",
+        "terraform terraform_version resource provider module variable",
         Step::Other(
             "give what it deploys: the output of `helm get manifest`, the servers' configuration files, or what `redis-cli info` and \
              `redis-cli config get '*'` print. The failover of a managed service cannot be simulated",
@@ -197,6 +198,10 @@ static ALL: [Software; 26] = [
 
 /// Words that show that a file may be about a server that we read, whatever else it mentions.
 const OURS: [&str; 5] = ["redis", "valkey", "sentinel", "pika", "memgraph"];
+
+/// Keys that tell the software in a text, but that the values of any chart may have too.
+const ONLY_IN_TEXT: &str =
+    "resource provider module variable upstream http events location routes datacenter";
 
 /// The keys of YAML documents whose texts name software.
 const NAMING: &str =
@@ -292,12 +297,9 @@ pub(super) fn check_values(root: Cursor<'_>) -> Result<(), Error> {
     if mentions_ours(image) || paths.iter().any(|path| mentions_ours(path)) {
         return Ok(());
     }
-    // The lines of Terraform and nginx begin with words that any YAML document may have as keys.
-    let is_common = |path: &&str| {
-        is_listed("resource provider module upstream routes datacenter", path) && values[*path].is_object()
-    };
-    let paths: Vec<&str> =
-        paths.iter().map(String::as_str).filter(|path| !is_common(path)).take(KEYS_MAX).collect();
+    paths.extend(values["architecture"].as_str().map(|value| format!("architecture={value}")));
+    let paths = paths.iter().map(String::as_str).filter(|path| !is_listed(ONLY_IN_TEXT, path));
+    let paths: Vec<&str> = paths.take(KEYS_MAX).collect();
     let software = ALL.iter().find(|software| software.is_named_in(image));
     match software.or_else(|| by_file_name(Path::new(&*place.file))).or_else(|| by_keys(&paths)) {
         Some(software) if software.name == "Patroni" => Err(software.refusal_of_deployment(&place)),

@@ -42,7 +42,11 @@ pub(super) fn deployment(values: &Values<'_>, release: Release) -> Result<Deploy
             watched(values, lines, release, (pods, ready))
         }
         Some("replication") => values.unwatched(lines, release, pods.saturating_sub(1), service),
-        _ => values.unwatched(lines, release, 0, service),
+        None | Some("standalone") => values.unwatched(lines, release, 0, service),
+        Some(_) => Err(values.at("/architecture").error(
+            "the charts that we know have no such architecture",
+            "write `standalone`, `replication` or `cluster`; for another chart, give the output of `helm template`",
+        )),
     }?;
     values.say_not_simulated(&mut found, &NOT_SIMULATED);
     Ok(found.on_volumes(is_kept))

@@ -37,9 +37,10 @@ const KEYS_NAMED: usize = 20;
 /// Values of a known chart may have so many unknown keys at the top, however few known ones they have.
 const STRAY_KEYS_MAX: usize = 2;
 
-/// The keys by which charts choose their servers and their numbers, in lower case.
+/// The keys by which charts choose their servers and their numbers, and those of other databases, in lower case.
 const OF_TOPOLOGY: &str = "*shard* cluster clustermode clusterenabled clustersize mode architecture topology ha highavailability \
-    replication nodes size *replicas replicacount replicasper* masters primaries leaders followers sentinel sentinels redis valkey image";
+    replication nodes size *replicas replicacount replicasper* masters primaries leaders followers sentinel sentinels redis valkey image \
+    database databases rootpassword";
 
 const UNKNOWN: &str = "give the rendered manifests, which work for any chart: `helm template NAME CHART -f values.yaml | firedrill new --from - ..`. \
     If this is a chart of Bitnami, CloudPirates, Valkey or Memgraph, or redis-ha, name it as `helm list` shows it: `--chart redis-23.1.1`";
