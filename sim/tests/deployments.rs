@@ -37,7 +37,10 @@ fn made(name: &str, files: &[&str]) -> (PathBuf, Value) {
 fn system(name: &str, files: &[&str]) -> (Value, Value) {
     let (folder, said) = made(name, files);
     let text = std::fs::read_to_string(folder.join("deployment.json")).expect("it was written");
-    (serde_json::from_str(&text).expect("it is JSON"), said)
+    let mut system: Value = serde_json::from_str(&text).expect("it is JSON");
+    // They repeat what it says.
+    system.as_object_mut().expect("it is an object").remove("reservations");
+    (system, said)
 }
 
 /// How a run of this scenario ends.
@@ -459,7 +462,9 @@ fn clients_outside_of_kubernetes_are_served_until_their_routing_table_expires() 
     // The user accepts that 3.12 stands in for this release.
     let path = folder.join("deployment.json");
     let text = std::fs::read_to_string(&path).expect("it was written");
-    std::fs::write(path, text.replace("\"Memgraph 2.22.0\"", "")).expect("there is room");
+    let mut accepted: Value = serde_json::from_str(&text).expect("it is JSON");
+    accepted["not_simulated"] = serde_json::json!([]);
+    std::fs::write(path, accepted.to_string()).expect("there is room");
     assert!(said["warnings"].to_string().contains("after 5 minutes"), "{said}");
     assert_eq!(said["ignored"], serde_json::json!(["also-log-to-stderr"]));
     assert_eq!(

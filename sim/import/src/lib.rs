@@ -47,7 +47,9 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     let options = given.completed(earlier.as_ref())?;
     let mut deployment = sources::read(ledger, &options.inputs())?;
     let account = ledger.account();
+    let known = deployment.warnings.len();
     report::add_not_understood(&account, &mut deployment);
+    let unread = deployment.warnings[known..].to_vec();
     deployment.add_copies();
     deployment.copies.iter_mut().for_each(|(_, text)| *text = ledger.secrets().hide_in_text(text));
 
@@ -62,6 +64,7 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     deployment.assumed.push(scenarios::assumed_load(&deployment).to_owned());
     let mut files = scenarios::files(&deployment, objectives, &record.prefix);
     files.iter_mut().for_each(|(_, file)| ledger.secrets().hide_in_file(file));
+    folder::reservations::add(&mut files, &deployment, &unread, ledger.secrets());
 
     let changes = if options.update {
         // An objective that is given now replaces the user's edits. One that is only remembered does not.

@@ -14,5 +14,6 @@ mod patroni;
 mod project;
 mod real_tools;
 mod redis;
+mod reservations;
 mod samples;
 mod secrets;

@@ -29,7 +29,8 @@ fn run(program: &Path, arguments: &[&str], project: &Project, input: &str) -> Ou
 fn found(project: &Project, from: &[&str]) -> Result<(Value, bool), String> {
     let report = project.import(from)?;
     let mut system = project.output("deployment.json");
-    // Its entries name the files, which differ.
+    // The entries of both lists name the files, which differ.
+    system["reservations"].take();
     let can_pass = system.as_object_mut().and_then(|fields| fields.remove("not_simulated")).is_none();
     Ok((json!([report["summary"], report["nodes"], system]), can_pass))
 }

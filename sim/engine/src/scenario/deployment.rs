@@ -3,13 +3,17 @@
 //! `"system": "deployment.json"` names a file beside the scenario, which several scenarios can share. With
 //! `{"from": "deployment.json", ...}`, the other keys override settings of that file. `"system": "sentinel"` selects a
 //! system with its default settings.
+//!
+//! The keys `not_simulated` and `reservations` of a deployment's file move up into the scenario.
 
 use super::included::include_files;
-use super::load::{LoadError, decode, parse};
+use super::load::{LoadError, Loaded, decode, parse};
 use super::locate;
 use crate::gallery;
+use crate::reservations::{RESERVATIONS, Reservations};
 use crate::systems::SystemConfig;
 use serde_json::Value;
+use std::borrow::Cow;
 use std::path::Path;
 
 /// The key of a scenario that a deployment's file may have too.
@@ -39,13 +43,19 @@ pub(super) fn inserted(text: String, path: &Path) -> Result<String, LoadError> {
     let file = folder.join(name);
     let shown = file.display().to_string();
     let bytes = gallery::read(&file).map_err(|source| LoadError::Missing { path: shown.clone(), source })?;
-    let mut system: Value = parse(&decode(&bytes, &shown)?, &shown)?;
+    let content = decode(&bytes, &shown)?;
+    let mut system: Value = parse(&content, &shown)?;
+    if system.get(RESERVATIONS).is_some() {
+        parse::<WithReservations>(&content, &shown)?;
+    }
     include_files(&mut system, file.parent().unwrap_or(folder))?;
     if given.is_object() {
         super::merge(&mut system, &given);
     }
     let list = system.as_object_mut().and_then(|fields| fields.remove(NOT_SIMULATED));
-    let mut text = format!("{}{system}{}", &text[..from], &text[to..]);
+    let reservations = system.as_object_mut().and_then(|fields| fields.remove(RESERVATIONS));
+    let reservations = reservations.map_or(String::new(), |all| format!(", \"{RESERVATIONS}\": {all}"));
+    let mut text = format!("{}{system}{reservations}{}", &text[..from], &text[to..]);
     let Some(list) = list else { return Ok(text) };
     match value_of(&text, NOT_SIMULATED) {
         Some((from, to, own)) => {
@@ -55,6 +65,53 @@ pub(super) fn inserted(text: String, path: &Path) -> Result<String, LoadError> {
         None => text.insert_str(from + system.to_string().len(), &format!(", \"{NOT_SIMULATED}\": {list}")),
     }
     Ok(text)
+}
+
+/// Reads only the reservations of a deployment's file, so that a mistake in them is reported at its line.
+#[derive(serde::Deserialize)]
+struct WithReservations {
+    #[serde(rename = "reservations")]
+    _reservations: Reservations,
+}
+
+/// Where the reservations of a scenario end, and the reservations themselves.
+fn reservations_in(text: &str) -> Option<(usize, Reservations)> {
+    let (_, to, value) = text.contains(RESERVATIONS).then(|| value_of(text, RESERVATIONS))??;
+    Some((to, serde_json::from_value(value).ok()?))
+}
+
+/// The text with blanks in the place of its reservations, so that everything else keeps its line and column.
+pub(super) fn without_reservations(text: &str) -> Cow<'_, str> {
+    let blanked = || {
+        let (to, _) = reservations_in(text)?;
+        let key = locate::place(text, RESERVATIONS)?.key;
+        // The key takes the comma before it along, or else the one after it.
+        let (from, to) = match text[..key].trim_end().strip_suffix(',') {
+            Some(before) => (before.len(), to),
+            None => (key, text.len() - text[to..].trim_start().strip_prefix(',')?.len()),
+        };
+        let blanks: String = text[from..to].chars().map(|c| if c == '\n' { c } else { ' ' }).collect();
+        Some(format!("{}{blanks}{}", &text[..from], &text[to..]))
+    };
+    blanked().map_or(Cow::Borrowed(text), Cow::Owned)
+}
+
+impl Loaded {
+    /// The ways in which the scenario differs from the deployment that it was generated from, if they were recorded.
+    #[doc(hidden)]
+    pub fn reservations(&self) -> Option<Reservations> {
+        reservations_in(&self.text).map(|(_, reservations)| reservations)
+    }
+
+    /// Writes the text anew after the scenario was changed. It takes one line, because its places are those of no file.
+    #[doc(hidden)]
+    pub fn renew_text(&mut self) {
+        let mut whole = self.scenario.to_value();
+        if let Some(reservations) = self.reservations() {
+            whole[RESERVATIONS] = serde_json::json!(reservations);
+        }
+        self.text = whole.to_string();
+    }
 }
 
 /// Where the value of a key of the scenario begins and ends, and that value.
@@ -82,6 +139,26 @@ mod tests {
             |system: &str| inserted(scenario(system), Path::new("a.json")).expect("no file is read");
         assert_eq!(inserted("\"Sentinel\""), scenario("{\"sentinel\":{}}"));
         assert_eq!(inserted("\"keydb\""), scenario("\"keydb\""));
+    }
+
+    #[test]
+    fn reservations_stay_with_a_scenario_and_change_nothing_in_it() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let with = |more: &str| {
+            std::fs::write(folder.path().join("a.json"), SCENARIO).expect("a file for the test");
+            std::fs::write(folder.path().join(DEPLOYMENT), format!("{{\"sentinel\": {{}},\n{more}}}"))
+                .expect("a file for the test");
+            load(&folder.path().join("a.json"))
+        };
+        let plain = with(r#""not_simulated": ["x"]"#).expect("it is valid");
+        let mut loaded =
+            with(r#""not_simulated": ["x"], "reservations": {"assumed": ["größer"]}"#).expect("it is valid");
+        assert_eq!((&loaded.scenario, plain.reservations()), (&plain.scenario, None));
+        loaded.renew_text();
+        let stored = crate::scenario::load_recorded(&loaded.text, "a.json").expect("it is valid");
+        assert_eq!(stored.reservations().expect("they are kept").assumed, ["größer"]);
+        let error = with(r#""reservations": {"asumed": []}"#).expect_err("it is misspelt").to_string();
+        assert!(error.contains("deployment.json:2:") && error.contains("`assumed`"), "{error}");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Merges a newly generated file with the edits that the user made to the previous one.
 
+use firedrill_engine::reservations::RESERVATIONS;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
@@ -22,7 +23,8 @@ impl Merge<'_> {
         if edited == base || edited == fresh {
             return fresh.cloned();
         }
-        if place == "expect" || place == NOT_SIMULATED {
+        let is_reservation = place.split_once('.').is_some_and(|(outer, _)| outer == RESERVATIONS);
+        if place == "expect" || place == NOT_SIMULATED || is_reservation {
             return self.list(place, [base, edited, fresh]);
         }
         // A key that only one side has added counts as added to an empty object.

@@ -3,11 +3,13 @@
 mod copies;
 mod merge;
 pub(crate) mod record;
+pub(crate) mod reservations;
 
 use crate::deployment::copies::COPIES;
 use crate::error::Error;
 use crate::scenarios::KEYS;
 use firedrill_engine::gallery::DEPLOYMENT;
+use firedrill_engine::reservations::RESERVATIONS;
 use firedrill_engine::scenario::{NOT_SIMULATED, decode, load_text};
 use merge::Merge;
 use record::{RECORD, Record};
@@ -224,7 +226,9 @@ fn read_text(path: &Path) -> Result<Option<String>, Error> {
 fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
     let Some(((_, deployment), scenarios)) = files.split_first() else { return Ok(()) };
     let mut system = deployment.clone();
-    system.as_object_mut().map(|fields| fields.remove(NOT_SIMULATED));
+    if let Some(fields) = system.as_object_mut() {
+        fields.retain(|key, _| key != NOT_SIMULATED && key != RESERVATIONS);
+    }
     copies::insert_texts(&mut system, folder, copies)?;
     for (name, scenario) in scenarios.iter().filter(|(_, scenario)| scenario["system"] == DEPLOYMENT) {
         let mut whole = scenario.clone();
