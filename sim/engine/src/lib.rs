@@ -18,6 +18,10 @@ pub mod files;
 pub mod gallery;
 pub mod nearest;
 pub mod own;
+#[doc(hidden)]
+pub mod passwords;
+#[doc(hidden)]
+pub mod reservations;
 pub mod run;
 pub mod scenario;
 pub mod systems;

@@ -2,6 +2,7 @@
 //! in the results.
 
 use crate::scenario::Scenario;
+use firedrill_engine::passwords::Passwords;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +23,7 @@ pub(super) fn differences(a: &[Scenario], b: &[Scenario]) -> Vec<String> {
             |side: &Scenario| side.faults.iter().map(|fault| fault.kind()).collect::<Vec<_>>().join(" and ");
         let kinds = [a, b]
             .map(|side| Some(kinds(side)).filter(|kinds| !kinds.is_empty()).unwrap_or("none".to_owned()));
+        let passwords = [a, b].map(Passwords::of);
         let (a, b) = (settings(a), settings(b));
         let mut paths: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
         if kinds[0] != kinds[1] {
@@ -30,9 +32,13 @@ pub(super) fn differences(a: &[Scenario], b: &[Scenario]) -> Vec<String> {
             found.insert(format!("faults {}", kinds.join(" -> ")));
         }
         for path in paths.into_iter().filter(|path| a.get(*path) != b.get(*path)) {
-            let show =
-                |side: &BTreeMap<String, String>| side.get(path).map_or("none", String::as_str).to_owned();
             let name = path.rsplit('.').next().unwrap_or(path);
+            // A value may be a password on one side only.
+            let hidden = |value: &String| match path.starts_with("system.") {
+                true => passwords[0].shown(name, &passwords[1].shown(name, value)),
+                false => passwords[0].hide(&passwords[1].hide(value)),
+            };
+            let show = |side: &BTreeMap<String, String>| side.get(path).map_or("none".to_owned(), hidden);
             found.insert(format!("{name} {} -> {}", show(&a), show(&b)));
         }
     }
@@ -70,6 +76,20 @@ mod tests {
     use super::*;
     use crate::explore::set_text;
     use std::path::Path;
+
+    #[test]
+    fn a_changed_password_is_named_without_its_values() {
+        let with = |word: &str| {
+            let settings =
+                serde_json::json!({"settings": {"dsn": format!("host=db password={word}"), "pass": word}});
+            let text = serde_json::json!({"name": "a", "system": {"programs": settings}}).to_string();
+            [crate::scenario::reread(&text).expect("it has the form of a scenario")]
+        };
+        assert_eq!(
+            differences(&with("first-word"), &with("second-word")),
+            ["dsn host=db password=*** -> host=db password=***", "pass *** -> ***"]
+        );
+    }
 
     #[test]
     fn the_one_setting_that_differs_is_named_with_both_values() {
