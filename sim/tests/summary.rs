@@ -2,6 +2,8 @@
 
 use crate::campaigns::fresh;
 use crate::program::{ends, program, text};
+use crate::user::Folder;
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 /// A primary that is cut off with a client, and that the sentinels give up only after 12 s.
@@ -53,7 +55,8 @@ fn both_reports_say_what_was_tested_and_which_changes_meet_the_objectives() {
             "The primary is cut off.",
             "Missed",
             "down-after-milliseconds 3000",
-            "meet their objectives: 1 of 1 (before: 0)",
+            "With 1",
+            "Recovery time in cut",
             "in no scenario: a killed process",
         ] {
             assert!(summary.contains(words), "no `{words}`: {summary}");
@@ -80,6 +83,187 @@ fn a_merged_campaign_has_the_date_of_its_last_part() {
     assert!(
         run_on_day(9, &["report", text(&whole), "--format", "markdown"]).contains("**Date:** Not recorded")
     );
+}
+
+/// The signed part of both reports in a folder of results.
+fn summaries(folder: &Folder, results: &str) -> [String; 2] {
+    ["report.html", "report.md"].map(|name| {
+        let report = folder.read(&format!("{results}/{name}"));
+        report.split_once("Details for engineers").expect("the details follow").0.to_owned()
+    })
+}
+
+#[track_caller]
+fn assert_summaries_say(folder: &Folder, results: &str, all: &[&str]) {
+    for summary in summaries(folder, results) {
+        all.iter().for_each(|words| assert!(summary.contains(words), "no `{words}`: {summary}"));
+    }
+}
+
+/// A folder with the drills of a Sentinel deployment about which `new` has each kind of reservation.
+fn imported(name: &str) -> Folder {
+    let folder = Folder::new(name);
+    folder.write(
+        "sentinel.conf",
+        "sentinel monitor m 10.0.0.1 6379 2\nsentinel down-after-milliseconds m 10000\n",
+    );
+    folder.write("redis.conf", "appendonly yes\nappendfsync no\n");
+    folder.run("new --from sentinel.conf redis.conf --rto 10s --rpo 1s --out drills", 0);
+    folder
+}
+
+const RESERVATIONS: [&str; 4] = [
+    "Assumed: 2 replicas and 3 sentinels",
+    "Not simulated: appendfsync no",
+    "no failover can meet the recovery target",
+    "Parts of the deployment were not simulated",
+];
+
+#[test]
+fn the_reservations_of_an_import_reach_every_report_of_its_drills() {
+    let folder = imported("reservations");
+    folder.run("new --update --out drills", 0);
+    for part in 1..=2 {
+        folder.run(
+            &format!("run drills/short-stall.json --seeds 1..2 --partition slice:{part}/2 --out {part}"),
+            0,
+        );
+    }
+    assert_summaries_say(&folder, "1", &RESERVATIONS);
+    assert_summaries_say(
+        &folder,
+        "1",
+        &["Derived from sentinel.conf and redis.conf, with the reservations below"],
+    );
+    assert!(!summaries(&folder, "1").concat().contains("edited"));
+    std::fs::remove_dir_all(folder.0.join("drills")).expect("it is ours");
+    folder.run("merge 1 2 --out merged", 0);
+    assert_summaries_say(&folder, "merged", &RESERVATIONS);
+    std::fs::remove_file(folder.0.join("merged/cover.json")).expect("it is ours");
+    folder.says("report merged --format markdown", 0, &RESERVATIONS);
+}
+
+#[test]
+fn a_summary_attributes_to_the_files_only_what_comes_from_them() {
+    let folder = imported("reservations-edited");
+    folder.scenario("drills/own", &json!({}));
+    let own = folder.says("run drills/own.json --format markdown", 0, &["their own system"]);
+    assert!(!own.contains("sentinel.conf") && !own.contains("Assumed"), "{own}");
+    let edit = |file: &str, patch: Value| {
+        let mut value = serde_json::from_str(&folder.read(file)).expect("it is JSON");
+        firedrill::scenario::merge(&mut value, &patch);
+        folder.write(file, &value.to_string());
+    };
+    let run = "run drills/short-stall.json --runs 1 --format markdown";
+    edit("drills/deployment.json", json!({"sentinel": {"replicas": 3}}));
+    folder.says(run, 0, &["edited after the import"]);
+    edit("drills/deployment.json", json!({"reservations": null}));
+    edit("drills/import.lock", json!({"generated": {"deployment.json": {"reservations": null}}}));
+    folder.says(run, 0, &["did not record what it assumed"]);
+}
+
+#[test]
+fn writes_that_were_acknowledged_and_lost_are_no_outage() {
+    let folder = Folder::new("summary-outage");
+    folder.write(
+        "sentinel.conf",
+        "sentinel monitor m 10.0.0.1 6379 2\nsentinel down-after-milliseconds m 10000\n",
+    );
+    folder.run("new --from sentinel.conf --rto 10s --rpo 1s --out drills", 0);
+    folder.command("run drills/rolling-upgrade.json --runs 1 --out results").output().expect("it is built");
+    let words =
+        ["Clients saw an outage of at most 0.", "acknowledged were later lost", "two writes that were kept"];
+    assert_summaries_say(&folder, "results", &words);
+}
+
+#[test]
+fn a_scenario_that_cannot_pass_gets_no_advice_and_no_confidence() {
+    let folder = Folder::new("summary-inconclusive");
+    folder.scenario("a", &json!({"not_simulated": ["a firewall"], "seeds": "1..5"}));
+    let printed =
+        folder.says("run a.json --advise --out results", 6, &["note: --advise has nothing to measure"]);
+    assert!(printed.contains("leaves out a, which is inconclusive"), "{printed}");
+    assert!(!summaries(&folder, "results").concat().contains("confidence"));
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod real {
+    use super::*;
+
+    /// Writes `a.json`, in which one process has these fields and a client fails with the text of its `LOGIN`.
+    fn describe(folder: &Folder, process: &Value, needs: &Value) {
+        let programs = json!({
+            "software": "Shop", "needs": needs,
+            "settings": {"dsn": "postgres://app:Hush-one@db", "word": "Hush-two", "api_token": "Hush-three", "ttl": 7},
+            "machines": {"db": {"processes": {"db": process}}},
+            "client": {
+                "command": "while read line; do echo fail no login with $LOGIN; done",
+                "environment": {"LOGIN": "host=db password=Hush-four"},
+            },
+        });
+        let scenario = json!({
+            "name": "a", "system": {"programs": programs}, "workload": {"append": {"clients": 1, "rate": "1/s"}},
+            "probe": {"every": "1s"}, "duration": "14s", "seeds": "1..4",
+            "faults": [{"host_crash": {"target": "db-1", "at": "4s", "restart_after": "1s"}}],
+        });
+        folder.write("a.json", &scenario.to_string());
+    }
+
+    #[test]
+    fn no_report_shows_a_password_that_programs_print() {
+        let print = "echo starting with {{ dsn }} {{ api_token }} $PGPASSWORD";
+        for (name, exit, fields) in [
+            ("set-up", 6, json!({"set_up": [format!("{print}; exit 3")]})),
+            ("start", 6, json!({"command": format!("{print}; exit 3"), "ready": {"matches": "ready"}})),
+            ("log", 4, json!({})),
+        ] {
+            let folder = Folder::new(&format!("summary-passwords-{name}"));
+            let mut process = json!({
+                "port": 1, "command": format!("{print}; exec sleep 999"), "environment": {"PGPASSWORD": "{{ word }}"},
+            });
+            firedrill::scenario::merge(&mut process, &fields);
+            describe(&folder, &process, &json!({}));
+            let mut all = folder.run("run a.json --backend binary --jobs 1 --out results", exit);
+            for format in ["human", "json", "jsonl", "junit", "markdown", "html", "trace"] {
+                let output = folder.command(&format!("report results --full --format {format}")).output();
+                all += &String::from_utf8_lossy(&output.expect("it is built").stdout);
+            }
+            let files =
+                "report.html report.md report.txt cover.json annotations.txt code-quality.json runs.jsonl";
+            all.extend(files.split(' ').map(|file| folder.read(&format!("results/{file}"))));
+            assert_eq!(all.lines().find(|line| line.contains("Hush")), None, "{name}");
+            assert!(all.contains("starting with postgres://app:***@db *** ***"), "{name}: {all}");
+            assert!(all.contains("ttl 7") && !all.contains("% confidence"), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_summary_names_the_servers_that_ran_and_not_their_tools() {
+        let folder = Folder::new("summary-servers");
+        folder.write(
+            "bin/etcd",
+            "#!/bin/sh\n[ \"$1\" = --version ] && echo 'etcd Version: 9.8.7' || exec sleep 999\n",
+        );
+        let (etcd, executable) =
+            (folder.0.join("bin/etcd"), std::os::unix::fs::PermissionsExt::from_mode(0o755));
+        std::fs::set_permissions(&etcd, executable).expect("it is ours");
+        describe(
+            &folder,
+            &json!({"port": 1, "command": "ls; exec etcd"}),
+            &json!({"etcd": "etcd", "sleep": "coreutils"}),
+        );
+        folder.run(&format!("run a.json --run {} --seeds 1 --out results", text(&etcd)), 4);
+        let words = [
+            "Shop with etcd 9.8.7 (no release was recorded",
+            "1 machine with a data node (etcd)",
+            "Whether failovers",
+        ];
+        assert_summaries_say(&folder, "results", &words);
+        let summary = folder.read("results/report.md");
+        let fingerprints =
+            summary.lines().find(|line| line.contains("**Fingerprints:**")).expect("programs ran");
+        assert!(fingerprints.contains(":** sleep ") && !fingerprints.contains("sh"), "{fingerprints}");
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 pub use crate::result::ClientsSummary;
 
-use crate::result::{Figure, ScenarioSummary, UnfinishedWork};
+use crate::result::{Figure, ScenarioSummary, UnfinishedWork, Verdict};
 use crate::text::{count, ms, plural};
 use firedrill_checkers::measure::{AllWaited, FailoverBlocker, LossCauses, Measurement, Span, Step, Voters};
 
@@ -172,8 +172,12 @@ pub(crate) fn all_waited(s: &ScenarioSummary, all: &AllWaited) -> String {
 
 /// Whether clients were answered clearly earlier than their writes were safe again.
 pub fn answered_earlier(s: &ScenarioSummary) -> Option<&Figure> {
+    answered_before(s, s.rto_ms.max?)
+}
+
+/// The longest time without an answer, if it is clearly shorter than this recovery time or write gap.
+pub(crate) fn answered_before(s: &ScenarioSummary, recovery: f64) -> Option<&Figure> {
     let no_answer = s.clients.no_answer_ms.as_ref()?;
-    let recovery = s.rto_ms.max?;
     (recovery - no_answer.max > WORTH_SAYING_MS.max(recovery / 10.0)).then_some(no_answer)
 }
 
@@ -201,7 +205,15 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
     if s.rpo.runs_with_nothing_left < s.rpo.runs_with_loss {
         out.extend(why_lost(false).map(|why| why + settings_of_logs(s)));
     }
-    if let Some(not_promoted) = not_promoted(s) {
+    let came_back =
+        s.verdict == Verdict::Ok && s.rto_ms.censored == 0 && clients.why_without_promotion.is_empty();
+    if came_back && clients.runs_without_promotion > 0 {
+        out.push(format!(
+            "no failover took place in {} of {}: the same primary served writes again after the fault had ended",
+            count(clients.runs_without_promotion),
+            plural(counted, "run")
+        ));
+    } else if let Some(not_promoted) = not_promoted(s) {
         let why = if clients.why_without_promotion.is_empty() { ':' } else { ';' };
         out.push(format!("{not_promoted}{why} writes were not served before the fault had ended"));
     }
@@ -390,7 +402,9 @@ mod tests {
         };
         assert_eq!(
             healed(0),
-            ["no replica was promoted in 3 of 3 runs: writes were not served before the fault had ended"]
+            [
+                "no failover took place in 3 of 3 runs: the same primary served writes again after the fault had ended"
+            ]
         );
         assert!(healed(1).is_empty());
     }

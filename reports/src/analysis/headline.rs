@@ -4,7 +4,7 @@
 
 pub use crate::text::Mood;
 
-use super::clients::{answered_earlier, hung, largest, waited};
+use super::clients::{answered_before, answered_earlier, hung, largest, waited};
 use super::damage;
 use crate::result::comparison::Change;
 use crate::result::{
@@ -226,13 +226,22 @@ fn outage(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
 
 /// The slowest recovery, and the longest time without an answer, which may be another scenario's.
 fn slowest_in_words(worst: &ScenarioSummary, no_answer: Option<(&ScenarioSummary, &Figure)>) -> String {
-    let recovery = format!("Up to {}", percentile(&worst.rto_ms, "p99")).replace("Up to >", "More than");
+    let recovery = percentile(&worst.rto_ms, "p99");
+    outage_and_recovery(&recovery, no_answer.map(|(_, longest)| longest))
+}
+
+/// The outage is what clients saw, so a longer recovery only follows it.
+fn outage_and_recovery(recovery: &str, no_answer: Option<&Figure>) -> String {
+    let up_to = |time: &str| format!("Up to {time}").replace("Up to >", "More than");
     match no_answer {
-        Some((s, longest)) if std::ptr::eq(s, worst) => {
-            format!("{recovery}, {} of it without an answer", largest(longest))
+        Some(longest) => {
+            format!(
+                "{} without an answer; recovery took {}",
+                up_to(&largest(longest)),
+                up_to(recovery).to_lowercase()
+            )
         }
-        Some((_, longest)) => format!("{recovery}; without an answer up to {}", largest(longest)),
-        None => recovery,
+        None => up_to(recovery),
     }
 }
 
@@ -292,21 +301,22 @@ fn answers_that_did_not_last(scenarios: &[&ScenarioSummary]) -> Option<String> {
     ))
 }
 
-/// The answer where no fault strikes from which a recovery could be counted, as in a rolling restart: the longest time without an
-/// acknowledged write, and in which scenario.
+/// The answer where no fault strikes from which a recovery could be counted, as in a rolling restart: the longest time between
+/// two writes that were kept, and in which scenario.
 fn longest_gap(campaign: &Campaign) -> Option<(String, String)> {
     let longest = |scenario: &ScenarioResult| scenario.gathered().longest_gap;
-    let gaps = campaign.scenarios.iter().filter_map(|s| Some((longest(s)?, &s.summary.name)));
+    let gaps = campaign.scenarios.iter().filter_map(|s| Some((longest(s)?, &s.summary)));
     let order = |(a, _): &(Span, _), (b, _): &(Span, _)| (a.censored, a.ms).partial_cmp(&(b.censored, b.ms));
-    let (gap, name) = gaps.max_by(|a, b| order(a, b).unwrap_or(Ordering::Equal))?;
+    let (gap, s) = gaps.max_by(|a, b| order(a, b).unwrap_or(Ordering::Equal))?;
     if gap.ms == 0.0 {
         return Some(("Not at all".to_owned(), "Every write probe was acknowledged.".to_owned()));
     }
-    let bound = if gap.censored { "More than" } else { "Up to" };
+    let scenarios: Vec<&ScenarioSummary> = campaign.scenarios.iter().map(|s| &s.summary).collect();
+    let no_answer = answered_before(s, gap.ms).and_then(|_| longest_no_answer(&scenarios));
     let why = "no fault struck from which to count a recovery";
     Some((
-        format!("{bound} {}", ms(gap.ms)),
-        format!("The longest time without an acknowledged write, in {name}: {why}."),
+        outage_and_recovery(&waited(&gap), no_answer.map(|(_, longest)| longest)),
+        format!("The longest time between two writes that were kept, in {}: {why}.", s.name),
     ))
 }
 
@@ -445,8 +455,8 @@ fn sure(scenarios: &[&ScenarioSummary]) -> Answer {
         plural(injected, "fault"),
         plural(inert, "run"),
     )];
-    if let Some(smallest) = scenarios.iter().map(|s| s.runs).filter(|runs| *runs > 0).min() {
-        let few = plural(smallest, "run");
+    if let Some(smallest) = scenarios.iter().map(|s| conclusive_runs(s)).filter(|runs| *runs > 0).min() {
+        let few = plural(smallest, "conclusive run");
         lines.push(match rule_of_three(smallest) {
             1.0 => format!("{few} in the smallest scenario: too few to say how rare a failure is that none showed."),
             chance => format!(
@@ -454,6 +464,11 @@ fn sure(scenarios: &[&ScenarioSummary]) -> Answer {
                 percent(chance),
             ),
         });
+    }
+    let lacking = scenarios.iter().filter(|s| s.runs > 0 && conclusive_runs(s) == 0).count() as u64;
+    if lacking > 0 {
+        let lacking = plural(lacking, "scenario");
+        lines.push(format!("The chance of a failure is unknown for {lacking} without conclusive evidence."));
     }
     let short_of_p99 =
         scenarios.iter().filter(|s| s.rto_ms.samples > 0 && s.rto_ms.samples < 299).count() as u64;
@@ -467,8 +482,23 @@ fn sure(scenarios: &[&ScenarioSummary]) -> Answer {
     if unknown > 0 {
         lines.push(format!("The linearizability check reached its limit in {}.", plural(unknown, "run")));
     }
-    let mood = if runs == 0 || inert > 0 || unknown > 0 { Mood::Unsure } else { Mood::Plain };
+    let mood = if runs == 0 || inert > 0 || unknown > 0 || lacking > 0 { Mood::Unsure } else { Mood::Plain };
     Answer { question: "How sure are we?", short: plural(runs, "run"), lines, mood }
+}
+
+/// The number of runs from which a scenario's confidence follows. Whatever would keep the scenario from passing, such
+/// as a server that did not start, also leaves it without any, even if it has failed for another reason.
+pub(crate) fn conclusive_runs(s: &ScenarioSummary) -> u64 {
+    if s.verdict == Verdict::Inconclusive || !s.unproven.is_empty() {
+        0
+    } else {
+        s.runs.saturating_sub(s.inert + runs_without_success(s))
+    }
+}
+
+/// The runs in which the system never worked. They fail, but say nothing about its failovers.
+pub(crate) fn runs_without_success(s: &ScenarioSummary) -> u64 {
+    s.gathered.as_ref().map_or(0, |gathered| gathered.runs_without_success)
 }
 
 /// Upper bound, at 95 %, of the probability of something that none of `runs` runs showed.
@@ -538,7 +568,7 @@ mod tests {
         }
         campaign.scenarios[0].summary = crate::analysis::summarise::summarise(&campaign.scenarios[0].lines);
         let outage = &answers(&campaign)[1];
-        assert_eq!(outage.short, "Up to 17.2 s, 5.70 s of it without an answer");
+        assert_eq!(outage.short, "Up to 5.70 s without an answer; recovery took up to 17.2 s");
         assert!(
             outage.lines.iter().any(|line| line.contains("but writes acknowledged during 11.0 s were lost"))
         );
@@ -560,7 +590,7 @@ mod tests {
         }
         let name = campaign.scenarios[1].summary.name.clone();
         let outage = &answers(&campaign)[1];
-        assert_eq!(outage.short, "Up to 11.3 s; without an answer up to 7.90 s");
+        assert_eq!(outage.short, "Up to 7.90 s without an answer; recovery took up to 11.3 s");
         let line = format!("Clients were without an answer for up to 7.90 s in {name}.");
         assert!(outage.lines.contains(&line), "{:?}", outage.lines);
     }

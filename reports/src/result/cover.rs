@@ -3,6 +3,7 @@
 
 use firedrill_checkers::measure::Span;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// What a report says about a campaign apart from its results. A campaign's folder stores it as `cover.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,6 +30,18 @@ pub struct Cover {
     pub assumptions: Vec<String>,
     /// What the scenarios leave out, in sentences.
     pub untested: Vec<String>,
+    /// The risks that were found in the configuration files, in sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// The parts of the deployment that are not simulated.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<String>,
+    /// The names of real servers, by the paths of their files. All other files of a run are tools and libraries.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub servers: BTreeMap<String, String>,
+    /// The scenarios in which a failover would go unnoticed, because no process says that it is the primary.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_roles: Vec<String>,
     /// The changes that help most, if they were measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advice: Option<Advice>,
@@ -47,6 +60,9 @@ pub struct Advice {
     pub today: Vec<Figures>,
     /// The changes, with the most helpful one first.
     pub steps: Vec<Step>,
+    /// The scenarios that were left out, because they are inconclusive on the model.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub inconclusive: Vec<String>,
 }
 
 /// One change and the figures with it.
@@ -71,6 +87,9 @@ pub struct Figures {
     pub name: String,
     /// Whether it met all its expectations.
     pub met: bool,
+    /// Whether its runs prove nothing. It then has no figures, and has met nothing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub inconclusive: bool,
     /// The longest recovery.
     pub outage: Option<Span>,
     /// The longest time during which writes were acknowledged and later lost.

@@ -28,6 +28,8 @@ pub struct Gathered {
     pub longest_gap: Option<Span>,
     /// Payload of lost writes of each run that lost some.
     pub lost_bytes: Vec<u64>,
+    /// The runs in which no operation of the workload succeeded; inert runs are left out.
+    pub runs_without_success: u64,
 }
 
 /// The outcomes of the runs in which one kind of fault was injected at one stage.

@@ -3,26 +3,31 @@
 use super::objectives::{longest_outage, outage_in_words};
 use super::{listed, seconds};
 use crate::result::cover::{Advice, Figures, Step};
-use crate::result::{Judgement, ScenarioResult, Verdict};
-use crate::table::wrap;
-use crate::text::{plural, printable};
+use crate::result::{ScenarioResult, Verdict};
+use crate::table::{Table, wrap};
+use crate::text::{NOT_MEASURED, Style, plural, printable};
 
 /// A change must lower the [`harm`] by this much, which is about a quarter of one outage.
 const GAIN_MIN: f64 = 0.25;
 
-/// A sentence about an effect names at most this many figures.
-const FIGURES_MAX: usize = 2;
+/// The table of effects has at most this many figures that only improve.
+const GAINS_MAX: usize = 6;
 
-/// Up to this many scenarios that still miss an objective are named.
-const MISSED_MAX: usize = 3;
+/// Up to this many scenarios are named in a sentence.
+const NAMED_MAX: usize = 4;
 
 impl Figures {
     /// Takes the figures from a scenario's result.
     pub fn of(result: &ScenarioResult) -> Figures {
         let s = &result.summary;
+        let name = s.name.clone();
+        if s.verdict == Verdict::Inconclusive || s.inert >= s.runs {
+            return Figures { name, inconclusive: true, ..Figures::default() };
+        }
         Figures {
-            name: s.name.clone(),
-            met: s.verdict != Verdict::Stuck && s.expectations.iter().all(|e| e.verdict == Judgement::Ok),
+            name,
+            met: s.verdict == Verdict::Ok,
+            inconclusive: false,
             outage: longest_outage(result),
             loss_ms: s.rpo.writes_max.map(|_| s.rpo.span_ms_max.unwrap_or(0.0)),
             lost_everything: s.rpo.runs_with_nothing_left > 0,
@@ -48,7 +53,9 @@ pub fn harm(scenarios: &[Figures]) -> f64 {
 /// Whether a change is worth making. It must not win by leaving a figure unmeasured, or by meeting fewer objectives.
 pub fn helps(before: &[Figures], after: &[Figures]) -> bool {
     let is_known = |(a, b): (&Figures, &Figures)| {
-        (a.outage.is_none() || b.outage.is_some()) && (a.loss_ms.is_none() || b.loss_ms.is_some())
+        (a.inconclusive || !b.inconclusive)
+            && (a.outage.is_none() || b.outage.is_some())
+            && (a.loss_ms.is_none() || b.loss_ms.is_some())
     };
     before.iter().zip(after).all(is_known)
         && met(after) >= met(before)
@@ -64,68 +71,58 @@ impl Step {
     pub fn new(change: &str, cost: &str, scenarios: Vec<Figures>) -> Step {
         Step { change: change.to_owned(), cost: cost.to_owned(), scenarios }
     }
+}
 
-    /// What the change did to the figures, in sentences.
-    fn effect(&self, before: &[Figures]) -> String {
-        let mut moved: Vec<(f64, String)> = Vec::new();
-        for (old, new) in before.iter().zip(&self.scenarios) {
-            let name = &new.name;
-            if let Some((from, to)) = old.outage.zip(new.outage) {
-                let words = format!(
-                    "recovery time in {name} from {} to {}",
-                    outage_in_words(from),
-                    outage_in_words(to)
-                );
-                moved.push((weight(from.ms) - weight(to.ms), words));
-            }
-            if let Some((from, to)) = old.loss_ms.zip(new.loss_ms) {
-                let loss = |figures: &Figures, ms: f64| {
-                    if figures.lost_everything { "all data".to_owned() } else { seconds(ms) }
-                };
-                let words = format!("data loss in {name} from {} to {}", loss(old, from), loss(new, to));
-                moved.push((weight(from) - weight(to), words));
-            }
+/// What the changes do, with a column for today and one for each change.
+pub(crate) struct Effects {
+    pub headings: Vec<String>,
+    /// Each row begins with the name of its figure.
+    pub rows: Vec<Vec<String>>,
+    /// What the table leaves out, and which scenarios still fail.
+    pub note: String,
+}
+
+/// One figure of one scenario, today and after each change.
+struct Series {
+    cells: Vec<String>,
+    /// By how much the changes lower its [`weight`] together.
+    gain: f64,
+    /// Whether a change moves it clearly, and whether one makes it clearly worse.
+    moves: bool,
+    worsens: bool,
+}
+
+impl Series {
+    /// Each value is a time and its wording.
+    fn new(label: String, values: Vec<Option<(f64, String)>>) -> Series {
+        let mut series = Series { cells: vec![label], gain: 0.0, moves: false, worsens: false };
+        let mut before = None;
+        for value in values {
+            let now = value.as_ref().map(|(ms, _)| weight(*ms));
+            let gain = before.zip(now).map_or(0.0, |(before, now): (f64, f64)| before - now);
+            let is_worse = gain <= -GAIN_MIN;
+            let words = value.map_or(NOT_MEASURED.to_owned(), |(_, words)| words);
+            series.cells.push(if is_worse { format!("{words} (worse)") } else { words });
+            series.gain += gain;
+            series.moves |= gain.abs() >= GAIN_MIN;
+            series.worsens |= is_worse;
+            before = now;
         }
-        moved.retain(|(gain, _)| gain.abs() >= GAIN_MIN);
-        moved.sort_by(|a, b| b.0.abs().total_cmp(&a.0.abs()));
-        let sentence = |verb: &str, is_gain: bool| {
-            let mut all: Vec<String> = moved
-                .iter()
-                .filter(|(gain, _)| (*gain > 0.0) == is_gain)
-                .map(|(_, words)| words.clone())
-                .collect();
-            // Every cost is named, because a reader would act on the advice without looking for more.
-            let shown = if is_gain { all.len().min(FIGURES_MAX) } else { all.len() };
-            let more = all.split_off(shown).len() as u64;
-            let others = if more > 0 {
-                format!(" It also improves {}.", plural(more, "other figure"))
-            } else {
-                String::new()
-            };
-            if all.is_empty() { String::new() } else { format!(" {verb} {}.{others}", listed(&all)) }
-        };
-        let missed: Vec<&String> = self.scenarios.iter().filter(|s| !s.met).map(|s| &s.name).collect();
-        let missed = if (1..=MISSED_MAX).contains(&missed.len()) {
-            format!(" Still missed: {}.", listed(&missed))
-        } else {
-            String::new()
-        };
-        format!(
-            "Scenarios that meet their objectives: {} of {} (before: {}).{missed}{}{}",
-            met(&self.scenarios),
-            self.scenarios.len(),
-            met(before),
-            sentence("The change reduces", true),
-            sentence("The change raises", false),
-        )
+        series
     }
+}
+
+/// A few names, or their number.
+pub(super) fn some_scenarios(names: &[impl AsRef<str>]) -> String {
+    if names.len() > NAMED_MAX { plural(names.len() as u64, "scenario") } else { listed(names) }
 }
 
 impl Advice {
     /// How the changes were found, or why there are none.
-    pub(crate) fn method(&self) -> String {
+    pub fn method(&self) -> String {
         let (tried, runs) = (plural(self.tried, "change"), plural(self.runs, "run"));
-        match (self.tried, self.steps.len()) {
+        let method = match (self.tried, self.steps.len()) {
+            (0, _) if !self.inconclusive.is_empty() => "No change was tried.".to_owned(),
             (0, _) => {
                 "Firedrill knows no change to try for this system. `firedrill sweep` measures your own."
                     .to_owned()
@@ -135,16 +132,65 @@ impl Advice {
                 "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on the model, together \
                  with the ones above it, in {runs} of each scenario."
             ),
+        };
+        match self.inconclusive.len() {
+            0 => method,
+            count => format!(
+                "{method} The advice leaves out {}, which {} inconclusive on the model.",
+                some_scenarios(&self.inconclusive),
+                if count == 1 { "is" } else { "are" }
+            ),
         }
     }
 
-    /// Each change, and the sentences about its effect and its cost.
-    pub(crate) fn items(&self) -> Vec<(&str, String)> {
-        let before = std::iter::once(&self.today).chain(self.steps.iter().map(|step| &step.scenarios));
-        let steps = self.steps.iter().zip(before);
-        steps
-            .map(|(step, before)| (step.change.as_str(), format!("{} {}", step.effect(before), step.cost)))
-            .collect()
+    /// The figures that the changes move, or `None` if no change is recommended.
+    pub(crate) fn effects(&self) -> Option<Effects> {
+        let last = &self.steps.last()?.scenarios;
+        let states = || std::iter::once(&self.today).chain(self.steps.iter().map(|step| &step.scenarios));
+        let mut all = Vec::new();
+        for (at, Figures { name, .. }) in self.today.iter().enumerate() {
+            let outage = |s: &Figures| s.outage.map(|span| (span.ms, outage_in_words(span)));
+            let loss = |s: &Figures| {
+                s.loss_ms.map(|ms| (ms, if s.lost_everything { "all data".to_owned() } else { seconds(ms) }))
+            };
+            let figures = || states().map(|scenarios| scenarios.get(at));
+            all.push(Series::new(
+                format!("Recovery time in {name}"),
+                figures().map(|s| outage(s?)).collect(),
+            ));
+            all.push(Series::new(format!("Data loss in {name}"), figures().map(|s| loss(s?)).collect()));
+        }
+        all.retain(|series| series.moves);
+        all.sort_by(|a, b| b.gain.total_cmp(&a.gain));
+        // Every cost is shown, because a reader would act on the advice without looking for more.
+        let (costs, mut gains): (Vec<Series>, Vec<Series>) =
+            all.into_iter().partition(|series| series.worsens);
+        let more = gains.split_off(gains.len().min(GAINS_MAX)).len() as u64;
+        let missed: Vec<&String> = last.iter().filter(|s| !s.met).map(|s| &s.name).collect();
+        let note = [
+            (more > 0).then(|| format!("The changes also improve {}.", plural(more, "other figure"))),
+            (!missed.is_empty())
+                .then(|| format!("Objectives are still missed in {}.", some_scenarios(&missed))),
+        ];
+        let heading = |count: usize| match count {
+            0 => "Today".to_owned(),
+            1 => "With 1".to_owned(),
+            2 => "With 1 and 2".to_owned(),
+            _ => format!("With 1 to {count}"),
+        };
+        let passed = states().map(|scenarios| format!("{} of {}", met(scenarios), scenarios.len()));
+        let passed = ["Scenarios that meet their objectives".to_owned()].into_iter().chain(passed).collect();
+        Some(Effects {
+            headings: ["Worst run".to_owned()]
+                .into_iter()
+                .chain((0..=self.steps.len()).map(heading))
+                .collect(),
+            rows: [passed]
+                .into_iter()
+                .chain(gains.into_iter().chain(costs).map(|series| series.cells))
+                .collect(),
+            note: note.into_iter().flatten().collect::<Vec<_>>().join(" "),
+        })
     }
 
     /// The advice for a terminal, in lines of at most `width` characters.
@@ -153,11 +199,18 @@ impl Advice {
             let lines = wrap(&printable(text), width.saturating_sub(9)).into_iter().enumerate();
             lines.map(|(at, line)| format!("{:<9}{line}\n", if at == 0 { label } else { "" })).collect()
         };
-        let items = self.items().into_iter().zip(1..);
-        let items = items.map(|((change, effect), number)| {
-            paragraph(&format!("      {number}."), &format!("{change} {effect}"))
-        });
-        paragraph("advice", &self.method()) + &items.collect::<String>()
+        let mut out = paragraph("advice", &self.method());
+        for (step, number) in self.steps.iter().zip(1..) {
+            out += &paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost));
+        }
+        let Some(Effects { headings, rows, note }) = self.effects() else { return out };
+        let columns: Vec<usize> = (1..headings.len()).collect();
+        let mut table = Table::new(&headings.iter().map(String::as_str).collect::<Vec<_>>()).right(&columns);
+        rows.iter().for_each(|row| table.row(row.iter().map(|cell| printable(cell))));
+        out.extend(
+            table.text(width.saturating_sub(7), Style::Plain).lines().map(|line| format!("       {line}\n")),
+        );
+        if note.is_empty() { out } else { out + &paragraph("", &note) }
     }
 }
 
@@ -173,7 +226,7 @@ mod tests {
             met,
             outage,
             loss_ms: Some(loss_s * 1e3),
-            lost_everything: false,
+            ..Figures::default()
         }]
     }
 
@@ -187,21 +240,35 @@ mod tests {
     }
 
     #[test]
-    fn an_effect_names_a_total_loss_and_what_still_fails() {
-        let before = [Figures { lost_everything: true, ..figures(false, 6.0, 22.0).remove(0) }];
-        assert_eq!(
-            Step::new("Do it.", "", figures(false, 6.0, 2.0)).effect(&before),
-            "Scenarios that meet their objectives: 0 of 1 (before: 0). Still missed: cut. The change reduces data loss in cut from all data to 2.0 s."
-        );
+    fn an_inconclusive_scenario_meets_nothing_although_its_expectations_hold() {
+        let mut result = crate::sample::campaign(crate::sample::Size::Small).scenarios.remove(0);
+        assert!(Figures::of(&result).met);
+        result.summary.worsen(Verdict::Inconclusive);
+        let unproven = Figures::of(&result);
+        assert!(!unproven.met && unproven.outage.is_none());
+        assert!(!helps(&figures(false, 30.0, 50.0), &[unproven]));
     }
 
     #[test]
-    fn an_effect_names_what_got_worse_too() {
-        let step = Step::new("Do it.", "", figures(true, 12.0, 2.0));
+    fn the_table_of_effects_shows_a_total_loss_what_got_worse_and_what_still_fails() {
+        let advice = Advice {
+            today: vec![Figures { lost_everything: true, ..figures(false, 6.0, 22.0).remove(0) }],
+            steps: vec![
+                Step::new("A.", "", figures(true, 6.0, 2.0)),
+                Step::new("B.", "", figures(false, 12.0, 0.0)),
+            ],
+            ..Advice::default()
+        };
+        let Effects { headings, rows, note } = advice.effects().expect("there are changes");
+        assert_eq!(headings, ["Worst run", "Today", "With 1", "With 1 and 2"]);
         assert_eq!(
-            step.effect(&figures(false, 6.0, 50.0)),
-            "Scenarios that meet their objectives: 1 of 1 (before: 0). The change reduces data loss in cut from 50.0 s to 2.0 s. \
-             The change raises recovery time in cut from 6.0 s to 12.0 s."
+            rows,
+            [
+                ["Scenarios that meet their objectives", "0 of 1", "1 of 1", "0 of 1"],
+                ["Data loss in cut", "all data", "2.0 s", "0 s"],
+                ["Recovery time in cut", "6.0 s", "6.0 s", "12.0 s (worse)"],
+            ]
         );
+        assert_eq!(note, "Objectives are still missed in cut.");
     }
 }

@@ -20,8 +20,9 @@ pub(crate) const HEADINGS: [&str; 6] =
 
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time lasts from the failure until writes succeed \
-    again and are kept. A write gap is the longest time in which writes failed, and is used where no failure starts the \
-    clock. Data loss is the time during which writes were acknowledged and later lost.";
+    again and are kept. A write gap is the longest time between two writes that were kept, and measures planned work. Data \
+    loss is the time during which writes were acknowledged and later lost. Clients see no outage in that time, although it \
+    can be part of a recovery time or a write gap.";
 
 /// One scenario.
 pub(crate) struct Row<'a> {

@@ -1,10 +1,12 @@
 //! Writes the text of the summary, apart from its table. The HTML and Markdown reports only lay it out.
 
-use super::listed;
+use super::advice::some_scenarios;
 use super::objectives::{longest_outage, loss_in_words, outage_in_words, shortened};
-use crate::analysis::headline::{expected_damage, rule_of_three};
+use super::{listed, seconds};
+use crate::analysis::clients::answered_before;
+use crate::analysis::headline::{conclusive_runs, expected_damage, rule_of_three, runs_without_success};
 use crate::result::comparison::{Change, Comparison, ScenarioComparison};
-use crate::result::{Campaign, ScenarioSummary};
+use crate::result::{Campaign, ScenarioResult, ScenarioSummary};
 use crate::text::{count, percent, plural};
 use std::collections::BTreeSet;
 
@@ -14,9 +16,17 @@ const ITEMS_MAX: usize = 7;
 /// The length at which an item of a list is cut.
 const ITEM_LENGTH_MAX: usize = 320;
 
+/// Reservations matter more than the number of pages. These limits only keep a report within the size of a comment.
+const RESERVATIONS_MAX: usize = 40;
+const RESERVATION_LENGTH_MAX: usize = 600;
+
 /// Stands in the place of advice that was not asked for.
-pub(crate) const NO_ADVICE: &str =
-    "No changes were measured. Add `--advise` to the command to find the three that help most.";
+pub(crate) fn no_advice(campaign: &Campaign) -> &'static str {
+    match summaries(campaign).any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str())) {
+        true => "No changes were measured. Add `--advise` to the command to find the three that help most.",
+        false => "No changes were measured. `firedrill sweep` measures the effect of other settings.",
+    }
+}
 
 fn summaries(campaign: &Campaign) -> impl Iterator<Item = &ScenarioSummary> + Clone {
     campaign.scenarios.iter().map(|result| &result.summary)
@@ -44,12 +54,6 @@ pub(crate) fn title(campaign: &Campaign) -> String {
 
 /// The sentences below the verdict.
 pub(crate) fn findings(campaign: &Campaign) -> Vec<String> {
-    let outages =
-        campaign.scenarios.iter().filter_map(|result| Some((longest_outage(result)?, &result.summary.name)));
-    let outage = outages.max_by(|(a, _), (b, _)| a.ms.total_cmp(&b.ms));
-    let outage = outage.map(|(span, name)| {
-        format!("The longest outage lasted {}, in the scenario {name}.", outage_in_words(span))
-    });
     let span = |s: &ScenarioSummary| match s.rpo.runs_with_nothing_left {
         0 => s.rpo.span_ms_max.unwrap_or(0.0),
         _ => f64::INFINITY,
@@ -61,6 +65,9 @@ pub(crate) fn findings(campaign: &Campaign) -> Vec<String> {
             Some(format!("The largest data loss was {}, in the scenario {}.", loss_in_words(s), s.name))
         }
         None if campaign.scenarios.is_empty() => None,
+        None if summaries(campaign).all(|s| s.runs > 0 && runs_without_success(s) == s.runs) => {
+            Some("No operation of the workload ever succeeded.".to_owned())
+        }
         None if summaries(campaign).all(is_known) => Some("No acknowledged write was lost.".to_owned()),
         None => Some("Data loss could not be measured in every run.".to_owned()),
     };
@@ -69,7 +76,55 @@ pub(crate) fn findings(campaign: &Campaign) -> Vec<String> {
     let expected = expected.map(|damage| format!("As expected, {damage}."));
     let partial =
         campaign.partial.then(|| "The test was stopped early, so these results are incomplete.".to_owned());
-    [outage, loss, expected, partial].into_iter().flatten().collect()
+    let all =
+        [slowest_recovery(campaign), loss, without_failover(campaign), expected, partial, caveat(campaign)];
+    all.into_iter().flatten().collect()
+}
+
+/// The longest recovery, and the outage that clients saw if that was clearly shorter.
+fn slowest_recovery(campaign: &Campaign) -> Option<String> {
+    let all = campaign.scenarios.iter().filter_map(|result| Some((longest_outage(result)?, result)));
+    let (span, ScenarioResult { summary: s, .. }) = all.max_by(|(a, _), (b, _)| a.ms.total_cmp(&b.ms))?;
+    let seen = answered_before(s, span.ms).filter(|seen| seen.censored == 0).map(|seen| {
+        let outage = match seen.max {
+            0.0 => "no outage".to_owned(),
+            ms => format!("an outage of at most {}", seconds(ms)),
+        };
+        let why =
+            if s.rpo.runs_with_loss > 0 { ", but writes that were acknowledged were later lost" } else { "" };
+        format!(" Clients saw {outage} there{why}.")
+    });
+    let time = outage_in_words(span);
+    Some(format!("The longest recovery took {time}, in the scenario {}.{}", s.name, seen.unwrap_or_default()))
+}
+
+/// Says where no failover took place, since a reader takes every recovery for one.
+fn without_failover(campaign: &Campaign) -> Option<String> {
+    let observed = |s: &&ScenarioSummary| s.runs > s.inert && !campaign.cover.without_roles.contains(&s.name);
+    let without: Vec<&ScenarioSummary> =
+        summaries(campaign).filter(observed).filter(|s| s.failovers.max == Some(0)).collect();
+    if !without.is_empty() && without.len() == campaign.scenarios.len() {
+        return Some(
+            "No failover took place in any run, so these results do not show that one works.".to_owned(),
+        );
+    }
+    let real: Vec<&String> = without.iter().filter(|s| s.programs.is_some()).map(|s| &s.name).collect();
+    (!real.is_empty()).then(|| format!("No failover took place in {}.", some_scenarios(&real)))
+}
+
+/// Points a reader who stops at the verdict to the lists that limit it.
+fn caveat(campaign: &Campaign) -> Option<String> {
+    let cover = &campaign.cover;
+    let limits = [
+        (!cover.left_out.is_empty()).then_some("parts of the deployment were not simulated"),
+        summaries(campaign).any(|s| !s.unproven.is_empty()).then_some("some evidence is missing"),
+    ];
+    let limits: Vec<&str> = limits.into_iter().flatten().collect();
+    let untested = (!limits.is_empty()).then(|| format!("{} (see “Not tested”)", listed(&limits)));
+    let warnings = (!cover.warnings.is_empty())
+        .then(|| format!("the configuration has {}", plural(cover.warnings.len() as u64, "warning")));
+    let all: Vec<String> = untested.into_iter().chain(warnings).collect();
+    (!all.is_empty()).then(|| format!("{}.", crate::text::capitalised(&all.join(", and "))))
 }
 
 /// What was tested, when and how, as labels with their texts.
@@ -84,7 +139,7 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
     let facts = [
         ("Date", date),
         ("Deployment", shortened(&listed(&cover.sources), ITEM_LENGTH_MAX)),
-        ("Software", shortened(&listed(&software(campaign)), ITEM_LENGTH_MAX)),
+        ("Software", shortened(&listed(&software(campaign)), ITEM_LENGTH_MAX) + unknown_release(campaign)),
         ("Topology", some(&cover.topology, 2)),
         ("Settings", some(&cover.settings, 1)),
         ("Load", some(&cover.load, 2)),
@@ -92,6 +147,17 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
         ("Fingerprints", programs(campaign)),
     ];
     facts.into_iter().filter(|(_, text)| !text.is_empty()).collect()
+}
+
+fn unknown_release(campaign: &Campaign) -> &'static str {
+    // Well-known servers follow the software's own name after `with`.
+    let lacks = |software: &str| {
+        !software.is_empty() && !software.split(" with ").take(1).any(|own| own.contains('.'))
+    };
+    match summaries(campaign).filter_map(|s| s.programs.as_ref()).any(|programs| lacks(&programs.software)) {
+        true => " (no release was recorded; version_command in the description can print it)",
+        false => "",
+    }
 }
 
 fn method(campaign: &Campaign) -> String {
@@ -110,67 +176,102 @@ fn method(campaign: &Campaign) -> String {
     if ran_on(&["tcp"]) {
         sentences.push("Real processes ran on one machine, in real time.".to_owned());
     }
-    let runs = summaries(campaign).map(|s| s.runs);
-    if let Some(fewest @ 1..) = runs.clone().min() {
-        let scenarios = plural(campaign.scenarios.len() as u64, "scenario");
-        sentences.push(format!("The results rest on {} of {scenarios}.", plural(runs.sum(), "run")));
-        sentences.push(match rule_of_three(fewest) {
-            1.0 => {
-                format!("With only {} of a scenario, a worse outcome may well exist.", plural(fewest, "run"))
-            }
-            chance => format!(
-                "After {} runs of a scenario, the chance of a worse outcome is below {} (95 % confidence).",
-                count(fewest),
-                percent(chance)
-            ),
-        });
-    }
+    sentences.extend(confidence(campaign));
     sentences.join(" ")
 }
 
-/// The real programs with their fingerprints. Their libraries are only counted.
-fn programs(campaign: &Campaign) -> String {
-    let all = summaries(campaign).filter_map(|s| s.programs.as_ref());
-    let files: BTreeSet<(&String, &String)> = all.flat_map(|programs| &programs.fingerprints.files).collect();
-    let (libraries, programs): (Vec<_>, Vec<_>) =
-        files.into_iter().partition(|(path, _)| path.contains(".so"));
-    let named: Vec<String> =
-        programs.iter().take(3).map(|(path, digest)| format!("{path}: {digest}")).collect();
-    match libraries.len() + programs.len() - named.len() {
-        0 => listed(&named),
-        others => format!(
-            "{}.{} The details list {}.",
-            named.join(", "),
-            if named.concat().contains("/redis-check-rdb:") {
-                " Debian's redis-server is a link to that file."
-            } else {
-                ""
-            },
-            plural(others as u64, "more file")
+/// The number of runs, and what the conclusive ones say about runs that were not made.
+fn confidence(campaign: &Campaign) -> Vec<String> {
+    let (runs, scenarios) = (summaries(campaign).map(|s| s.runs).sum(), campaign.scenarios.len() as u64);
+    if runs == 0 {
+        return Vec::new();
+    }
+    let mut sentences =
+        vec![format!("The results rest on {} of {}.", plural(runs, "run"), plural(scenarios, "scenario"))];
+    let conclusive = || summaries(campaign).map(conclusive_runs);
+    let Some(fewest) = conclusive().filter(|runs| *runs > 0).min() else {
+        sentences.push(
+            "They are not conclusive, so nothing is known about the chance of a worse outcome.".to_owned(),
+        );
+        return sentences;
+    };
+    sentences.push(match rule_of_three(fewest) {
+        1.0 => format!("With only {} of a scenario, a worse outcome may well exist.", plural(fewest, "conclusive run")),
+        chance => format!(
+            "After {} conclusive runs of a scenario, the chance of a worse outcome is below {} (95 % confidence).",
+            count(fewest),
+            percent(chance)
         ),
+    });
+    if let lacking @ 1.. = conclusive().filter(|runs| *runs == 0).count() as u64 {
+        sentences.push(format!(
+            "That chance is unknown for {} without conclusive evidence.",
+            plural(lacking, "scenario")
+        ));
+    }
+    sentences
+}
+
+/// Each file that real programs loaded, with its fingerprint.
+pub(crate) fn files(campaign: &Campaign) -> BTreeSet<(&String, &String)> {
+    let all = summaries(campaign).filter_map(|s| s.programs.as_ref());
+    all.flat_map(|programs| &programs.fingerprints.files).collect()
+}
+
+/// The fingerprints of the servers. Tools and libraries are only counted.
+fn programs(campaign: &Campaign) -> String {
+    let files = files(campaign);
+    let server = |(path, digest): &(&String, &String)| {
+        Some(format!("{} {digest}", campaign.cover.servers.get(*path)?))
+    };
+    let named: Vec<String> = files.iter().filter_map(server).collect();
+    match ((files.len() - named.len()) as u64, named.is_empty()) {
+        (0, _) => listed(&named),
+        (others, true) => format!("The details list those of {}.", plural(others, "file")),
+        (others, false) => format!("{}. The details list {}.", listed(&named), plural(others, "more file")),
     }
 }
 
+/// How the configuration files that real servers got differ from the user's.
+pub(crate) fn changed_files(campaign: &Campaign) -> Vec<String> {
+    distinct(summaries(campaign).filter_map(|s| s.programs.as_ref()).flat_map(|programs| &programs.changes))
+}
+
+/// The lists with which the summary ends, each under its heading.
+pub(crate) fn reservations(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
+    let warnings = campaign.cover.warnings.clone();
+    [
+        ("Warnings about the configuration", warnings),
+        ("Assumptions", assumptions(campaign)),
+        ("Not tested", untested(campaign)),
+    ]
+    .map(|(heading, items)| (heading, limited(items, RESERVATIONS_MAX, RESERVATION_LENGTH_MAX)))
+}
+
 /// The assumptions, including the changes that real servers' configuration files needed.
-pub(crate) fn assumptions(campaign: &Campaign) -> Vec<String> {
-    let changes = distinct(summaries(campaign).filter_map(|s| s.programs.as_ref()).flat_map(|p| &p.changes));
+fn assumptions(campaign: &Campaign) -> Vec<String> {
+    let changes = changed_files(campaign);
     let changed = (!changes.is_empty()).then(|| {
         let changes = plural(changes.len() as u64, "change");
         format!("The servers got your configuration files with {changes}, such as addresses and paths. The details list them.")
     });
-    limited(changed.into_iter().chain(campaign.cover.assumptions.iter().cloned()).collect())
+    changed.into_iter().chain(campaign.cover.assumptions.iter().cloned()).collect()
 }
 
 /// Why results are inconclusive, and what the scenarios leave out.
-pub(crate) fn untested(campaign: &Campaign) -> Vec<String> {
+fn untested(campaign: &Campaign) -> Vec<String> {
     let reasons = distinct(summaries(campaign).flat_map(|s| &s.unproven));
     let unproven = reasons.iter().map(|reason| {
         let names: Vec<&String> =
             summaries(campaign).filter(|s| s.unproven.contains(reason)).map(|s| &s.name).collect();
-        let subject = if names.len() > 2 { plural(names.len() as u64, "scenario") } else { listed(&names) };
-        format!("Not proven by {subject}: {}.", reason.trim_end_matches('.'))
+        format!("Not proven by {}: {}.", some_scenarios(&names), reason.trim_end_matches('.'))
     });
-    limited(unproven.chain(campaign.cover.untested.iter().cloned()).collect())
+    let unproven = limited(unproven.collect(), ITEMS_MAX, RESERVATION_LENGTH_MAX);
+    let is_new = |part: &&String| !unproven.iter().any(|reason| reason.contains(&format!(" {part}")));
+    let left_out = campaign.cover.left_out.iter().filter(is_new);
+    let left_out: Vec<String> =
+        left_out.map(|part| format!("Not simulated: {}.", part.trim_end_matches('.'))).collect();
+    [unproven, left_out, campaign.cover.untested.clone()].concat()
 }
 
 /// The changes since the baseline: new failures first, then the figures that moved by more than noise.
@@ -197,16 +298,63 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
     let figures = moved(Change::Regressed, "worse").chain(moved(Change::Improved, "better"));
     let all: Vec<String> =
         failing.chain(figures).chain(passing).chain(moved(Change::TradeOff, "a cost")).collect();
-    limited(if all.is_empty() { comparison.lines() } else { all })
+    limited(if all.is_empty() { comparison.lines() } else { all }, ITEMS_MAX, ITEM_LENGTH_MAX)
 }
 
-fn limited(mut items: Vec<String>) -> Vec<String> {
-    if items.len() > ITEMS_MAX {
-        let more = items.split_off(ITEMS_MAX - 1).len();
+fn limited(mut items: Vec<String>, items_max: usize, length_max: usize) -> Vec<String> {
+    if items.len() > items_max {
+        let more = items.split_off(items_max - 1).len();
         items.push(format!(
             "{} did not fit here: see the details and cover.json.",
             plural(more as u64, "more item")
         ));
     }
-    items.iter().map(|item| shortened(item, ITEM_LENGTH_MAX)).collect()
+    items.iter().map(|item| shortened(item, length_max)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::analysis::headline::answers;
+    use crate::result::Verdict;
+
+    fn campaign(scenarios: &[(u64, u64, Verdict)]) -> Campaign {
+        let result = |&(runs, inert, verdict): &(u64, u64, Verdict)| ScenarioResult {
+            summary: ScenarioSummary { runs, inert, verdict, ..ScenarioSummary::default() },
+            ..ScenarioResult::default()
+        };
+        Campaign { scenarios: scenarios.iter().map(result).collect(), ..Campaign::default() }
+    }
+
+    #[test]
+    fn confidence_counts_only_conclusive_runs() {
+        let said = |scenarios: &[_]| {
+            let campaign = campaign(scenarios);
+            (method(&campaign), answers(&campaign)[3].lines.concat())
+        };
+        let (summary, details) = said(&[(20, 0, Verdict::Inconclusive)]);
+        assert!(!summary.contains('%') && !details.contains('%'), "{summary} {details}");
+        let (summary, details) = said(&[(20, 10, Verdict::Ok), (5, 0, Verdict::Inconclusive)]);
+        assert!(
+            summary.contains("After 10 conclusive runs") && summary.contains("unknown for 1 scenario"),
+            "{summary}"
+        );
+        assert!(summary.contains("below 30") && details.contains("below 30"), "{details}");
+    }
+
+    #[test]
+    fn no_failover_is_claimed_to_be_missing_where_none_could_be_seen() {
+        let mut campaign = campaign(&[(1, 0, Verdict::Ok)]);
+        campaign.scenarios[0].summary.failovers.max = Some(0);
+        assert!(findings(&campaign).concat().contains("No failover took place"));
+        campaign.cover.without_roles.push(String::new());
+        assert!(!findings(&campaign).concat().contains("failover"));
+    }
+
+    #[test]
+    fn reservations_are_not_cut_to_fit_two_pages() {
+        let mut campaign = campaign(&[]);
+        campaign.cover.left_out = (0..20).map(|number| format!("part {number}")).collect();
+        assert_eq!(reservations(&campaign)[2].1.last().expect("there are some"), "Not simulated: part 19.");
+    }
 }

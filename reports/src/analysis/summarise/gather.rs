@@ -138,6 +138,7 @@ impl Gatherer {
             why.into_iter().for_each(|why| *clients.why_without_promotion.entry(why).or_default() += 1);
         }
         let gathered = &mut self.gathered;
+        gathered.runs_without_success += u64::from(m.load.operations > 0 && m.load.ok == 0);
         if let Some(gap) = m.rto.outage_in_gap() {
             let order = |span: &Span| (span.censored, span.ms);
             let longer = |longest: Span| order(&gap).partial_cmp(&order(&longest)) == Some(Ordering::Greater);

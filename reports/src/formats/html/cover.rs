@@ -3,9 +3,12 @@
 
 use super::Details;
 use super::overview::{class, sign};
-use super::parts::{Cell, cell, note, styled_cell, table};
+use super::parts::{Cell, cell, note, number_cell, styled_cell, table};
+use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
-use crate::analysis::cover::sentences::{NO_ADVICE, assumptions, changes, facts, findings, title, untested};
+use crate::analysis::cover::sentences::{
+    changed_files, changes, facts, files, findings, no_advice, reservations, title,
+};
 use crate::analysis::headline::{Mood, answers};
 use crate::result::Campaign;
 use maud::{Markup, PreEscaped, html};
@@ -30,8 +33,7 @@ pub(super) fn cover(campaign: &Campaign, details: Details) -> Markup {
             @if let Some(comparison) = &campaign.comparison {
                 (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
             }
-            (list("Assumptions", &assumptions(campaign)))
-            (list("Not tested", &untested(campaign)))
+            @for (heading, items) in reservations(campaign) { (list(heading, &items)) }
             // On paper, the person who accepts the results signs here.
             div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "\n"
         }
@@ -77,14 +79,26 @@ fn advice(campaign: &Campaign) -> Markup {
             (note(with_code(&advice.method())))
             ol {
                 "\n"
-                @for (change, effect) in advice.items() {
-                    li { b { (with_code(change)) } " " (with_code(&effect)) } "\n"
+                @for step in &advice.steps {
+                    li { b { (with_code(&step.change)) } " " (with_code(&step.cost)) } "\n"
                 }
             }
+            @if let Some(found) = advice.effects() { (effects(&found)) }
         } @else {
-            p { (with_code(NO_ADVICE)) }
+            p { (with_code(no_advice(campaign))) }
         }
         "\n"
+    }
+}
+
+fn effects(effects: &Effects) -> Markup {
+    let heading = |(at, heading): (usize, &String)| format!("{}{heading}", if at > 0 { "#" } else { "" });
+    let headings: Vec<String> = effects.headings.iter().enumerate().map(heading).collect();
+    let figure = |(at, text): (usize, &String)| if at > 0 { number_cell(text) } else { cell(text) };
+    let rows = effects.rows.iter().map(|row| row.iter().enumerate().map(figure).collect::<Vec<_>>());
+    html! {
+        div.effects { (table(&headings.iter().map(String::as_str).collect::<Vec<_>>(), rows)) }
+        @if !effects.note.is_empty() { (note(&effects.note)) }
     }
 }
 
@@ -111,18 +125,16 @@ fn with_code(sentence: &str) -> Markup {
 pub(super) fn programs(campaign: &Campaign) -> Markup {
     use std::collections::BTreeSet;
     let all = || campaign.scenarios.iter().filter_map(|result| result.summary.programs.as_ref());
-    let files: BTreeSet<_> = all().flat_map(|programs| &programs.fingerprints.files).collect();
+    let files = files(campaign);
     if files.is_empty() {
         return Markup::default();
     }
     let cpus: BTreeSet<&String> = all().map(|programs| &programs.fingerprints.cpu).collect();
     let rows = files.into_iter().map(|(path, digest)| [cell(path), cell(digest)]);
     let rows = rows.chain(cpus.into_iter().map(|cpu| [cell("CPU"), cell(cpu)]));
-    let changes: BTreeSet<&String> = all().flat_map(|programs| &programs.changes).collect();
-    let changes: Vec<String> = changes.into_iter().cloned().collect();
     html! {
         h2 { "Real programs" } "\n"
         (table(&["file", "fingerprint"], rows))
-        (list("Changes to your configuration files", &changes))
+        (list("Changes to your configuration files", &changed_files(campaign)))
     }
 }

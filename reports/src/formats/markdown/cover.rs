@@ -1,19 +1,24 @@
 //! Renders the summary as Markdown.
 
 use super::text;
+use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
-use crate::analysis::cover::sentences::{NO_ADVICE, assumptions, changes, facts, findings, title, untested};
+use crate::analysis::cover::sentences::{
+    changed_files, changes, facts, files, findings, no_advice, reservations, title,
+};
 use crate::analysis::headline::{Mood, answers};
 use crate::result::Campaign;
+use crate::result::cover::Step;
 
 pub(super) fn cover(campaign: &Campaign) -> String {
     let [verdict, ..] = answers(campaign);
     let facts: String =
         facts(campaign).iter().map(|(label, fact)| format!("- **{label}:** {}\n", text(fact))).collect();
     let mut out = format!(
-        "## Firedrill: {}\n\n**{}.** {}\n\n### What was tested\n\n{facts}\n",
-        text(&verdict.short),
+        "## Firedrill: {}\n\n**{} {}.** {}\n\n### What was tested\n\n{facts}\n",
         text(&title(campaign)),
+        verdict.question,
+        text(&verdict.short),
         text(&findings(campaign).join(" ")),
     );
     if !campaign.scenarios.is_empty() {
@@ -23,7 +28,15 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     if let Some(comparison) = &campaign.comparison {
         out += &list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison));
     }
-    out + &list("Assumptions", &assumptions(campaign)) + &list("Not tested", &untested(campaign))
+    out.extend(reservations(campaign).map(|(heading, items)| list(heading, &items)));
+    out
+}
+
+/// Every change to the configuration of real programs, and every file that they loaded, for the details.
+pub(super) fn programs(campaign: &Campaign) -> [String; 2] {
+    let files: Vec<String> =
+        files(campaign).iter().map(|(path, digest)| format!("`{path}`: {digest}")).collect();
+    [list("Changes to your configuration files", &changed_files(campaign)), list("Fingerprints", &files)]
 }
 
 fn results(campaign: &Campaign) -> String {
@@ -54,15 +67,25 @@ fn row(row: &Row<'_>) -> String {
 
 fn advice(campaign: &Campaign) -> String {
     let heading = "### Changes that would help most\n\n";
-    let Some(advice) = &campaign.cover.advice else { return format!("{heading}{NO_ADVICE}\n\n") };
-    let item = |((change, effect), number): ((&str, String), u32)| {
-        format!("{number}. **{}** {}\n", with_code(change), with_code(&effect))
+    let Some(advice) = &campaign.cover.advice else { return format!("{heading}{}\n\n", no_advice(campaign)) };
+    let item = |(step, number): (&Step, u32)| {
+        format!("{number}. **{}** {}\n", with_code(&step.change), with_code(&step.cost))
     };
     format!(
-        "{heading}{}\n\n{}\n",
-        advice.method(),
-        advice.items().into_iter().zip(1..).map(item).collect::<String>()
+        "{heading}{}\n\n{}\n{}",
+        with_code(&advice.method()),
+        advice.steps.iter().zip(1..).map(item).collect::<String>(),
+        advice.effects().map_or(String::new(), |found| effects(&found)),
     )
+}
+
+fn effects(Effects { headings, rows, note }: &Effects) -> String {
+    let line = |cells: &Vec<String>| {
+        format!("| {} |\n", cells.iter().map(|cell| text(cell)).collect::<Vec<_>>().join(" | "))
+    };
+    let note = if note.is_empty() { String::new() } else { format!("{}\n\n", text(note)) };
+    let rule = "--:|".repeat(headings.len() - 1);
+    format!("{}|---|{rule}\n{}\n{note}", line(headings), rows.iter().map(line).collect::<String>())
 }
 
 /// A list under its heading, or nothing if it is empty.

@@ -51,6 +51,8 @@ fn render(campaign: &Campaign) -> String {
     add_all(&mut page, "", shortened, "scenarios with a fault that was cut short are not shown here");
     let bad = campaign.scenarios.iter().filter(|s| s.summary.verdict != Verdict::Ok);
     add_all(&mut page, "", bad.map(|s| card(&s.summary)), "failing scenarios are not shown here");
+    let programs = cover::programs(campaign).into_iter().filter(|list| !list.is_empty());
+    add_all(&mut page, "", programs, "lists about the real programs are not shown here");
     page + "\n</details>\n"
 }
 
@@ -205,7 +207,9 @@ mod tests {
     #[test]
     fn it_begins_with_the_verdict() {
         let page = render(&sample::campaign(sample::Size::Small));
-        assert!(page.starts_with("## Firedrill: No: only 1 of 3 scenarios passed"), "{page}");
+        assert!(page.starts_with("## Firedrill: Failover test"), "{page}");
+        let verdict = page.lines().nth(2).expect("it follows the title");
+        assert!(verdict.starts_with("**Did it pass? No: only 1 of 3 scenarios passed.**"), "{page}");
         assert!(page.contains("firedrill replay sentinel/primary-cut-off --seed"));
     }
 

@@ -142,6 +142,10 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<
         let Some(found) = ran.report.busy_loop.take().filter(is_new) else {
             let places = extras.busy_loops.iter().map(|it| format!("{}+{:#x}", it.file, it.offset));
             ran.outcome.records.programs.get_or_insert_default().busy_loops = places.collect();
+            if let Some(programs) = &mut ran.outcome.records.programs {
+                crate::systems::servers::add_releases(&scenario.system, programs);
+            }
+            crate::passwords::Passwords::of(scenario).hide_in(&mut ran.outcome);
             return ran;
         };
         extras.busy_loops.push(found);

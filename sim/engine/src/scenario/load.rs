@@ -165,6 +165,7 @@ pub fn reread(text: &str) -> Option<Scenario> {
 }
 
 fn parse_scenario(text: &str, path: &str) -> Result<Scenario, LoadError> {
+    let text = &*super::deployment::without_reservations(text);
     let refined = |diagnosis| {
         let refined = refine(diagnosis, text);
         Diagnosis { what: message_without_passwords(&refined.what, text), ..refined }

@@ -104,6 +104,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         args.real.put_into(&mut job.loaded)?;
     }
     let mut whole = select::supported(named)?;
+    if args.advise {
+        advise::announce(&whole);
+    }
     let mut cover = cover::of(&whole);
     cover.title = args.title.clone().unwrap_or_default();
     cover.date = cover::today()?;

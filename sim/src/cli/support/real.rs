@@ -138,8 +138,7 @@ impl BackendArgs {
             );
         }
         if loaded.scenario.system != before {
-            // One line: places in it are those of no file.
-            loaded.text = loaded.scenario.to_value().to_string();
+            loaded.renew_text();
         }
         self.other_release(&loaded.scenario).into_iter().for_each(warn_once);
         Ok(())

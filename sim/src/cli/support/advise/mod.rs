@@ -13,6 +13,7 @@ use changes::{CHANGES, Change};
 use firedrill_checkers::expect::parse;
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::result::cover::{Advice, Figures, Step};
+use firedrill_reports::text::printable;
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
@@ -27,18 +28,49 @@ const SEEDS_TO_RANK: usize = 3;
 /// Seeds of each scenario on which a chosen change is measured.
 const SEEDS_TO_MEASURE: usize = 20;
 
+/// Says before the runs that there will be no advice, if that is known already.
+pub(crate) fn announce(jobs: &[Job]) {
+    let (_, changes, advice) = prepared(jobs);
+    if changes.is_empty() {
+        eprintln!("note: --advise has nothing to measure. {}", printable(&advice.method()));
+    }
+}
+
+/// Returns the jobs that the model can decide, the changes that apply to them, and advice that names the other jobs.
+fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<&'static Change>, Advice) {
+    let is_decidable = |job: &Job| {
+        job.loaded.scenario.not_simulated.is_empty() && job.loaded.scenario.system.stand_in().is_none()
+    };
+    let (jobs, others): (Vec<Job>, Vec<Job>) = jobs.iter().filter_map(on_the_model).partition(is_decidable);
+    let mut advice = Advice::default();
+    advice.inconclusive = others.into_iter().map(|job| job.loaded.scenario.name).collect();
+    let changes = applicable(&jobs);
+    (jobs, changes, advice)
+}
+
+fn applicable(jobs: &[Job]) -> Vec<&'static Change> {
+    CHANGES.iter().filter(|change| applied(change, jobs).is_some()).collect()
+}
+
 /// Returns `None` if the user interrupted the search.
 pub(crate) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Option<Advice> {
-    let mut jobs: Vec<Job> = jobs.iter().filter_map(on_the_model).collect();
-    let mut left: Vec<&Change> = CHANGES.iter().filter(|change| applied(change, &jobs).is_some()).collect();
-    let mut advice = Advice::default();
-    advice.tried = left.len() as u64;
-    if left.is_empty() {
+    let (all, changes, mut advice) = prepared(jobs);
+    if changes.is_empty() {
         return Some(advice);
     }
-    advice.runs = jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0);
     let search = Search { threads, interrupt, bar: Mutex::new(ProgressBar::new(0.0)) };
-    advice.today = search.measure(&jobs, SEEDS_TO_MEASURE)?;
+    let mut jobs = Vec::new();
+    for (figures, job) in search.measure(&all, SEEDS_TO_MEASURE)?.into_iter().zip(all) {
+        if figures.inconclusive {
+            advice.inconclusive.push(figures.name);
+        } else {
+            advice.today.push(figures);
+            jobs.push(job);
+        }
+    }
+    let mut left = applicable(&jobs);
+    advice.tried = left.len() as u64;
+    advice.runs = jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0);
     while advice.steps.len() < STEPS_MAX {
         let before = advice.steps.last().map_or(&advice.today, |step| &step.scenarios);
         let mut best = None;

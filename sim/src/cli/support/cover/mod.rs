@@ -2,17 +2,16 @@
 //! out.
 
 mod limits;
+mod origin;
+mod programs;
 mod system;
 
 use crate::campaign::{COVER, Job};
 use crate::cli::Failure;
-use crate::gallery::BUILT_IN;
 use crate::scenario::Scenario;
 use firedrill_protocols::contract::WallTime;
-use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::{count, ms, number, plural};
-use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
 /// The last second of the year 9999.
@@ -22,19 +21,16 @@ const SECONDS_MAX: i64 = 253_402_300_799;
 pub(crate) fn of(jobs: &[Job]) -> Cover {
     let scenarios = || jobs.iter().map(|job| &job.loaded.scenario);
     let systems: Vec<system::Description> = scenarios().map(system::describe).collect();
-    let folders = distinct(jobs.iter().map(folder_of));
-    let imports: Vec<Option<Import>> = folders.iter().map(|folder| Import::read(folder)).collect();
     let mut cover = Cover::default();
-    cover.sources =
-        distinct(folders.iter().zip(&imports).map(|(folder, import)| source(folder, import.as_ref())));
     cover.software = distinct(systems.iter().map(|system| system.software.clone()));
     cover.topology = distinct(systems.iter().map(|system| system.topology.clone()));
     cover.settings = distinct(systems.iter().map(|system| system.settings.clone()));
     cover.load = distinct(scenarios().map(load));
     cover.accuracy = distinct(systems.iter().map(|system| system.accuracy.clone()));
-    cover.assumptions =
-        distinct(imports.iter().flatten().flat_map(Import::assumptions).chain(limits::assumptions(jobs)));
-    cover.untested = limits::untested(jobs);
+    origin::add(jobs, &mut cover);
+    programs::add(jobs, &mut cover);
+    cover.assumptions.extend(limits::assumptions(jobs));
+    cover.untested.extend(limits::untested(jobs));
     cover
 }
 
@@ -44,20 +40,6 @@ fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
     texts.filter(|text| !text.is_empty() && seen.insert(text.clone())).collect()
 }
 
-fn folder_of(job: &Job) -> String {
-    let folder = Path::new(&job.loaded.path).parent().map(|folder| folder.display().to_string());
-    folder.filter(|folder| !folder.is_empty()).unwrap_or_else(|| ".".to_owned())
-}
-
-fn source(folder: &str, import: Option<&Import>) -> String {
-    match import {
-        _ if folder.starts_with(BUILT_IN) => "Firedrill's built-in scenarios".to_owned(),
-        Some(import) => format!("As configured in {} (scenarios in {folder})", import.files()),
-        None if folder == "." => "Scenarios in the working folder".to_owned(),
-        None => format!("Scenarios in {folder}"),
-    }
-}
-
 fn load(scenario: &Scenario) -> String {
     let load = scenario.workload.load();
     let rate = match 1.0 / load.rate.interval().as_secs_f64().max(1e-9) {
@@ -65,53 +47,12 @@ fn load(scenario: &Scenario) -> String {
         rate => number((rate * 100.0).round() / 100.0),
     };
     format!(
-        "{} with {rate} operations per second in total, {} % of them reads, and a timeout of {}",
+        "{} with {rate} operation{} per second in total, {} % of them reads, and a timeout of {}",
         plural(load.clients as u64, "client"),
+        if rate == "1" { "" } else { "s" },
         number(f64::from(load.reads.ppm) / 1e4),
         ms(load.op_timeout.0.as_secs_f64() * 1e3),
     )
-}
-
-/// What `firedrill new` recorded beside the scenarios that it wrote.
-#[derive(Deserialize)]
-struct Import {
-    from: Vec<PathBuf>,
-    rto_ms: Option<u64>,
-    rpo_ms: Option<u64>,
-}
-
-impl Import {
-    /// Runs do not need the record, so a folder without a readable one is described without it.
-    fn read(folder: &str) -> Option<Import> {
-        let bytes = std::fs::read(Path::new(folder).join("import.lock")).ok()?;
-        serde_json::from_str(&crate::scenario::decode(&bytes, folder).ok()?).ok()
-    }
-
-    fn files(&self) -> String {
-        let name = |path: &PathBuf| match path.file_name().unwrap_or_default().to_string_lossy().as_ref() {
-            "-" => "the standard input".to_owned(),
-            name => name.to_owned(),
-        };
-        listed(&self.from.iter().map(name).collect::<Vec<_>>())
-    }
-
-    fn assumptions(&self) -> Vec<String> {
-        let missing = [("RTO", self.rto_ms), ("RPO", self.rpo_ms)];
-        let missing: Vec<&str> =
-            missing.iter().filter(|(_, ms)| ms.is_none()).map(|(name, _)| *name).collect();
-        let objectives = (!missing.is_empty()).then(|| {
-            format!(
-                "No {} was given, so Firedrill proposed objectives that fit the settings. They are not business requirements.",
-                missing.join(" or ")
-            )
-        });
-        let files = format!(
-            "The scenarios were generated from {}. Unless these files or later edits state them, the release, the number of nodes \
-             and the load are Firedrill's defaults.",
-            self.files()
-        );
-        objectives.into_iter().chain([files]).collect()
-    }
 }
 
 /// Today's date in UTC, or that of `SOURCE_DATE_EPOCH`.

@@ -35,11 +35,7 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
             ..redis(config, &config["data"], &["down-after-milliseconds", "failover-timeout"])
         },
         SystemConfig::Cluster(_) => Description {
-            topology: format!(
-                "A cluster of {} with {} each",
-                some("shards", "shard"),
-                some("replicas", "replica")
-            ),
+            topology: cluster(config),
             ..redis(config, config, &["cluster-node-timeout", "cluster-require-full-coverage"])
         },
         SystemConfig::Memgraph(_) => {
@@ -79,26 +75,31 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
                 .join(", "),
             accuracy: String::new(),
         },
-        _ => {
-            let names: Vec<&str> =
-                config["settings"].as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
-            // The settings of a description are free, so they may hold a password.
-            let is_secret = |name: &&str| {
-                ["pass", "secret", "token", "key"].iter().any(|word| name.to_lowercase().contains(word))
-            };
-            let names: Vec<&str> = names.into_iter().filter(|name| !is_secret(name)).collect();
-            Description {
-                software: plain(&config["software"]),
-                topology: listed(&view_of_system(&scenario.system).node_names()),
-                settings: settings(&config["settings"], &names).join(", "),
-                accuracy: String::new(),
-            }
-        }
+        SystemConfig::Programs(config) => super::programs::describe(scenario, config),
+        _ => Description {
+            topology: listed(&view_of_system(&scenario.system).node_names()),
+            ..Description::default()
+        },
     };
     if let Some(program) = scenario.system.program() {
         description.software = program.to_owned();
     }
     description
+}
+
+/// The shards of a cluster, which may have different numbers of replicas.
+fn cluster(config: &Value) -> String {
+    let number = |value: &Value| value.as_u64().unwrap_or(0);
+    let replicas = |shard: u64| {
+        let of_first = if shard == 0 { number(&config["extra_replicas"]) } else { 0 };
+        number(&config["replicas"]) + number(&config["extra_replicas_by_shard"][shard as usize]) + of_first
+    };
+    let all: Vec<u64> = (0..number(&config["shards"])).map(replicas).collect();
+    let replicas = match all.first().filter(|first| all.iter().all(|other| other == *first)) {
+        Some(each) => format!("{} each", plural(*each, "replica")),
+        None => format!("{} replicas", listed(&all.iter().map(u64::to_string).collect::<Vec<_>>())),
+    };
+    format!("A cluster of {} with {replicas}", plural(all.len() as u64, "shard"))
 }
 
 /// Redis, Valkey or Pika. `data` holds the settings of the data nodes.
@@ -145,7 +146,7 @@ fn settings(config: &Value, names: &[&str]) -> Vec<String> {
     given.map(|name| format!("{name} {}", plain(&config[name]))).collect()
 }
 
-fn plain(value: &Value) -> String {
+pub(super) fn plain(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Bool(flag) => if *flag { "yes" } else { "no" }.to_owned(),
@@ -164,6 +165,12 @@ mod tests {
             let (agree, all) = calibrated(is_pika);
             assert!(figures.contains(&all) && agree > all / 2 && agree <= all, "{agree} of {all}");
         }
+    }
+
+    #[test]
+    fn shards_with_different_numbers_of_replicas_are_not_called_equal() {
+        let config = serde_json::json!({"shards": 3, "replicas": 1, "extra_replicas": 1});
+        assert_eq!(cluster(&config), "A cluster of 3 shards with 2, 1 and 1 replicas");
     }
 
     #[test]

@@ -1,0 +1,140 @@
+//! Says where the scenarios come from, and how they differ from the deployment that they were generated from.
+
+use super::distinct;
+use crate::backends::Backend;
+use crate::campaign::Job;
+use crate::gallery::{BUILT_IN, DEPLOYMENT};
+use firedrill_engine::reservations::{RESERVATIONS, Reservations};
+use firedrill_reports::cover::listed;
+use firedrill_reports::result::cover::Cover;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+const EDITED: &str =
+    "The scenarios were edited after the import, so some of the import's assumptions may no longer apply.";
+
+const UNRECORDED: &str = "An earlier release generated the scenarios, and did not record what it assumed or left out. \
+    `firedrill new --update` adds that to later reports.";
+
+const REAL_OPTIONS: &str = "Where the parts above are options in your files, the real servers got them all the same, except for \
+    addresses, paths, logins and TLS.";
+
+/// Adds the sources of the scenarios, and their reservations.
+pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
+    for folder in distinct(jobs.iter().map(folder_of)) {
+        let own: Vec<&Job> = jobs.iter().filter(|job| folder_of(job) == folder).collect();
+        add_source(&folder, &own, cover);
+    }
+    for job in jobs {
+        if let Some(reservations) = job.loaded.reservations() {
+            add_reservations(job, reservations, cover);
+        }
+    }
+    let Cover { sources, warnings, assumptions, left_out, untested, .. } = cover;
+    for list in [sources, warnings, assumptions, left_out, untested] {
+        *list = distinct(std::mem::take(list).into_iter());
+    }
+}
+
+fn folder_of(job: &Job) -> String {
+    let folder = Path::new(&job.loaded.path).parent().map(|folder| folder.display().to_string());
+    folder.filter(|folder| !folder.is_empty()).unwrap_or_else(|| ".".to_owned())
+}
+
+/// Describes the scenarios of one folder.
+fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
+    if folder.starts_with(BUILT_IN) {
+        return cover.sources.push("Firedrill's built-in scenarios".to_owned());
+    }
+    let place = if folder == "." { "the working folder" } else { folder };
+    let import = read(&Path::new(folder).join("import.lock")).and_then(|lock| Import::deserialize(lock).ok());
+    let Some(import) = import else { return cover.sources.push(format!("Scenarios in {place}")) };
+    let is_recorded = import.generated.get(DEPLOYMENT).is_some_and(|file| file.get(RESERVATIONS).is_some());
+    // A scenario beside the generated ones may have a system of its own.
+    let (derived, own): (Vec<&Job>, Vec<&Job>) =
+        jobs.iter().partition(|job| !is_recorded || job.loaded.reservations().is_some());
+    if !derived.is_empty() {
+        let files = import.files();
+        cover
+            .sources
+            .push(format!("Derived from {files}, with the reservations below (scenarios in {place})"));
+        let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
+        let is_edited = names.chain([DEPLOYMENT]).any(|name| import.is_edited(folder, name));
+        cover.assumptions.extend(import.proposed_objectives());
+        cover.assumptions.extend(match is_recorded {
+            true => is_edited.then(|| EDITED.to_owned()),
+            false => Some(UNRECORDED.to_owned()),
+        });
+    }
+    cover.sources.extend((!own.is_empty()).then(|| format!("Scenarios with their own system in {place}")));
+}
+
+fn add_reservations(job: &Job, reservations: Reservations, cover: &mut Cover) {
+    let Reservations { warnings, assumed, mut left_out, .. } = reservations;
+    // An entry may begin with the name of an option, which must not be capitalised.
+    cover.warnings.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
+    cover.assumptions.extend(assumed.iter().map(|text| format!("Assumed: {}.", text.trim_end_matches('.'))));
+    if job.backend == Backend::Binary {
+        let scenario = &job.loaded.scenario;
+        let real = &scenario.to_value()["system"][scenario.system.name()]["real"];
+        left_out
+            .retain(|part| !real["covers"].as_array().into_iter().flatten().any(|covered| covered == part));
+        cover
+            .untested
+            .extend((!left_out.is_empty() && !real["files"].is_null()).then(|| REAL_OPTIONS.to_owned()));
+    }
+    cover.left_out.extend(left_out);
+}
+
+/// Runs do not need these files, so a folder without readable ones is described without them.
+fn read(path: &Path) -> Option<Value> {
+    serde_json::from_str(&crate::scenario::decode(&std::fs::read(path).ok()?, "").ok()?).ok()
+}
+
+/// What `firedrill new` recorded beside the scenarios that it wrote.
+#[derive(Deserialize)]
+struct Import {
+    from: Vec<PathBuf>,
+    rto_ms: Option<u64>,
+    rpo_ms: Option<u64>,
+    /// The scenarios and their deployment before any edit.
+    #[serde(default)]
+    generated: BTreeMap<String, Value>,
+    /// The same for the copies of configuration files.
+    #[serde(default)]
+    copies: BTreeMap<String, String>,
+}
+
+impl Import {
+    fn files(&self) -> String {
+        let name = |path: &PathBuf| match path.file_name().unwrap_or_default().to_string_lossy().as_ref() {
+            "-" => "the standard input".to_owned(),
+            name => name.to_owned(),
+        };
+        listed(&self.from.iter().map(name).collect::<Vec<_>>())
+    }
+
+    /// Whether a file differs from what was generated. The copies count as a part of the deployment.
+    fn is_edited(&self, folder: &str, name: &str) -> bool {
+        let folder = Path::new(folder);
+        let differs = |(name, text): (&String, &String)| {
+            std::fs::read_to_string(folder.join(name)).is_ok_and(|now| !now.lines().eq(text.lines()))
+        };
+        read(&folder.join(name)).is_some_and(|now| self.generated.get(name) != Some(&now))
+            || name == DEPLOYMENT && self.copies.iter().any(differs)
+    }
+
+    fn proposed_objectives(&self) -> Option<String> {
+        let missing = [("RTO", self.rto_ms), ("RPO", self.rpo_ms)];
+        let missing: Vec<&str> =
+            missing.iter().filter(|(_, ms)| ms.is_none()).map(|(name, _)| *name).collect();
+        (!missing.is_empty()).then(|| {
+            format!(
+                "No {} was given, so Firedrill proposed objectives that fit the settings. They are not business requirements.",
+                missing.join(" or ")
+            )
+        })
+    }
+}
