@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The instructions that change nothing about a failover.
-const HARMLESS: &str = "LABEL MAINTAINER EXPOSE USER VOLUME HEALTHCHECK SHELL";
+const HARMLESS: &str = "LABEL MAINTAINER EXPOSE USER VOLUME HEALTHCHECK";
 
 /// What `build` of a service names.
 pub(crate) struct Build<'a> {
@@ -36,6 +36,7 @@ impl Build<'_> {
     ) -> Result<Vec<(Place, String)>, Error> {
         let (mut built, mut base, mut unknown) = (Container::default(), String::new(), Vec::new());
         let (mut arguments, mut stage) = (BTreeMap::new(), None::<String>);
+        let mut shell = default_shell();
         for (line, text) in instructions(&self.text.text) {
             let place = self.text.place_of(line);
             ledger.charge_step(&place)?;
@@ -71,6 +72,7 @@ impl Build<'_> {
                 ("FROM", [image, rest @ ..]) => {
                     if stage.as_ref() != Some(image) {
                         (built, base, unknown) = (Container::default(), image.clone(), Vec::new());
+                        shell = default_shell();
                     }
                     stage = rest.last().cloned();
                 }
@@ -123,10 +125,14 @@ impl Build<'_> {
                         .map(|word| Chunk::new(&word, &place))
                         .collect();
                     ledger.charge_text(env.iter().map(|word| word.text.len() + 64).sum(), &place)?;
-                    built.build.push([env, command(rest, &place)].concat());
+                    built.build.push([env, command(&shell, rest, &place)].concat());
                 }
-                ("CMD", _) => built.command = Some(command(rest, &place)),
-                ("ENTRYPOINT", _) => built.entrypoint = Some(command(rest, &place)),
+                ("CMD", _) => built.command = Some(command(&shell, rest, &place)),
+                ("ENTRYPOINT", _) => built.entrypoint = Some(command(&shell, rest, &place)),
+                ("SHELL", _) => match serde_json::from_str(rest) {
+                    Ok(words) => shell = words,
+                    Err(_) => unknown.push((place, name)),
+                },
                 _ if is_listed(HARMLESS, &name) => {}
                 _ => unknown.push((
                     place,
@@ -190,9 +196,13 @@ fn instructions(text: &str) -> Vec<(usize, String)> {
     all
 }
 
+fn default_shell() -> Vec<String> {
+    vec!["sh".to_owned(), "-c".to_owned()]
+}
+
 /// Returns the words of a command, which is either a JSON list or a script.
-fn command(text: &str, place: &Place) -> Vec<Chunk> {
+fn command(shell: &[String], text: &str, place: &Place) -> Vec<Chunk> {
     let words: Vec<String> =
-        serde_json::from_str(text).unwrap_or_else(|_| ["sh", "-c", text].map(str::to_owned).into());
+        serde_json::from_str(text).unwrap_or_else(|_| [shell, &[text.to_owned()]].concat());
     words.iter().map(|word| Chunk::new(word, place)).collect()
 }

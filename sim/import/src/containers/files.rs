@@ -51,11 +51,13 @@ pub(crate) struct Text {
     pub chunks: Vec<Chunk>,
     /// Where a part of it should have come from, and why that is not available.
     pub missing: Option<(Place, String)>,
+    /// Whether it is the content of a file that a script may or may not have created.
+    pub may_be_absent: bool,
 }
 
 impl From<Chunk> for Text {
     fn from(chunk: Chunk) -> Text {
-        Text { chunks: vec![chunk], missing: None }
+        Text { chunks: vec![chunk], ..Text::default() }
     }
 }
 
@@ -63,7 +65,7 @@ impl Text {
     /// Returns the stand-in for a file that is not available.
     pub fn missing(place: &Place, name: &str, why: String) -> Text {
         let chunks = vec![Chunk::new(&format!("{}\n", unknown::placeholder(name)), place)];
-        Text { chunks, missing: Some((place.clone(), why)) }
+        Text { chunks, missing: Some((place.clone(), why)), may_be_absent: false }
     }
 
     pub fn string(&self) -> String {
@@ -80,6 +82,40 @@ impl Text {
         self.missing = self.missing.take().or(more.missing);
     }
 
+    /// Whether a script writes a part of it under a condition that cannot be evaluated.
+    pub fn is_conditional(&self) -> bool {
+        self.chunks.iter().any(|chunk| chunk.origin == Origin::Conditional && !chunk.text.is_empty())
+    }
+
+    /// Whether its last line has no line feed.
+    pub fn is_unterminated(&self) -> bool {
+        self.chunks
+            .iter()
+            .rfind(|chunk| !chunk.text.is_empty())
+            .is_some_and(|last| !last.text.ends_with('\n'))
+    }
+
+    /// Returns the text without the line feed at its end.
+    pub fn unterminated(mut self) -> Text {
+        if let Some(last) = self.chunks.last_mut().filter(|last| last.text.ends_with('\n')) {
+            last.text.pop();
+        }
+        self
+    }
+
+    /// Removes the first line, and returns it with its line feed.
+    pub fn take_line(&mut self) -> Text {
+        let whole = self.chunks.iter().take_while(|chunk| !chunk.text.contains('\n')).count();
+        let mut chunks: Vec<Chunk> = self.chunks.drain(..whole).collect();
+        if let Some(next) = self.chunks.first_mut() {
+            let end = next.text.find('\n').map_or(0, |at| at + 1);
+            chunks.push(next.with(&next.text[..end]));
+            next.text.drain(..end);
+            next.place = next.place_of(1);
+        }
+        Text { chunks, ..Text::default() }
+    }
+
     /// Returns its lines, each with the place where it begins.
     pub fn lines(&self) -> Vec<TextLine> {
         let (mut lines, mut is_open) = (Vec::<TextLine>::new(), false);
@@ -87,7 +123,12 @@ impl Text {
             for (at, piece) in chunk.text.split_inclusive('\n').enumerate() {
                 let text = piece.trim_end_matches('\n');
                 match lines.last_mut().filter(|_| is_open) {
-                    Some(line) => line.text += text,
+                    Some(line) => {
+                        line.text += text;
+                        if chunk.origin == Origin::Conditional && !text.is_empty() {
+                            line.origin = chunk.origin;
+                        }
+                    }
                     None => lines.push(TextLine {
                         text: text.to_owned(),
                         place: chunk.place_of(at),
@@ -108,7 +149,11 @@ impl Text {
             has_own_lines: false,
             origin: line.origin,
         };
-        Text { chunks: lines.into_iter().map(chunk).collect(), missing: self.missing.clone() }
+        Text {
+            chunks: lines.into_iter().map(chunk).collect(),
+            missing: self.missing.clone(),
+            may_be_absent: false,
+        }
     }
 }
 
@@ -134,6 +179,8 @@ pub(crate) struct Volume {
     pub is_in_memory: bool,
     /// The files in memory by their paths in the volume. `None` is a deleted file.
     pub files: BTreeMap<String, Option<File>>,
+    /// The folders that a script has created (`true`) or deleted, by their paths in the volume.
+    pub folders: BTreeMap<String, bool>,
 }
 
 /// The content of a file, and the entry that reading it marks.
@@ -146,6 +193,7 @@ pub(crate) struct Mount {
     pub sub_path: String,
     /// Whether it is a layer of the image, which does not hide the files of lower layers.
     pub is_layer: bool,
+    pub is_read_only: bool,
     pub was_read: Rc<Cell<bool>>,
 }
 
@@ -248,14 +296,21 @@ impl Volumes {
     }
 
     /// Returns the names of the files in a folder.
-    pub fn list(&self, mounts: &[Mount], folder: &str) -> Vec<String> {
-        let below = |path: &str, folder: &str| {
-            let name = if folder.is_empty() { path } else { path.strip_prefix(folder)?.strip_prefix('/')? };
-            (!name.contains('/') && !name.is_empty()).then(|| name.to_owned())
-        };
-        let mut names: Vec<String> = mounts.iter().filter_map(|mount| below(&mount.path, folder)).collect();
+    fn list(&self, mounts: &[Mount], folder: &str) -> Vec<String> {
+        let mut names = self.entries(mounts, folder);
+        names.retain(|name| self.exists(mounts, &format!("{folder}/{name}")));
+        names
+    }
+
+    /// Returns the sorted names of the files and folders in a folder, without those that only the image has.
+    pub fn entries(&self, mounts: &[Mount], folder: &str) -> Vec<String> {
+        let folder = folder.trim_end_matches('/');
+        let first = |path: &str, folder: &str| Some(below(path, folder)?.split('/').next()?.to_owned());
+        let mut names: Vec<String> = mounts.iter().filter_map(|mount| first(&mount.path, folder)).collect();
         for (_, volume, inner) in self.candidates(mounts, folder) {
-            names.extend(volume.files.keys().filter_map(|path| below(path, &inner)));
+            names.extend(
+                volume.files.keys().chain(volume.folders.keys()).filter_map(|path| first(path, &inner)),
+            );
             if let Source::Disk(start) = &volume.source {
                 let entries = std::fs::read_dir(on_disk(start, &inner)).into_iter().flatten().flatten();
                 names.extend(entries.map(|entry| entry.file_name().to_string_lossy().into_owned()));
@@ -263,8 +318,64 @@ impl Volumes {
         }
         names.sort();
         names.dedup();
-        names.retain(|name| self.exists(mounts, &format!("{folder}/{name}")));
+        names.retain(|name| {
+            let path = format!("{folder}/{name}");
+            self.exists(mounts, &path) || self.has_folder(mounts, &path)
+        });
         names
+    }
+
+    /// Whether a folder is mounted, or a script has created it or a file in it.
+    pub fn has_folder(&self, mounts: &[Mount], path: &str) -> bool {
+        let has = |(_, volume, inner): (&Mount, &Volume, String)| {
+            let mut inside =
+                volume.files.range(format!("{inner}/")..).take_while(|(own, _)| below(own, &inner).is_some());
+            match &volume.source {
+                _ if inside.any(|(_, file)| file.is_some()) => Some(true),
+                _ if volume.folders.contains_key(&inner) => Some(volume.folders[&inner]),
+                Source::Disk(start) => on_disk(start, &inner).is_dir().then_some(true),
+                Source::Absent(_) => inner.is_empty().then_some(true),
+                Source::Empty => None,
+            }
+        };
+        mounts.iter().any(|mount| {
+            below(&mount.path, path).is_some() || mount.path == path && !self.exists(mounts, path)
+        }) || self.candidates(mounts, path).into_iter().find_map(has).unwrap_or(false)
+    }
+
+    /// Creates a folder, or deletes one that is empty.
+    pub fn set_folder(&mut self, mounts: &[Mount], path: &str, exists: bool) {
+        if let Some((volume, inner)) = self.uppermost(mounts, path) {
+            self.0[volume].folders.insert(inner, exists);
+        }
+    }
+
+    fn uppermost(&self, mounts: &[Mount], path: &str) -> Option<(usize, String)> {
+        self.candidates(mounts, path).into_iter().next().map(|(mount, _, inner)| (mount.volume, inner))
+    }
+
+    /// Returns the mount that hides the image's own files at a path.
+    pub fn mount_at<'m>(&self, mounts: &'m [Mount], path: &str) -> Option<&'m Mount> {
+        self.candidates(mounts, path).first().map(|(mount, ..)| *mount).filter(|mount| !mount.is_layer)
+    }
+
+    /// Whether a path lies on a volume of which every file and folder is known.
+    pub fn is_complete(&self, mounts: &[Mount], path: &str) -> bool {
+        self.mount_at(mounts, path).map(|mount| &self.0[mount.volume]).is_some_and(|volume| {
+            match &volume.source {
+                Source::Empty => !volume.is_persistent,
+                Source::Disk(start) => start.is_dir(),
+                Source::Absent(_) => false,
+            }
+        })
+    }
+
+    /// Whether a path is itself a mount point, which can be neither deleted nor replaced. Compose copies a file with given content.
+    pub fn is_mount_point(&self, mounts: &[Mount], path: &str) -> bool {
+        self.mount_at(mounts, path).is_some_and(|mount| {
+            let volume = &self.0[mount.volume];
+            mount.path == path && (matches!(volume.source, Source::Disk(_)) || !volume.files.contains_key(""))
+        })
     }
 
     /// Whether a file exists at the first start. One that is mounted by itself does, even if it is not here.
@@ -286,10 +397,25 @@ impl Volumes {
 
     /// Writes a file, or deletes it.
     pub fn write(&mut self, mounts: &[Mount], path: &str, text: Option<Text>) {
-        if let Some((volume, inner)) =
-            self.candidates(mounts, path).into_iter().next().map(|(mount, _, inner)| (mount.volume, inner))
-        {
+        if let Some((volume, inner)) = self.uppermost(mounts, path) {
             self.0[volume].files.insert(inner, text.map(|text| (Rc::new(text), None)));
+        }
+    }
+
+    /// Whether a script may or may not have created a file.
+    pub fn may_be_absent(&self, mounts: &[Mount], path: &str) -> bool {
+        let file = self
+            .uppermost(mounts, path)
+            .and_then(|(volume, inner)| self.0[volume].files.get(&inner)?.as_ref());
+        file.is_some_and(|(text, _)| text.may_be_absent)
+    }
+
+    /// Returns a file that a script has written, so that it can grow without being copied.
+    pub fn written(&mut self, mounts: &[Mount], path: &str) -> Option<&mut Text> {
+        let (volume, inner) = self.uppermost(mounts, path)?;
+        match self.0[volume].files.get_mut(&inner)? {
+            Some((text, None)) => Rc::get_mut(text),
+            _ => None,
         }
     }
 
@@ -302,6 +428,17 @@ impl Volumes {
     pub fn holding(&self, mounts: &[Mount], path: &str) -> Option<&Volume> {
         self.candidates(mounts, path).first().map(|(_, volume, _)| *volume)
     }
+}
+
+/// Returns the rest of a path that lies below a folder.
+fn below<'p>(path: &'p str, folder: &str) -> Option<&'p str> {
+    let rest = path.strip_prefix(folder)?;
+    let rest = if folder.is_empty() || folder == "/" {
+        rest.trim_start_matches('/')
+    } else {
+        rest.strip_prefix('/')?
+    };
+    Some(rest).filter(|rest| !rest.is_empty())
 }
 
 fn on_disk(start: &std::path::Path, inner: &str) -> PathBuf {

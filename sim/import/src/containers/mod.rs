@@ -22,7 +22,7 @@ use crate::redis::pika;
 use calls::Call;
 use files::{Chunk, Mount, Text, Volumes};
 use image::{Family, Image};
-use script::{Answers, Shell};
+use script::{Answers, Shell, Status};
 use std::collections::BTreeSet;
 
 /// The variables that change nothing about a failover, whoever reads them.
@@ -105,6 +105,8 @@ pub(crate) struct Started {
     pub calls: Vec<Call>,
     /// The commands that cannot be followed, each with its name and the reason.
     pub unfollowed: Vec<(Place, String, String)>,
+    /// Where they end with an error before they start a server.
+    aborted_at: Option<Place>,
     /// Whether `sh -c` got arguments that its script never reads.
     has_lost_arguments: bool,
     /// The first script file that runs.
@@ -122,14 +124,20 @@ impl Container {
         let default = || if self.entrypoint.is_some() { Vec::new() } else { self.image.command(&self.place) };
         arguments.extend(self.command.clone().unwrap_or_else(default));
         let mut first_volumes = volumes.clone();
-        let (first, gave_up) = self.run(ledger, &mut first_volumes, &arguments, Answers::None)?;
+        let (mut started, gave_up) = self.run(ledger, &mut first_volumes, &arguments, Answers::None)?;
         if gave_up {
-            let (mut second, _) = self.run(ledger, volumes, &arguments, Answers::Unknown)?;
-            second.calls.extend(first.calls);
-            return Ok(second);
+            let first =
+                std::mem::replace(&mut started, self.run(ledger, volumes, &arguments, Answers::Unknown)?.0);
+            started.calls.extend(first.calls);
+        } else {
+            *volumes = first_volumes;
         }
-        *volumes = first_volumes;
-        Ok(first)
+        if let Some(place) = started.aborted_at.take() {
+            let why =
+                "as far as we can tell, it fails here at the first start, so its other commands do not run";
+            started.unfollowed.push((place, "a script".to_owned(), why.to_owned()));
+        }
+        Ok(started)
     }
 
     /// Evaluates a hook, which runs while all servers are up.
@@ -155,10 +163,12 @@ impl Container {
             shell.run_alone(step)?;
         }
         let status = shell.run_alone(arguments)?;
-        let is_incomplete = shell.wrote_incomplete_line;
-        let started = shell.finish();
-        let gave_up = !started.calls.is_empty()
-            && (is_incomplete || status == Some(false) && started.launches.is_empty());
+        let (is_incomplete, has_failed) = (shell.wrote_incomplete_line, matches!(status, Status::Code(1..)));
+        let aborted_at = shell.aborted_at.take();
+        let mut started = shell.finish();
+        let starts_nothing = has_failed && started.launches.is_empty();
+        started.aborted_at = aborted_at.filter(|_| starts_nothing);
+        let gave_up = !started.calls.is_empty() && (is_incomplete || starts_nothing);
         Ok((started, gave_up))
     }
 
@@ -166,6 +176,7 @@ impl Container {
     pub fn options(&self, ledger: &Ledger, volumes: &Volumes, launch: &Launch) -> Result<Vec<Line>, Error> {
         let mut text = launch.config.lines();
         let mut lines = Vec::new();
+        script::report_unknown_lines(ledger, &mut text)?;
         if let Some((place, why)) = &launch.config.missing {
             ledger.add(place.clone(), "the configuration file")?.reject(why);
             // Like any other `include` that is left over, this says that the options are incomplete.
@@ -178,16 +189,21 @@ impl Container {
             return Ok(lines);
         }
         let arguments: Vec<TextLine> = launch.arguments.iter().map(Chunk::as_line).collect();
-        text.extend(conf::from_arguments(&arguments));
+        let mut arguments = conf::from_arguments(&arguments);
+        script::report_unknown_lines(ledger, &mut arguments)?;
+        text.extend(arguments);
         for line in text.iter_mut().filter(|line| launch.is_doubtful && line.origin == Origin::Written) {
             line.origin = Origin::Doubtful;
         }
         let includes = |pattern: &str, _: &Place| {
             let found =
                 volumes.read_all(ledger, &self.mounts, &files::absolute(&launch.working_dir, pattern))?;
-            Ok(found.filter(|text| text.missing.is_none()).map(|text| text.lines()))
+            let mut found = found.filter(|text| text.missing.is_none()).map(|text| text.lines());
+            found.iter_mut().try_for_each(|lines| script::report_unknown_lines(ledger, lines))?;
+            Ok(found)
         };
         lines.extend(conf::parse(ledger, &text, &includes)?);
+        lines.iter().for_each(script::reject_unknown_results);
         let users =
             crate::redis::line::last(&lines, &["aclfile"]).map(|line| includes(line.word(1), &launch.place));
         if let Some(users) = users.transpose()?.flatten() {

@@ -28,6 +28,20 @@ pub(crate) fn label(text: &str) -> Option<&str> {
     text.split_once(BEGIN)?.1.split(END).next()
 }
 
+/// Returns the labels of all placeholders in a text.
+pub(crate) fn labels(text: &str) -> impl Iterator<Item = &str> {
+    text.split(BEGIN).skip(1).filter_map(|rest| rest.split(END).next())
+}
+
+/// Replaces each placeholder with the text for its label.
+pub(crate) fn replaced(text: &str, with: &dyn Fn(&str) -> String) -> String {
+    let mut pieces = text.split(BEGIN);
+    let start = pieces.next().unwrap_or_default().to_owned();
+    pieces
+        .map(|piece| piece.split_once(END).unwrap_or((piece, "")))
+        .fold(start, |out, (label, rest)| out + &with(label) + rest)
+}
+
 /// Explains why a text with a placeholder cannot be used.
 pub(crate) fn explain(text: &str) -> String {
     format!("its value depends on `{}`, which is not set here", label(text).unwrap_or_default())

@@ -20,17 +20,26 @@ impl Parser {
             let mut script = Vec::new();
             loop {
                 parser.skip_lines()?;
-                let rest = parser.rest();
-                if rest.is_empty()
-                    || rest.starts_with(')')
-                    || rest.starts_with(";;")
-                    || CLOSING.iter().any(|word| parser.is_at(word))
-                {
+                if parser.is_at_end_of_list() {
                     return Ok(script);
                 }
                 script.push(parser.statement()?);
             }
         })
+    }
+
+    fn is_at_end_of_list(&self) -> bool {
+        let rest = self.rest();
+        rest.is_empty()
+            || rest.starts_with(')')
+            || rest.starts_with(";;")
+            || CLOSING.iter().any(|word| self.is_at(word))
+    }
+
+    /// Parses a list that must have a command.
+    fn body(&mut self) -> Parsed<Script> {
+        let script = self.script()?;
+        if script.is_empty() { Err(self.error()) } else { Ok(script) }
     }
 
     fn statement(&mut self) -> Parsed<Statement> {
@@ -40,8 +49,8 @@ impl Parser {
             pipelines.push((Some(runs_if), self.pipeline()?));
         }
         let is_background = self.eat("&");
-        if !self.rest().starts_with(";;") {
-            self.eat(";");
+        if !is_background && !self.is_at_end_of_list() && !self.eat(";") && self.peek() != Some('\n') {
+            return Err(self.error());
         }
         Ok(Statement { pipelines, is_background })
     }
@@ -49,7 +58,11 @@ impl Parser {
     fn pipeline(&mut self) -> Parsed<Pipeline> {
         let (start, is_negated) = (self.at, self.keyword("!"));
         let mut commands = vec![self.command()?];
-        while !self.rest().starts_with("||") && (self.eat("|&") || self.eat("|")) {
+        while !self.rest().starts_with("||") && self.eat("|") {
+            if let Some(last) = commands.last_mut().filter(|_| self.eat("&")) {
+                self.only_in_bash("|&");
+                last.redirects.push(Redirect::Duplicate { descriptor: 2, other: 1 });
+            }
             self.skip_lines()?;
             commands.push(self.command()?);
         }
@@ -63,9 +76,7 @@ impl Parser {
             Some(kind) => kind,
             None => self.simple(&mut redirects)?,
         };
-        while let Some(redirect) = self.redirect()? {
-            redirects.push(redirect);
-        }
+        while self.redirect(&mut redirects)? {}
         Ok(Command { kind, redirects, line })
     }
 
@@ -74,7 +85,7 @@ impl Parser {
             self.if_clause()?
         } else if self.is_at("while") || self.is_at("until") {
             let runs_if = self.keyword("while") || !self.keyword("until");
-            Kind::While { condition: self.script()?, runs_if, body: self.loop_body()? }
+            Kind::While { condition: self.body()?, runs_if, body: self.loop_body()? }
         } else if self.keyword("for") {
             self.for_clause()?
         } else if self.keyword("case") {
@@ -82,11 +93,13 @@ impl Parser {
         } else if self.keyword("{") {
             Kind::Group(self.script_until("}")?)
         } else if self.keyword("[[") {
+            self.beyond_dash("[[");
             self.test()?
         } else if self.eat("((") {
+            self.only_in_bash("((");
             Kind::Arithmetic(self.arithmetic()?)
         } else if self.eat("(") {
-            let script = self.script()?;
+            let script = self.body()?;
             self.expect(")")?;
             Kind::Subshell(script)
         } else {
@@ -96,20 +109,21 @@ impl Parser {
     }
 
     fn if_clause(&mut self) -> Parsed<Kind> {
-        let mut branches = vec![(self.script_until("then")?, self.script()?)];
+        let mut branches = vec![(self.script_until("then")?, self.body()?)];
         while self.keyword("elif") {
-            branches.push((self.script_until("then")?, self.script()?));
+            branches.push((self.script_until("then")?, self.body()?));
         }
         if self.keyword("else") {
-            branches.push((Vec::new(), self.script()?));
+            branches.push((Vec::new(), self.body()?));
         }
-        self.script_until("fi").map(|_| Kind::If(branches))
+        if self.keyword("fi") { Ok(Kind::If(branches)) } else { Err(self.error()) }
     }
 
     fn for_clause(&mut self) -> Parsed<Kind> {
         let name = self.name();
         let mut words = Vec::new();
         if self.eat("((") {
+            self.only_in_bash("for ((");
             // A counting loop is evaluated like one whose condition is not known.
             let kind = Kind::Arithmetic(self.arithmetic()?);
             let commands = vec![Command { kind, redirects: Vec::new(), line: self.line }];
@@ -160,7 +174,7 @@ impl Parser {
         loop {
             self.skip_lines()?;
             if self.keyword("]]") {
-                return Ok(Kind::Test(words));
+                return if is_condition(&words) { Ok(Kind::Test(words)) } else { Err(self.error()) };
             }
             let is_regex = words.last().is_some_and(|word| literal(word).as_deref() == Some("=~"));
             let operator =
@@ -182,6 +196,9 @@ impl Parser {
             return Ok(None);
         }
         let name = rest[..length].to_owned();
+        if has_keyword {
+            self.beyond_dash("function");
+        }
         self.advance(length);
         self.skip_blanks();
         self.eat("()");
@@ -192,11 +209,10 @@ impl Parser {
     fn simple(&mut self, redirects: &mut Vec<Redirect>) -> Parsed<Kind> {
         let (mut assignments, mut words, mut declares) = (Vec::new(), Vec::<Word>::new(), false);
         loop {
-            if let Some(redirect) = self.redirect()? {
-                redirects.push(redirect);
-            } else if let Some(assignment) =
-                if words.is_empty() || declares { self.assignment()? } else { None }
-            {
+            if self.redirect(redirects)? {
+                continue;
+            }
+            if let Some(assignment) = if words.is_empty() || declares { self.assignment()? } else { None } {
                 assignments.push(assignment);
             } else if let Some(word) = self.word()? {
                 declares |=
@@ -227,6 +243,9 @@ impl Parser {
         let appends = self.eat("+");
         self.expect("=")?;
         let (is_array, mut words) = (self.eat("("), Vec::new());
+        if is_array || appends || index.is_some() {
+            self.only_in_bash(if appends { "+=" } else { "name=(..)" });
+        }
         if is_array {
             while self.skip_lines().map(|()| !self.eat(")"))? {
                 words.push(self.required_word()?);
@@ -237,22 +256,27 @@ impl Parser {
         Ok(Some(Assignment { name, index, appends, is_array, words }))
     }
 
-    fn redirect(&mut self) -> Parsed<Option<Redirect>> {
+    /// Parses a redirection, and returns whether there was one.
+    fn redirect(&mut self, redirects: &mut Vec<Redirect>) -> Parsed<bool> {
         self.skip_blanks();
         let rest = self.rest();
-        let descriptor = rest.chars().next().filter(char::is_ascii_digit);
+        let descriptor =
+            rest.chars().next().filter(|_| rest.get(1..2) != Some("&")).and_then(|c| c.to_digit(10));
         let after = &rest[usize::from(descriptor.is_some())..];
         let operators = ["&>>", "&>", ">>", ">&", ">|", "<<<", "<<-", "<<", "<&", ">", "<"];
         let Some(operator) =
             operators.into_iter().find(|operator| after.starts_with(operator) && !after.starts_with("<("))
         else {
-            return Ok(None);
+            return Ok(false);
         };
         self.advance(usize::from(descriptor.is_some()) + operator.len());
         let mut word = self.required_word()?;
-        Ok(Some(match operator {
+        let is_input = operator.starts_with('<');
+        let descriptor = descriptor.map_or(usize::from(!is_input), |digit| digit as usize);
+        let redirect = match operator {
             "<" => Redirect::Input(word),
             "<<<" => {
+                self.only_in_bash("<<<");
                 word.push(Part { piece: Piece::Text("\n".to_owned()), is_quoted: true });
                 Redirect::Text(Rc::new(OnceCell::from((word, self.line))))
             }
@@ -268,10 +292,21 @@ impl Parser {
                 });
                 Redirect::Text(body)
             }
-            _ if operator == "<&" || descriptor.is_some_and(|number| number != '1') => Redirect::Other,
-            ">&" => Redirect::Discard,
-            _ => Redirect::Output { path: word, appends: operator.ends_with(">>") },
-        }))
+            "<&" => Redirect::Other,
+            ">&" => match literal(&word).as_deref() {
+                Some("1") => Redirect::Duplicate { descriptor, other: 1 },
+                Some("2") => Redirect::Duplicate { descriptor, other: 2 },
+                _ => Redirect::Other,
+            },
+            _ => Redirect::Output { descriptor, path: word, appends: operator.ends_with(">>") },
+        };
+        let is_standard = if is_input { descriptor == 0 } else { matches!(descriptor, 1 | 2) };
+        redirects.push(if is_standard { redirect } else { Redirect::Other });
+        if operator.starts_with('&') {
+            self.beyond_dash("&>");
+            redirects.push(Redirect::Duplicate { descriptor: 2, other: 1 });
+        }
+        Ok(true)
     }
 
     /// Reads the bodies of the here-documents that the last line began.
@@ -288,7 +323,12 @@ impl Parser {
             }
             let word = match is_literal {
                 true => vec![Part { piece: Piece::Text(text), is_quoted: true }],
-                false => Parser::new(&text, first, self.depth).parts(&|_| false, true)?,
+                false => {
+                    let mut inner = Parser::new(&text, first, self.depth);
+                    let word = inner.parts(&|_| false, true)?;
+                    self.extensions.append(&mut inner.extensions);
+                    word
+                }
             };
             body.get_or_init(|| (word, first));
         }
@@ -302,7 +342,7 @@ impl Parser {
     }
 
     fn script_until(&mut self, closing: &str) -> Parsed<Script> {
-        let script = self.script()?;
+        let script = self.body()?;
         if self.keyword(closing) { Ok(script) } else { Err(self.error()) }
     }
 
@@ -338,8 +378,22 @@ impl Parser {
     }
 }
 
+/// Whether each term of `[[ .. ]]` has as many words as its operator needs.
+fn is_condition(words: &[Word]) -> bool {
+    let plain =
+        |word: &Word| literal(word).filter(|_| word.iter().all(|part| !part.is_quoted)).unwrap_or_default();
+    let words: Vec<String> =
+        words.iter().map(plain).filter(|word| !["(", ")", "!"].contains(&&**word)).collect();
+    words.split(|word| word == "&&" || word == "||").all(|term| {
+        let is_unary = term
+            .first()
+            .is_some_and(|first| matches!(first.as_bytes(), [b'-', letter] if letter.is_ascii_alphabetic()));
+        if is_unary { term.len() == 2 } else { matches!(term.len(), 1 | 3) }
+    })
+}
+
 /// Returns the text of a word that has no expansions.
-fn literal(word: &Word) -> Option<String> {
+pub(crate) fn literal(word: &Word) -> Option<String> {
     word.iter()
         .map(|part| if let Piece::Text(text) = &part.piece { Some(text.as_str()) } else { None })
         .collect()

@@ -8,6 +8,8 @@ mod words;
 use crate::input::limits::DEPTH;
 use std::rc::Rc;
 
+pub(crate) use commands::literal;
+
 /// Commands that run one after the other.
 pub(crate) type Script = Vec<Statement>;
 
@@ -89,17 +91,21 @@ pub(crate) struct Assignment {
 
 #[derive(Debug)]
 pub(crate) enum Redirect {
-    /// Standard output goes to a file.
+    /// Standard output (1) or standard error (2) goes to a file.
     Output {
+        descriptor: usize,
         path: Word,
         appends: bool,
     },
     Input(Word),
     /// A here-document or here-string, with its first line. The body of a here-document is read after the end of the command's line.
     Text(Rc<std::cell::OnceCell<(Word, usize)>>),
-    /// Standard output goes to standard error.
-    Discard,
-    /// Another descriptor is redirected.
+    /// Standard output or standard error goes where the other one goes.
+    Duplicate {
+        descriptor: usize,
+        other: usize,
+    },
+    /// A descriptor is closed, or is not one of the standard ones.
     Other,
 }
 
@@ -125,6 +131,19 @@ pub(crate) enum Piece {
     Output(Script),
     /// `$(( .. ))`.
     Arithmetic(Word),
+    /// `<( .. )`.
+    Process,
+    /// `$'..'` with an escape that is not supported.
+    Escapes,
+}
+
+/// A use of syntax that POSIX does not define, and that dash lacks.
+#[derive(Debug)]
+pub(crate) struct Extension {
+    pub line: usize,
+    pub name: &'static str,
+    /// Whether the shell of BusyBox lacks it too.
+    pub needs_bash: bool,
 }
 
 /// Text that is not a script, or that uses syntax which is not supported.
@@ -150,16 +169,28 @@ struct Parser {
     line: usize,
     depth: usize,
     pending: Vec<Pending>,
+    extensions: Vec<Extension>,
 }
 
-/// Parses a script.
-pub(crate) fn parse(text: &str) -> Parsed<Script> {
-    Parser::new(text, 0, 0).whole()
+/// Parses a script, and lists the extensions that it uses.
+pub(crate) fn parse(text: &str) -> Parsed<(Script, Vec<Extension>)> {
+    let mut parser = Parser::new(text, 0, 0);
+    Ok((parser.whole()?, parser.extensions))
 }
 
 impl Parser {
     fn new(text: &str, line: usize, depth: usize) -> Parser {
-        Parser { text: text.into(), at: 0, line, depth, pending: Vec::new() }
+        Parser { text: text.into(), at: 0, line, depth, pending: Vec::new(), extensions: Vec::new() }
+    }
+
+    /// Records syntax that bash and BusyBox have.
+    fn beyond_dash(&mut self, name: &'static str) {
+        self.extensions.push(Extension { line: self.line, name, needs_bash: false });
+    }
+
+    /// Records syntax that only bash has.
+    fn only_in_bash(&mut self, name: &'static str) {
+        self.extensions.push(Extension { line: self.line, name, needs_bash: true });
     }
 
     fn whole(&mut self) -> Parsed<Script> {

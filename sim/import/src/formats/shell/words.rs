@@ -25,7 +25,7 @@ impl Parser {
     pub(super) fn word(&mut self) -> Parsed<Option<Word>> {
         self.skip_blanks();
         let word = match self.eat("<(") {
-            true => vec![Part { piece: self.substitution()?, is_quoted: true }],
+            true => self.substitution().map(|_| vec![Part { piece: Piece::Process, is_quoted: true }])?,
             false => self.parts(&ends_word, false)?,
         };
         self.skip_blanks();
@@ -63,34 +63,60 @@ impl Parser {
                     }
                     word.extend(inner);
                 }
-                '$' if !is_quoted && self.eat("'") => push_text(&mut word, &self.escaped_text()?, true),
-                '$' => match self.nested(Parser::expansion)? {
+                '$' if !is_quoted && self.eat("'") => {
+                    self.beyond_dash("$'..'");
+                    word.push(Part { piece: self.escaped_text()?, is_quoted: true });
+                }
+                // Bash gives `$".."` and `$[..]` a meaning, and other shells do not.
+                '$' if self.peek().is_some_and(|next| next == '[' || next == '"' && !is_quoted) => {
+                    return Err(self.error());
+                }
+                '$' => match self.nested(|parser| parser.expansion(is_quoted))? {
                     Some(piece) => word.push(Part { piece, is_quoted }),
                     None => push_text(&mut word, "$", is_quoted),
                 },
-                '`' => {
-                    let end = self.rest().find('`').ok_or_else(|| self.error())?;
-                    let script = Parser::new(&self.rest()[..end], self.line, self.depth).whole()?;
-                    self.advance(end + 1);
-                    word.push(Part { piece: Piece::Output(script), is_quoted });
-                }
+                '`' => word.push(Part { piece: self.backquoted(is_quoted && ends('"'))?, is_quoted }),
                 _ => push_text(&mut word, c.encode_utf8(&mut [0; 4]), is_quoted),
             }
         }
         Ok(word)
     }
 
-    /// Parses the rest of `$'..'`.
-    fn escaped_text(&mut self) -> Parsed<String> {
-        let mut text = String::new();
+    /// Parses the rest of a command in backquotes, which loses one level of backslashes first.
+    fn backquoted(&mut self, is_in_double_quotes: bool) -> Parsed<Piece> {
+        let (line, mut text) = (self.line, String::new());
         loop {
             match self.next().ok_or_else(|| self.error())? {
-                '\'' => return Ok(text),
+                '`' => break,
+                '\\' if self
+                    .peek()
+                    .is_some_and(|c| "$`\\".contains(c) || c == '"' && is_in_double_quotes) =>
+                {
+                    text.extend(self.next())
+                }
+                other => text.push(other),
+            }
+        }
+        let mut inner = Parser::new(&text, line, self.depth);
+        let script = inner.whole()?;
+        self.extensions.append(&mut inner.extensions);
+        Ok(Piece::Output(script))
+    }
+
+    /// Parses the rest of `$'..'`.
+    fn escaped_text(&mut self) -> Parsed<Piece> {
+        let (mut text, mut is_supported) = (String::new(), true);
+        loop {
+            match self.next().ok_or_else(|| self.error())? {
+                '\'' => return Ok(if is_supported { Piece::Text(text) } else { Piece::Escapes }),
                 '\\' => text.push(match self.next().ok_or_else(|| self.error())? {
                     'n' => '\n',
                     'r' => '\r',
                     't' => '\t',
-                    other => other,
+                    other => {
+                        is_supported &= "\\'\"".contains(other);
+                        other
+                    }
                 }),
                 other => text.push(other),
             }
@@ -98,7 +124,7 @@ impl Parser {
     }
 
     /// Parses what follows a dollar sign. `None` means that the sign is text.
-    fn expansion(&mut self) -> Parsed<Option<Piece>> {
+    fn expansion(&mut self, is_quoted: bool) -> Parsed<Option<Piece>> {
         if self.eat("((") {
             return Ok(Some(Piece::Arithmetic(self.arithmetic()?)));
         }
@@ -125,10 +151,34 @@ impl Parser {
                 self.expect("]")?;
             }
             operator = OPERATORS.into_iter().find(|operator| self.eat(operator)).unwrap_or_default();
-            argument = self.parts(&|c| c == '}', false)?;
+            argument = match is_quoted && operator.ends_with(['-', '=', '+', '?']) {
+                true => self.quoted_argument()?,
+                false => self.parts(&|c| c == '}', false)?,
+            };
+            if operator.is_empty() && !argument.is_empty() {
+                return Err(self.error());
+            }
             self.expect("}")?;
+            if index.is_some() || prefix == Some("!") || operator.starts_with(['^', ',']) {
+                self.only_in_bash("${name[..]}, ${!name} or ${name^^}");
+            } else if operator == ":" || operator.starts_with('/') {
+                self.beyond_dash("${name:..} or ${name/../..}");
+            }
         }
         Ok(Some(Piece::Parameter { name, index, operator, argument }))
+    }
+
+    /// Parses the default of `"${name:-default}"`, in which single quotes are text and double quotes are dropped.
+    fn quoted_argument(&mut self) -> Parsed<Word> {
+        let mut word = Word::new();
+        loop {
+            word.extend(self.parts(&|c| c == '}' || c == '"', true)?);
+            if !self.eat("\"") {
+                return Ok(word);
+            }
+            word.extend(self.parts(&|c| c == '"', true)?);
+            self.expect("\"")?;
+        }
     }
 
     fn substitution(&mut self) -> Parsed<Piece> {

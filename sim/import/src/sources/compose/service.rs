@@ -178,7 +178,9 @@ impl<'a> Service<'a> {
                 is_in_memory,
                 ..Volume::default()
             };
-            let mount = self.volumes.mount(target, volume);
+            let is_read_only = item.get("read_only").peek_bool() == Some(true)
+                || short.get(2).is_some_and(|modes| modes.split(',').any(|mode| mode == "ro"));
+            let mount = Mount { is_read_only, ..self.volumes.mount(target, volume) };
             self.container.mounts.retain(|earlier| earlier.is_layer || earlier.path != mount.path);
             self.container.mounts.push(mount);
         }

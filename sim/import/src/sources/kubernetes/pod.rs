@@ -216,7 +216,14 @@ impl<'a> Reader<'_, 'a> {
                 ));
                 continue;
             };
+            // Kubernetes mounts ConfigMaps and Secrets read-only, whatever the mount says.
+            let is_given = |own: Cursor<'_>| {
+                own.get("name").peek() == mount.get("name").peek()
+                    && ["configMap", "secret", "projected"].iter().any(|kind| own.get(kind).exists())
+            };
             mounts.push(Mount {
+                is_read_only: mount.get("readOnly").peek_bool() == Some(true)
+                    || self.object.template().at("spec/volumes").items().any(is_given),
                 path: absolute("/", path),
                 volume: *volume,
                 sub_path: sub_path.unwrap_or_default().to_owned(),
