@@ -26,6 +26,7 @@ impl Shell<'_> {
         words: &[&str],
     ) -> Result<Option<Status>, Error> {
         let status = match name {
+            ":" | "true" => Status::OK,
             "[" => match words.strip_suffix(&["]"]) {
                 Some(words) => self.test(words)?,
                 None => self.refuse("a script", "a `[` has no `]`"),

@@ -6,9 +6,13 @@ use crate::containers::calls::Call;
 use crate::containers::files::{Chunk, Text};
 use crate::containers::{Launch, Program};
 use crate::error::Error;
+use crate::input::rules::is_listed;
 use crate::input::unknown;
 use crate::redis::conf;
 use crate::redis::line::Origin;
+
+/// The variables from which Memgraph takes flags, roles or queries.
+const OF_MEMGRAPH: &str = "MEMGRAPH MEMGRAPH_CONFIG MEMGRAPH_COORDINATOR_ID MEMGRAPH_HA_CLUSTER_INIT_QUERIES";
 
 /// Returns the lines of a server's file and command line.
 fn lines(launch: &Launch) -> Vec<String> {
@@ -122,10 +126,41 @@ impl Shell<'_> {
             working_dir: self.scope.working_dir.clone(),
         };
         self.ledger.charge_text(self.started.launches.len() * (launch.config.weight() + 256), &self.here)?;
+        if !program.is_redis() || program == Program::Pika {
+            self.check_other_server(&launch, name)?;
+        }
         self.add_launch(launch, name, doubt);
         // From now on at least this server answers.
         self.answers = Answers::Unknown;
         Ok(Status::OK)
+    }
+
+    /// Reports what the readers for Pika, HAProxy and Memgraph do not look at: conditional lines, and variables that a script changes.
+    fn check_other_server(&mut self, launch: &Launch, name: &str) -> Result<(), Error> {
+        let mut config = launch.config.clone();
+        if launch.program == Program::Memgraph {
+            let (current, given) = (&self.scope.variables, &self.container.variables);
+            let is_changed = |variable: &&String| {
+                let now =
+                    current.get(*variable).filter(|own| own.is_exported).and_then(|own| own.values.first());
+                is_listed(OF_MEMGRAPH, variable) && now != given.get(*variable).map(|own| &own.value)
+            };
+            let (changed, own_file) =
+                (current.keys().chain(given.keys()).find(is_changed).cloned(), given.get("MEMGRAPH_CONFIG"));
+            for path in ["/etc/memgraph/memgraph.conf"].into_iter().chain(own_file.map(|path| &*path.value)) {
+                config.append(self.read_file(path)?.unwrap_or_default());
+            }
+            if let Some(variable) = changed {
+                self.refuse(
+                    &variable,
+                    "a script changes it, and we read only the value that the container has",
+                );
+            }
+        }
+        if config.is_conditional() || values::has_result(&config.string()) {
+            self.refuse(name, "a script writes its configuration in a way that cannot be evaluated here");
+        }
+        Ok(())
     }
 
     fn add_launch(&mut self, launch: Launch, name: &str, doubt: Option<Cause>) {

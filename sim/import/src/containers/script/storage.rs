@@ -1,6 +1,5 @@
 //! What a script sees of the container's files, and how it changes them. The files of the image are not known.
 
-use super::streams::Sink;
 use super::{Shell, Status, patterns};
 use crate::containers::files::{self, Text};
 use crate::containers::image::Family;
@@ -162,15 +161,6 @@ impl Shell<'_> {
             )
         };
         Ok(self.read_file(path)?.unwrap_or_else(|| Text::missing(&self.here, path, why())))
-    }
-
-    /// Reads a file whose content a command passes on.
-    pub(super) fn read_operand(&mut self, path: &str) -> Result<Text, Error> {
-        let text = self.read_or_missing(if path == "-" { "/dev/stdin" } else { path })?;
-        if self.sinks[0] == Sink::File(self.absolute(path)) && !text.string().is_empty() {
-            self.refuse("a redirection", "the command reads the file to which it writes");
-        }
-        Ok(text)
     }
 
     /// Whether a command that reads a file succeeds in that. A file that the image may have is taken to be there, with unknown content.

@@ -174,7 +174,12 @@ impl Shell<'_> {
                 self.complain(&values::result_of("a_missing_file"))?;
                 status = Status::UNKNOWN;
             }
-            let more = self.read_operand(path)?;
+            let more = self.read_or_missing(if *path == "-" { "/dev/stdin" } else { path })?;
+            if self.sinks[0] == Sink::File(self.absolute(path))
+                && !(text.string() + &more.string()).is_empty()
+            {
+                self.refuse("a redirection", "the command reads the file to which it writes");
+            }
             if has_lines && text.is_unterminated() && !more.string().is_empty() {
                 text.append(self.chunk("\n").into());
             }

@@ -75,6 +75,10 @@ fn what_an_unknown_condition_may_change_is_reported() {
             ("V=no; [ \"$(id -u)\" = 0 ] && V=yes; echo appendonly $V >> /r.conf", "`V`"),
             ("[ \"$UNSET\" = a ] && exec redis-server", "its options depend on a condition"),
             ("echo 'appendonly yes' > \"$UNSET\"", "its name is not known"),
+            (
+                "[ \"$UNSET\" = a ] && echo 'timeout client 1s' > /h.cfg; haproxy -f /h.cfg &",
+                "haproxy: a script writes",
+            ),
             ("echo port $((12758 / 2)) >> /r.conf", "`arithmetic`"),
             ("(sleep 5; echo 'appendonly yes' >> /r.conf) &", "in the background"),
         ],
