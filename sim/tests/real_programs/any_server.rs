@@ -52,7 +52,7 @@ fn process(fields: &Value) -> Value {
 fn a_server_with_a_log_passes_and_one_without_loses_writes() {
     folder("programs-log", &json!({})).says("run a.json --backend binary", 0, &["PASS"]);
     let forgetful = folder("programs-no-log", &json!({"settings": {"keep": "nothing"}}));
-    forgetful.says("run a.json --backend binary --out results", 1, &["rpo.writes_max", "--backend binary"]);
+    forgetful.says("run a.json --backend binary --out results", 1, &["rpo.writes_max", "--real"]);
     let capsule =
         std::fs::read_dir(forgetful.0.join("results/capsules")).unwrap().next().unwrap().unwrap().path();
     let capsule = capsule.to_str().unwrap();
@@ -62,7 +62,7 @@ fn a_server_with_a_log_passes_and_one_without_loses_writes() {
 
 #[test]
 fn no_program_starts_unless_the_command_line_asks_for_it() {
-    folder("programs-unasked", &json!({})).says("run a.json", 9, &["--backend binary"]);
+    folder("programs-unasked", &json!({})).says("run a.json", 9, &["--real"]);
 }
 
 #[test]

@@ -72,11 +72,12 @@ pub fn backend_flags(backend: Backend, scenario: &Scenario) -> String {
     let run = program.map_or(String::new(), |program| format!(" --run {}", shell_word(program)));
     match backend {
         Backend::Kernel => String::new(),
-        Backend::Binary if program.is_some() => scenario
-            .system
-            .companions()
-            .iter()
-            .fold(run, |flags, name| format!("{flags} --with {}", shell_word(name))),
+        Backend::Binary => {
+            let is_usual = crate::backends::installation::is_usual(&scenario.system);
+            let real = if is_usual { " --real".to_owned() } else { run };
+            let companions = scenario.system.companions();
+            companions.iter().fold(real, |flags, name| format!("{flags} --with {}", shell_word(name)))
+        }
         other => format!(" --backend {}{run}", other.name()),
     }
 }

@@ -18,7 +18,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
         return Measurement { programs, faults: 1, probes_apart: true, ..Measurement::default() };
     }
     let mut measured = meter::measure(records, &meter_options(scenario));
-    measured.linearizable = match linearizable(scenario.linearizability_budget, records) {
+    measured.linearizable = match super::stoppable::check(scenario, records, linearizable) {
         Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
         other => other,
     };

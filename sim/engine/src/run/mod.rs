@@ -6,6 +6,7 @@ mod backups;
 mod crashes;
 mod harness;
 mod judge;
+mod stoppable;
 
 pub use harness::{
     Branch, Detail, Injected, Outcome, Setup, Way, beginning, drive, injected, kernel_settings, run,

@@ -3,7 +3,7 @@
 
 mod agent;
 pub mod cluster;
-mod installed;
+pub(crate) mod installed;
 mod layout;
 mod memgraph;
 mod own;
@@ -13,6 +13,8 @@ mod raft;
 mod redis_server;
 pub mod release;
 mod sentinel;
+#[doc(hidden)]
+pub mod servers;
 
 pub use firedrill_worlds::compiled::Worlds;
 pub use own::OwnCode;

@@ -1,0 +1,42 @@
+//! Lets an interrupt stop the check of a history that real programs have produced.
+
+use crate::scenario::Scenario;
+use firedrill_binary::activity::{self, Activity, Phase};
+use firedrill_checkers::measure::Linearizability;
+use firedrill_checkers::record::Records;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+
+/// A check that ends within this time after an interrupt still gives its run a result.
+const CHECK_GRACE: Duration = Duration::from_millis(400);
+
+/// Checks a history within the scenario's budget. The checker cannot be interrupted, so for real programs it gets a
+/// thread of its own, which a stopped run leaves behind.
+pub(super) fn check(
+    scenario: &Scenario,
+    records: &Records,
+    checker: fn(u64, &Records) -> Linearizability,
+) -> Linearizability {
+    let budget = scenario.linearizability_budget;
+    if records.programs.is_none() || budget == 0 {
+        return checker(budget, records);
+    }
+    let _listed = activity::begin(Activity {
+        name: scenario.name.clone(),
+        phase: Phase::Checking,
+        ..Activity::default()
+    });
+    let ((sender, result), records) = (channel(), records.clone());
+    let thread = std::thread::spawn(move || drop(sender.send(checker(budget, &records))));
+    loop {
+        let was_stopped = activity::is_stopped();
+        match result.recv_timeout(CHECK_GRACE) {
+            Ok(verdict) => return verdict,
+            Err(RecvTimeoutError::Timeout) if was_stopped => activity::leave_if_stopped(),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => {
+                std::panic::resume_unwind(thread.join().expect_err("only a panic sends no verdict"))
+            }
+        }
+    }
+}
