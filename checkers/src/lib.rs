@@ -61,4 +61,6 @@ pub mod transactions;
 
 /// The name of [`injections`] in earlier releases.
 #[doc(hidden)]
+pub use firedrill_terms::CompactSort;
+#[doc(hidden)]
 pub use injections as strikes;

@@ -3,6 +3,7 @@
 
 pub use crate::result::ClientsSummary;
 
+use firedrill_checkers::CompactSort;
 use crate::result::{Figure, ScenarioSummary, UnfinishedWork, Verdict};
 use crate::text::{count, ms, plural};
 use firedrill_checkers::measure::{AllWaited, FailoverBlocker, LossCauses, Measurement, Span, Step, Voters};
@@ -308,7 +309,7 @@ pub(crate) fn reported(s: &ScenarioSummary) -> Option<String> {
 fn reasons(clients: &ClientsSummary) -> String {
     let mut known: Vec<(&String, u64)> =
         clients.why_without_promotion.iter().map(|(why, runs)| (why, *runs)).collect();
-    known.sort_by_key(|(_, runs)| std::cmp::Reverse(*runs));
+    known.compact_sort_by_key(|(_, runs)| std::cmp::Reverse(*runs));
     let all = clients.runs_without_promotion;
     let said = |(why, runs): &(&String, u64)| match *runs == all {
         true => (*why).clone(),

@@ -1,5 +1,6 @@
 //! Reports whether the real program confirms a result of the model.
 
+use firedrill_checkers::CompactSort;
 use crate::result::RunLine;
 use crate::text::{ms, plural};
 use firedrill_checkers::measure::Measurement;
@@ -72,7 +73,7 @@ pub fn agreement(model: &[RunLine], real: &[RunLine]) -> (bool, String) {
 fn sorted(lines: &[RunLine], figure: impl Fn(&Measurement) -> Option<f64>) -> Vec<f64> {
     let mut values: Vec<f64> =
         lines.iter().filter(|line| !line.inert).filter_map(|line| figure(&line.measurement)).collect();
-    values.sort_by(f64::total_cmp);
+    values.compact_sort_by(f64::total_cmp);
     values
 }
 

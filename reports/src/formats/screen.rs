@@ -1,6 +1,7 @@
 //! Summarises a campaign on one terminal screen. Failures come first, followed by the figures, the verdict
 //! and the next command to try.
 
+use firedrill_checkers::CompactSort;
 use super::human::{begun, complaints, paint, verdict};
 use crate::Report;
 use crate::analysis::clients::{
@@ -242,7 +243,7 @@ impl Screen {
 fn worst_first<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioResult>) -> Vec<&'a ScenarioSummary> {
     let summaries = scenarios.into_iter().map(|s| &s.summary);
     let mut bad: Vec<&ScenarioSummary> = summaries.filter(|s| s.verdict != Verdict::Ok).collect();
-    bad.sort_by_key(|s| std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|v| *v == s.verdict)));
+    bad.compact_sort_by_key(|s| std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|v| *v == s.verdict)));
     bad
 }
 
@@ -345,7 +346,7 @@ fn by_system(scenarios: &[&ScenarioResult]) -> Table {
     ])
     .right(&[1, 2, 3, 4, 5, 6]);
     let mut systems: Vec<&str> = scenarios.iter().map(|s| s.summary.system.as_str()).collect();
-    systems.sort_unstable();
+    systems.compact_sort();
     systems.dedup();
     for system in systems {
         let own: Vec<&ScenarioResult> =

@@ -2,6 +2,7 @@
 //! clients saw, and the steps of the failover. The drawing, the timeline and the trace are all built from
 //! these lanes, so they cannot disagree.
 
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,
@@ -193,7 +194,7 @@ pub fn lanes(records: &Records) -> Lanes {
         }
     }
     let conflicts = conflicts(&lanes, records.end);
-    lanes.sort_by_key(|lane| (lane.class, lane.node));
+    lanes.compact_sort_by_key(|lane| (lane.class, lane.node));
     Lanes { lanes, marks: marks(&records.observations), conflicts, end: records.end }
 }
 
@@ -326,7 +327,7 @@ fn absences(records: &Records, node: NodeIndex) -> Vec<Interval<Absence>> {
         }
     }
     out.extend(open.into_iter().map(|(what, from)| Interval { from, until: records.end, what }));
-    out.sort_by_key(|interval| (interval.from, interval.what));
+    out.compact_sort_by_key(|interval| (interval.from, interval.what));
     out
 }
 

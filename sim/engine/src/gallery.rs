@@ -1,6 +1,7 @@
 //! Reads the built-in scenarios (the gallery), which are embedded in the program for use outside a checkout. Paths that
 //! begin with [`BUILT_IN`] refer to embedded files, and all other paths are read from the disk.
 
+use firedrill_checkers::CompactSort;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -107,7 +108,7 @@ pub fn scenarios(root: &Path) -> Vec<PathBuf> {
             && !is_result(path)
             && !is_capsule(path)
     });
-    found.sort();
+    found.compact_sort();
     found
 }
 

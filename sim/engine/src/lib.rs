@@ -28,5 +28,7 @@ pub mod systems;
 pub mod testing;
 pub mod units;
 
+#[doc(hidden)]
+pub use firedrill_checkers::CompactSort;
 use firedrill_worlds::secrets;
 pub use firedrill_worlds::{certificates, kernel, papers, trace, view, world};

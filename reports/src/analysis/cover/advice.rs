@@ -1,5 +1,6 @@
 //! Describes the changes of settings that help most, with the effect that was measured for each.
 
+use firedrill_checkers::CompactSort;
 use super::objectives::{longest_outage, outage_in_words};
 use super::{listed, seconds};
 use crate::result::cover::{Advice, Figures, Step};
@@ -161,7 +162,7 @@ impl Advice {
             all.push(Series::new(format!("Data loss in {name}"), figures().map(|s| loss(s?)).collect()));
         }
         all.retain(|series| series.moves);
-        all.sort_by(|a, b| b.gain.total_cmp(&a.gain));
+        all.compact_sort_by(|a, b| b.gain.total_cmp(&a.gain));
         // Every cost is shown, because a reader would act on the advice without looking for more.
         let (costs, mut gains): (Vec<Series>, Vec<Series>) =
             all.into_iter().partition(|series| series.worsens);

@@ -1,6 +1,7 @@
 //! Builds the summary's table, which compares each scenario's recovery time and data loss with its
 //! objectives.
 
+use firedrill_checkers::CompactSort;
 use super::seconds;
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
@@ -50,7 +51,7 @@ pub(crate) struct Measured {
 pub(crate) fn rows(campaign: &Campaign) -> (Vec<Row<'_>>, Option<String>) {
     let mut all: Vec<(usize, &ScenarioResult)> = campaign.scenarios.iter().enumerate().collect();
     let weight = |s: &ScenarioSummary| Verdict::BY_WEIGHT.iter().position(|verdict| *verdict == s.verdict);
-    all.sort_by_key(|(index, result)| (std::cmp::Reverse(weight(&result.summary)), *index));
+    all.compact_sort_by_key(|(index, result)| (std::cmp::Reverse(weight(&result.summary)), *index));
     let others = all.split_off(all.len().min(ROWS_MAX));
     let passed = others.iter().filter(|(_, result)| result.summary.verdict == Verdict::Ok).count();
     let note = (!others.is_empty()).then(|| {

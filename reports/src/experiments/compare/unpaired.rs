@@ -1,5 +1,6 @@
 //! Lists the runs that a comparison leaves out because the other side lacks their scenario or seed.
 
+use firedrill_checkers::CompactSort;
 use crate::result::{RunLine, Seed};
 use crate::text::{count, plural};
 use serde::Serialize;
@@ -23,7 +24,7 @@ pub struct Unpaired {
 /// Those of both sides, by scenario.
 pub(super) fn of(a: &[RunLine], b: &[RunLine]) -> Vec<Unpaired> {
     let mut out = [of_side("a", a, b), of_side("b", b, a)].concat();
-    out.sort_by(|x, y| (&x.scenario, x.side).cmp(&(&y.scenario, y.side)));
+    out.compact_sort_by(|x, y| (&x.scenario, x.side).cmp(&(&y.scenario, y.side)));
     out
 }
 

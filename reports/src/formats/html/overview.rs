@@ -1,6 +1,7 @@
 //! Renders the overview at the start of the details: the failures, the main figures, and one row per
 //! scenario.
 
+use firedrill_checkers::CompactSort;
 use super::parts::{Cell, cell, note, number_cell, styled_cell, table};
 use super::{Details, SECTIONS_MAX, systems};
 use crate::analysis::clients::largest;
@@ -43,7 +44,7 @@ fn failures(campaign: &Campaign, details: Details) -> Markup {
         campaign.scenarios.iter().map(|result| &result.summary).enumerate().collect();
     failed.retain(|(_, s)| s.verdict != Verdict::Ok);
     let weight = |s: &ScenarioSummary| Verdict::BY_WEIGHT.iter().position(|verdict| *verdict == s.verdict);
-    failed.sort_by_key(|(index, s)| (std::cmp::Reverse(weight(s)), *index));
+    failed.compact_sort_by_key(|(index, s)| (std::cmp::Reverse(weight(s)), *index));
     let more = failed.len().saturating_sub(FAILURES_MAX);
     html! {
         @if !failed.is_empty() { h2 { "Failures" } "\n" }

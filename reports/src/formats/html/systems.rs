@@ -1,6 +1,7 @@
 //! Renders one row per system, which shows what passed and the worst figures with the scenarios that produced
 //! them.
 
+use firedrill_checkers::CompactSort;
 use super::parts::{Cell, cell, number_cell, table};
 use crate::result::{Campaign, ScenarioSummary, Verdict};
 use crate::text::{count, ms, percentile};
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 pub(super) fn names(campaign: &Campaign) -> Vec<&str> {
     let mut names: Vec<&str> =
         campaign.scenarios.iter().map(|result| result.summary.system.as_str()).collect();
-    names.sort_unstable();
+    names.compact_sort();
     names.dedup();
     names
 }

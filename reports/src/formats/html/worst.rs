@@ -1,6 +1,7 @@
 //! Renders the timelines of the runs with the longest recovery, for a campaign that has too many scenarios to
 //! draw them all.
 
+use firedrill_checkers::CompactSort;
 use super::legend::legend;
 use super::parts::figure;
 use crate::formats::svg::swimlanes;
@@ -19,7 +20,7 @@ pub(super) fn worst(campaign: &Campaign) -> Markup {
         };
         runs.extend(result.stored.iter().filter_map(|run| Some((time(run)?, index, run))));
     }
-    runs.sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)).then(a.2.seed.cmp(&b.2.seed)));
+    runs.compact_sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)).then(a.2.seed.cmp(&b.2.seed)));
     let drawn = runs.iter().take(WORST).enumerate().map(|(at, (_, index, run))| {
         let name = &campaign.scenarios[*index].summary.name;
         let whole = campaign.recorded(name, run);

@@ -1,6 +1,7 @@
 //! Draws how much data was at risk at each moment of a run. Nodes announce how many bytes are not yet on a
 //! replica or in the archive. These values form a step chart, and faults are marked by lines.
 
+use firedrill_checkers::CompactSort;
 use super::{Drawing, Scale, round_ticks, unit};
 use crate::text::{bytes, number};
 use firedrill_checkers::record::{Fact, Records};
@@ -53,7 +54,7 @@ impl Series {
     /// The largest value, and the value that all but one in a hundred stay at or below.
     pub fn extremes(&self) -> (f64, f64) {
         let mut values: Vec<f64> = self.points.iter().map(|(_, value)| *value).collect();
-        values.sort_by(f64::total_cmp);
+        values.compact_sort_by(f64::total_cmp);
         let at = (values.len() * 99).div_ceil(100).saturating_sub(1);
         (values.last().copied().unwrap_or(0.0), values.get(at).copied().unwrap_or(0.0))
     }

@@ -3,6 +3,7 @@
 //! Steps of the failover and violations are vertical markers, and periods with two writable primaries are
 //! hatched.
 
+use firedrill_checkers::CompactSort;
 use super::{CHAR_WIDTH, Drawing, Scale, round_step, unit};
 use crate::result::StoredRun;
 use crate::run::lanes::{
@@ -249,7 +250,7 @@ impl Painter<'_> {
             let words = format!("✖ {}: {}.", since(self.zero, violation.at), violation.what);
             self.caption.push(words);
         }
-        labels.sort_by(|a, b| a.0.total_cmp(&b.0));
+        labels.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         let mut rows: Vec<f64> = Vec::new();
         let (mut row, mut deepest) = (0, 0);
         let mut out = Vec::new();

@@ -3,6 +3,7 @@
 
 pub(crate) mod votes;
 
+use firedrill_checkers::CompactSort;
 use super::lanes::{failure_word, lanes, node_name, role_word};
 use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
@@ -109,7 +110,7 @@ fn told(records: &Records, measured: Option<&Measurement>, violations: &[Violati
         teller.add(after_all(violation.at), Weight::Key, format!("VIOLATION  {}", violation.what));
     }
     let mut lines = teller.lines;
-    lines.sort_by(|a, b| (a.order, &a.text).cmp(&(b.order, &b.text)));
+    lines.compact_sort_by(|a, b| (a.order, &a.text).cmp(&(b.order, &b.text)));
     lines
 }
 

@@ -1,5 +1,6 @@
 //! Describes failed attempts at a failover, such as split votes and leaders that gave up.
 
+use firedrill_checkers::CompactSort;
 use crate::run::lanes::node_name;
 use crate::text::ms;
 use firedrill_checkers::record::{Fact, Instant, Mark, NodeIndex, Records, Role, Shard, SimTime};
@@ -69,7 +70,7 @@ pub(crate) fn split_votes(records: &Records) -> Vec<SplitVote> {
             split(records, candidates, elected).filter(|_| lost_alone.count() < LOST_ALONE)
         })
         .collect();
-    found.sort_by_key(|split| split.at);
+    found.compact_sort_by_key(|split| split.at);
     found
 }
 
@@ -78,7 +79,7 @@ fn split(records: &Records, candidates: &Candidates, elected: Option<SimTime>) -
     let first = candidates[0].0.at;
     let together = || candidates.iter().filter(|(at, _)| at.at.0 - first.0 <= TOGETHER);
     let mut names: Vec<String> = together().map(|(_, node)| node_name(records, *node)).collect();
-    names.sort();
+    names.compact_sort();
     names.dedup();
     // Candidates on different sides of a cut, or beside too few voters, lose for that reason.
     let was_hindered = records.journal.faults.iter().any(|fault| {

@@ -1,5 +1,6 @@
 //! Runs tasks on worker threads, which take them from one queue and send the results back to the calling thread.
 
+use firedrill_checkers::CompactSort;
 use super::{Job, lines_of, replay_command};
 use crate::backends::activity;
 use crate::run::beginning;
@@ -187,7 +188,7 @@ pub fn spread<T: Sync, R: Send>(items: &[T], threads: usize, work: impl Fn(&T) -
         let ended: Vec<_> = workers.into_iter().map(|worker| worker.join()).collect();
         ended.into_iter().flat_map(|own| own.unwrap_or_else(|panic| resume_unwind(panic))).collect()
     });
-    all.sort_by_key(|(at, _)| *at);
+    all.compact_sort_by_key(|(at, _)| *at);
     all.into_iter().map(|(_, result)| result).collect()
 }
 

@@ -3,6 +3,7 @@
 //! Each generation keeps the worst runs so far, changes a few of their values, and runs the results. Generations have a
 //! fixed size, so a hunt with a given number of runs finds the same result on any number of threads.
 
+use firedrill_checkers::CompactSort;
 use super::fits::room;
 use super::mutate::{MutationScope, mutated, retimed, usual_faults};
 use super::smaller::{length, with_field};
@@ -295,7 +296,7 @@ impl Hunt<'_> {
                 break;
             }
             tried.extend(found);
-            tried.sort_by_key(|tried| tried.length);
+            tried.compact_sort_by_key(|tried| tried.length);
         }
         let (first, last) = dangerous(&tried, near, dangerous_from(worse))?;
         let value = tried[first..=last].iter().map(|tried| tried.median).fold(0.0, f64::max);
@@ -352,7 +353,7 @@ impl Hunt<'_> {
             let of_all_seeds = &made[at / share * seeds.len()..][..seeds.len()];
             let mut made: Vec<&Found> =
                 of_all_seeds.iter().filter_map(|made| made[at % share].as_ref()).collect();
-            made.sort_by(|a, b| a.value.total_cmp(&b.value));
+            made.compact_sort_by(|a, b| a.value.total_cmp(&b.value));
             let (mildest, last) = (*made.first()?, *made.last()?);
             if last.value > worse.value {
                 *worse = last.clone();
@@ -377,7 +378,7 @@ fn readable(length: Duration) -> Span {
 
 /// The worst ones first, without too many that are alike.
 fn parents(mut found: Vec<Found>) -> Vec<Found> {
-    found.sort_by(|a, b| b.value.total_cmp(&a.value));
+    found.compact_sort_by(|a, b| b.value.total_cmp(&a.value));
     let mut kept: Vec<Found> = Vec::new();
     for next in found {
         let alike = kept.iter().filter(|kept| kinds(kept) == kinds(&next)).count();
@@ -391,7 +392,7 @@ fn parents(mut found: Vec<Found>) -> Vec<Found> {
 /// The scenario and the kinds of its faults.
 fn kinds(found: &Found) -> (usize, String) {
     let mut kinds: Vec<&str> = found.scenario.faults.iter().map(|fault| fault.kind()).collect();
-    kinds.sort_unstable();
+    kinds.compact_sort();
     (found.from, kinds.join("+"))
 }
 

@@ -1,5 +1,6 @@
 //! Expresses what a run violated as a single-run expectation, against which other runs can be checked.
 
+use firedrill_checkers::CompactSort;
 use crate::scenario::Scenario;
 use firedrill_checkers::expect::registry::{Plain, Unit};
 use firedrill_checkers::expect::{self, ExitClass, Expectation, Operator, Subject, Verdict};
@@ -49,7 +50,7 @@ impl Promise {
                 broken.push(promise);
             }
         }
-        broken.sort_by_key(|promise| match promise.class() {
+        broken.compact_sort_by_key(|promise| match promise.class() {
             ExitClass::Safety => 0,
             ExitClass::NoProgress => 1,
             ExitClass::Target => 2,

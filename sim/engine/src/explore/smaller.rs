@@ -1,6 +1,7 @@
 //! Generates smaller variants of a scenario, with fewer nodes and clients, shorter faults or an earlier start. The
 //! variants are not validated here.
 
+use firedrill_checkers::CompactSort;
 use super::fits::room;
 use crate::faults::Fault;
 use crate::scenario::load_begins;
@@ -51,7 +52,7 @@ pub(super) fn with_field(scenario: &Scenario, fault: usize, field: &str, value: 
 fn below(least: u64, now: u64) -> Vec<u64> {
     let mut values = vec![least, least + 1, (least + now) / 2, now.saturating_sub(1)];
     values.retain(|value| *value >= least && *value < now);
-    values.sort_unstable();
+    values.compact_sort();
     values.dedup();
     values
 }

@@ -1,5 +1,6 @@
 //! Formats a scenario as a person would write it, without default values and with the fields in reading order.
 
+use firedrill_checkers::CompactSort;
 use crate::scenario::{Scenario, reread};
 use serde_json::Value;
 
@@ -31,7 +32,7 @@ pub fn terse(scenario: &Scenario) -> String {
     let value = without_defaults(scenario);
     let parts = value.as_object().into_iter().flatten();
     let mut parts: Vec<(&String, &Value)> = parts.collect();
-    parts.sort_by_key(|(name, _)| ORDER.iter().position(|known| known == name).unwrap_or(ORDER.len()));
+    parts.compact_sort_by_key(|(name, _)| ORDER.iter().position(|known| known == name).unwrap_or(ORDER.len()));
     let line = |(name, part): &(&String, &Value)| {
         let short = part.to_string();
         let pretty = || serde_json::to_string_pretty(part).expect("a value is JSON").replace('\n', "\n  ");

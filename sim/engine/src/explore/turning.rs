@@ -4,6 +4,7 @@
 //! At first the continuations differ only in their random choices. If they all fail regardless, their faults are healed
 //! at that moment instead, which shows until when the failure could have been averted.
 
+use firedrill_checkers::CompactSort;
 use super::{Lab, Promise};
 use crate::run::{Branch, Way};
 use crate::scenario::Scenario;
@@ -131,7 +132,7 @@ impl Question<'_> {
                 break;
             }
             curve.extend(found);
-            curve.sort_by_key(|point| point.at);
+            curve.compact_sort_by_key(|point| point.at);
         }
         curve.len() > known
     }

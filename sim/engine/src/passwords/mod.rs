@@ -5,6 +5,7 @@
 
 mod places;
 
+use firedrill_checkers::CompactSort;
 use crate::run::Outcome;
 use crate::scenario::Scenario;
 use firedrill_checkers::record::Fact;
@@ -69,7 +70,7 @@ impl Passwords {
     pub fn hide(&self, text: &str) -> String {
         let mut places: Vec<Range<usize>> =
             self.0.iter().flat_map(|password| places_of(password, text)).collect();
-        places.sort_by_key(|place| place.start);
+        places.compact_sort_by_key(|place| place.start);
         let (mut shown, mut end) = (String::new(), 0);
         for place in places {
             if place.start >= end {

@@ -1,5 +1,6 @@
 //! The files that containers see. Mounted files are read from this machine, and whatever a script writes stays in memory.
 
+use firedrill_engine::CompactSort;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
 use crate::input::{Entry, Ledger, Place, text, unknown};
@@ -239,7 +240,7 @@ impl Volumes {
             ))
         };
         let mut found: Vec<_> = mounts.iter().rev().filter_map(inside).collect();
-        found.sort_by_key(|(mount, ..)| {
+        found.compact_sort_by_key(|(mount, ..)| {
             (mount.is_layer, std::cmp::Reverse(if mount.is_layer { 0 } else { mount.path.len() }))
         });
         let volumes = found.iter().take_while(|(mount, ..)| !mount.is_layer).count();
@@ -316,7 +317,7 @@ impl Volumes {
                 names.extend(entries.map(|entry| entry.file_name().to_string_lossy().into_owned()));
             }
         }
-        names.sort();
+        names.compact_sort();
         names.dedup();
         names.retain(|name| {
             let path = format!("{folder}/{name}");

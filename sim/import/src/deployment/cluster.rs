@@ -1,5 +1,6 @@
 //! Converts the options of a Redis or Valkey cluster into the settings of the system `cluster`.
 
+use firedrill_engine::CompactSort;
 use super::{Deployment, Kind, Nodes, millis};
 use crate::error::Error;
 use crate::input::unknown;
@@ -27,7 +28,7 @@ impl Nodes {
         let replicas = all.saturating_sub(primaries);
         let of_shard = |shard| replicas / primaries + u32::from(shard < replicas % primaries);
         let mut shards: Vec<u32> = (0..primaries).map(of_shard).collect();
-        shards.sort_by_key(|replicas| drill_order(*replicas));
+        shards.compact_sort_by_key(|replicas| drill_order(*replicas));
         Nodes { shards, ..Nodes::default() }
     }
 }

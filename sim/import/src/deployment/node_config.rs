@@ -1,5 +1,6 @@
 //! The effective configuration of each node, with its secrets replaced.
 
+use firedrill_engine::CompactSort;
 use super::{Deployment, Kind};
 use crate::input::Place;
 use crate::input::rules::is_listed;
@@ -49,7 +50,7 @@ pub(crate) fn of(deployment: &Deployment) -> Vec<NodeConfig> {
 /// Returns the name, the number and the files of each kind of node.
 fn by_kind(deployment: &Deployment) -> [(&'static str, usize, Vec<&Vec<Line>>); 2] {
     let mut servers = sides::servers(&deployment.files);
-    servers.sort_by_key(|file| super::per_node::order(file));
+    servers.compact_sort_by_key(|file| super::per_node::order(file));
     let sentinels = sides::sentinels(&deployment.files);
     let data = if deployment.kind == Kind::Cluster { "node" } else { "data" };
     [(data, deployment.nodes as usize, servers), ("sentinel", deployment.sentinels() as usize, sentinels)]

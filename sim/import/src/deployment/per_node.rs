@@ -2,6 +2,7 @@
 //! (`replica-priority`, `requirepass`, `masterauth` and Pika's `replication-id`), and reports options that
 //! should be equal on all nodes but differ.
 
+use firedrill_engine::CompactSort;
 use crate::deployment::passwords::RIGHT;
 use crate::deployment::peers::refused_by;
 use crate::deployment::{Deployment, Kind, PRIORITY};
@@ -60,7 +61,7 @@ pub(crate) struct PerNode {
 impl PerNode {
     pub fn of(files: &[Vec<Line>], sources: &'static str) -> PerNode {
         let mut servers = servers(files);
-        servers.sort_by_key(|file| order(file));
+        servers.compact_sort_by_key(|file| order(file));
         let value = |file: &[Line], names: &[&str]| {
             let line = file.iter().rev().find(|words| names.contains(&&*words[0]))?;
             line.get(1).filter(|value| !value.is_empty()).cloned()

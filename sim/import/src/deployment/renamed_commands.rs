@@ -2,6 +2,7 @@
 //! commands that they need. The new names are secrets, so they are only compared and are never written to a
 //! scenario.
 
+use firedrill_engine::CompactSort;
 use crate::deployment::{Deployment, Kind};
 use firedrill_protocols::sentinel::settings::Needed;
 use serde_json::json;
@@ -52,7 +53,7 @@ impl Renamed {
         let (mut known, mut missed, mut lost) = (Vec::new(), Vec::new(), Vec::new());
         let is_watched = found.kind == Kind::Sentinel && !found.is_unwatched;
         let mut all: Vec<&String> = self.servers.keys().chain(self.sentinels.keys()).collect();
-        all.sort();
+        all.compact_sort();
         all.dedup();
         for command in all {
             let is_needed = is_watched && Needed::ALL.iter().any(|needed| needed.name() == command);

@@ -1,6 +1,7 @@
 //! Infers the number of servers and sentinels from the peers that a sentinel recorded in its configuration
 //! file, and from the number of files.
 
+use firedrill_engine::CompactSort;
 use crate::deployment::Nodes;
 use crate::error::Error;
 use crate::redis::line::Line;
@@ -165,13 +166,13 @@ fn machines(
     }
     // The first sentinel with the first data node, and so on, as far as there are so many.
     let (mut numbers, mut found): (Vec<u32>, Vec<Vec<String>>) = ((1..=sentinels).collect(), Vec::new());
-    shared.sort_by_key(|at| *at >= sentinels as usize);
+    shared.compact_sort_by_key(|at| *at >= sentinels as usize);
     for at in shared {
         let same = numbers.iter().position(|number| *number == at as u32 + 1);
         let Some(nth) = same.or(numbers.len().checked_sub(1)) else { break };
         found.push(vec![format!("data-{}", at + 1), format!("sentinel-{}", numbers.remove(nth))]);
     }
-    found.sort();
+    found.compact_sort();
     found
 }
 

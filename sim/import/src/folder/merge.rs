@@ -1,5 +1,6 @@
 //! Merges a newly generated file with the edits that the user made to the previous one.
 
+use firedrill_engine::CompactSort;
 use firedrill_engine::reservations::RESERVATIONS;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use serde_json::{Map, Value};
@@ -65,7 +66,7 @@ impl Merge<'_> {
             is_forced(entry) || !is_removed(entry) && !is_overruled && !own.contains(entry)
         };
         let mut merged: Vec<Value> = fresh.iter().filter(is_generated).chain(&own).cloned().collect();
-        merged.sort_by_key(|entry| {
+        merged.compact_sort_by_key(|entry| {
             edited.iter().position(|other| identity(other) == identity(entry)).unwrap_or(usize::MAX)
         });
         if merged != fresh {

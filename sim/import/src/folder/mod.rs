@@ -5,6 +5,7 @@ mod merge;
 pub(crate) mod record;
 pub(crate) mod reservations;
 
+use firedrill_engine::CompactSort;
 use crate::deployment::copies::COPIES;
 use crate::error::Error;
 use crate::scenarios::KEYS;
@@ -251,7 +252,7 @@ fn text(name: &str, value: &Value) -> String {
 /// Writes an object with one key on each line, beginning with the keys in `order`.
 fn lines(object: &Value, order: &[&str]) -> String {
     let mut fields: Vec<(&String, &Value)> = object.as_object().into_iter().flatten().collect();
-    fields.sort_by_key(|(key, _)| order.iter().position(|known| known == key).unwrap_or(order.len()));
+    fields.compact_sort_by_key(|(key, _)| order.iter().position(|known| known == key).unwrap_or(order.len()));
     let lines: Vec<String> =
         fields.iter().map(|(key, value)| format!("  {}: {value}", Value::from(key.as_str()))).collect();
     format!("{{\n{}\n}}\n", lines.join(",\n"))

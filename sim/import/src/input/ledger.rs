@@ -1,6 +1,7 @@
 //! Defines the ledger, which records every part of the input and whether it was used, ignored or not
 //! understood.
 
+use firedrill_engine::CompactSort;
 use super::limits::{self, exceeded};
 use super::secrets::Secrets;
 use crate::error::Error;
@@ -197,7 +198,7 @@ impl Ledger {
             inherited.push(mark);
         }
         // Each pod of a StatefulSet reads the same lines.
-        account.not_understood.sort();
+        account.not_understood.compact_sort();
         account.not_understood.dedup();
         account
     }

@@ -1,5 +1,6 @@
 //! The syntax of `redis.conf` and `sentinel.conf`, and of options on a server's command line.
 
+use firedrill_engine::CompactSort;
 use super::line::{Line, Origin};
 use crate::error::Error;
 use crate::input::limits::check_depth;
@@ -121,7 +122,7 @@ fn matching_files(folder: &Path, pattern: &glob::Pattern) -> Option<Vec<PathBuf>
     let mut files: Vec<PathBuf> =
         names.filter(|name| pattern.matches(&name.to_string_lossy())).map(|name| folder.join(name)).collect();
     files.retain(|path| path.is_file());
-    files.sort();
+    files.compact_sort();
     Some(files)
 }
 

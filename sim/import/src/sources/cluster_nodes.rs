@@ -1,6 +1,7 @@
 //! Parses the output of `redis-cli cluster nodes`, `--cluster check` and `cluster info`, to find how many
 //! shards and replicas a cluster has and on which machines they run.
 
+use firedrill_engine::CompactSort;
 use crate::deployment::cluster::{drill_order, shards_of_replicas};
 use crate::deployment::{Deployment, Nodes};
 use crate::error::Error;
@@ -231,7 +232,7 @@ impl ClusterNodes {
             ClusterNodes { lines: vec![Line::of("cluster-enabled yes")], ..ClusterNodes::default() };
         let (mut primaries, others): (Vec<&Member>, Vec<&Member>) =
             members.iter().partition(|node| node.slots > 0);
-        primaries.sort_by_key(|primary| primary.first_slot);
+        primaries.compact_sort_by_key(|primary| primary.first_slot);
         let mut shards: Vec<Vec<&Member>> = primaries.iter().map(|primary| vec![*primary]).collect();
         let mut idle = 0;
         for node in others {
@@ -245,7 +246,7 @@ impl ClusterNodes {
             return None;
         }
         let replicas = |shard: &Vec<&Member>| shard.len() as u32 - 1;
-        shards.sort_by_key(|shard| drill_order(replicas(shard)));
+        shards.compact_sort_by_key(|shard| drill_order(replicas(shard)));
         found.nodes = Nodes { shards: shards.iter().map(replicas).collect(), ..Nodes::default() };
         if idle > 0 {
             let nodes = plural(idle, "node");

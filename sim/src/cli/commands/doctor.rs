@@ -1,5 +1,6 @@
 //! Implements `firedrill doctor`, which checks that the testbed is deterministic and catches a planted bug.
 
+use firedrill_checkers::CompactSort;
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
 use crate::cli::support::progress::ProgressBar;
@@ -178,14 +179,14 @@ fn digests(jobs: &[Job], threads: usize, shuffled: bool) -> Digests {
         jobs.iter().enumerate().flat_map(|(at, job)| job.seeds.iter().map(move |seed| (at, *seed))).collect();
     if shuffled {
         // Any order will do, as long as it is another one.
-        tasks.sort_by_key(|(at, seed)| (seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(17), *at));
+        tasks.compact_sort_by_key(|(at, seed)| (seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(17), *at));
         tasks.reverse();
     }
     let mut all = spread(&tasks, threads, |(at, seed)| {
         let line = line_of(&jobs[*at], *seed);
         (*at, *seed, format!("{} {} {}", line.scenario, line.seed, line.trace_hash))
     });
-    all.sort();
+    all.compact_sort();
     all.into_iter().map(|(.., text)| text).collect()
 }
 

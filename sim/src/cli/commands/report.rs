@@ -1,5 +1,6 @@
 //! Implements `firedrill report`, which regenerates the reports of a stored campaign.
 
+use firedrill_checkers::CompactSort;
 use crate::backends::Backend;
 use crate::campaign::{ENGINE, Job, Plan, Runs, open_runs, read_plan, unfinished, warnings};
 use crate::cli::support::conclude::print_runs;
@@ -203,7 +204,7 @@ fn outlines(folder: &Path, scenario: &str) -> Vec<StoredRun> {
     let prefix = format!("{}-", crate::cli::support::outputs::file_name(scenario));
     let Ok(entries) = std::fs::read_dir(folder.join("records")) else { return Vec::new() };
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
-    paths.sort();
+    paths.compact_sort();
     let named = |path: &PathBuf| {
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         let name = name.strip_suffix(".gz").unwrap_or(&name);

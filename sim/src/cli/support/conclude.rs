@@ -1,6 +1,7 @@
 //! Finishes a campaign after its runs: computes the verdicts, writes the reports to the campaign's folder, and prints
 //! the results.
 
+use firedrill_checkers::CompactSort;
 use super::format::{Format, show_with};
 use super::keep::{Keeper, shelf};
 use super::signals;
@@ -137,7 +138,7 @@ pub(crate) fn heading(engine: &str, campaign: &Campaign) -> Vec<String> {
     let summaries = || campaign.scenarios.iter().map(|result| &result.summary);
     let runs: u64 = summaries().map(|summary| summary.runs).sum();
     let mut backends: Vec<&str> = summaries().map(|summary| summary.backend.as_str()).collect();
-    backends.sort_unstable();
+    backends.compact_sort();
     backends.dedup();
     let (count, backends) = (campaign.scenarios.len(), backends.join(", "));
     vec![format!("Build {engine}: {runs} runs of {count} scenarios on {backends}")]

@@ -1,6 +1,7 @@
 //! Implements `run --known DIR`, where the folder holds capsules of earlier failures that a repository keeps. Their
 //! seeds run first, and new failures are added to the folder. A capsule that is not run is reported on stderr.
 
+use firedrill_checkers::CompactSort;
 use super::outputs::file_name;
 use super::outputs::{beginning, numbered};
 use super::select::present_name;
@@ -59,7 +60,7 @@ impl Known {
 
     /// Known failures first: they are the likeliest to show that a change is wrong.
     pub(crate) fn put_first(&self, jobs: &[Job], tasks: &mut [Task]) {
-        tasks.sort_by_key(|task| {
+        tasks.compact_sort_by_key(|task| {
             !self.since.contains_key(&(jobs[task.job].loaded.scenario.name.clone(), task.seed))
         });
     }

@@ -6,6 +6,7 @@ mod picture;
 
 pub use page::page;
 
+use firedrill_checkers::CompactSort;
 use super::{
     COUNTED_DIFFERENTLY, Change, Comparison, FirstDifference, MetricComparison, NEVER_MS, PAIRS_MIN,
     ScenarioComparison, Unpaired, figure, seed_list, unpaired,
@@ -76,7 +77,7 @@ impl Losses {
         let causes = crate::formats::svg::causes::named(&self.causes);
         let all: u64 = causes.iter().map(|(_, _, n, _)| n).sum();
         let mut some: Vec<_> = causes.into_iter().filter(|(_, _, n, _)| *n > 0).collect();
-        some.sort_by_key(|(_, _, n, _)| std::cmp::Reverse(*n));
+        some.compact_sort_by_key(|(_, _, n, _)| std::cmp::Reverse(*n));
         let share =
             |n: u64| if n == all { String::new() } else { format!("{} ", percent(n as f64 / all as f64)) };
         let words = some.iter().map(|(_, meaning, n, _)| format!("{}{meaning}", share(*n)));

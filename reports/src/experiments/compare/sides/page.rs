@@ -1,5 +1,6 @@
 //! Renders the HTML page of `compare`, with the verdict, a chart for each figure that changed, and a table.
 
+use firedrill_checkers::CompactSort;
 use super::picture::slopes;
 use super::{SideMetric, Sides};
 use crate::formats::html::document;
@@ -15,7 +16,7 @@ const PICTURES_MAX: usize = 8;
 pub fn page(sides: &Sides, about: &[String]) -> String {
     let title = sides.sentence();
     let mut changed: Vec<&SideMetric> = sides.changed().collect();
-    changed.sort_by_key(|metric| metric.verdict != "worse");
+    changed.compact_sort_by_key(|metric| metric.verdict != "worse");
     let body = html! {
         p.product { "Firedrill compare" } "\n"
         h1 { (title) } "\n"

@@ -1,5 +1,6 @@
 //! What a script sees of the container's files, and how it changes them. The files of the image are not known.
 
+use firedrill_engine::CompactSort;
 use super::{Shell, Status, patterns};
 use crate::containers::files::{self, Text};
 use crate::containers::image::Family;
@@ -135,7 +136,7 @@ impl Shell<'_> {
                 _ => {}
             }
         }
-        found.sort();
+        found.compact_sort();
         Ok(Some(found))
     }
 

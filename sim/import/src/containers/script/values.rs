@@ -10,6 +10,7 @@
 //! | `result_of_NAME` | Something that the imitation cannot compute. Only a password or a harmless option may have such a value. |
 //! | any other | A variable, a Secret or a file that is not among the inputs. |
 
+use firedrill_engine::CompactSort;
 use crate::containers::files::{Chunk, Text};
 use crate::error::Error;
 use crate::input::rules::is_listed;
@@ -172,7 +173,7 @@ pub(super) fn apply(
 ) -> Option<Text> {
     let all = text.string() + program;
     let mut labels: Vec<&str> = unknown::labels(&all).collect();
-    labels.sort_unstable();
+    labels.compact_sort();
     labels.dedup();
     if labels.is_empty() {
         return tool(text.clone(), &str::to_owned);

@@ -1,6 +1,7 @@
 //! Finds the nodes that a selector matches. The files do not show the labels of running pods, so the match
 //! relies on conventional names, and the report lists every result as an assumption.
 
+use firedrill_engine::CompactSort;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
@@ -147,7 +148,7 @@ impl<'a> Pods<'a> {
         }
         selection
             .servers
-            .sort_by_key(|node| self.data.iter().chain(&self.arbiters).position(|known| known == node));
+            .compact_sort_by_key(|node| self.data.iter().chain(&self.arbiters).position(|known| known == node));
         selection.servers.dedup();
         Ok(selection)
     }

@@ -1,5 +1,6 @@
 //! Flattens an experiment, a schedule or a workflow into experiments with their times.
 
+use firedrill_engine::CompactSort;
 use super::units;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
@@ -51,7 +52,7 @@ pub(super) fn of<'a>(ledger: &Ledger, object: Cursor<'a>, endless_ms: u64) -> Re
             .place()
             .error("its faults last longer than 6 hours, which is not simulated", "shorten them"));
     }
-    walk.steps.sort_by_key(|step| step.at_ms);
+    walk.steps.compact_sort_by_key(|step| step.at_ms);
     Ok(walk.steps)
 }
 

@@ -1,6 +1,7 @@
 //! Lists the supported Helm charts and recognises which one a values file is for. Users give only the values
 //! that they change, so the choice rests on the keys that are typical of each chart and on the image.
 
+use firedrill_engine::CompactSort;
 use crate::deployment::known_bugs::{Number, number};
 use serde_json::Value;
 
@@ -168,7 +169,7 @@ pub(super) fn recognise(values: &Value, is_valkey: bool, named: Option<&Named>) 
     let mut found: Vec<(usize, Chart)> =
         CHARTS.iter().filter(is_meant).map(|chart| (chart.kind.fits(values), *chart)).collect();
     // A stable sort: of equals the first one is the more popular one.
-    found.sort_by_key(|(fits, _)| std::cmp::Reverse(*fits));
+    found.compact_sort_by_key(|(fits, _)| std::cmp::Reverse(*fits));
     let (most, best) = *found.first()?;
     let says = values.as_object().is_some_and(|all| {
         most > all.keys().filter(|name| COMMON.contains(&name.as_str())).count() || most > 2
@@ -211,7 +212,7 @@ pub(crate) fn parse(text: &str) -> Result<Named, String> {
     let names: Vec<&str> = CHARTS.iter().map(|chart| chart.name).chain(MEMGRAPH).collect();
     if !names.contains(&name) {
         let mut names = names;
-        names.sort_unstable();
+        names.compact_sort();
         names.dedup();
         return Err(format!(
             "only these charts are known: {}; for another, give the output of `helm template`",

@@ -5,6 +5,7 @@ pub(super) mod chart;
 mod external;
 mod flags;
 
+use firedrill_engine::CompactSort;
 use crate::containers::files::{Chunk, Volumes};
 use crate::containers::{Container, Program, Started};
 use crate::deployment::known_bugs::{self, Number};
@@ -164,7 +165,7 @@ impl Servers {
         }
         let Servers { instances, coordinators, mut tags, flags, mut modes, settings } = self;
         let mut found = Deployment { kind: Kind::Memgraph, nodes: instances as u32, ..Deployment::default() };
-        tags.sort();
+        tags.compact_sort();
         tags.dedup();
         if tags.len() > 1 {
             found.warn_of_releases(Some(format!(

@@ -9,6 +9,7 @@ mod risks;
 mod store;
 mod system;
 
+use firedrill_engine::CompactSort;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::{Cursor, Node};
@@ -42,7 +43,7 @@ pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
         documents.iter().map(Node::cursor).partition(|document| is_dynamic(*document));
     check(&files)?;
     // The first node is the first primary.
-    files.sort_by_key(|file| file.at("tags/nofailover").peek_bool() == Some(true));
+    files.compact_sort_by_key(|file| file.at("tags/nofailover").peek_bool() == Some(true));
     let mut found = Deployment { kind: Kind::Patroni, ..Deployment::default() };
     let dynamic = dynamic_options(&shown, &files, &mut found)?;
     let store = Store::of(&files, &mut found);

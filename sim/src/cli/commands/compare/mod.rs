@@ -4,6 +4,7 @@ mod proof;
 mod settings;
 mod sides;
 
+use firedrill_checkers::CompactSort;
 use self::sides::{Side, campaign_of, lines_of_both};
 use super::sweep::{Format, default_seeds};
 use crate::backends::Backend;
@@ -225,7 +226,7 @@ fn parting(a: &Side, b: &Side, a_lines: &[RunLine], b_lines: &[RunLine]) -> Opti
             pairs.push(((time(line) - time(before)).abs(), before, line));
         }
     }
-    pairs.sort_by(|x, y| y.0.total_cmp(&x.0));
+    pairs.compact_sort_by(|x, y| y.0.total_cmp(&x.0));
     let mut both = pairs.iter().enumerate().filter_map(|(at, (_, before, line))| {
         // If the first pair cannot be made again, no other one can.
         let of = |side: &Side, line: &RunLine| match at {

@@ -1,5 +1,6 @@
 //! Builds the Workflow object. All experiments run in parallel, and each first waits until its start time.
 
+use firedrill_checkers::CompactSort;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,7 +38,7 @@ pub(super) fn of(
     mut steps: Vec<Step>,
 ) -> Value {
     let whole_ms = |span: Duration| Duration::from_millis(span.as_millis() as u64);
-    steps.sort_by_key(|step| step.at);
+    steps.compact_sort_by_key(|step| step.at);
     let first = steps.first().map(|step| step.at).unwrap_or_default();
     let (mut branches, mut templates) = (Vec::new(), Vec::new());
     for (step, number) in steps.into_iter().zip(1..) {
@@ -98,7 +99,7 @@ fn yaml(value: &Value) -> Yaml {
         Value::Array(items) => Yaml::Array(items.iter().map(yaml).collect()),
         Value::Object(fields) => {
             let mut fields = Vec::from_iter(fields);
-            fields.sort_by_key(|(key, _)| !["name", "namespace", "templateType"].contains(&key.as_str()));
+            fields.compact_sort_by_key(|(key, _)| !["name", "namespace", "templateType"].contains(&key.as_str()));
             Yaml::Hash(
                 fields.into_iter().map(|(key, value)| (Yaml::String(key.clone()), yaml(value))).collect(),
             )

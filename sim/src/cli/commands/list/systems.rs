@@ -1,6 +1,7 @@
 //! Implements `firedrill list --systems`, which shows the groups of scenarios and where to start. On a
 //! terminal, `firedrill list` without arguments shows the same overview if there are more than ten scenarios.
 
+use firedrill_checkers::CompactSort;
 use super::Entry;
 use crate::cli::support::terminal;
 use firedrill_reports::table::Table;
@@ -21,7 +22,7 @@ pub(super) fn overview(scenarios: &[Entry]) -> String {
     let folder = |entry: &Entry| entry.name.split('/').next().unwrap_or_default().to_owned();
     let known = |name: &str| FOLDERS.iter().position(|(folder, _)| *folder == name);
     let mut folders: Vec<String> = scenarios.iter().map(folder).collect();
-    folders.sort_by_key(|name| (known(name).unwrap_or(FOLDERS.len()), name.clone()));
+    folders.compact_sort_by_key(|name| (known(name).unwrap_or(FOLDERS.len()), name.clone()));
     folders.dedup();
     let mut table = Table::new(&["system", "scenarios", "what runs"]).right(&[1]);
     for name in &folders {

@@ -6,6 +6,7 @@
 
 mod changes;
 
+use firedrill_checkers::CompactSort;
 use super::progress::ProgressBar;
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
@@ -134,7 +135,7 @@ impl Search<'_> {
                 ranked.push((harm(&after), change, changed));
             }
         }
-        ranked.sort_by(|a, b| a.0.total_cmp(&b.0));
+        ranked.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         Some(ranked.into_iter().map(|(_, change, changed)| (change, changed)).collect())
     }
 

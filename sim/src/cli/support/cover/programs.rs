@@ -1,5 +1,6 @@
 //! Describes real programs: the machines and settings of a description, and what limits the results of a real server.
 
+use firedrill_checkers::CompactSort;
 use super::system::{Description, plain};
 use crate::backends::Backend;
 use crate::campaign::Job;
@@ -22,7 +23,7 @@ pub(super) fn describe(scenario: &Scenario, config: &Config) -> Description {
     let passwords = Passwords::of(scenario);
     let setting = |(name, value): (&String, &Value)| format!("{name} {}", shown(name, value, &passwords));
     let mut groups: Vec<&Machines> = config.machines.values().filter(|group| group.count > 0).collect();
-    groups.sort_by_key(|group| !group.processes.values().any(|process| process.role == ProcessRole::Data));
+    groups.compact_sort_by_key(|group| !group.processes.values().any(|process| process.role == ProcessRole::Data));
     Description {
         software: config.software.clone(),
         topology: groups.into_iter().map(machines).collect::<Vec<_>>().join("; "),
@@ -53,7 +54,7 @@ fn shown(name: &str, value: &Value, passwords: &Passwords) -> String {
 /// Such as `3 machines, each with a data node (Patroni) and a helper process (Consul)`.
 fn machines(group: &Machines) -> String {
     let mut all: Vec<(&String, &Process)> = group.processes.iter().collect();
-    all.sort_by_key(|(_, process)| process.role != ProcessRole::Data);
+    all.compact_sort_by_key(|(_, process)| process.role != ProcessRole::Data);
     let processes = listed(&all.into_iter().map(process).collect::<Vec<_>>());
     match group.count {
         1 => format!("1 machine with {processes}"),
