@@ -3,9 +3,9 @@
 
 pub use crate::result::ClientsSummary;
 
-use firedrill_checkers::CompactSort;
 use crate::result::{Figure, ScenarioSummary, UnfinishedWork, Verdict};
 use crate::text::{count, ms, plural};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{AllWaited, FailoverBlocker, LossCauses, Measurement, Span, Step, Voters};
 
 /// Differences below this (the usual deadline of a probe) are not worth a sentence.

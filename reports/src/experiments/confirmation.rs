@@ -1,8 +1,8 @@
 //! Reports whether the real program confirms a result of the model.
 
-use firedrill_checkers::CompactSort;
 use crate::result::RunLine;
 use crate::text::{ms, plural};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::Measurement;
 use serde::Serialize;
 

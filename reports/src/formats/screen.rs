@@ -1,7 +1,6 @@
 //! Summarises a campaign on one terminal screen. Failures come first, followed by the figures, the verdict
 //! and the next command to try.
 
-use firedrill_checkers::CompactSort;
 use super::human::{begun, complaints, paint, verdict};
 use crate::Report;
 use crate::analysis::clients::{
@@ -18,6 +17,7 @@ use crate::table::{Cell, Table, wrap};
 use crate::text::{
     Mood, Style, applied_twice, count, ms, ms_or, percent, percentile, plural, printable, write_harmless,
 };
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
 use firedrill_checkers::stats::{Distribution, Sample};
 use std::io;

@@ -1,12 +1,12 @@
 //! Describes the changes of settings that help most, with the effect that was measured for each.
 
-use firedrill_checkers::CompactSort;
 use super::objectives::{longest_outage, outage_in_words};
 use super::{listed, seconds};
 use crate::result::cover::{Advice, Figures, Step};
 use crate::result::{ScenarioResult, Verdict};
 use crate::table::{Table, wrap};
 use crate::text::{NOT_MEASURED, Style, plural, printable};
+use firedrill_checkers::CompactSort;
 
 /// A change must lower the [`harm`] by this much, which is about a quarter of one outage.
 const GAIN_MIN: f64 = 0.25;

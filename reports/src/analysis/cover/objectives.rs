@@ -1,12 +1,12 @@
 //! Builds the summary's table, which compares each scenario's recovery time and data loss with its
 //! objectives.
 
-use firedrill_checkers::CompactSort;
 use super::seconds;
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
 use crate::result::{Campaign, ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{NOT_MEASURED, bytes, capitalised, number, percent, plural};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{Aggregation, Expectation, parse};
 use firedrill_checkers::measure::Span;
 

@@ -1,8 +1,8 @@
 //! Lists the runs that a comparison leaves out because the other side lacks their scenario or seed.
 
-use firedrill_checkers::CompactSort;
 use crate::result::{RunLine, Seed};
 use crate::text::{count, plural};
+use firedrill_checkers::CompactSort;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 

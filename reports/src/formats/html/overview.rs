@@ -1,7 +1,6 @@
 //! Renders the overview at the start of the details: the failures, the main figures, and one row per
 //! scenario.
 
-use firedrill_checkers::CompactSort;
 use super::parts::{Cell, cell, note, number_cell, styled_cell, table};
 use super::{Details, SECTIONS_MAX, systems};
 use crate::analysis::clients::largest;
@@ -10,6 +9,7 @@ use crate::analysis::headline::{Answer, Mood, answers, longest_phase, mood};
 use crate::formats::svg::ranges::{axis_end, range};
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{count, ms, percent, percentile, plural};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
 use maud::{Markup, PreEscaped, html};
 

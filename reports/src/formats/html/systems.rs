@@ -1,10 +1,10 @@
 //! Renders one row per system, which shows what passed and the worst figures with the scenarios that produced
 //! them.
 
-use firedrill_checkers::CompactSort;
 use super::parts::{Cell, cell, number_cell, table};
 use crate::result::{Campaign, ScenarioSummary, Verdict};
 use crate::text::{count, ms, percentile};
+use firedrill_checkers::CompactSort;
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

@@ -1,11 +1,11 @@
 //! Renders the timelines of the runs with the longest recovery, for a campaign that has too many scenarios to
 //! draw them all.
 
-use firedrill_checkers::CompactSort;
 use super::legend::legend;
 use super::parts::figure;
 use crate::formats::svg::swimlanes;
 use crate::result::{Campaign, StoredRun};
+use firedrill_checkers::CompactSort;
 use maud::{Markup, html};
 
 /// Runs that are drawn.

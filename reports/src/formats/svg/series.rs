@@ -1,9 +1,9 @@
 //! Draws how much data was at risk at each moment of a run. Nodes announce how many bytes are not yet on a
 //! replica or in the archive. These values form a step chart, and faults are marked by lines.
 
-use firedrill_checkers::CompactSort;
 use super::{Drawing, Scale, round_ticks, unit};
 use crate::text::{bytes, number};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{Fact, Records};
 
 const WIDTH: f64 = 900.0;

@@ -3,7 +3,6 @@
 //! Steps of the failover and violations are vertical markers, and periods with two writable primaries are
 //! hatched.
 
-use firedrill_checkers::CompactSort;
 use super::{CHAR_WIDTH, Drawing, Scale, round_step, unit};
 use crate::result::StoredRun;
 use crate::run::lanes::{
@@ -11,6 +10,7 @@ use crate::run::lanes::{
     role_word,
 };
 use crate::text::{clock, count, ms, since};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{Measurement, Phases};
 use firedrill_checkers::record::{Mark, NodeClass, Records, Shard, SimTime};
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,11 +3,11 @@
 
 pub(crate) mod votes;
 
-use firedrill_checkers::CompactSort;
 use super::lanes::{failure_word, lanes, node_name, role_word};
 use crate::analysis::clients::{UNPROVOKED_MS, why_lost, why_unserved};
 use crate::result::ViolationAt;
 use crate::text::{ms, printable, since};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{Measurement, Step};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{

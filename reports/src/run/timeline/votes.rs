@@ -1,8 +1,8 @@
 //! Describes failed attempts at a failover, such as split votes and leaders that gave up.
 
-use firedrill_checkers::CompactSort;
 use crate::run::lanes::node_name;
 use crate::text::ms;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{Fact, Instant, Mark, NodeIndex, Records, Role, Shard, SimTime};
 use std::collections::BTreeMap;
 

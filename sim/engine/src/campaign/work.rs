@@ -1,9 +1,9 @@
 //! Runs tasks on worker threads, which take them from one queue and send the results back to the calling thread.
 
-use firedrill_checkers::CompactSort;
 use super::{Job, lines_of, replay_command};
 use crate::backends::activity;
 use crate::run::beginning;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::RunLine;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

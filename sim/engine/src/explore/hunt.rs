@@ -3,7 +3,6 @@
 //! Each generation keeps the worst runs so far, changes a few of their values, and runs the results. Generations have a
 //! fixed size, so a hunt with a given number of runs finds the same result on any number of threads.
 
-use firedrill_checkers::CompactSort;
 use super::fits::room;
 use super::mutate::{MutationScope, mutated, retimed, usual_faults};
 use super::smaller::{length, with_field};
@@ -11,6 +10,7 @@ use super::{Lab, Promise};
 use crate::backends::activity;
 use crate::run::{self, Detail, Way, beginning};
 use crate::scenario::{Scenario, Span};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{self, ExitClass, Subject};
 use firedrill_checkers::measure::Measurement;
 use firedrill_protocols::contract::{Random, stream};

@@ -1,7 +1,7 @@
 //! Expresses what a run violated as a single-run expectation, against which other runs can be checked.
 
-use firedrill_checkers::CompactSort;
 use crate::scenario::Scenario;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::registry::{Plain, Unit};
 use firedrill_checkers::expect::{self, ExitClass, Expectation, Operator, Subject, Verdict};
 use firedrill_checkers::measure::Measurement;

@@ -1,11 +1,11 @@
 //! Generates smaller variants of a scenario, with fewer nodes and clients, shorter faults or an earlier start. The
 //! variants are not validated here.
 
-use firedrill_checkers::CompactSort;
 use super::fits::room;
 use crate::faults::Fault;
 use crate::scenario::load_begins;
 use crate::scenario::{At, Scenario, Span, reread};
+use firedrill_checkers::CompactSort;
 use serde_json::{Value, json};
 use std::time::Duration;
 

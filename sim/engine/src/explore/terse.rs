@@ -1,7 +1,7 @@
 //! Formats a scenario as a person would write it, without default values and with the fields in reading order.
 
-use firedrill_checkers::CompactSort;
 use crate::scenario::{Scenario, reread};
+use firedrill_checkers::CompactSort;
 use serde_json::Value;
 
 /// The order of the parts of a file; others follow.
@@ -32,7 +32,8 @@ pub fn terse(scenario: &Scenario) -> String {
     let value = without_defaults(scenario);
     let parts = value.as_object().into_iter().flatten();
     let mut parts: Vec<(&String, &Value)> = parts.collect();
-    parts.compact_sort_by_key(|(name, _)| ORDER.iter().position(|known| known == name).unwrap_or(ORDER.len()));
+    parts
+        .compact_sort_by_key(|(name, _)| ORDER.iter().position(|known| known == name).unwrap_or(ORDER.len()));
     let line = |(name, part): &(&String, &Value)| {
         let short = part.to_string();
         let pretty = || serde_json::to_string_pretty(part).expect("a value is JSON").replace('\n', "\n  ");

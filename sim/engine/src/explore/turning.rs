@@ -4,10 +4,10 @@
 //! At first the continuations differ only in their random choices. If they all fail regardless, their faults are healed
 //! at that moment instead, which shows until when the failure could have been averted.
 
-use firedrill_checkers::CompactSort;
 use super::{Lab, Promise};
 use crate::run::{Branch, Way};
 use crate::scenario::Scenario;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::SimTime;
 use firedrill_reports::story::{Line, Weight};
 use std::ops::Range;

@@ -5,9 +5,9 @@
 
 mod places;
 
-use firedrill_checkers::CompactSort;
 use crate::run::Outcome;
 use crate::scenario::Scenario;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Fact;
 use firedrill_protocols::contract::Op;
 use places::{is_secret_name, passwords_in};

@@ -1,11 +1,11 @@
 //! The files that containers see. Mounted files are read from this machine, and whatever a script writes stays in memory.
 
-use firedrill_engine::CompactSort;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
 use crate::input::{Entry, Ledger, Place, text, unknown};
 use crate::redis::conf::TextLine;
 use crate::redis::line::Origin;
+use firedrill_engine::CompactSort;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,10 +1,10 @@
 //! Converts the options of a Redis or Valkey cluster into the settings of the system `cluster`.
 
-use firedrill_engine::CompactSort;
 use super::{Deployment, Kind, Nodes, millis};
 use crate::error::Error;
 use crate::input::unknown;
 use crate::redis::options::CLUSTER;
+use firedrill_engine::CompactSort;
 use firedrill_protocols::redis::version::Version;
 use firedrill_reports::text::{ms, plural};
 use serde_json::{Map, Value, json};

@@ -1,6 +1,5 @@
 //! The effective configuration of each node, with its secrets replaced.
 
-use firedrill_engine::CompactSort;
 use super::{Deployment, Kind};
 use crate::input::Place;
 use crate::input::rules::is_listed;
@@ -8,6 +7,7 @@ use crate::redis::conf::quote;
 use crate::redis::line::{Line, Origin, last};
 use crate::redis::options::{MODULES, SECRETS, is_option};
 use crate::redis::{directives, printed, sides};
+use firedrill_engine::CompactSort;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 

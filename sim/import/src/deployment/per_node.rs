@@ -2,13 +2,13 @@
 //! (`replica-priority`, `requirepass`, `masterauth` and Pika's `replication-id`), and reports options that
 //! should be equal on all nodes but differ.
 
-use firedrill_engine::CompactSort;
 use crate::deployment::passwords::RIGHT;
 use crate::deployment::peers::refused_by;
 use crate::deployment::{Deployment, Kind, PRIORITY};
 use crate::redis::line::Line;
 use crate::redis::options::{is_shared, present};
 use crate::redis::sides::{self, is_of_sentinel, is_printed, sentinels, servers};
+use firedrill_engine::CompactSort;
 use firedrill_protocols::redis::access::is_loopback;
 use firedrill_protocols::redis::settings::size;
 use serde_json::{Value, json};

@@ -2,8 +2,8 @@
 //! commands that they need. The new names are secrets, so they are only compared and are never written to a
 //! scenario.
 
-use firedrill_engine::CompactSort;
 use crate::deployment::{Deployment, Kind};
+use firedrill_engine::CompactSort;
 use firedrill_protocols::sentinel::settings::Needed;
 use serde_json::json;
 use std::collections::BTreeMap;

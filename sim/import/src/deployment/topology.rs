@@ -1,13 +1,13 @@
 //! Infers the number of servers and sentinels from the peers that a sentinel recorded in its configuration
 //! file, and from the number of files.
 
-use firedrill_engine::CompactSort;
 use crate::deployment::Nodes;
 use crate::error::Error;
 use crate::redis::line::Line;
 use crate::redis::options::present;
 use crate::redis::printed::{CONNECTED, LISTED};
 use crate::redis::sides::servers;
+use firedrill_engine::CompactSort;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 

@@ -5,10 +5,10 @@ mod merge;
 pub(crate) mod record;
 pub(crate) mod reservations;
 
-use firedrill_engine::CompactSort;
 use crate::deployment::copies::COPIES;
 use crate::error::Error;
 use crate::scenarios::KEYS;
+use firedrill_engine::CompactSort;
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::reservations::RESERVATIONS;
 use firedrill_engine::scenario::{NOT_SIMULATED, decode, load_text};

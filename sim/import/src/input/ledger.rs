@@ -1,10 +1,10 @@
 //! Defines the ledger, which records every part of the input and whether it was used, ignored or not
 //! understood.
 
-use firedrill_engine::CompactSort;
 use super::limits::{self, exceeded};
 use super::secrets::Secrets;
 use crate::error::Error;
+use firedrill_engine::CompactSort;
 use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

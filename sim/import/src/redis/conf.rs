@@ -1,10 +1,10 @@
 //! The syntax of `redis.conf` and `sentinel.conf`, and of options on a server's command line.
 
-use firedrill_engine::CompactSort;
 use super::line::{Line, Origin};
 use crate::error::Error;
 use crate::input::limits::check_depth;
 use crate::input::{Ledger, Place, text, unknown};
+use firedrill_engine::CompactSort;
 use std::path::{Path, PathBuf};
 
 /// A line of a text, with the place where it was written. A script may have assembled the text from several files.

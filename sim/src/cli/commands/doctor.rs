@@ -1,12 +1,12 @@
 //! Implements `firedrill doctor`, which checks that the testbed is deterministic and catches a planted bug.
 
-use firedrill_checkers::CompactSort;
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Seeds, load};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -179,7 +179,9 @@ fn digests(jobs: &[Job], threads: usize, shuffled: bool) -> Digests {
         jobs.iter().enumerate().flat_map(|(at, job)| job.seeds.iter().map(move |seed| (at, *seed))).collect();
     if shuffled {
         // Any order will do, as long as it is another one.
-        tasks.compact_sort_by_key(|(at, seed)| (seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(17), *at));
+        tasks.compact_sort_by_key(|(at, seed)| {
+            (seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(17), *at)
+        });
         tasks.reverse();
     }
     let mut all = spread(&tasks, threads, |(at, seed)| {

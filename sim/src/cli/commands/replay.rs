@@ -124,7 +124,7 @@ fn execute(args: &Args, job: &Job, seed: u64) -> Result<Option<Exit>, Failure> {
     let Some((command, at)) = args.exec.as_ref().zip(args.at) else { return Ok(None) };
     if job.backend != Backend::Binary {
         return Err(Failure::Usage(
-            "--exec needs real programs in virtual time: add --run PROGRAM".to_owned(),
+            "--exec needs real programs in virtual time: add --real".to_owned(),
         ));
     }
     let inspected = crate::backends::binary::inspect(&job.loaded.scenario, seed, at, &args.on, command);

@@ -1,6 +1,5 @@
 //! Implements `firedrill report`, which regenerates the reports of a stored campaign.
 
-use firedrill_checkers::CompactSort;
 use crate::backends::Backend;
 use crate::campaign::{ENGINE, Job, Plan, Runs, open_runs, read_plan, unfinished, warnings};
 use crate::cli::support::conclude::print_runs;
@@ -9,6 +8,7 @@ use crate::cli::support::keep::{capsule_name, shelf};
 use crate::cli::{Exit, Failure};
 use crate::scenario::load_recorded;
 use clap::ValueEnum;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::Report;
 use firedrill_reports::result::{Campaign, StoredRun, Verdict};
 use std::io::Write;

@@ -1,13 +1,13 @@
 //! Finishes a campaign after its runs: computes the verdicts, writes the reports to the campaign's folder, and prints
 //! the results.
 
-use firedrill_checkers::CompactSort;
 use super::format::{Format, show_with};
 use super::keep::{Keeper, shelf};
 use super::signals;
 use crate::backends::Backend;
 use crate::campaign::{COVER, Job, Keep, MadeRuns, REPORTS, Runs, Store, replay_command};
 use crate::cli::Failure;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::Report;
 use firedrill_reports::json::write_line;
 use firedrill_reports::result::{Campaign, ScenarioResult};

@@ -1,7 +1,6 @@
 //! Implements `run --known DIR`, where the folder holds capsules of earlier failures that a repository keeps. Their
 //! seeds run first, and new failures are added to the folder. A capsule that is not run is reported on stderr.
 
-use firedrill_checkers::CompactSort;
 use super::outputs::file_name;
 use super::outputs::{beginning, numbered};
 use super::select::present_name;
@@ -9,6 +8,7 @@ use crate::campaign::{Capsule, Job, MadeRuns, Task, line_from, whole_run};
 use crate::cli::Failure;
 use crate::run::{Detail, measure};
 use crate::scenario::Scenario;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::{Campaign, Seed};
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,7 +6,6 @@ mod picture;
 
 pub use page::page;
 
-use firedrill_checkers::CompactSort;
 use super::{
     COUNTED_DIFFERENTLY, Change, Comparison, FirstDifference, MetricComparison, NEVER_MS, PAIRS_MIN,
     ScenarioComparison, Unpaired, figure, seed_list, unpaired,
@@ -15,6 +14,7 @@ use crate::analysis::headline::Mood;
 use crate::result::{RunLine, Seed};
 use crate::table::{Cell, Table, wrap};
 use crate::text::{Style, count, percent, plural, printable};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::LossCauses;
 use serde::Serialize;
 use std::collections::BTreeMap;

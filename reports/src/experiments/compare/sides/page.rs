@@ -1,10 +1,10 @@
 //! Renders the HTML page of `compare`, with the verdict, a chart for each figure that changed, and a table.
 
-use firedrill_checkers::CompactSort;
 use super::picture::slopes;
 use super::{SideMetric, Sides};
 use crate::formats::html::document;
 use crate::text::count;
+use firedrill_checkers::CompactSort;
 use maud::{Markup, PreEscaped, html};
 
 const STYLE: &str = include_str!("page.css");

@@ -21,7 +21,7 @@ pub(in crate::systems) const CONFIG: &str = "/data/server.conf";
 /// From one question to a server to the next.
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
-/// The program that `--backend binary` runs if none is named.
+/// The program that `--real` runs if none is named.
 pub(in crate::systems) fn usual_program(version: Version) -> &'static str {
     match version.product() {
         Product::Valkey => "valkey-server",

@@ -10,7 +10,6 @@
 //! | `result_of_NAME` | Something that the imitation cannot compute. Only a password or a harmless option may have such a value. |
 //! | any other | A variable, a Secret or a file that is not among the inputs. |
 
-use firedrill_engine::CompactSort;
 use crate::containers::files::{Chunk, Text};
 use crate::error::Error;
 use crate::input::rules::is_listed;
@@ -19,6 +18,7 @@ use crate::input::{Ledger, unknown};
 use crate::redis::conf::TextLine;
 use crate::redis::line::Line;
 use crate::redis::options::{SECRETS, is_harmless, present};
+use firedrill_engine::CompactSort;
 
 const RESULT: &str = "result_of_";
 

@@ -1,10 +1,10 @@
 //! Finds the nodes that a selector matches. The files do not show the labels of running pods, so the match
 //! relies on conventional names, and the report lists every result as an assumption.
 
-use firedrill_engine::CompactSort;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
+use firedrill_engine::CompactSort;
 use std::collections::BTreeMap;
 
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -146,9 +146,9 @@ impl<'a> Pods<'a> {
                 None => selection.clients += 1,
             }
         }
-        selection
-            .servers
-            .compact_sort_by_key(|node| self.data.iter().chain(&self.arbiters).position(|known| known == node));
+        selection.servers.compact_sort_by_key(|node| {
+            self.data.iter().chain(&self.arbiters).position(|known| known == node)
+        });
         selection.servers.dedup();
         Ok(selection)
     }

@@ -1,10 +1,10 @@
 //! Flattens an experiment, a schedule or a workflow into experiments with their times.
 
-use firedrill_engine::CompactSort;
 use super::units;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
 use crate::input::Ledger;
+use firedrill_engine::CompactSort;
 
 /// The limits of one object. They keep its scenario to a size that runs in minutes.
 const STEPS_MAX: usize = 200;

@@ -1,8 +1,8 @@
 //! Lists the supported Helm charts and recognises which one a values file is for. Users give only the values
 //! that they change, so the choice rests on the keys that are typical of each chart and on the image.
 
-use firedrill_engine::CompactSort;
 use crate::deployment::known_bugs::{Number, number};
+use firedrill_engine::CompactSort;
 use serde_json::Value;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,7 +5,6 @@ pub(super) mod chart;
 mod external;
 mod flags;
 
-use firedrill_engine::CompactSort;
 use crate::containers::files::{Chunk, Volumes};
 use crate::containers::{Container, Program, Started};
 use crate::deployment::known_bugs::{self, Number};
@@ -14,6 +13,7 @@ use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::input::{Ledger, Place};
 use crate::redis::release::Release;
+use firedrill_engine::CompactSort;
 use firedrill_protocols::memgraph::settings::OperatorSettings;
 use firedrill_protocols::memgraph::version::Version;
 use firedrill_reports::text::plural;

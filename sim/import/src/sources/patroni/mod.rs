@@ -9,10 +9,10 @@ mod risks;
 mod store;
 mod system;
 
-use firedrill_engine::CompactSort;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::{Cursor, Node};
+use firedrill_engine::CompactSort;
 use firedrill_reports::text::plural;
 use options::{Member, Options};
 use serde_json::Value;

@@ -4,7 +4,6 @@ mod proof;
 mod settings;
 mod sides;
 
-use firedrill_checkers::CompactSort;
 use self::sides::{Side, campaign_of, lines_of_both};
 use super::sweep::{Format, default_seeds};
 use crate::backends::Backend;
@@ -16,6 +15,7 @@ use crate::cli::support::{baseline, failing_run, outputs, select, signals, stdou
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::{cut_short, find, set_text};
 use crate::scenario::{Loaded, Seeds};
+use firedrill_checkers::CompactSort;
 use firedrill_reports::compare::{Gate, PartsAt, Sides, compare_gated, figure, page, parts_at};
 use firedrill_reports::result::{RunLine, Seed};
 use std::collections::BTreeMap;

@@ -99,7 +99,9 @@ fn yaml(value: &Value) -> Yaml {
         Value::Array(items) => Yaml::Array(items.iter().map(yaml).collect()),
         Value::Object(fields) => {
             let mut fields = Vec::from_iter(fields);
-            fields.compact_sort_by_key(|(key, _)| !["name", "namespace", "templateType"].contains(&key.as_str()));
+            fields.compact_sort_by_key(|(key, _)| {
+                !["name", "namespace", "templateType"].contains(&key.as_str())
+            });
             Yaml::Hash(
                 fields.into_iter().map(|(key, value)| (Yaml::String(key.clone()), yaml(value))).collect(),
             )

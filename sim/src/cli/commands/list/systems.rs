@@ -1,9 +1,9 @@
 //! Implements `firedrill list --systems`, which shows the groups of scenarios and where to start. On a
 //! terminal, `firedrill list` without arguments shows the same overview if there are more than ten scenarios.
 
-use firedrill_checkers::CompactSort;
 use super::Entry;
 use crate::cli::support::terminal;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::table::Table;
 
 /// The folders of the built-in scenarios, in the order in which most readers look for them.

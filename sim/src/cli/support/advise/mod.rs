@@ -6,11 +6,11 @@
 
 mod changes;
 
-use firedrill_checkers::CompactSort;
 use super::progress::ProgressBar;
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use changes::{CHANGES, Change};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::parse;
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::result::cover::{Advice, Figures, Step};

@@ -1,6 +1,5 @@
 //! Describes real programs: the machines and settings of a description, and what limits the results of a real server.
 
-use firedrill_checkers::CompactSort;
 use super::system::{Description, plain};
 use crate::backends::Backend;
 use crate::campaign::Job;
@@ -8,6 +7,7 @@ use crate::scenario::Scenario;
 use crate::systems::programs::Config;
 use crate::systems::programs::description::{Command, Machines, Process, ProcessRole};
 use crate::systems::servers;
+use firedrill_checkers::CompactSort;
 use firedrill_engine::passwords::Passwords;
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::Cover;
@@ -23,7 +23,9 @@ pub(super) fn describe(scenario: &Scenario, config: &Config) -> Description {
     let passwords = Passwords::of(scenario);
     let setting = |(name, value): (&String, &Value)| format!("{name} {}", shown(name, value, &passwords));
     let mut groups: Vec<&Machines> = config.machines.values().filter(|group| group.count > 0).collect();
-    groups.compact_sort_by_key(|group| !group.processes.values().any(|process| process.role == ProcessRole::Data));
+    groups.compact_sort_by_key(|group| {
+        !group.processes.values().any(|process| process.role == ProcessRole::Data)
+    });
     Description {
         software: config.software.clone(),
         topology: groups.into_iter().map(machines).collect::<Vec<_>>().join("; "),
