@@ -57,7 +57,7 @@ pub struct Options {
     pub chart: Option<ChartVersion>,
     /// The beginning of each scenario's name.
     pub prefix: Option<String>,
-    /// The recovery time objective: the longest time for which writes may fail.
+    /// The recovery time objective: the longest time until a write succeeds again and is kept.
     pub rto: Option<Duration>,
     /// The recovery point objective: the longest window of acknowledged writes that may be lost.
     pub rpo: Option<Duration>,

@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// File with variables for a Compose project. Default: the .env beside the Compose file.
     #[arg(long, value_name = "FILE")]
     env_file: Vec<PathBuf>,
-    /// Recovery time objective, such as 10s: the longest time for which writes may fail. Default: what the settings need.
+    /// Recovery time objective, such as 10s: the longest time until a write succeeds again and is kept. Default: what the settings need.
     #[arg(long, value_name = "TIME")]
     rto: Option<Span>,
     /// Recovery point objective, such as 1s: the longest window of acknowledged writes that may be lost. 0 allows no loss.
