@@ -58,6 +58,9 @@ pub struct Crash {
     /// The fault that gave the program a reason to end, such as an error of its disk. Only measurements have this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provoked_by: Option<String>,
+    /// Whether a fault was sought for `provoked_by`. Stored runs of earlier releases lack that search.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_examined: bool,
 }
 
 impl Fingerprints {

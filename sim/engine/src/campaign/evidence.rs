@@ -2,6 +2,8 @@
 
 use super::Job;
 use crate::backends::Backend;
+use crate::faults::Fault;
+use crate::run::crashes::is_deliberate;
 use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::programs::Crash;
@@ -57,10 +59,10 @@ impl Incidents {
 }
 
 impl Evidence {
-    pub fn add(&mut self, line: &RunLine) {
+    pub fn add(&mut self, scenario: &Scenario, line: &RunLine) {
         let m = &line.measurement;
         self.problems.add(line.seed, (!m.problems().is_empty()).then(|| m.problems().join("; ")));
-        self.crashes.add(line.seed, unprovoked_crash(m).map(Crash::describe));
+        self.crashes.add(line.seed, unprovoked_crash(scenario, m).map(Crash::describe));
         let provoked =
             crashes(m).iter().find_map(|crash| Some((crash.provoked_by.as_ref()?, crash.describe())));
         self.provoked_exits
@@ -233,8 +235,16 @@ fn crashes(measurement: &Measurement) -> &[Crash] {
     measurement.programs.as_ref().map_or(&[], |programs| &programs.crashes)
 }
 
-fn unprovoked_crash(measurement: &Measurement) -> Option<&Crash> {
-    crashes(measurement).iter().find(|crash| crash.provoked_by.is_none())
+fn unprovoked_crash<'a>(scenario: &Scenario, measurement: &'a Measurement) -> Option<&'a Crash> {
+    let can_end_a_program = |fault: &Fault| match fault {
+        Fault::Command(command) => scenario.system.exit_code_on_command(&command.words).is_some(),
+        other => matches!(other, Fault::Disk(_)),
+    };
+    // A stored run of an earlier release does not say which node a fault hit, and its result must not change for that reason.
+    let was_excused = |crash: &Crash| {
+        !crash.is_examined && is_deliberate(crash) && scenario.faults.iter().any(can_end_a_program)
+    };
+    crashes(measurement).iter().find(|crash| crash.provoked_by.is_none() && !was_excused(crash))
 }
 
 /// Whether an expectation decides how many crashes are acceptable.
@@ -245,7 +255,7 @@ fn counts_crashes(scenario: &Scenario) -> bool {
 /// Returns whether a run is inconclusive because of a crash that neither a fault nor an expectation accounts for.
 #[doc(hidden)]
 pub fn has_unexplained_crash(scenario: &Scenario, measurement: &Measurement) -> bool {
-    unprovoked_crash(measurement).is_some() && !counts_crashes(scenario)
+    unprovoked_crash(scenario, measurement).is_some() && !counts_crashes(scenario)
 }
 
 /// Checks that the runs cover what the scenario describes.
@@ -273,4 +283,26 @@ fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
         ),
         (stand_in.is_some(), Verdict::Inconclusive, stand_in.unwrap_or_default()),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_disk_fault_still_excuses_an_exit_in_a_stored_run_of_an_earlier_release() {
+        let is_unexplained = |faults: serde_json::Value, how: &str, is_examined: bool| {
+            let scenario = json!({"name": "a", "system": {"sentinel": {}}, "faults": faults}).to_string();
+            let programs = json!({"crashes": [{"node": "data-1", "how": how, "is_examined": is_examined}]});
+            let measurement =
+                Measurement { programs: serde_json::from_value(programs).unwrap(), ..Measurement::default() };
+            has_unexplained_crash(&crate::scenario::reread(&scenario).unwrap(), &measurement)
+        };
+        let disk = || json!([{"disk": {"target": "primary", "at": "20s", "harm": "full"}}]);
+        assert!(!is_unexplained(disk(), "exit code 1", false));
+        assert!(is_unexplained(disk(), "exit code 1", true));
+        assert!(is_unexplained(disk(), "signal 11", false));
+        assert!(is_unexplained(json!([]), "exit code 1", false));
+    }
 }

@@ -212,7 +212,7 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
             failed.push((line.seed, what()));
         }
         gatherer.add(line);
-        evidence.add(line);
+        evidence.add(&job.loaded.scenario, line);
         hash.update(line.trace_hash.as_bytes());
     }
     let mut summary = described(job, gatherer.summary());

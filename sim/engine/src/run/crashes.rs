@@ -34,7 +34,7 @@ pub(super) fn cause<'a>(
 }
 
 /// Whether the program exited or aborted.
-fn is_deliberate(crash: &Crash) -> bool {
+pub(crate) fn is_deliberate(crash: &Crash) -> bool {
     let is = |exit: Exit| crash.how == exit.to_string();
     let exited = (1..=u8::MAX).any(|code| is(Exit::Code(code)))
         && !FAULTS_OF_THE_CODE.iter().any(|signal| is(Exit::Code(128 + signal)));

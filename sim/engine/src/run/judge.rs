@@ -24,6 +24,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     };
     measured.sessions = asks_for_sessions(scenario).then(|| sessions::measure(&records.history));
     for crash in measured.programs.iter_mut().flat_map(|programs| &mut programs.crashes) {
+        crash.is_examined = true;
         crash.provoked_by =
             super::crashes::cause(crash, &scenario.system, records).map(|fault| fault.label.clone());
     }

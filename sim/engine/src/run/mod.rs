@@ -3,7 +3,7 @@
 mod accounts;
 mod agenda;
 mod backups;
-mod crashes;
+pub(crate) mod crashes;
 mod harness;
 mod judge;
 mod stoppable;

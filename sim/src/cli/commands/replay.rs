@@ -123,9 +123,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 fn execute(args: &Args, job: &Job, seed: u64) -> Result<Option<Exit>, Failure> {
     let Some((command, at)) = args.exec.as_ref().zip(args.at) else { return Ok(None) };
     if job.backend != Backend::Binary {
-        return Err(Failure::Usage(
-            "--exec needs real programs in virtual time: add --real".to_owned(),
-        ));
+        return Err(Failure::Usage("--exec needs real programs in virtual time: add --real".to_owned()));
     }
     let inspected = crate::backends::binary::inspect(&job.loaded.scenario, seed, at, &args.on, command);
     inspected
