@@ -198,3 +198,18 @@ fn a_result_without_a_final_state_gives_the_reason_of_the_client() {
     folder.write("a.json", &folder.read("a.json").replace("\"rpo.writes_max == 0\",", ""));
     folder.says("run a.json --backend binary", 0, &words);
 }
+
+#[test]
+fn a_status_that_never_reports_a_role_makes_the_run_inconclusive() {
+    let with = |name: &str, command: &str| {
+        let status = json!({"command": command, "every": "2s", "events": {"primary": "leader"}});
+        folder(name, &process(&json!({"log": null, "status": status})))
+    };
+    with("status-works", "echo leader").says("run a.json --real", 0, &["PASS"]);
+    with("status-typo", "ehco leader").says("run a.json --real", 6, &["never succeeded", "ehco"]);
+    with("status-other", "echo chief").says(
+        "run a.json --real",
+        6,
+        &["no node ever announced a role", "chief"],
+    );
+}

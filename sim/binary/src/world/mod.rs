@@ -346,7 +346,8 @@ impl BinaryWorld {
                     self.report.inspections[*number].1 += &String::from_utf8_lossy(&bytes)
                 }
                 Some(Purpose::Order) => self.read_order_output(job, &bytes),
-                Some(Purpose::Query(_)) | None => {}
+                Some(Purpose::Query(key)) => self.read_complaint(*key, &bytes),
+                None => {}
             },
             Event::Ended { job, exit } => match self.jobs.get(&job) {
                 Some(Purpose::Program(node)) => self.program_ended(*node, job, exit),
@@ -494,7 +495,7 @@ impl ProgramWorld for BinaryWorld {
     fn report(&self) -> Report {
         let linux = &self.shared.linux;
         Report {
-            problems: linux.problems().to_vec(),
+            problems: linux.problems().iter().cloned().chain(self.useless_status()).collect(),
             loaded: linux.loaded_files(),
             usage: linux.usage(),
             busy_loop: linux.new_busy_loop.clone(),

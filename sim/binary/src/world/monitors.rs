@@ -28,6 +28,21 @@ pub(super) struct Asked {
     reply: Vec<u8>,
 }
 
+/// What the monitors of a node have achieved over all its starts.
+#[derive(Default)]
+pub(super) struct Status {
+    /// Whether the node has announced a role, by a monitor or in its log.
+    pub(super) has_had_role: bool,
+    /// The beginning of the last reply without an error.
+    reply: Option<String>,
+    /// The beginning of what commands printed as errors, or before they failed.
+    complaint: Option<String>,
+}
+
+fn first_line(text: &str) -> Option<String> {
+    Some(text.lines().find(|line| !line.trim().is_empty())?.trim().chars().take(200).collect())
+}
+
 enum Way {
     /// The request is taken when it has been sent.
     Socket {
@@ -113,6 +128,38 @@ impl BinaryWorld {
         }
     }
 
+    pub(super) fn read_complaint(&mut self, key: Key, bytes: &[u8]) {
+        if let Some(line) = first_line(&String::from_utf8_lossy(bytes)).filter(|_| key.monitor.is_some()) {
+            // A shell writes its message in pieces, so the first of them would say little.
+            let complaint = self.real(key.node).status.complaint.get_or_insert_default();
+            if complaint.len() < 200 && !complaint.contains(&line) {
+                *complaint = format!("{complaint} {line}").trim_start().to_owned();
+            }
+        }
+    }
+
+    /// Says why the roles are unknown, if monitors should have read them. Without roles, no run could show two primaries.
+    pub(super) fn useless_status(&self) -> Option<String> {
+        let name = |node: usize| &self.shared.members[node].name;
+        let kind = |node: usize| name(node).trim_end_matches(|letter: char| letter.is_ascii_digit());
+        let all = || self.programs.iter().map(|(node, real)| (*node, &real.status));
+        let has_roles = all().any(|(_, status)| status.has_had_role);
+        // A command such as `role | grep master` fails on every replica, but it does so without a word.
+        let never_worked =
+            |node: usize| all().all(|(other, status)| kind(other) != kind(node) || status.reply.is_none());
+        all().find_map(|(node, status)| match (&status.complaint, &status.reply) {
+            (Some(complaint), _) if never_worked(node) => Some(format!(
+                "the `status` of {} never succeeded, so its role is unknown. It printed: {complaint}",
+                name(node)
+            )),
+            (_, Some(reply)) if !has_roles => Some(format!(
+                "no node ever announced a role. Check the `events` of `status` against the last reply of {}: {reply}",
+                name(node)
+            )),
+            _ => None,
+        })
+    }
+
     pub(super) fn exchange_changed(&mut self, changed: SocketId) {
         let net = &mut self.shared.linux.net;
         let is_it = |(_, asked): &(&Key, &mut Asked)| matches!(asked.way, Way::Socket { socket, .. } if socket == changed);
@@ -161,6 +208,11 @@ impl BinaryWorld {
             }
             (Some(succeeded), Some(at)) => {
                 let found = (real.program.monitors[at].read)(succeeded, &reply);
+                if succeeded {
+                    real.status.reply = Some(first_line(&reply).unwrap_or_default());
+                } else if real.status.complaint.is_none() {
+                    real.status.complaint = first_line(&reply);
+                }
                 // A reply that says nothing leaves what is known as it is.
                 let before = if found.is_empty() {
                     Vec::new()

@@ -39,6 +39,7 @@ pub(super) struct RealNode {
     last_lines: VecDeque<String>,
     /// What each monitor has found last.
     pub(super) seen: Vec<Vec<(Shard, Observation)>>,
+    pub(super) status: super::monitors::Status,
 }
 
 impl RealNode {
@@ -57,6 +58,7 @@ impl RealNode {
             partial: Default::default(),
             last_lines: VecDeque::new(),
             seen: Vec::new(),
+            status: Default::default(),
             program,
         }
     }
@@ -223,6 +225,7 @@ impl BinaryWorld {
     pub(super) fn announce(&mut self, node: usize, shard: Shard, fact: Observation) {
         if let Observation::Role(role) = fact {
             self.real(node).role = Some(role);
+            self.real(node).status.has_had_role = true;
         }
         let fact = match fact {
             Observation::Note(_) if !self.shared.notes => return,
