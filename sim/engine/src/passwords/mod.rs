@@ -43,14 +43,20 @@ const MARK: char = '\u{1}';
 pub struct Passwords(BTreeSet<String>);
 
 impl Passwords {
-    /// Finds the passwords in the settings, variables, commands and files of a scenario's system.
+    /// Finds the passwords in the settings, variables, commands and files of a scenario's system, and in its faults.
     pub fn of(scenario: &Scenario) -> Passwords {
         let whole = scenario.to_value();
         let (system, none) = (&whole["system"], Map::new());
         let settings = system["programs"]["settings"].as_object().unwrap_or(&none);
-        let mut search = Search { settings, found: BTreeSet::new() };
+        let mut search = Search { settings, used: Vec::new(), found: BTreeSet::new() };
         search.value(system, Place::default());
+        search.value(&whole["faults"], Place::default());
         Passwords(search.found)
+    }
+
+    /// Returns whether no password was found.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// Returns the value of a setting or variable as a report may show it.
@@ -156,6 +162,8 @@ struct Place {
 struct Search<'a> {
     /// The variables of the templates.
     settings: &'a Map<String, Value>,
+    /// The setting of each expression that was marked.
+    used: Vec<&'a Value>,
     found: BTreeSet<String>,
 }
 
@@ -192,16 +200,23 @@ impl Search<'_> {
         }
     }
 
-    /// Replaces each expression of a template with the position of the setting that it begins with, if there is one.
-    fn marked(&self, template: &str) -> String {
+    /// Replaces each expression of a template with the position in `used` of the setting that it begins with.
+    fn marked(&mut self, template: &str) -> String {
         let (mut marked, mut rest) = (String::new(), template);
         while let Some((before, (expression, after))) =
             rest.split_once("{{").and_then(|(before, rest)| Some((before, rest.split_once("}}")?)))
         {
-            let name =
-                expression.split(|c: char| !c.is_alphanumeric() && c != '_').find(|word| !word.is_empty());
-            let position = self.settings.keys().position(|key| Some(key.as_str()) == name);
-            marked += &format!("{before}{MARK}{}{MARK}", position.map_or(String::new(), |at| at.to_string()));
+            let mut names =
+                expression.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty());
+            let mut setting = names.next().and_then(|name| self.settings.get(name)).unwrap_or(&Value::Null);
+            // If a step of the path is a variable, every value below it may be meant.
+            while let Some(inner) = names.next().and_then(|name| {
+                setting.get(name).or(name.parse().ok().and_then(|at: usize| setting.get(at)))
+            }) {
+                setting = inner;
+            }
+            marked += &format!("{before}{MARK}{}{MARK}", self.used.len());
+            self.used.push(setting);
             rest = after;
         }
         marked + rest
@@ -213,15 +228,23 @@ impl Search<'_> {
 
     /// Remembers a password. A setting from which a template builds one is a password too.
     fn learn(&mut self, password: &str) {
-        let (settings, is_built) = (self.settings, password.contains(MARK));
+        let is_built = password.contains(MARK);
         for (at, part) in password.split(MARK).enumerate() {
-            let setting = part.parse().ok().filter(|_| at % 2 == 1).and_then(|at| settings.values().nth(at));
-            match setting {
-                Some(Value::String(text)) => self.remember(text),
-                Some(Value::Number(number)) => self.remember(&number.to_string()),
+            match part.parse().ok().filter(|_| at % 2 == 1).and_then(|at: usize| self.used.get(at).copied()) {
+                Some(setting) => self.remember_all(setting),
                 None if at % 2 == 0 && (!is_built || part.len() >= LENGTH_MIN) => self.remember(part),
-                _ => {}
+                None => {}
             }
+        }
+    }
+
+    fn remember_all(&mut self, setting: &Value) {
+        match setting {
+            Value::String(text) => self.remember(text),
+            Value::Number(number) => self.remember(&number.to_string()),
+            Value::Array(items) => items.iter().for_each(|item| self.remember_all(item)),
+            Value::Object(fields) => fields.values().for_each(|field| self.remember_all(field)),
+            Value::Null | Value::Bool(_) => {}
         }
     }
 
@@ -321,6 +344,28 @@ mod tests {
             let found = passwords(&json!({"user": "alice", "word": "two words"}), &process);
             assert_eq!(found.hide("alice: two words, two%20words"), "alice: ***, ***", "{process}");
         }
+    }
+
+    #[test]
+    fn a_template_can_take_a_password_from_a_nested_setting() {
+        let settings = json!({"login": {"app": "Xy7word", "name": "alice"}, "words": ["Zq8word", "plain"]});
+        let process = json!({"environment": {"PGPASSWORD": "{{ login.app }}", "DB_PASS": "{{ words[0] }}"}});
+        assert_eq!(passwords(&settings, &process).hide("alice Xy7word Zq8word plain"), "alice *** *** plain");
+    }
+
+    #[test]
+    fn a_password_in_the_command_of_a_fault_is_hidden() {
+        let fault =
+            json!({"command": {"target": "primary", "at": "9s", "words": "admin --password Xy7word"}});
+        let text = json!({"name": "a", "system": {"sentinel": {}}, "faults": [fault]}).to_string();
+        let found = Passwords::of(&crate::scenario::reread(&text).expect("it has the form of a scenario"));
+        assert_eq!(found.hide("ran Xy7word"), "ran ***");
+    }
+
+    #[test]
+    fn ordinary_settings_about_keys_and_tokens_stay_readable() {
+        let settings = json!({"max_keys": 5000, "tokens_per_second": 1000, "auth_plugin": "native", "lock_key": "leader"});
+        assert!(passwords(&settings, &json!({})).is_empty());
     }
 
     #[test]

@@ -5,11 +5,18 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 /// A name with one of these in it is that of a secret.
-const SECRET_PARTS: [&str; 8] =
-    ["password", "passwd", "passphrase", "passcode", "secret", "token", "credential", "authorization"];
+const SECRET_PARTS: [&str; 7] =
+    ["password", "passwd", "passphrase", "passcode", "secret", "credential", "authorization"];
 
 /// So is a name that ends with one of these, or has one as a word.
-const SECRET_WORDS: [&str; 7] = ["pass", "pwd", "pw", "auth", "key", "keys", "cookie"];
+const SECRET_WORDS: [&str; 5] = ["pass", "pwd", "pw", "token", "cookie"];
+
+/// So is a name that ends with one of these. Elsewhere in a name, as in `auth_plugin`, they say nothing.
+const SECRET_ENDINGS: [&str; 4] = ["auth", "key", "apikeys", "tokens"];
+
+/// The keys that a database stores are no secrets.
+const KEYS_OF_DATA: [&str; 8] =
+    ["lockkey", "leaderkey", "primarykey", "shardkey", "partitionkey", "sortkey", "cachekey", "routingkey"];
 
 /// A name with one of these endings says where or how a secret is kept, as `password_file` does.
 const HARMLESS_ENDINGS: [&str; 16] = [
@@ -40,11 +47,11 @@ pub(super) fn is_secret_name(name: &str) -> bool {
     let mut words = name.split(|c: char| !c.is_alphabetic());
     let joined: String = words.clone().collect();
     let is_secret = SECRET_PARTS.iter().any(|part| joined.contains(part))
-        || SECRET_WORDS.iter().any(|word| joined.ends_with(word))
+        || SECRET_WORDS.iter().chain(&SECRET_ENDINGS).any(|word| joined.ends_with(word))
         || words.any(|word| SECRET_WORDS.contains(&word));
     is_secret
         && !joined.starts_with("without")
-        && !HARMLESS_ENDINGS.iter().any(|ending| joined.ends_with(ending))
+        && !HARMLESS_ENDINGS.iter().chain(&KEYS_OF_DATA).any(|ending| joined.ends_with(ending))
 }
 
 fn regex(pattern: &str) -> Regex {

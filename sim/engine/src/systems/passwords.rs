@@ -81,7 +81,9 @@ fn is_secret(value: &str) -> bool {
     let bare = value.trim_matches(['"', '\'', '\\', ',', ';']);
     let is_reference = bare.starts_with('$')
         || (!is_quoted && ["os.environ", "process.env", "os.getenv"].iter().any(|it| bare.starts_with(it)));
-    !is_reference && !HARMLESS.iter().any(|word| bare.eq_ignore_ascii_case(word))
+    // `new` numbers the passwords in its copies of the configuration files.
+    let is_placeholder = bare.strip_prefix("password-").is_some_and(|number| number.parse::<u32>().is_ok());
+    !is_reference && !is_placeholder && !HARMLESS.iter().any(|word| bare.eq_ignore_ascii_case(word))
 }
 
 /// Whether a command, a connection string or the text of a file holds a password.
@@ -194,6 +196,7 @@ mod tests {
             "psql --no-password -c x && ls -a /data >/dev/null",
             "# the password comes from a file",
             "requirepass right",
+            "requirepass password-1",
             "key = op['key']",
         ] {
             assert!(!holds_password(text), "{text}");

@@ -75,6 +75,9 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         .try_for_each(|path| crate::cli::support::outputs::must_not_be_an_input("--output", path))?;
     let folder = if args.path.is_dir() { args.path.clone() } else { folder_of(&args.path)? };
     let Stored { jobs, mut runs, mut campaign } = stored_campaign(&folder)?;
+    if crate::campaign::read_plan(&folder).is_ok_and(|plan| plan.engine != crate::campaign::ENGINE) {
+        crate::cli::support::outputs::warn_of_stored_passwords(&jobs);
+    }
     if let Some(later) = unfinished(&folder) {
         eprintln!("note: {} has a later campaign, which is not complete", later.display());
     }

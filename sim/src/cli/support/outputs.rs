@@ -115,6 +115,20 @@ pub(crate) fn warn_of_passwords(capsule: &str) {
     }
 }
 
+/// Warns that the results of another build may show passwords, because they are hidden while a run is recorded.
+pub(crate) fn warn_of_stored_passwords(jobs: &[crate::campaign::Job]) {
+    let has_password = |job: &&crate::campaign::Job| {
+        !crate::campaign::fields_with_passwords(&job.loaded.scenario.to_value()).is_empty()
+    };
+    if let Some(job) = jobs.iter().find(has_password) {
+        eprintln!(
+            "warning: {} has a password, and another build made its runs, so the report may show that password\n  \
+             help: run the scenarios again before you share the report",
+            firedrill_reports::text::printable(&job.loaded.scenario.name)
+        );
+    }
+}
+
 /// The path with a number before its ending.
 pub(crate) fn numbered(path: &Path, number: u32) -> PathBuf {
     path.with_extension(format!("{number}.{}", path.extension().unwrap_or_default().to_string_lossy()))

@@ -8,7 +8,7 @@ use crate::cli::support::conclude::{self, Outputs, write_campaign};
 use crate::cli::support::cover;
 use crate::cli::support::format::Format;
 use crate::cli::support::keep::capsule_name;
-use crate::cli::support::outputs::{file_name, warn_of_passwords};
+use crate::cli::support::outputs::{file_name, warn_of_passwords, warn_of_stored_passwords};
 use firedrill_reports::result::Campaign;
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::plural;
@@ -79,6 +79,7 @@ pub(super) fn conclude(
     eprintln!(
         "note: build {engine} made the parts, and this is {ENGINE}, in which a replay may differ{pictures}"
     );
+    warn_of_stored_passwords(jobs);
     if outputs.format == Format::Human {
         println!("report   {}", store.folder().join("report.html").display());
     }
