@@ -76,7 +76,7 @@ impl Human {
         }
         let waiting = campaign.scenarios.len() - begun.len();
         if waiting > 0 {
-            writeln!(out, "not begun: {}", crate::text::plural(waiting as u64, "scenario"))?;
+            writeln!(out, "without a finished run: {}", crate::text::plural(waiting as u64, "scenario"))?;
         }
         writeln!(out, "{}", verdict(campaign, self.style))?;
         for failure in campaign.scenarios.iter().filter_map(|s| s.summary.failures.first()) {

@@ -67,7 +67,7 @@ impl Screen {
         self.baseline(campaign, out)?;
         let waiting = campaign.scenarios.len() - begun.len();
         if waiting > 0 {
-            writeln!(out, "not begun: {}", plural(waiting as u64, "scenario"))?;
+            writeln!(out, "without a finished run: {}", plural(waiting as u64, "scenario"))?;
         }
         writeln!(out, "{}", verdict(campaign, self.style))?;
         self.next(campaign, out)

@@ -150,10 +150,7 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
 }
 
 fn unknown_release(campaign: &Campaign) -> &'static str {
-    // Well-known servers follow the software's own name after `with`.
-    let lacks = |software: &str| {
-        !software.is_empty() && !software.split(" with ").take(1).any(|own| own.contains('.'))
-    };
+    let lacks = |software: &str| !software.is_empty() && !software.contains('.');
     match summaries(campaign).filter_map(|s| s.programs.as_ref()).any(|programs| lacks(&programs.software)) {
         true => " (no release was recorded; version_command in the description can print it)",
         false => "",

@@ -266,6 +266,11 @@ fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
         |entry: &&String| job.backend == Backend::Binary && scenario.system.real_servers_cover(entry);
     let not_simulated: Vec<&str> =
         scenario.not_simulated.iter().filter(|entry| !is_covered(entry)).map(String::as_str).collect();
+    // An entry for a release has its own next step. To remove it would let another release pass in its place.
+    let next = match not_simulated.iter().all(|entry| entry.contains("(to test ")) {
+        true => "",
+        false => ". Correct that, then remove it from `not_simulated`",
+    };
     let stand_in = scenario.system.stand_in();
     [
         (
@@ -277,7 +282,7 @@ fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
             !not_simulated.is_empty(),
             Verdict::Inconclusive,
             format!(
-                "the real deployment may do worse, because this is not simulated: {}. Correct that, then remove it from `not_simulated`",
+                "the real deployment may do worse, because this is not simulated: {}{next}",
                 not_simulated.join("; ")
             ),
         ),

@@ -52,9 +52,11 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
     let import = read(&Path::new(folder).join("import.lock")).and_then(|lock| Import::deserialize(lock).ok());
     let Some(import) = import else { return cover.sources.push(format!("Scenarios in {place}")) };
     let is_recorded = import.generated.get(DEPLOYMENT).is_some_and(|file| file.get(RESERVATIONS).is_some());
+    let is_removed =
+        read(&Path::new(folder).join(DEPLOYMENT)).is_some_and(|file| file.get(RESERVATIONS).is_none());
     // A scenario beside the generated ones may have a system of its own.
     let (derived, own): (Vec<&Job>, Vec<&Job>) =
-        jobs.iter().partition(|job| !is_recorded || job.loaded.reservations().is_some());
+        jobs.iter().partition(|job| !is_recorded || is_removed || job.loaded.reservations().is_some());
     if !derived.is_empty() {
         let files = import.files();
         cover
