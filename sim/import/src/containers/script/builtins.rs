@@ -1,6 +1,7 @@
 //! Evaluates assignments and the built-ins that change the shell itself.
 
 use super::options::{Arguments, OF_SHELLS, SETTINGS};
+use super::streams::Sink;
 use super::values::{self, Cause};
 use super::{Dialect, Flow, Shell, Status};
 use crate::containers::files::Chunk;
@@ -85,16 +86,7 @@ impl Shell<'_> {
             ("." | "source", [path]) if path.contains('/') || self.scope.dialect != Dialect::Dash => {
                 self.until_return(&|shell| shell.script_file(path, false))?
             }
-            ("cd", [path])
-                if !["", "-"].contains(path)
-                    && !self.lacks_folder(path)
-                    && !self.guessed_folders.contains(&self.absolute(path)) =>
-            {
-                let earlier = self.scope.working_dir.clone();
-                self.scope.working_dir = self.absolute(path);
-                self.set("OLDPWD", vec![earlier]);
-                Status::OK
-            }
+            ("cd", [path]) if !["", "-"].contains(path) => self.change_folder(path)?,
             ("shift", operands @ ([] | [_])) => {
                 match operands.first().map_or(Ok(1), |count| count.parse::<usize>()) {
                     Ok(_) if self.scope.arguments.iter().any(|argument| values::has_result(argument)) => {
@@ -125,6 +117,28 @@ impl Shell<'_> {
             }
             _ => self.refuse_operands(name),
         })
+    }
+
+    fn change_folder(&mut self, path: &str) -> Result<Status, Error> {
+        let (earlier, target) = (self.scope.working_dir.clone(), self.absolute(path));
+        if self.guessed_folders.contains(&target) {
+            return Ok(self.refuse_operands("cd"));
+        }
+        let found = self.has_folder(path);
+        if found == Status::FAILED && (self.exists(path) || self.knows_all_at(path)) {
+            self.complain(&values::result_of("cd"))?;
+            return Ok(Status::Code(if self.scope.dialect == Dialect::Bash { 1 } else { 2 }));
+        }
+        // A script that neither tests the status nor hides the error relies on a folder of its image.
+        if found == Status::OK || !self.context.is_condition && self.sinks[1] == Sink::Log {
+            self.scope.working_dir = target;
+            self.set("OLDPWD", vec![earlier]);
+        } else {
+            self.scope.working_dir = format!("/{}", values::result_of("cd"));
+            self.set("OLDPWD", vec![values::result_of("cd")]);
+            self.scope.folders_by_status = Some([target, earlier]);
+        }
+        Ok(if found == Status::OK { found } else { Status::UNKNOWN })
     }
 
     fn trap(&mut self, action: &str, events: &[&str]) -> Status {

@@ -9,6 +9,7 @@ use crate::input::limits::check_depth;
 use crate::input::rules::is_listed;
 use crate::input::unknown;
 use crate::redis::options::{is_shared, present};
+use std::cell::Cell;
 
 /// A loop that sleeps or asks a server, and that has run this often, is taken to wait for something that happens in the end.
 const WAITING_ROUNDS_MAX: usize = 30;
@@ -55,7 +56,21 @@ impl<'a> Shell<'a> {
                     self.skip(pipeline).map(|()| status)?
                 }
                 (Some(wanted), Status::Open(cause)) => {
-                    self.either(cause, &run, &|_| Ok(if wanted { status } else { Status::OK }))?
+                    let (follows_cd, reached) =
+                        (self.scope.folders_by_status.is_some(), Cell::new(String::new()));
+                    let run = |shell: &mut Self| {
+                        let status = run(shell)?;
+                        let entered = shell.scope.folders_by_status.as_ref().map(|[entered, _]| entered);
+                        reached.set(entered.unwrap_or(&shell.scope.working_dir).clone());
+                        Ok(status)
+                    };
+                    let status = self
+                        .by_status(cause, wanted, &run, &|_| Ok(if wanted { status } else { Status::OK }))?;
+                    // If `cd a && b` succeeds, then `cd` has succeeded too.
+                    if follows_cd && wanted {
+                        self.scope.folders_by_status = Some([reached.take(), self.scope.working_dir.clone()]);
+                    }
+                    status
                 }
                 _ => run(self)?,
             };
@@ -120,6 +135,9 @@ impl<'a> Shell<'a> {
         if !self.context.is_condition && !is_compound && status != Status::OK {
             return self.failed(status);
         }
+        if let Some(folders) = self.scope.folders_by_status.as_mut().filter(|_| pipeline.is_negated) {
+            folders.reverse();
+        }
         Ok(if pipeline.is_negated { status.negated() } else { status })
     }
 
@@ -127,6 +145,11 @@ impl<'a> Shell<'a> {
     fn failed(&mut self, status: Status) -> Result<Status, Error> {
         if self.scope.on_error.is_some() && matches!(status, Status::Code(_)) {
             self.refuse("trap", "a command fails here, and we do not imitate the trap `ERR`");
+        }
+        if self.is_on("errexit")
+            && let Some([entered, _]) = self.scope.folders_by_status.take()
+        {
+            self.scope.working_dir = entered;
         }
         match status {
             _ if !self.is_on("errexit") => Ok(status),
@@ -150,6 +173,7 @@ impl<'a> Shell<'a> {
 
     /// Evaluates the commands of a pipeline one after the other.
     fn stages(&mut self, commands: &[Command]) -> Result<Status, Error> {
+        self.scope.folders_by_status = None;
         let (start, mut status, mut piped) = (self.accesses.len(), Status::OK, None);
         for (at, command) in commands.iter().enumerate() {
             let outer = piped.take().map(|text| self.input.replace(text));
@@ -174,6 +198,7 @@ impl<'a> Shell<'a> {
 
     fn command(&mut self, command: &Command) -> Result<Status, Error> {
         self.here = self.source.place_of(command.line);
+        self.scope.folders_by_status = None;
         self.ledger.charge_step(&self.here)?;
         self.depth += 1;
         check_depth(self.depth, &self.here)?;
@@ -326,7 +351,8 @@ impl<'a> Shell<'a> {
                 }
                 Status::Code(_) => self.skip_all(body)?,
                 Status::Open(cause) => {
-                    return self.either(cause, &|shell| shell.script(body), &|shell| shell.branches(rest));
+                    return self
+                        .by_status(cause, true, &|shell| shell.script(body), &|shell| shell.branches(rest));
                 }
             }
         }

@@ -29,8 +29,14 @@ impl Shell<'_> {
             ("mktemp", _) => self.temporary(arguments.has("-d"))?,
             ("rm", []) if arguments.has("-f") => Status::OK,
             (_, []) => self.refuse_operands(name),
-            // Files have no owners or modes here, and their lines end with LF already.
-            ("chgrp" | "chmod" | "chown" | "dos2unix", _) => Status::OK,
+            ("chgrp" | "chmod" | "chown" | "dos2unix", operands) => {
+                let has_only_paths = name == "dos2unix"
+                    || ["--reference", "-w", "-x"].iter().any(|option| arguments.has(option));
+                match &operands[usize::from(!has_only_paths)..] {
+                    [] => self.refuse_operands(name),
+                    paths => self.each(name, paths, &|shell, path| shell.change_attributes(path))?,
+                }
+            }
             ("mkdir", paths) => {
                 self.each(name, paths, &|shell, path| Ok(shell.make_folder(path, arguments.has("-p"))))?
             }
@@ -61,6 +67,18 @@ impl Shell<'_> {
             }
         }
         Ok(status)
+    }
+
+    /// Files have no owners or modes here, and their lines end with LF already, so only the status is left to find.
+    fn change_attributes(&mut self, path: &str) -> Result<Status, Error> {
+        // Asking for a file on a persistent volume would count as a dependency on an earlier start, which a folder there is not.
+        let found = if self.has_folder(path) == Status::OK { Status::OK } else { self.test(&["-e", path])? };
+        let mount = self.volumes.mount_at(&self.container.mounts, &self.absolute(path));
+        Ok(match found {
+            Status::OK if !mount.is_some_and(|mount| mount.is_read_only) => Status::OK,
+            Status::FAILED if self.knows_all_at(path) => Status::FAILED,
+            _ => Status::UNKNOWN,
+        })
     }
 
     fn temporary(&mut self, is_folder: bool) -> Result<Status, Error> {

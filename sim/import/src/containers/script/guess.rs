@@ -77,6 +77,25 @@ impl<'a> Shell<'a> {
         Ok(self.join(way, status))
     }
 
+    /// Evaluates the way for a success and the way for a failure of the last command, each in the folder that this outcome implies.
+    /// `first_if` is the outcome that leads to `first`.
+    pub(super) fn by_status(
+        &mut self,
+        cause: Cause,
+        first_if: bool,
+        first: Step<'_, 'a>,
+        second: Step<'_, 'a>,
+    ) -> Result<Status, Error> {
+        let folders = self.scope.folders_by_status.take();
+        let step = |shell: &mut Self, has_succeeded: bool, inner: Step<'_, 'a>| {
+            if let Some(folders) = &folders {
+                shell.scope.working_dir.clone_from(&folders[usize::from(!has_succeeded)]);
+            }
+            inner(shell)
+        };
+        self.either(cause, &|shell| step(shell, first_if, first), &|shell| step(shell, !first_if, second))
+    }
+
     /// Lets the ways that have left with `flow` since `mark` arrive here.
     pub(super) fn arrive(&mut self, flow: Flow, mark: usize, mut status: Status) -> Status {
         if self.flow == flow {
@@ -132,6 +151,7 @@ impl<'a> Shell<'a> {
         if own.working_dir != other.working_dir {
             own.working_dir = format!("/{}", values::result_of("cd"));
         }
+        own.folders_by_status = None;
         own.has_image_defaults |= other.has_image_defaults;
         let decisive =
             |settings: &BTreeSet<&str>| ["allexport", "noglob"].map(|setting| settings.contains(setting));

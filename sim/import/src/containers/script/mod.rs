@@ -153,6 +153,8 @@ struct Scope {
     name: String,
     arguments: Vec<String>,
     working_dir: String,
+    /// The working folder if the last status is a success, and if it is a failure. Only a `cd` that may have failed sets it.
+    folders_by_status: Option<[String; 2]>,
     /// The options of `set` that are on.
     settings: BTreeSet<&'static str>,
     /// The actions of the traps `EXIT` and `ERR`.
@@ -242,6 +244,7 @@ impl<'a> Shell<'a> {
             container.variables.iter().map(|(name, variable)| (name.clone(), exported(&variable.value)));
         let secrets = container.variables.iter().filter(|(name, _)| is_secret_name(name));
         let scope = Scope {
+            folders_by_status: None,
             dialect: Dialect::of(&container.image),
             variables: [("HOSTNAME".to_owned(), exported(&container.hostname))]
                 .into_iter()

@@ -72,6 +72,7 @@ impl Shell<'_> {
             _ if self.guessed_folders.contains(&absolute) => Status::UNKNOWN,
             _ if self.volumes.has_folder(mounts, &absolute) => Status::OK,
             _ if is_listed(ALWAYS_THERE, &absolute[1..])
+                || absolute == self.container.image.working_dir()
                 || format!("{working_dir}/").starts_with(&format!("{absolute}/")) =>
             {
                 Status::OK
@@ -104,6 +105,22 @@ impl Shell<'_> {
         let is_certain =
             self.volumes.is_complete(&self.container.mounts, &self.absolute(path)) || self.exists(path);
         is_certain && self.has_folder(path) == Status::FAILED
+    }
+
+    /// Whether a path that we do not see is certainly missing. Most images have files of their own, which are not known.
+    pub(super) fn knows_all_at(&self, path: &str) -> bool {
+        let (absolute, mounts) = (self.absolute(path), &self.container.mounts);
+        match self.volumes.mount_at(mounts, &absolute) {
+            _ if unknown::is_in(&absolute) => false,
+            Some(_) => {
+                self.volumes.is_complete(mounts, &absolute) || self.volumes.is_persistent(mounts, &absolute)
+            }
+            None => {
+                absolute.starts_with("/tmp/")
+                    || self.container.image.family == Family::Official
+                        && !is_listed("/etc/* /usr/* /var/*", &absolute)
+            }
+        }
     }
 
     /// Returns the paths that fit a pattern of the shell. `None` means that the pattern is not supported.

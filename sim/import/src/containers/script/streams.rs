@@ -11,6 +11,8 @@ use crate::formats::shell::Redirect;
 pub(super) enum Sink {
     /// The container's log, or another place from which nothing comes back.
     Log,
+    /// `/dev/null`.
+    Nowhere,
     /// A pipe or `$(..)`, by its position among the captures.
     Capture(usize),
     File(String),
@@ -46,7 +48,7 @@ impl<'a> Shell<'a> {
     pub(super) fn send(&mut self, sink: &Sink, text: Text) -> Result<(), Error> {
         self.ledger.charge_text(text.weight(), &self.here)?;
         match sink {
-            Sink::Log => {}
+            Sink::Log | Sink::Nowhere => {}
             Sink::File(path) => self.append_file(path, text)?,
             Sink::Capture(at) => {
                 let doubt = self.doubt().filter(|_| self.doubts() > self.captures[*at].doubts);
@@ -184,7 +186,7 @@ impl<'a> Shell<'a> {
             return Ok(sink);
         }
         if super::storage::is_device(&absolute) || !self.may_change(path) {
-            return Ok(Sink::Log);
+            return Ok(if absolute == "/dev/null" { Sink::Nowhere } else { Sink::Log });
         }
         if appends {
             self.check_closed(&absolute);

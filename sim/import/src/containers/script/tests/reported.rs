@@ -126,3 +126,40 @@ fn unknown_values_that_change_nothing_that_matters_are_not_reported() {
         assert!(lines.contains("min-replicas-to-write 1"), "{script}\n{lines}");
     }
 }
+
+#[test]
+fn a_command_on_a_path_that_may_be_missing_is_not_taken_to_succeed() {
+    let condition = "under a condition";
+    assert_reported(
+        "redis:7.2",
+        &[
+            ("if cd /data/overrides 2>/dev/null; then echo 'appendonly yes' >> /r.conf; fi", condition),
+            ("if chown redis appendonly.aof; then echo 'appendonly yes' >> /r.conf; fi", condition),
+            ("chgrp redis /r.conf /var/lib/redis && echo 'appendonly yes' >> /r.conf", condition),
+            ("cd /; cd /data/more || true; echo 'appendonly yes' >> r.conf", "its name is not known"),
+            ("cd /; cd /data/more 2>/dev/null; echo 'appendonly yes' >> r.conf", "its name is not known"),
+            ("cd /; if ! cd /data/more; then echo 'appendonly yes' >> r.conf; fi", condition),
+            ("set -e; chmod 600 missing.conf", "it fails here"),
+            ("set -e; dos2unix /missing.conf", "it fails here"),
+            ("set -e; cd /tmp/missing", "it fails here"),
+        ],
+    );
+    let (lines, entries) =
+        imported("redis:7.2", "chmod 600 /tmp/missing && echo 'appendonly yes' >> /r.conf");
+    assert!(entries.is_empty() && !lines.contains("appendonly yes"), "{entries}{lines}");
+}
+
+#[test]
+fn a_script_may_rely_on_the_folders_of_its_image() {
+    for script in [
+        "chown -R redis:redis /data /r.conf && chmod -x /r.conf && cd /data && echo 'appendonly yes' >> /r.conf",
+        "set -e; chown redis /var/log; cd /usr/local/etc; echo 'appendonly yes' > a; cat a >> /r.conf",
+        "cd /usr/local/etc || exit 1; echo 'appendonly yes' > a; cat /usr/local/etc/a >> /r.conf",
+        "if ! cd /usr/local/etc; then exit 1; fi; echo 'appendonly yes' > a; cat /usr/local/etc/a >> /r.conf",
+        "cd /usr/local/etc && true && touch a || exit 1; touch b; echo 'appendonly yes' >> /r.conf",
+        "chown redis /data/dump.rdb || true; echo 'appendonly yes' >> /r.conf",
+    ] {
+        let (lines, entries) = imported("redis:7.2", script);
+        assert!(entries.is_empty() && lines.contains("appendonly yes"), "{script}\n{entries}\n{lines}");
+    }
+}
