@@ -121,3 +121,21 @@ fn only_the_described_release_of_a_chart_can_pass() {
     assert_says(&read(values), "assumed", "name yours with `--chart`");
     assert_says(&read("master: {}\nslave: {}\n"), "not_simulated", "before 14.0.0");
 }
+
+#[test]
+fn naming_the_release_of_the_servers_does_not_hide_another_one_beside_them() {
+    for (text, release) in [
+        (watched("redis:7.2", "redis:5.0", "port 26379"), "sentinels of Redis 5.0"),
+        (watched("redis", "redis:5.0", "port 26379"), "sentinels of Redis 5.0"),
+        (
+            "image: {tag: 7.2.4}\nsentinel: {enabled: true, image: {tag: 5.0.7}}\n".to_owned(),
+            "sentinels of Redis 5.0.7",
+        ),
+        (compose("redis:latest", "redis:5"), "different releases"),
+    ] {
+        assert_says(&named(&text, "redis-7.2", "").0, "not_simulated", release);
+    }
+    let (report, _) = named(&watched("redis:5.0", "redis:5.0", "port 26379"), "redis-7.2", "");
+    assert_eq!(report["not_simulated"], json!([]));
+    assert_says(&report, "warnings", "the files name Redis 5.0");
+}

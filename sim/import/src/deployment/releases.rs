@@ -70,7 +70,7 @@ impl Deployment {
                 .assumed
                 .push(format!("{version}: the files name no release (choose one with `--version`)")),
         }
-        if let Some(own) = release.of_sentinels.filter(|_| !release.is_named || version.is_pika()) {
+        if let Some(own) = release.own_of_sentinels() {
             self.say_sentinels(own, release);
         }
     }
@@ -92,7 +92,7 @@ impl Deployment {
         }
         if !own.is_described() {
             self.warnings.push(format!(
-                "the model does not describe the sentinels of {own}, and runs those of {simulated} in their place. To test them, \
+                "the model does not describe the sentinels of {own}, and runs those of {simulated} in their place. To test such a deployment, \
                  {AS_PROGRAMS}"
             ));
             self.not_simulated.push(format!("sentinels of {own}"));
@@ -125,8 +125,9 @@ impl Deployment {
     pub fn warn_of_mixed(&mut self, releases: &[Stated], release: Release) {
         let mixed = release::mixed(releases);
         // A primary whose tag has no number counts as the newest release, whatever its replicas have.
-        let unseen =
-            releases.iter().find(|own| !own.is_described() && !release.is_named && release.stated.is_none());
+        let is_said =
+            |own: Stated| [release.stated, release.overruled].iter().flatten().any(|said| said.is_like(own));
+        let unseen = releases.iter().find(|own| !own.is_described() && !is_said(**own));
         let unseen = unseen
             .map(|own| format!("the servers have different releases, and the model does not describe {own}"));
         self.warn_of_releases(mixed.or(unseen));

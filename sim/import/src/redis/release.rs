@@ -87,9 +87,14 @@ impl Release {
         self.stated.filter(|stated| !stated.is_described())
     }
 
+    /// Returns the release of the sentinels. `--version` names that of the servers, so it replaces theirs only if the files give both the same.
+    pub fn own_of_sentinels(self) -> Option<Stated> {
+        self.of_sentinels.filter(|own| !self.overruled.is_some_and(|servers| servers.is_like(*own)))
+    }
+
     /// Returns the release that reads the options of the sentinels.
     pub fn for_sentinels(self) -> Release {
-        match self.of_sentinels.filter(|_| !self.is_named || self.version().is_pika()) {
+        match self.own_of_sentinels() {
             Some(own) => {
                 Release { is_valkey: own.product == Product::Valkey, ..Release::default() }.or(Some(own))
             }
