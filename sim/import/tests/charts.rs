@@ -48,3 +48,16 @@ fn the_values_of_an_unknown_chart_are_answered_with_the_advice_to_render_it() {
     let message = crate::project::refusal("cache:\n  shards: 5\n");
     assert!(message.contains("helm template"), "{message}");
 }
+
+#[test]
+fn an_image_that_several_charts_run_leaves_the_choice_to_the_keys() {
+    for image in ["redis", "valkey/valkey"] {
+        let values = format!("image: {{repository: {image}}}\nsentinel: {{quorum: 2}}\n");
+        assert_says(
+            &read(&format!("{values}replicas: 3\nhaproxy: {{enabled: true}}\n")),
+            "assumed",
+            "redis-ha",
+        );
+        assert_says(&read(&format!("{values}architecture: replication\n")), "assumed", "CloudPirates");
+    }
+}

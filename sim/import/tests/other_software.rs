@@ -120,3 +120,47 @@ fn values_whose_topology_is_not_understood_are_refused_unless_their_chart_is_nam
         assert!(!not_understood(&project.import_with(&options).expect("it is read")).is_empty());
     }
 }
+
+#[test]
+fn files_that_resemble_those_of_redis_get_no_drills_and_point_to_describing_the_programs() {
+    let login = "auth: {username: app, password: hush}\n";
+    for (name, text, sign) in [
+        (
+            "values.yaml",
+            "image: {repository: grafana/grafana}\nreplicas: 3\nhardAntiAffinity: true\n",
+            "`grafana`",
+        ),
+        ("values.yaml", "image: {repository: acme/shop}\nreplicas: 3\npersistentVolume: {}\n", "`shop`"),
+        ("values.yaml", "image: {repository: bitnami/memcached}\nreplicaCount: 3\n", "Memcached"),
+        (
+            "values.yaml",
+            "architecture: replication\nauth: {rootPassword: hush}\nprimary: {}\n",
+            "auth.rootPassword",
+        ),
+        ("values.yaml", &format!("architecture: replication\n{login}primary: {{}}\n"), "auth.username"),
+        ("rabbitmq-values.yaml", "replicaCount: 3\nauth: {password: hush}\n", "RabbitMQ"),
+        ("info.txt", "kvrocks_version:2.8.0\nredis_version:7.0.0\nrole:master\n", "Kvrocks"),
+        ("info.txt", "garnet_version:1.0.8\nredis_version:7.2.5\nrole:master\n", "Garnet"),
+        ("a.conf", "port 6666\nworkers 8\nrocksdb.compression snappy\n", "Kvrocks"),
+        ("a.conf", "port 6379\nactive-replica yes\n", "KeyDB"),
+        ("a.conf", "port 4222\ncluster {\n  port 6222\n}\n", "no kind of file"),
+        ("a.conf", "port 4222\nworker-threads-of-mine 8\n", "no such option"),
+        ("a.yml", "global: {scrape_interval: 15s}\nscrape_configs: []\n", "scrape_configs"),
+        ("a.yml", "alpha: {listen: 'a:22121', redis: true}\n", "alpha"),
+    ] {
+        let message = tried(&[(name, text)]).expect_err(text);
+        assert!(message.contains(sign) && message.contains("any-server"), "{text}\n{message}");
+    }
+}
+
+#[test]
+fn an_image_of_redis_may_be_mirrored_under_another_name() {
+    for values in [
+        "image: {repository: vault.example.org/infra/cache}\nreplicas: 3\nhardAntiAffinity: true\n",
+        "image: {repository: example.org/base-17}\nsentinel: {enabled: true}\n",
+    ] {
+        let report = tried(&[("mysql-cache.yaml", values)]).expect(values);
+        assert_says(&report, "assumed", "is a copy of the chart's own");
+        assert!(not_understood(&report).is_empty(), "{values}");
+    }
+}

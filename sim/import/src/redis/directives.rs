@@ -4,6 +4,7 @@ use super::line::{Line, Origin};
 use super::options::{MODULES, SECRETS, is_option, present};
 use super::release::Release;
 use super::{pika, printed, sides};
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::input::rules::is_listed;
 use crate::input::unknown;
@@ -136,15 +137,16 @@ fn accept(line: &Line, release: Release, is_of_sentinel: bool) -> Result<bool, E
 fn refusal(line: &Line, fault: &Fault, release: Release) -> Error {
     let refuses = "the server does not start with this line";
     match fault {
-        Fault::Unknown => line.error(
-            &format!("there is no such option, and {refuses}{}", suggestion(line).unwrap_or_default()),
-            match release.version {
-                Some(_) => "correct or remove it",
-                None => {
-                    "correct or remove it. If your release has this option, name that release with --version"
-                }
-            },
-        ),
+        Fault::Unknown => {
+            let (meant, mut help) = (suggestion(line), "correct or remove it".to_owned());
+            if release.version.is_none() {
+                help += ". If your release has this option, name that release with --version";
+            }
+            if meant.is_none() {
+                help += &format!(". If this configures another server, {AS_PROGRAMS}");
+            }
+            line.error(&format!("there is no such option, and {refuses}{}", meant.unwrap_or_default()), &help)
+        }
         Fault::OtherRelease => line.error(
             &format!("{} has no such option, and {refuses}", release.version()),
             "remove it, or name the right release with --version",

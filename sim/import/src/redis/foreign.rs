@@ -1,7 +1,9 @@
-//! Detects and rejects the files of KeyDB and Dragonfly. They look like those of Redis, but these servers
+//! Detects and rejects the files of KeyDB, Dragonfly and similar servers. They look like those of Redis, but these servers
 //! replicate and fail over differently.
 
+use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
+use crate::input::rules::is_listed;
 use crate::redis::line::Line;
 use serde_json::Value;
 use std::path::Path;
@@ -12,7 +14,7 @@ struct Server {
     words: &'static str,
 }
 
-const SERVERS: [Server; 2] = [
+const SERVERS: [Server; 5] = [
     Server {
         name: "KeyDB",
         words: "active-client-balancing active-replica allow-write-during-load db-s3-object enable-async-commands enable-motd \
@@ -25,11 +27,17 @@ const SERVERS: [Server; 2] = [
         words: "admin_port cache_mode cluster_mode dbnum default_lua_flags df_snapshot_format proactor_threads snapshot_cron \
                 tiered_prefix dragonfly_version",
     },
+    Server {
+        name: "Kvrocks",
+        words: "kvrocks_version kvrocks_git_sha1 kvrocks_mode rocksdb.* max-replication-mb max-io-mb max-db-size",
+    },
+    Server { name: "Garnet", words: "garnet_version garnetserver garnet-server" },
+    Server { name: "Redict", words: "redict_version redict-server redict-sentinel" },
 ];
 
 /// Fails if the word is one of such a server's own.
 fn check_word(word: &str, place: &str) -> Result<(), Error> {
-    let server = SERVERS.iter().find(|server| server.words.split_whitespace().any(|own| own == word));
+    let server = SERVERS.iter().find(|server| is_listed(server.words, word));
     server.map_or(Ok(()), |server| Err(refusal(server, &format!("{place}`{word}`"))))
 }
 
@@ -43,7 +51,7 @@ pub(crate) fn check_name(name: &str, place: &str) -> Result<(), Error> {
 }
 
 fn refusal(server: &Server, sign: &str) -> Error {
-    let help = "give the files of a deployment of Redis, Valkey, Pika or Memgraph";
+    let help = format!("to test it, {AS_PROGRAMS}");
     Error::BadInput(format!("{sign} belongs to {}, which is not simulated\n  help: {help}", server.name))
 }
 

@@ -114,6 +114,14 @@ pub(super) fn of_text(path: &Path, text: &str, place: &Place) -> Result<TextKind
         _ if first.starts_with("--") => {
             "these are flags of one process; give the Compose file, chart values or manifests of all servers"
         }
+        // The servers that we read have no blocks in their files.
+        _ if lines().any(|line| line.ends_with('{'))
+            && lines().any(|line| line == "}")
+            && !is_indented
+            && !is_assignment(first) =>
+        {
+            return Err(unknown_file(place));
+        }
         _ if options > 0 && options * 3 >= lines().count() => return Ok(TextKind::RedisConf),
         _ if is_assignment(first) => return Ok(TextKind::Variables),
         // Lines of text before the first key make a parser's error that names them.

@@ -46,7 +46,7 @@ const fn software(
 }
 
 /// The first match counts, so a server comes before the stores and proxies that run beside it.
-static ALL: [Software; 26] = [
+static ALL: [Software; 27] = [
     software(
         "Patroni",
         "patroni spilo zalan crunchydata stackgres pgv2",
@@ -124,6 +124,7 @@ static ALL: [Software; 26] = [
     software("ClickHouse", "clickhouse", "", "<clickhouse>", Step::Describe),
     software("CockroachDB", "cockroach cockroachdb", "", "", Step::Describe),
     software("Neo4j", "neo4j", "neo4j.conf", "dbms.*", Step::Describe),
+    software("Memcached", "memcached", "memcached.conf", "MEMCACHED_*", Step::Describe),
     software("MinIO", "minio", "", "MINIO_*", Step::Describe),
     software(
         "ZooKeeper",
@@ -203,6 +204,10 @@ const OURS: [&str; 5] = ["redis", "valkey", "sentinel", "pika", "memgraph"];
 const ONLY_IN_TEXT: &str =
     "resource provider module variable upstream http events location routes datacenter";
 
+/// The words in the name of a file of values that say nothing about its software.
+const IN_NAMES_OF_VALUES: &str =
+    "values helm chart bitnami my custom override* ha cluster prod production staging dev test";
+
 /// The keys of YAML documents whose texts name software.
 const NAMING: &str =
     "image imageName dockerImage repository apiVersion kind chart name container_name build command";
@@ -250,6 +255,21 @@ pub(super) fn mentions_ours(text: &str) -> bool {
 fn by_file_name(path: &Path) -> Option<&'static Software> {
     let name = path.file_name()?.to_string_lossy().to_lowercase();
     ALL.iter().find(|software| is_listed(software.files, &name))
+}
+
+/// Recognises an image by the last part of its name, because a registry or a team may have any name.
+pub(super) fn by_image(image: &str) -> Option<&'static Software> {
+    let name = image.rsplit('/').next()?;
+    ALL.iter().find(|software| software.is_named_in(name))
+}
+
+/// Recognises a name such as `mysql-values.yaml`. With a further word, as in `mysql-cache.yaml`, the software may only be the client.
+fn by_name_of_values(path: &Path) -> Option<&'static Software> {
+    let name = path.file_stem()?.to_string_lossy().to_lowercase();
+    let words = name.split(|c: char| !c.is_ascii_alphabetic());
+    let words: Vec<&str> =
+        words.filter(|word| !word.is_empty() && !is_listed(IN_NAMES_OF_VALUES, word)).collect();
+    ALL.iter().find(|software| !words.is_empty() && words.iter().all(|word| is_listed(software.words, word)))
 }
 
 /// Returns the software that has the most of these keys.
@@ -300,8 +320,12 @@ pub(super) fn check_values(root: Cursor<'_>) -> Result<(), Error> {
     paths.extend(values["architecture"].as_str().map(|value| format!("architecture={value}")));
     let paths = paths.iter().map(String::as_str).filter(|path| !is_listed(ONLY_IN_TEXT, path));
     let paths: Vec<&str> = paths.take(KEYS_MAX).collect();
-    let software = ALL.iter().find(|software| software.is_named_in(image));
-    match software.or_else(|| by_file_name(Path::new(&*place.file))).or_else(|| by_keys(&paths)) {
+    let (software, file) = (by_image(image), Path::new(&*place.file));
+    match software
+        .or_else(|| by_file_name(file))
+        .or_else(|| by_keys(&paths))
+        .or_else(|| by_name_of_values(file))
+    {
         Some(software) if software.name == "Patroni" => Err(software.refusal_of_deployment(&place)),
         Some(software) => Err(software.refusal_of_file(&place)),
         None => Ok(()),

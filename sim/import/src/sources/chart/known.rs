@@ -123,7 +123,9 @@ impl Kind {
         let is_own = match self {
             Kind::Bitnami | Kind::BitnamiCluster => image.contains("bitnami"),
             Kind::CloudPirates => ["redis", "library/redis", "valkey/valkey"].contains(&&*image),
-            Kind::RedisHa => image.ends_with("library/redis"),
+            // This chart can run Valkey, but the charts for Valkey are meant more often.
+            Kind::RedisHa if image == "valkey/valkey" => return names + 2,
+            Kind::RedisHa => image == "redis" || image.ends_with("library/redis"),
             // No other chart has this switch.
             Kind::Valkey => image == "valkey/valkey" || values["replica"].get("enabled").is_some(),
         };
@@ -164,7 +166,7 @@ pub(super) fn recognise(values: &Value, is_valkey: bool, named: Option<&Named>) 
         || OF_VALKEY.iter().any(|at| values.pointer(at).is_some());
     let is_meant = |chart: &&Chart| match named {
         Some(named) => named.means(chart),
-        None => chart.is_valkey == is_valkey || chart.kind == Kind::Valkey,
+        None => chart.is_valkey == is_valkey || chart.kind == Kind::Valkey || chart.kind == Kind::RedisHa,
     };
     let mut found: Vec<(usize, Chart)> =
         CHARTS.iter().filter(is_meant).map(|chart| (chart.kind.fits(values), *chart)).collect();

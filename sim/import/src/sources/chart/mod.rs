@@ -5,6 +5,7 @@
 mod bitnami;
 mod bitnami_older;
 mod cloudpirates;
+mod guess;
 mod known;
 mod redis_ha;
 mod valkey;
@@ -15,8 +16,7 @@ use crate::deployment::known_bugs::number;
 use crate::deployment::{Deployment, tls};
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
-use crate::input::rules::is_listed;
-use crate::input::{Entry, Ledger};
+use crate::input::Ledger;
 use crate::redis::release::Release;
 use crate::redis::stated::Stated;
 pub(super) use bitnami::with_known_faults;
@@ -25,25 +25,10 @@ use known::{Chart, Found, Kind, MEMGRAPH, recognise};
 pub(crate) use known::{Named, parse};
 use serde_json::Value;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use values::Values;
 
 /// No chart has a value with one of these names, so such a key holds the values that an umbrella chart passes to that dependency.
 const HANDED_ON: [&str; 4] = ["redis-cluster", "valkey-cluster", "redis-ha", MEMGRAPH[0]];
-
-/// The error for an unknown chart names this many of the keys.
-const KEYS_NAMED: usize = 20;
-
-/// Values of a known chart may have so many unknown keys at the top, however few known ones they have.
-const STRAY_KEYS_MAX: usize = 2;
-
-/// The keys by which charts choose their servers and their numbers, and those of other databases, in lower case.
-const OF_TOPOLOGY: &str = "*shard* cluster clustermode clusterenabled clustersize mode architecture topology ha highavailability \
-    replication nodes size *replicas replicacount replicasper* masters primaries leaders followers sentinel sentinels redis valkey image \
-    database databases rootpassword";
-
-const UNKNOWN: &str = "give the rendered manifests, which work for any chart: `helm template NAME CHART -f values.yaml | firedrill new --from - ..`. \
-    If this is a chart of Bitnami, CloudPirates, Valkey or Memgraph, or redis-ha, name it as `helm list` shows it: `--chart redis-23.1.1`";
 
 /// Returns the deployment that a chart makes of these values.
 pub(super) fn deployment(
@@ -73,40 +58,18 @@ pub(super) fn deployment(
         Some((Some(name), chart)) => {
             Ok(as_dependency(root, name, read(ledger, root.get(name), chart, release, named)?))
         }
-        Some((None, chart)) => read(ledger, root, chart, release, named),
+        Some((None, chart)) => {
+            if named.is_none() {
+                guess::check_image(root)?;
+            }
+            read(ledger, root, chart, release, named)
+        }
         None => {
             let keys: Vec<String> =
                 root.fields().filter_map(|(_, value)| Some(value.entry()?.path())).collect();
-            Err(unknown_chart(root, &keys))
+            Err(guess::unknown_chart(root, &keys))
         }
     }
-}
-
-/// Returns the error for values whose `keys` no known chart has.
-fn unknown_chart(root: Cursor<'_>, keys: &[String]) -> Error {
-    other_software::refusal(&root.place().at(0), &root.peek_json(), &[]).unwrap_or_else(|| {
-        let keys = keys[..keys.len().min(KEYS_NAMED)].join(", ");
-        let what = format!("no chart that is known has these values, so they are not understood: {keys}");
-        root.place().at(0).error(&what, UNKNOWN)
-    })
-}
-
-/// Fails if the chart was only guessed and the values contradict the guess, because the drills would test another deployment. `fits` is
-/// the number of values that support the guess.
-fn check_guess(ledger: &Ledger, root: Cursor<'_>, fits: usize) -> Result<(), Error> {
-    let all = ledger.account().not_understood;
-    let unknown: BTreeSet<String> =
-        all.into_iter().filter(|item| item.why.is_none()).map(|item| item.name).collect();
-    let path = |value: Cursor<'_>| value.entry().map(Entry::path).filter(|path| unknown.contains(path));
-    let at_top: Vec<String> = root.fields().filter_map(|(_, value)| path(value)).collect();
-    let keys = root.fields().chain(root.fields().flat_map(|(_, value)| value.fields()));
-    let of_topology = keys.filter(|(key, _)| is_listed(OF_TOPOLOGY, &key.to_lowercase()));
-    let mut keys: BTreeSet<String> = of_topology.filter_map(|(_, value)| path(value)).collect();
-    if keys.is_empty() && at_top.len() <= fits.max(STRAY_KEYS_MAX) {
-        return Ok(());
-    }
-    keys.extend(at_top);
-    Err(unknown_chart(root, &Vec::from_iter(keys)))
 }
 
 /// Accounts for the values of an umbrella chart, of which only those below `name` reach the servers.
@@ -152,6 +115,9 @@ fn read(
     if values.is_on("/tls/enabled") {
         found.assumed.push(tls::ASSUMED.to_owned());
     }
+    if let Some(image) = guess::renamed_image(root) {
+        found.assumed.push(format!("the image {image} is a copy of the chart's own"));
+    }
     if is_installed {
         say_release(&mut found, chart, named, tag);
     }
@@ -169,7 +135,7 @@ fn read(
     root.apply_rules(&chart.kind.rules());
     values.explain_misspelt();
     if named.is_none() {
-        check_guess(ledger, root, fits)?;
+        guess::check_keys(ledger, root, fits)?;
     }
     Ok(found)
 }
