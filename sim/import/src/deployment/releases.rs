@@ -1,6 +1,7 @@
 //! Reports which release is simulated. A release that the model does not describe never passes as if it were another.
 
 use super::Deployment;
+use crate::input::AS_PROGRAMS;
 use crate::redis::release::{self, Release};
 use crate::redis::stated::Stated;
 use firedrill_engine::systems::release::Number;
@@ -8,9 +9,6 @@ use firedrill_protocols::redis::version::{Product, Version};
 
 /// Older servers lack the names of options and the log lines that runs of real servers rely on.
 const RUNS_SINCE: [u32; 2] = [5, 0];
-
-/// The next step for a server that neither the model nor `--run` can test.
-pub(crate) const AS_PROGRAMS: &str = "describe its programs as in `firedrill manual any-server`";
 
 /// The next step for a release of a chart that is not described.
 pub(crate) const RENDER: &str =

@@ -12,3 +12,6 @@ pub(crate) mod text;
 pub(crate) mod unknown;
 
 pub(crate) use ledger::{Account, Entry, Ledger, NotUnderstood, Place};
+
+/// The next step for a server that neither the model nor `--run` can test.
+pub(crate) const AS_PROGRAMS: &str = "describe its programs as in `firedrill manual any-server`";

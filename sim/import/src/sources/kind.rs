@@ -2,9 +2,9 @@
 
 use super::other_software::{self, Software};
 use super::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
-use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
+use crate::input::AS_PROGRAMS;
 use crate::input::Place;
 use crate::input::rules::is_listed;
 use crate::redis::options::is_option;

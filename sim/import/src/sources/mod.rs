@@ -14,9 +14,9 @@ mod patroni;
 mod session;
 
 use crate::deployment::Deployment;
-use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::formats::yaml::{self, Node};
+use crate::input::AS_PROGRAMS;
 use crate::input::{Ledger, Place, text};
 use crate::redis::foreign;
 use crate::redis::release::{Named, Release};

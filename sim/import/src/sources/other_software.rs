@@ -1,8 +1,8 @@
 //! Recognises the files of software that `new` does not read, so that the error names it and gives the right next step.
 
-use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
+use crate::input::AS_PROGRAMS;
 use crate::input::Place;
 use crate::input::rules::is_listed;
 use serde_json::Value;

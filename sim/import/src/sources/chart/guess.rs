@@ -1,8 +1,8 @@
 //! Refuses values that fit a known chart only by chance. Charts of all kinds of software share keys such as `replicas` and `auth`.
 
-use crate::deployment::releases::AS_PROGRAMS;
 use crate::error::Error;
 use crate::formats::yaml::Cursor;
+use crate::input::AS_PROGRAMS;
 use crate::input::rules::is_listed;
 use crate::input::{Entry, Ledger};
 use crate::sources::other_software::{self, mentions_ours};
