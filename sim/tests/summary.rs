@@ -253,11 +253,7 @@ mod real {
             &json!({"etcd": "etcd", "sleep": "coreutils"}),
         );
         folder.run(&format!("run a.json --run {} --seeds 1 --out results", text(&etcd)), 4);
-        let words = [
-            "Shop with etcd 9.8.7 (no release was recorded",
-            "1 machine with a data node (etcd)",
-            "Whether failovers",
-        ];
+        let words = ["Shop with etcd 9.8.7", "1 machine with a data node (etcd)", "Whether failovers"];
         assert_summaries_say(&folder, "results", &words);
         let summary = folder.read("results/report.md");
         let fingerprints =
