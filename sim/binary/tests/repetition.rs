@@ -2,6 +2,7 @@
 
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Deployment;
+use firedrill_worlds::world::{Action, Degradation, FaultId, HostIndex};
 use std::collections::BTreeSet;
 
 fn run(seed: u64) -> (String, Vec<String>) {
@@ -26,6 +27,26 @@ fn seeds_differ_in_their_random_numbers_and_in_the_order_of_threads() {
     let orders: BTreeSet<_> = runs.iter().map(|(_, lines)| &lines[0]).collect();
     assert_eq!(runs.iter().map(|(digest, _)| digest).collect::<BTreeSet<_>>().len(), runs.len());
     assert!(orders.len() > 3, "{orders:?}");
+}
+
+#[test]
+fn the_fast_path_changes_nothing_in_a_stream_under_loss_and_cuts() {
+    let (file, (a, b)) = (compiled("streams", &[]), (HostIndex(0), HostIndex(1)));
+    for seed in 1..=4 {
+        let [fast, slow] = [false, true].map(|without_fast_path| {
+            let programs = vec![program(&file, &[]), program(&file, &["10.1.0.0"])];
+            let mut stage =
+                Stage::with(programs, seed, Deployment { without_fast_path, ..Deployment::default() });
+            let lossy = Degradation { loss_ppm: 50_000, ..Degradation::default() };
+            stage.until(500).act(1, Action::Degrade(vec![(a, b), (b, a)], lossy));
+            stage.until(1_000).act(2, Action::Block(vec![(a, b)])).until(3_000).undo(2);
+            assert_eq!(stage.finish().lines(), ["done"]);
+            assert!(stage.world.effects(FaultId(1)) > 0 && stage.world.effects(FaultId(2)) > 0);
+            assert_eq!(stage.world.report().usage.fast_calls == 0, without_fast_path);
+            stage.digest()
+        });
+        assert_eq!(fast, slow, "seed {seed}");
+    }
 }
 
 /// The process that the next test starts.

@@ -50,6 +50,19 @@ fn for_programs(row: &Row) -> Option<Row> {
             b_says: "start []; accepted 0; 1..4 on 0",
             ..*row
         }),
+        // Linux probes for a loss before its first timeout, and its timeouts are a little longer than the models'.
+        promise if promise.starts_with("behind a cut messages wait") => Some(Row {
+            play: |stage| {
+                stage.until(450);
+                stage.act(1, both_ways());
+                stage.until(2000);
+                stage.undo(1);
+                stage.until(10_000);
+                // The probe follows the message of 0.6 s, and the timeouts end at about 0.7, 1.1, 2.0 and 3.6 s.
+                stage.said_at(B, "5 on 0", 3600..3700);
+            },
+            ..*row
+        }),
         _ => Some(Row { ..*row }),
     }
 }

@@ -85,6 +85,28 @@ fn small_buffers_hold_a_writer_up() {
 }
 
 #[test]
+fn a_request_in_two_writes_is_delayed_unless_nagles_algorithm_is_off() {
+    let notes = notes(CRASH, |env, note| async move {
+        let listener = net::TcpListener::bind(env.address()).await?;
+        let mut client = net::TcpStream::connect(env.address()).await?;
+        let (mut server, _) = listener.accept().await?;
+        for round in 0..3 {
+            let began = tokio::time::Instant::now();
+            client.write_u8(1).await?;
+            client.write_u8(2).await?;
+            server.read_u16().await?;
+            server.write_u8(3).await?;
+            client.read_u8().await?;
+            note((client.nodelay()?, began.elapsed() >= Duration::from_millis(40)));
+            client.set_nodelay(round > 0)?;
+        }
+        pending().await
+    });
+    // A new connection acknowledges at once.
+    assert_eq!(of_one(notes, 1), [(false, false), (false, true), (true, false)]);
+}
+
+#[test]
 fn what_is_not_simulated_is_refused_by_name() {
     let notes = notes(CRASH, |_, note| async move {
         let real = std::net::TcpListener::bind("127.0.0.1:0")?;

@@ -22,7 +22,7 @@ pub use clock::Clock;
 pub use codec::{BadInput, Codec, Framed, Frames, Side, Wire};
 pub use gate::{Caster, Direction, Gate, Queueing, Shaper};
 pub use net::{Datagrams, Duplex, Listener, Net, Opening, Stream, TokioNet, v4};
-pub use retries::{DELAYED_ACK_MICROS, RETRANSMIT_MICROS, Retries};
+pub use retries::{DELAYED_ACK_MICROS, JIFFY_MICROS, RETRANSMIT_MICROS, Retries, timer_fires};
 
 use crate::disk::Disk;
 use crate::refusal::Refusal;

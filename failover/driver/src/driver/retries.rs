@@ -32,7 +32,7 @@ impl Retries {
     /// When the attempt after this one is made; the first attempt is 0.
     pub fn after(self, attempt: u8, at: u64) -> u64 {
         let doublings = attempt.saturating_sub(self.linear).min(30);
-        fires(at, (self.first << doublings).min(self.longest))
+        timer_fires(at, (self.first << doublings).min(self.longest))
     }
 
     /// The first attempt that is not before `now`, of those that began at `since`.
@@ -47,12 +47,12 @@ impl Retries {
 }
 
 /// A tick of Linux at 250 a second, as most distributions build it.
-const JIFFY_MICROS: u64 = 4_000;
+pub const JIFFY_MICROS: u64 = 4_000;
 
 /// When a timer of the TCP stack fires that is set for `span` from `now` on. Linux keeps far timers in coarser steps (of 32 ms
 /// from a quarter of a second on, of 256 ms from two seconds on) and rounds up: `kernel/time/timer.c`. So a dial is repeated a
 /// little later than after one second, when a server that looks ten times a second has just given it up.
-fn fires(now: u64, span: u64) -> u64 {
+pub fn timer_fires(now: u64, span: u64) -> u64 {
     let mut step = JIFFY_MICROS;
     while span >= 63 * step {
         step *= 8;

@@ -10,6 +10,7 @@ use linux_raw_sys::general::{
     O_ACCMODE, O_NONBLOCK, O_RDONLY, O_WRONLY, POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP, POLLRDNORM,
     POLLWRNORM, RLIMIT_NOFILE,
 };
+use linux_raw_sys::net::SOCK_DGRAM;
 use rustix::io::{Errno, Result};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -100,6 +101,8 @@ pub struct UnixSocket {
     pub ends: Ends,
     /// The connections that wait at a listener.
     pub backlog: Option<VecDeque<FileId>>,
+    /// As on Linux, one more connection than this may wait.
+    pub backlog_limit: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -130,6 +133,11 @@ impl OpenFile {
 
     pub fn can_write(&self) -> bool {
         self.flags & O_ACCMODE != O_RDONLY
+    }
+
+    /// Whether it stays open when one of its descriptors is closed.
+    pub fn is_shared(&self) -> bool {
+        self.references > 1
     }
 
     pub fn is_socket(&self) -> bool {
@@ -222,12 +230,26 @@ impl Linux {
             Kind::Pipe(ends) => self.close_ends(ends),
             Kind::Unix(socket) => {
                 self.nodes[node].unix_listeners.retain(|_, listener| *listener != id);
-                socket.backlog.into_iter().flatten().for_each(|waiting| self.release_file(waiting));
+                for waiting in socket.backlog.into_iter().flatten() {
+                    self.files[waiting].ends().into_iter().for_each(|ends| self.reset_unix_peer(ends));
+                    self.release_file(waiting);
+                }
+                if socket.socket_type != SOCK_DGRAM
+                    && socket.ends.input.is_some_and(|pipe| !self.pipes[pipe].is_empty())
+                {
+                    self.reset_unix_peer(socket.ends);
+                }
+                // Threads may wait for room in its backlog.
+                self.notify(Channel::File(id));
                 self.close_ends(socket.ends);
             }
             Kind::Timer(timer) => self.cancel_timer(node, timer.interval.next),
             _ => {}
         }
+    }
+
+    fn reset_unix_peer(&mut self, ends: Ends) {
+        ends.output.into_iter().for_each(|pipe| self.pipes[pipe].was_reset = true);
     }
 
     fn release_locks(&mut self, node: usize, inode: InodeId, owners: &[LockOwner]) {
@@ -310,6 +332,7 @@ impl Linux {
                     | when(input.is_some_and(|pipe| !pipe.is_empty()), READABLE)
                     | when(broken || output.is_some_and(|pipe| pipe.has_room()), WRITABLE)
                     | when(ended && broken, POLLHUP)
+                    | when(input.is_some_and(|pipe| pipe.was_reset), POLLERR)
             }
             Kind::Netlink(replies) => WRITABLE | when(!replies.is_empty(), READABLE),
             Kind::Counter { value, .. } => WRITABLE | when(*value > 0, READABLE),

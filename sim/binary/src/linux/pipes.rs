@@ -27,6 +27,8 @@ pub struct Pipe {
     pub was_joined: bool,
     /// `shutdown` has ended it.
     pub is_shut: bool,
+    /// The Unix socket that wrote to it was closed with unread bytes, which its reader has not been told yet.
+    pub was_reset: bool,
 }
 
 struct Mark {
@@ -48,6 +50,7 @@ impl Pipe {
             writers: 1,
             was_joined: true,
             is_shut: false,
+            was_reset: false,
         }
     }
 

@@ -336,7 +336,12 @@ impl<S: System> Model<S> {
         let socket = net.tcp_socket(world.members[self.node].host, owner::MODEL | self.node as u16);
         net.set_options(
             socket,
-            Options { reuse_address: true, user_timeout: self.user_timeout, ..Options::default() },
+            Options {
+                reuse_address: true,
+                no_delay: true,
+                user_timeout: self.user_timeout,
+                ..Options::default()
+            },
         );
         socket
     }

@@ -108,6 +108,35 @@ int main(void) {
     for (long length; (length = read(server, buffer, sizeof buffer)) > 0;) total += length;
     T(total + status_of(child));
 
+    // A corked socket keeps small writes, and `connect` with AF_UNSPEC resets the connection.
+    pair(&client, &server);
+    T(option(client, IPPROTO_TCP, TCP_NODELAY) * 10 + option(client, IPPROTO_TCP, TCP_QUICKACK));
+    T(setsockopt(client, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, 4) ?: option(client, IPPROTO_TCP, TCP_QUICKACK));
+    T(setsockopt(client, IPPROTO_TCP, TCP_LINGER2, &(int){-5}, 4) ?: option(client, IPPROTO_TCP, TCP_LINGER2) < 0);
+    T(setsockopt(client, IPPROTO_TCP, TCP_CORK, &(int){1}, 4) ?: write(client, "x", 1));
+    T(ioctl(client, TIOCOUTQ, &one) ?: one);
+    T(setsockopt(client, IPPROTO_TCP, TCP_CORK, &(int){0}, 4) ?: events(server, 5000));
+    T(send(client, "y", 1, MSG_MORE) + read(server, buffer, 1) + events(server, 5000) * read(server, buffer, 9));
+    T(connect(client, &(struct sockaddr){AF_UNSPEC}, 16) ?: events(server, 5000));
+    T(read(server, buffer, 9));
+    T(connect(client, (void *)&at, size) ?: write(client, "z", 1));
+    TEXT(buffer, T(read(accept(listener, 0, 0), buffer, 9)));
+
+    // With SO_LINGER, the last `close` waits for a peer that does not read.
+    pair(&client, &server);
+    while (send(client, large, 1 << 16, MSG_DONTWAIT) > 0) {}
+    double began = seconds(CLOCK_MONOTONIC);
+    T(setsockopt(client, SOL_SOCKET, SO_LINGER, &(struct linger){1, 1}, 8) ?: close(client));
+    T(seconds(CLOCK_MONOTONIC) - began > 0.9);
+    pair(&client, &server);
+    T(setsockopt(client, SOL_SOCKET, SO_LINGER, &(struct linger){1, 100000}, 8) ?: close(dup(client)) ?: write(client, "x", 1));
+    T(close(client) ?: read(server, buffer, 9));
+
+    T(listen(listener = bound(SOCK_STREAM), 1));
+    T(setsockopt(listener, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){20}, 4) ?: option(listener, IPPROTO_TCP, TCP_DEFER_ACCEPT));
+    T(connect(client = socket(AF_INET, SOCK_STREAM, 0), (void *)&at, size) ?: events(listener, 50));
+    T(write(client, "x", 1) * events(listener, 5000));
+
     T(listen(listener = bound(SOCK_STREAM), 1));
     pair(&client, &server);
     int file = open("sent", O_RDWR | O_CREAT, 0600);
@@ -139,6 +168,14 @@ int main(void) {
     T(sendmmsg(server, many, 2, 0) * 10 + many[1].msg_len);
     T(recvfrom(client, buffer, 9, 0, (void *)&other, &size) + (other.sin_port == at.sin_port));
     T(recvmmsg(client, many + 1, 1, 0, 0) * 10 + many[1].msg_len);
+
+    // Only a connected socket hears of a closed port, and only once.
+    T(close(server) ?: sendto(client, "x", 1, 0, (void *)&at, size) + events(client, 20));
+    T(connect(client, (void *)&at, size) ?: write(client, "x", 1) * events(client, 5000));
+    T(recv(client, buffer, 9, MSG_DONTWAIT));
+    T(recv(client, buffer, 9, MSG_DONTWAIT));
+    T(write(client, "x", 1) * events(client, 5000));
+    T(write(client, "x", 1));
 
     struct ifaddrs *list;
     int loopbacks = 0;

@@ -47,7 +47,28 @@ int main(void) {
     T(write(client, "x", 1));
     T(close(client) ?: events(server, 0));
     T(write(server, "x", 1));
+
+    // A full backlog fails a socket that does not block, and holds up one that does.
+    for (int count = 0; count < 3; count++) T(connect(ends[count % 2] = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0), (void *)&at, sizeof at));
+    pid_t child = fork();
+    if (!child) usleep(20000), _exit(accept(listener, 0, 0) < 0);
+    T(connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&at, sizeof at) ?: status_of(child));
     T(close(listener) ?: connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&at, sizeof at));
+    T(read(ends[1], buffer, 9));
+
+    // MSG_WAITALL waits for all bytes, or for the end.
+    T(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) ?: write(ends[0], "12", 2));
+    if (!(child = fork())) usleep(20000), _exit(write(ends[0], "345", 3) != 3);
+    TEXT(buffer, T(recv(ends[1], buffer, 4, MSG_WAITALL)));
+    T(status_of(child) ?: recv(ends[1], buffer, 4, MSG_WAITALL | MSG_DONTWAIT));
+    T(write(ends[0], "6", 1) + close(ends[0]) + recv(ends[1], buffer, 4, MSG_WAITALL));
+
+    // Closing with unread bytes resets the connection.
+    for (int type = SOCK_STREAM; type <= SOCK_SEQPACKET; type += SOCK_SEQPACKET - SOCK_STREAM) {
+        T(socketpair(AF_UNIX, type, 0, ends) ?: write(ends[0], "x", 1) + write(ends[1], "last", 4));
+        T(close(ends[1]) ?: events(ends[0], 0));
+        for (int count = 0; count < 3; count++) T(read(ends[0], buffer, 9));
+    }
 
     T(socketpair(AF_INET, SOCK_STREAM, 0, ends));
     for (int type = SOCK_DGRAM; type <= SOCK_SEQPACKET; type += SOCK_SEQPACKET - SOCK_DGRAM) {

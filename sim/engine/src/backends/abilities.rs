@@ -42,9 +42,9 @@ pub const TABLE: &[Row] = &[
     Row { fault: "virtual machine suspended", kernel: Exact, turmoil: Exact, tcp: Exact },
     Row {
         fault: "link cut, one way or both",
-        kernel: Exact,
-        turmoil: Approximated("streams never end (Linux: after 924 s)"),
-        tcp: Approximated("streams never end (Linux: after 924 s)"),
+        kernel: Approximated("a sender that receives nothing keeps delivering"),
+        turmoil: Approximated("as the kernel, and streams never end (Linux: after 924 s)"),
+        tcp: Approximated("as the kernel, and streams never end (Linux: after 924 s)"),
     },
     Row {
         fault: "link slow: delay, jitter, bandwidth",
@@ -54,7 +54,7 @@ pub const TABLE: &[Row] = &[
     },
     Row {
         fault: "loss on streams",
-        kernel: Exact,
+        kernel: Approximated("a lost piece is late by one retransmission"),
         turmoil: Approximated("a lost piece is late by one retransmission, rounded to the tick"),
         tcp: Approximated("a lost piece is late by one retransmission"),
     },

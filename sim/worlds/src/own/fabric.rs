@@ -14,6 +14,7 @@ use std::task::{Context, Poll, Waker};
 
 /// Linux's default `somaxconn`.
 pub(super) const BACKLOG: usize = 4096;
+const UNIX_BUFFER: usize = 128 << 10;
 
 /// The lock exists because sockets must be `Send`, as tokio's are. One thread runs a world, so it is never contended.
 #[derive(Clone)]
@@ -39,16 +40,25 @@ struct Wakers {
     writer: Option<Waker>,
 }
 
-/// The sizes of a socket's buffers, in bytes.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Buffers {
-    pub(super) send: usize,
-    pub(super) receive: usize,
+/// What a program has set before it connects or listens. A buffer without a size grows with the traffic.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Tuning {
+    pub(super) send: Option<usize>,
+    pub(super) receive: Option<usize>,
+    pub(super) no_delay: bool,
 }
 
-impl Default for Buffers {
-    fn default() -> Buffers {
-        Buffers { send: 128 * 1024, receive: 128 * 1024 }
+impl Tuning {
+    pub(super) fn options(self) -> Options {
+        let usual = Options::default();
+        Options {
+            send_buffer: self.send.unwrap_or(usual.send_buffer).max(1),
+            receive_buffer: self.receive.unwrap_or(usual.receive_buffer),
+            fixed_send_buffer: self.send.is_some(),
+            fixed_receive_buffer: self.receive.is_some(),
+            no_delay: self.no_delay,
+            ..usual
+        }
     }
 }
 
@@ -143,13 +153,9 @@ impl Fabric {
         self.net.host_at(ip).expect("code runs on a machine of the scenario")
     }
 
-    fn tcp_socket(&mut self, ip: IpAddr, buffers: Buffers, reuse_address: bool) -> SocketId {
+    fn tcp_socket(&mut self, ip: IpAddr, tuning: Tuning, reuse_address: bool) -> SocketId {
         let socket = self.net.tcp_socket(self.host(ip), 0);
-        let (send_buffer, receive_buffer) = (buffers.send.max(1), buffers.receive);
-        self.net.set_options(
-            socket,
-            Options { send_buffer, receive_buffer, reuse_address, ..Options::default() },
-        );
+        self.net.set_options(socket, Options { reuse_address, ..tuning.options() });
         socket
     }
 
@@ -186,15 +192,15 @@ impl Fabric {
 impl Fabric {
     /// The address that a TCP socket would get; `shared` is `SO_REUSEADDR`.
     pub(super) fn bind(&mut self, ip: IpAddr, wanted: SocketAddr, shared: bool) -> io::Result<SocketAddr> {
-        let socket = self.tcp_socket(ip, Buffers::default(), shared);
+        let socket = self.tcp_socket(ip, Tuning::default(), shared);
         let at = self.bind_or_close(socket, ip, wanted)?;
         self.net.close(socket);
         Ok(at)
     }
 
     /// Listens at an address from [`Fabric::bind`] or [`local`]. One connection more than `backlog` may wait.
-    pub(super) fn listen(&mut self, at: SocketAddr, backlog: usize, buffers: Buffers) {
-        let socket = self.tcp_socket(at.ip(), buffers, true);
+    pub(super) fn listen(&mut self, at: SocketAddr, backlog: usize, tuning: Tuning) {
+        let socket = self.tcp_socket(at.ip(), tuning, true);
         if at.is_ipv6() {
             self.local_backlogs.insert(socket, VecDeque::new());
         } else {
@@ -225,14 +231,14 @@ impl Fabric {
         ip: IpAddr,
         from: Option<SocketAddr>,
         to: SocketAddr,
-        buffers: Buffers,
+        tuning: Tuning,
     ) -> io::Result<SocketId> {
         let to = on_machine(ip, to);
         if self.net.host_at(to.ip()).is_none() {
             let text = format!("no machine of the scenario has the address {}", to.ip());
             return Err(io::Error::new(ErrorKind::HostUnreachable, text));
         }
-        let socket = self.tcp_socket(ip, buffers, true);
+        let socket = self.tcp_socket(ip, tuning, true);
         if let Some(from) = from {
             self.bind_or_close(socket, ip, from)?;
         }
@@ -252,10 +258,10 @@ impl Fabric {
 
     /// Two ends that are connected on one machine.
     pub(super) fn pair_of_ends(&mut self, ip: IpAddr) -> [SocketId; 2] {
-        let Buffers { send: send_buffer, receive: receive_buffer } = Buffers::default();
+        let tuning = Tuning { send: Some(UNIX_BUFFER), receive: Some(UNIX_BUFFER), no_delay: true };
         let ends = self.net.socket_pair(self.host(ip), 0);
         for end in ends {
-            self.net.set_options(end, Options { send_buffer, receive_buffer, ..Options::default() });
+            self.net.set_options(end, tuning.options());
         }
         ends
     }

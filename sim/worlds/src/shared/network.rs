@@ -187,6 +187,28 @@ impl Network {
         span + link.queue(now, bytes)
     }
 
+    /// Draws the one-way time of a packet over an open link, or `None` if the link loses it. Unlike with [`Network::pass`],
+    /// the caller has to send a lost packet again.
+    pub(crate) fn pass_packet(&mut self, pair: Pair, now: u64, bytes: usize) -> Option<u64> {
+        let at = self.index(pair);
+        let link = &mut self.links[at];
+        let random = &mut self.streams[usize::from(pair.0.0)];
+        let mut span = self.latencies[usize::from(link.latency)].draw(random);
+        if !link.worse_by.is_empty() {
+            if random.chance(u64::from(link.worse.loss_ppm), 1_000_000) {
+                return None;
+            }
+            span += link.delay(random);
+        }
+        Some(span + link.queue(now, bytes))
+    }
+
+    /// Whether packets that are sent together can have different fates, because the link loses or queues them.
+    pub(crate) fn treats_packets_singly(&self, pair: Pair) -> bool {
+        let worse = &self.links[self.index(pair)].worse;
+        worse.loss_ppm > 0 || worse.bandwidth.is_some()
+    }
+
     /// Draws the delay of each copy of a datagram. A lost datagram has no copy, and a duplicated one has two.
     pub fn pass_datagram(&mut self, pair: Pair, now: u64, bytes: usize) -> Vec<u64> {
         let at = self.index(pair);

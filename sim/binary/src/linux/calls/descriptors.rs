@@ -53,7 +53,8 @@ impl Linux {
         self.new_descriptor(call, counter, flags & !EFD_SEMAPHORE | O_RDWR)
     }
 
-    pub(super) fn close(&mut self, call: &Call) -> Reply {
+    pub(super) fn close(&mut self, call: &mut Call) -> Reply {
+        self.linger(call)?;
         if self.replace_descriptor(call.process, call.flags(0) as usize, None) {
             Ok(0)
         } else {

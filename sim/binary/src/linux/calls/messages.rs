@@ -4,7 +4,7 @@ use super::sockets::{Address, errno_of};
 use super::{Call, Halt, Reply, unsupported};
 use crate::linux::abi::{Buffers, decode, encode};
 use crate::linux::files::{Descriptor, Kind};
-use crate::linux::{FileId, Linux};
+use crate::linux::{FileId, Linux, PipeId};
 use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::net::*;
 use rustix::io::Errno;
@@ -66,21 +66,57 @@ impl Linux {
                     .map(|length| Received::bytes(length, length, Address::Unspecified));
             }
             Kind::Unix(socket) => {
-                let (pipe, from) = (socket.ends.input.ok_or(Errno::INVAL)?, Address::Unspecified);
-                let (length, whole, files) = self.read_pipe(call, (id, pipe), buffers, flags)?;
-                return Ok(Received { length, whole, from, files });
+                let pipe = socket.ends.input.ok_or(Errno::INVAL)?;
+                return self.receive_unix(call, (id, pipe), buffers, flags);
             }
-            Kind::Udp(socket) => self
-                .net
-                .receive_datagram(*socket, peeks)
-                .ok()
-                .map(|(bytes, from)| (bytes.to_vec(), Address::Inet(from))),
+            Kind::Udp(socket) => {
+                if let Some(error) = self.net.take_error(*socket) {
+                    return Err(errno_of(error).into());
+                }
+                let datagram = self.net.receive_datagram(*socket, peeks).ok();
+                datagram.map(|(bytes, from)| (bytes.to_vec(), Address::Inet(from)))
+            }
             Kind::Netlink(replies) => if peeks { replies.front().cloned() } else { replies.pop_front() }
                 .map(|bytes| (bytes, Address::Netlink(0))),
             _ => return Err(Errno::NOTSOCK.into()),
         };
         let Some((bytes, from)) = message else { return Err(self.would_block(call, id, flags, false)) };
         Ok(Received::bytes(buffers.fill(&bytes)?, bytes.len(), from))
+    }
+
+    fn receive_unix(
+        &mut self,
+        call: &mut Call,
+        (id, pipe): (FileId, PipeId),
+        buffers: &Buffers,
+        flags: u32,
+    ) -> Result<Received, Halt> {
+        let is_stream = !self.pipes[pipe].keeps_boundaries;
+        let waits_for_all = is_stream && flags & (MSG_WAITALL | MSG_PEEK) == MSG_WAITALL;
+        loop {
+            // A stream returns its remaining bytes before the error.
+            if (!is_stream || self.pipes[pipe].is_empty())
+                && let Some(errno) = self.take_socket_error(id)
+                && call.progress == 0
+            {
+                return Err(errno.into());
+            }
+            let (length, whole, files) =
+                match self.read_pipe(call, (id, pipe), &buffers.skip(call.progress), flags) {
+                    Err(Halt::Errno(_) | Halt::Restart) if call.progress > 0 => (0, 0, Vec::new()),
+                    result => result?,
+                };
+            let earlier = call.progress;
+            call.progress += length;
+            if !waits_for_all || length == 0 || !files.is_empty() || call.progress == buffers.len() {
+                return Ok(Received {
+                    length: earlier + length,
+                    whole: earlier + whole,
+                    from: Address::Unspecified,
+                    files,
+                });
+            }
+        }
     }
 
     fn receive_stream(
@@ -138,6 +174,9 @@ impl Linux {
                 let bytes = Some(buffers.read(DATAGRAM_MAX)?)
                     .filter(|bytes| bytes.len() == buffers.len())
                     .ok_or(Errno::MSGSIZE)?;
+                if let Some(error) = self.net.take_error(*socket) {
+                    return Err(errno_of(error).into());
+                }
                 call.note_written(&bytes);
                 self.net.send_datagram(*socket, to, &bytes, true).map_err(errno_of)?;
                 Ok(bytes.len())
@@ -162,7 +201,12 @@ impl Linux {
     ) -> Result<usize, Halt> {
         // One byte more than there is room for lets the network know that the writer has more.
         let bytes = buffers.skip(call.progress).read(self.net.room(socket) + 1)?;
-        match self.net.send(socket, &bytes) {
+        let sent = if flags & MSG_MORE == 0 {
+            self.net.send(socket, &bytes)
+        } else {
+            self.net.send_more(socket, &bytes)
+        };
+        match sent {
             Ok(length) => {
                 call.note_written(&bytes[..length]);
                 call.progress += length;

@@ -1,7 +1,6 @@
 //! Handles `setsockopt` and `getsockopt`. Each option is treated in one of four ways: it is simulated, it is only
 //! stored because it has no effect here, it is refused as if the kernel lacked it, or it is reported as unsupported.
 
-use super::sockets::errno_of;
 use super::{Call, Halt, Reply};
 use crate::linux::abi::{encode, read_timeval, timeval_of};
 use crate::linux::files::Kind;
@@ -17,7 +16,7 @@ const IP: u32 = IPPROTO_IP as u32;
 /// Linux's default `wmem_max` and `rmem_max`.
 const BUFFER_MAX: u32 = 212_992;
 
-/// Options about packets, priorities and batching. The simulated network sends every write at once. It delivers no control
+/// Options about packets and priorities, and those that mean nothing to a Unix socket. The simulated network delivers no control
 /// messages about packets, which servers need only to answer from the right one of several addresses.
 fn is_stored(level: u32, name: u32) -> bool {
     match level {
@@ -34,16 +33,7 @@ fn is_stored(level: u32, name: u32) -> bool {
             SO_RCVBUF,
         ]
         .contains(&name),
-        TCP => [
-            TCP_NODELAY,
-            TCP_CORK,
-            TCP_QUICKACK,
-            TCP_DEFER_ACCEPT,
-            TCP_MAXSEG,
-            TCP_NOTSENT_LOWAT,
-            TCP_LINGER2,
-        ]
-        .contains(&name),
+        TCP => [TCP_MAXSEG, TCP_NOTSENT_LOWAT].contains(&name),
         IP => [
             IP_TOS,
             IP_TTL,
@@ -88,6 +78,19 @@ fn refusal(level: u32, name: u32) -> Halt {
     Halt::Unsupported(format!("the socket option {name} of level {level}"), Errno::NOPROTOOPT)
 }
 
+/// Linux ends the wait of `TCP_DEFER_ACCEPT` only when it repeats its answer to the connection request.
+fn deferral(seconds: u32) -> Duration {
+    let (mut total, mut interval) = (1, 1);
+    for _ in 1..u8::MAX {
+        if total >= seconds {
+            break;
+        }
+        interval = (2 * interval).min(120);
+        total += interval;
+    }
+    Duration::from_secs(total.into())
+}
+
 /// Sets an option of the network. Returns false if it is none.
 fn set_network_option(options: &mut Options, option: (u32, u32), value: u32) -> Result<bool, Errno> {
     let in_range = |limit: u32| if (1..=limit).contains(&value) { Ok(value) } else { Err(Errno::INVAL) };
@@ -97,8 +100,18 @@ fn set_network_option(options: &mut Options, option: (u32, u32), value: u32) -> 
         (SOL_SOCKET, SO_REUSEADDR) => options.reuse_address = value != 0,
         (SOL_SOCKET, SO_REUSEPORT) => options.reuse_port = value != 0,
         (SOL_SOCKET, SO_KEEPALIVE) => options.keepalive.enabled = value != 0,
-        (SOL_SOCKET, SO_SNDBUF) => options.send_buffer = buffer,
-        (SOL_SOCKET, SO_RCVBUF) => options.receive_buffer = buffer,
+        (SOL_SOCKET, SO_SNDBUF) => (options.send_buffer, options.fixed_send_buffer) = (buffer, true),
+        (SOL_SOCKET, SO_RCVBUF) => (options.receive_buffer, options.fixed_receive_buffer) = (buffer, true),
+        (TCP, TCP_NODELAY) => options.no_delay = value != 0,
+        (TCP, TCP_CORK) => options.cork = value != 0,
+        (TCP, TCP_DEFER_ACCEPT) => options.defer_accept = (value as i32 > 0).then(|| deferral(value)),
+        (TCP, TCP_LINGER2) => {
+            options.fin_timeout = match value as i32 {
+                ..0 => None,
+                0 => Options::default().fin_timeout,
+                _ => Some(Duration::from_secs(value.min(120).into())),
+            }
+        }
         (TCP, TCP_KEEPIDLE) => options.keepalive.idle = Duration::from_secs(in_range(32_767)?.into()),
         (TCP, TCP_KEEPINTVL) => options.keepalive.interval = Duration::from_secs(in_range(32_767)?.into()),
         (TCP, TCP_KEEPCNT) => options.keepalive.probes = in_range(127)?,
@@ -117,6 +130,10 @@ fn network_option(options: &Options, option: (u32, u32)) -> Option<u32> {
         (SOL_SOCKET, SO_KEEPALIVE) => options.keepalive.enabled.into(),
         (SOL_SOCKET, SO_SNDBUF) => options.send_buffer as u32,
         (SOL_SOCKET, SO_RCVBUF) => options.receive_buffer as u32,
+        (TCP, TCP_NODELAY) => options.no_delay.into(),
+        (TCP, TCP_CORK) => options.cork.into(),
+        (TCP, TCP_DEFER_ACCEPT) => options.defer_accept.map_or(0, |time| time.as_secs() as u32),
+        (TCP, TCP_LINGER2) => options.fin_timeout.map_or(u32::MAX, |time| time.as_secs() as u32),
         (TCP, TCP_KEEPIDLE) => options.keepalive.idle.as_secs() as u32,
         (TCP, TCP_KEEPINTVL) => options.keepalive.interval.as_secs() as u32,
         (TCP, TCP_KEEPCNT) => options.keepalive.probes,
@@ -162,8 +179,13 @@ impl Linux {
                 own.send_timeout = read_timeval(call.memory, address).map_err(|_| Errno::DOM)?
             }
             (SOL_SOCKET, SO_LINGER) => {
-                options.abort_on_close = word(0)? != 0 && word(1)? == 0;
+                let (is_on, seconds) = (word(0)? != 0, word(1)?);
+                options.abort_on_close = is_on && seconds == 0;
+                options.linger = (is_on && seconds > 0).then(|| Duration::from_secs(seconds.into()));
                 own.stored.insert(option, bytes);
+            }
+            (TCP, TCP_QUICKACK) => {
+                self.net.acknowledge_quickly(socket.ok_or(Errno::NOPROTOOPT)?, word(0)? != 0)
             }
             (IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP) => {
                 let group = Ipv4Addr::from(word(0)?.to_le_bytes()).into();
@@ -201,17 +223,16 @@ impl Linux {
             _ => (AF_NETLINK, SOCK_RAW, 0, false),
         };
         match option {
-            (SOL_SOCKET, SO_ERROR) => Some(
-                socket
-                    .and_then(|socket| self.net.take_error(socket))
-                    .map_or(0, |error| errno_of(error).raw_os_error() as u32),
-            ),
+            (SOL_SOCKET, SO_ERROR) => {
+                Some(self.take_socket_error(id).map_or(0, |errno| errno.raw_os_error() as u32))
+            }
             (SOL_SOCKET, SO_DOMAIN) => Some(domain),
             (SOL_SOCKET, SO_TYPE) => Some(socket_type),
             (SOL_SOCKET, SO_PROTOCOL) => Some(protocol),
             (SOL_SOCKET, SO_ACCEPTCONN) => Some(listens.into()),
             (SOL_SOCKET, SO_SNDBUF | SO_RCVBUF) if socket.is_none() => Some(BUFFER_MAX),
             (TCP, TCP_MAXSEG) => Some(1_448),
+            (TCP, TCP_QUICKACK) => Some(self.net.acknowledges_quickly(socket?).into()),
             _ => network_option(&self.net.options(socket?), option),
         }
     }

@@ -2,6 +2,7 @@
 
 use super::{Call, Halt, Reply};
 use crate::linux::files::{Kind, UnixSocket};
+use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
@@ -99,6 +100,33 @@ impl Linux {
         Some(self.file(call, call.int(0))?).filter(|file| self.files[*file].is_socket()).ok_or(Errno::NOTSOCK)
     }
 
+    /// The error that a socket reports once, to its next call or as `SO_ERROR`.
+    pub(super) fn take_socket_error(&mut self, id: FileId) -> Option<Errno> {
+        match &self.files[id].kind {
+            Kind::Tcp(socket) | Kind::Udp(socket) => self.net.take_error(*socket).map(errno_of),
+            Kind::Unix(socket) => {
+                std::mem::take(&mut self.pipes[socket.ends.input?].was_reset).then_some(Errno::CONNRESET)
+            }
+            _ => None,
+        }
+    }
+
+    /// Lets the last `close` of a socket with `SO_LINGER` wait for the peer's acknowledgements. As on Linux, a socket that
+    /// does not block waits too, and neither a timeout nor a signal makes the call fail.
+    pub(super) fn linger(&mut self, call: &mut Call) -> Result<(), Halt> {
+        if let Ok(id) = self.file(call, call.int(0))
+            && let Kind::Tcp(socket) = self.files[id].kind
+            && !self.files[id].is_shared()
+            && let Some(limit) = self.net.linger(socket)
+        {
+            let timeout = Timeout::After(limit.as_nanos() as u64);
+            if let Err(Halt::Block) = self.wait(call, &[Channel::Socket(socket)], timeout, OnSignal::Fail) {
+                return Err(Halt::Block);
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn socket(&mut self, call: &Call) -> Reply {
         let ((socket_type, flags), protocol) = (type_and_flags(call.flags(1))?, call.flags(2));
         let (host, owner) = (self.nodes[call.node].host, call.node as u16);
@@ -175,19 +203,12 @@ impl Linux {
     pub(super) fn connect(&mut self, call: &mut Call) -> Reply {
         let (id, address) = (self.socket_file(call)?, Address::read(call, call.arguments[1], call.flags(2))?);
         match (&self.files[id].kind, address) {
-            (Kind::Tcp(socket), Address::Unspecified) => {
-                // HAProxy closes connections in this way, so that they are reset.
-                let socket = *socket;
-                self.net.set_options(
-                    socket,
-                    firedrill_worlds::shared::net::Options {
-                        abort_on_close: true,
-                        ..self.net.options(socket)
-                    },
-                );
+            // HAProxy closes connections in this way, so that they are reset.
+            (Kind::Tcp(socket) | Kind::Udp(socket), Address::Unspecified) => {
+                self.net.disconnect(*socket);
+                self.files[id].socket.is_connecting = false;
             }
             (Kind::Tcp(socket), address) => return self.connect_tcp(call, id, *socket, address.inet()?),
-            (Kind::Udp(socket), Address::Unspecified) => self.net.disconnect(*socket),
             (Kind::Udp(socket), address) => self.net.connect(*socket, address.inet()?).map_err(errno_of)?,
             (Kind::Unix(_), Address::Unix(path)) => self.connect_unix(call, id, path)?,
             (Kind::Netlink(_), Address::Netlink(_)) => {}

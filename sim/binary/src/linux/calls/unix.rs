@@ -5,11 +5,14 @@ use super::{Call, Halt, Reply, unsupported};
 use crate::linux::files::{Descriptor, Ends, Kind, UnixName, UnixSocket};
 use crate::linux::fs::{Body, Follow, Resolved, Target};
 use crate::linux::pipes::{Pipe, SOCKET_CAPACITY};
-use crate::linux::waiting::Channel;
+use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
 use linux_raw_sys::net::{AF_UNIX, SOCK_DGRAM, SOCK_SEQPACKET, SOCK_STREAM};
 use rustix::io::Errno;
+
+/// Linux's default `somaxconn`.
+const BACKLOG_MAX: usize = 4_096;
 
 impl Linux {
     fn unix_socket(&mut self, id: FileId) -> &mut UnixSocket {
@@ -79,7 +82,7 @@ impl Linux {
             return Err(Errno::INVAL);
         }
         socket.backlog.get_or_insert_default();
-        socket.peer_pid = pid;
+        (socket.peer_pid, socket.backlog_limit) = (pid, (call.flags(1) as usize).min(BACKLOG_MAX));
         Ok(())
     }
 
@@ -95,15 +98,18 @@ impl Linux {
         self.nodes[call.node].unix_listeners.get(&name).copied().ok_or(Errno::CONNREFUSED)
     }
 
-    pub(super) fn connect_unix(&mut self, call: &Call, id: FileId, path: Vec<u8>) -> Result<(), Errno> {
+    pub(super) fn connect_unix(&mut self, call: &mut Call, id: FileId, path: Vec<u8>) -> Result<(), Halt> {
         let listener = self.named_socket(call, &path)?;
         let (own, theirs) = (self.unix_socket(id).clone(), self.unix_socket(listener));
         let (listener_pid, listener_path) = (theirs.peer_pid, theirs.path.clone());
         match &theirs.backlog {
-            _ if theirs.socket_type != own.socket_type => return Err(Errno::PROTOTYPE),
-            None => return Err(Errno::CONNREFUSED),
-            Some(_) if own.is_connected => return Err(Errno::ISCONN),
-            Some(_) if own.backlog.is_some() => return Err(Errno::INVAL),
+            _ if theirs.socket_type != own.socket_type => return Err(Errno::PROTOTYPE.into()),
+            None => return Err(Errno::CONNREFUSED.into()),
+            Some(waiting) if waiting.len() > theirs.backlog_limit => {
+                return Err(self.wait_for_backlog(call, id, listener));
+            }
+            Some(_) if own.is_connected => return Err(Errno::ISCONN.into()),
+            Some(_) if own.backlog.is_some() => return Err(Errno::INVAL.into()),
             Some(_) => {}
         }
         let [client, server] = self.connected_pair(call, own.socket_type);
@@ -122,6 +128,16 @@ impl Linux {
         Ok(())
     }
 
+    /// Unlike TCP, a Unix socket that does not block fails at once if the listener's backlog is full.
+    fn wait_for_backlog(&mut self, call: &mut Call, id: FileId, listener: FileId) -> Halt {
+        let (timeout, on_signal) = match self.files[id].socket.send_timeout {
+            _ if self.files[id].is_nonblocking() => return Errno::AGAIN.into(),
+            0 => (Timeout::Never, OnSignal::Restart),
+            span => (Timeout::After(span), OnSignal::Fail),
+        };
+        self.wait(call, &[Channel::File(listener)], timeout, on_signal).err().unwrap_or(Errno::AGAIN.into())
+    }
+
     pub(super) fn accept_unix(
         &mut self,
         call: &mut Call,
@@ -131,6 +147,10 @@ impl Linux {
         let Some(file) = self.unix_socket(id).backlog.as_mut().ok_or(Errno::INVAL)?.pop_front() else {
             return Err(self.would_block(call, id, 0, false));
         };
+        let listener = self.unix_socket(id);
+        if listener.backlog.as_ref().is_some_and(|waiting| waiting.len() == listener.backlog_limit) {
+            self.notify(Channel::File(id));
+        }
         self.files[file].flags |= flags & O_NONBLOCK;
         let peer = Address::Unix(self.unix_socket(file).peer_path.clone());
         Ok((

@@ -2,7 +2,7 @@
 
 use super::tcp::{TcpListener, TcpStream};
 use super::{Site, here, refused};
-use crate::own::fabric::{BACKLOG, Buffers};
+use crate::own::fabric::{BACKLOG, Tuning};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -18,10 +18,9 @@ pub struct TcpSocket {
 #[derive(Clone, Copy, Debug, Default)]
 struct Options {
     bound: Option<SocketAddr>,
-    buffers: Buffers,
+    tuning: Tuning,
     shares: bool,
     keeps_alive: bool,
-    no_delay: bool,
     abrupt: bool,
 }
 
@@ -70,8 +69,17 @@ impl TcpSocket {
         set_reuseaddr reuseaddr shares;
         /// Linux asks an idle peer after two hours for the first time; here it never does.
         set_keepalive keepalive keeps_alive;
-        /// Has no effect: nothing waits for more bytes.
-        set_nodelay nodelay no_delay;
+    }
+
+    /// See [`TcpStream::set_nodelay`]. The connections of a listener inherit it.
+    pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
+        self.options().tuning.no_delay = nodelay;
+        Ok(())
+    }
+
+    /// What was set.
+    pub fn nodelay(&self) -> io::Result<bool> {
+        Ok(self.options().tuning.no_delay)
     }
 
     refusals! {
@@ -96,24 +104,24 @@ impl TcpSocket {
 
     /// Bytes that can wait to be sent.
     pub fn set_send_buffer_size(&self, size: u32) -> io::Result<()> {
-        self.options().buffers.send = size as usize;
+        self.options().tuning.send = Some(size as usize);
         Ok(())
     }
 
-    /// What was set, or 128 KiB.
+    /// What was set, or the 16 KiB from which the buffer grows.
     pub fn send_buffer_size(&self) -> io::Result<u32> {
-        Ok(self.options().buffers.send as u32)
+        Ok(self.options().tuning.options().send_buffer as u32)
     }
 
     /// Bytes that can wait to be read.
     pub fn set_recv_buffer_size(&self, size: u32) -> io::Result<()> {
-        self.options().buffers.receive = size as usize;
+        self.options().tuning.receive = Some(size as usize);
         Ok(())
     }
 
-    /// What was set, or 128 KiB.
+    /// What was set, or the 128 KiB from which the buffer grows.
     pub fn recv_buffer_size(&self) -> io::Result<u32> {
-        Ok(self.options().buffers.receive as u32)
+        Ok(self.options().tuning.options().receive_buffer as u32)
     }
 
     /// Reset the connection when it is closed.
@@ -147,7 +155,7 @@ impl TcpSocket {
     /// Connect to a server.
     pub async fn connect(self, addr: SocketAddr) -> io::Result<TcpStream> {
         let (site, options) = (self.site.clone(), *self.options());
-        let end = site.network.lock().dial(site.ip, options.bound, addr, options.buffers)?;
+        let end = site.network.lock().dial(site.ip, options.bound, addr, options.tuning)?;
         let dialled = TcpStream::dialled(site, end, options.abrupt).await;
         dialled.map_err(|error| io::Error::new(error.kind(), addr.to_string()))
     }
@@ -159,7 +167,7 @@ impl TcpSocket {
         let wanted = options.bound.unwrap_or(any);
         let at = self.site.network.lock().bind(self.site.ip, wanted, options.shares)?;
         let backlog = (backlog as usize).min(BACKLOG);
-        Ok(TcpListener::listen(self.site, at, backlog, options.buffers))
+        Ok(TcpListener::listen(self.site, at, backlog, options.tuning))
     }
 
     /// Not possible in a drill.

@@ -1,8 +1,8 @@
 //! Simulates TCP listeners and streams, with the methods of `tokio::net::TcpListener` and `tokio::net::TcpStream`.
 
 use super::{Site, ToSocketAddrs, here, resolve};
-use crate::own::fabric::{BACKLOG, Buffers, Shared};
-use crate::shared::net::SocketId;
+use crate::own::fabric::{BACKLOG, Shared, Tuning};
+use crate::shared::net::{Options, SocketId};
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -26,11 +26,11 @@ impl TcpListener {
         let site = here()?;
         let wanted = resolve(&site, addr)?;
         let address = site.network.lock().bind(site.ip, wanted, true)?;
-        Ok(TcpListener::listen(site, address, BACKLOG, Buffers::default()))
+        Ok(TcpListener::listen(site, address, BACKLOG, Tuning::default()))
     }
 
-    pub(super) fn listen(site: Site, address: SocketAddr, backlog: usize, buffers: Buffers) -> TcpListener {
-        site.network.lock().listen(address, backlog, buffers);
+    pub(super) fn listen(site: Site, address: SocketAddr, backlog: usize, tuning: Tuning) -> TcpListener {
+        site.network.lock().listen(address, backlog, tuning);
         TcpListener { site, address }
     }
 
@@ -185,7 +185,7 @@ impl TcpStream {
     pub async fn connect<A: ToSocketAddrs>(addr: A) -> io::Result<TcpStream> {
         let site = here()?;
         let to = resolve(&site, addr)?;
-        let end = site.network.lock().dial(site.ip, None, to, Buffers::default())?;
+        let end = site.network.lock().dial(site.ip, None, to, Tuning::default())?;
         let dialled = TcpStream::dialled(site, end, false).await;
         dialled.map_err(|error| io::Error::new(error.kind(), to.to_string()))
     }
@@ -217,14 +217,17 @@ impl TcpStream {
         Ok(())
     }
 
-    /// Does nothing: nothing waits for more bytes.
-    pub fn set_nodelay(&self, _nodelay: bool) -> io::Result<()> {
+    /// Switch Nagle's algorithm off or on. While it is on, as it is at first, a small write waits until the peer has
+    /// acknowledged the small write before it, which can take 40 ms.
+    pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
+        let net = &mut self.0.network.lock().net;
+        net.set_options(self.0.end, Options { no_delay: nodelay, ..net.options(self.0.end) });
         Ok(())
     }
 
-    /// It always is.
+    /// Whether Nagle's algorithm is off.
     pub fn nodelay(&self) -> io::Result<bool> {
-        Ok(true)
+        Ok(self.0.network.lock().net.options(self.0.end).no_delay)
     }
 }
 

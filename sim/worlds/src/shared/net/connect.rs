@@ -3,7 +3,8 @@
 
 use super::sockets::{Protocol, Socket, State};
 use super::stream::{Path, Stream};
-use super::{Event, HEADER_BYTES, Net, Result, SocketId, Timer};
+use super::timers::Alarm;
+use super::{Event, HEADER_BYTES, Net, Result, SocketId};
 use crate::world::HostIndex;
 use firedrill_node::driver::Retries;
 use std::collections::VecDeque;
@@ -57,7 +58,7 @@ impl Net {
         }
         let from = self.source_address(id, to)?;
         let socket = &mut self.sockets[id];
-        (socket.local, socket.remote) = (Some(from), Some(to));
+        (socket.local, socket.remote, socket.error) = (Some(from), Some(to), None);
         if matches!(socket.state, State::Unconnected) {
             socket.state = State::Stream(Box::new(Stream::connecting(self.now)));
             self.send_syn(id, 0);
@@ -97,12 +98,15 @@ impl Net {
         }
     }
 
-    /// Two TCP sockets of one machine that are connected to each other and use no port.
+    /// Two sockets of one machine that are connected to each other and use no port, as Unix sockets are.
     pub fn socket_pair(&mut self, host: HostIndex, owner: u16) -> [SocketId; 2] {
         let ends = [(); 2].map(|()| self.tcp_socket(host, owner));
         let path = self.path(host, host);
         for (end, peer) in [(ends[0], ends[1]), (ends[1], ends[0])] {
-            self.sockets[end].state = State::Stream(Box::new(Stream::open(peer, path, self.now)));
+            let mut stream = Stream::between(peer, path);
+            stream.is_unix = true;
+            self.sockets[end].state = State::Stream(Box::new(stream));
+            self.establish(end, self.options(peer).receive_buffer, 0);
         }
         ends
     }
@@ -120,44 +124,57 @@ impl Net {
 
     pub(super) fn send_syn(&mut self, id: SocketId, attempt: u8) {
         let Some((own, to)) = self.dialling(id) else { return };
-        let deadline = self.user_deadline(id, self.stream(id).map_or(0, |stream| stream.heard));
+        let deadline = self.user_timeout(id).zip(self.stream(id)).map(|(limit, stream)| stream.heard + limit);
         if attempt >= SYN_ATTEMPTS + self.syn_linear_timeouts || deadline.is_some_and(|at| at <= self.now) {
             return self.fail(id, ErrorKind::TimedOut);
         }
         if let Some(host) = self.route(own, to)
             && let Some(at) = self.arrival((own, host), HEADER_BYTES)
         {
-            self.schedule(at, Event::Syn { from: id, host });
+            self.schedule(at, Event::Syn { from: id, host, sent: self.now });
         }
         let again = Retries::of_dials(self.syn_linear_timeouts).after(attempt, self.now);
-        let timer = Timer::RepeatSyn { attempt: attempt + 1 };
-        self.schedule(again.min(deadline.unwrap_or(u64::MAX)), Event::Timer { socket: id, timer });
+        self.set_alarm(
+            id,
+            again.min(deadline.unwrap_or(u64::MAX)),
+            Alarm::RepeatSyn { attempt: attempt + 1 },
+        );
     }
 
-    pub(super) fn syn_arrives(&mut self, from: SocketId, host: HostIndex) {
+    pub(super) fn syn_arrives(&mut self, from: SocketId, host: HostIndex, sent: u64) {
         let Some((origin, to)) = self.dialling(from) else { return };
         if !self.is_running(host) || self.route(origin, to) != Some(host) {
             return;
         }
         let Some(answered) = self.arrival((host, origin), HEADER_BYTES) else { return };
-        let earlier = self.stream(from).and_then(|stream| stream.peer);
-        if let Some(accepted) = earlier.filter(|peer| self.sockets.contains_key(*peer)) {
-            return self.schedule(answered, Event::SynAck { from: accepted, to: from });
+        let round_trip = answered - sent;
+        let mut accepted =
+            self.stream(from).and_then(|stream| stream.peer).filter(|it| self.sockets.contains_key(*it));
+        if accepted.is_none() {
+            let listens = |socket: &Socket| matches!(socket.state, State::Listening { .. });
+            let source = self.sockets[from].local.expect("a socket that dials has an address");
+            let Some(listener) = self.receiver((host, Protocol::Tcp), (source, to), listens) else {
+                self.schedule(answered, Event::Reset { from: None, to: from });
+                return;
+            };
+            accepted = self.enqueue(listener, from, answered, round_trip);
         }
-        let listens = |socket: &Socket| matches!(socket.state, State::Listening { .. });
-        let Some(listener) = self.receiver((host, Protocol::Tcp), to, listens) else {
-            return self.schedule(answered, Event::Reset { to: from });
-        };
-        if let Some(accepted) = self.enqueue(listener, from, answered) {
-            let path = self.path(origin, host);
+        if let Some(accepted) = accepted {
+            let (path, window) = (self.path(origin, host), self.options(accepted).receive_buffer);
             let stream = self.stream_mut(from).expect("the socket is dialling");
             (stream.peer, stream.path) = (Some(accepted), Some(path));
-            self.schedule(answered, Event::SynAck { from: accepted, to: from });
+            self.schedule(answered, Event::SynAck { from: accepted, to: from, window, round_trip });
         }
     }
 
     /// Creates the listener's end of a connection, unless its backlog is full.
-    fn enqueue(&mut self, listener: SocketId, from: SocketId, answered: u64) -> Option<SocketId> {
+    fn enqueue(
+        &mut self,
+        listener: SocketId,
+        from: SocketId,
+        answered: u64,
+        round_trip: u64,
+    ) -> Option<SocketId> {
         let Socket { host, owner, options, state: State::Listening { backlog, ref waiting }, .. } =
             self.sockets[listener]
         else {
@@ -169,28 +186,47 @@ impl Net {
         let Socket { host: origin, local: remote, remote: dialled, .. } = self.sockets[from];
         let own = |to: SocketAddr| SocketAddr::new(self.host(host).ip, to.port());
         let local = dialled.map(|to| if to.ip().is_loopback() { to } else { own(to) });
-        let mut stream = Stream::open(from, self.path(host, origin), self.now);
+        let mut stream = Stream::between(from, self.path(host, origin));
         (stream.last_arrival, stream.was_accepted) = (answered, true);
         let state = State::Stream(Box::new(stream));
         let accepted =
             self.sockets.insert(Socket { host, owner, local, remote, options, error: None, state });
-        if let State::Listening { waiting, .. } = &mut self.sockets[listener].state {
-            waiting.push_back(accepted);
+        self.establish(accepted, self.options(from).receive_buffer, round_trip);
+        match options.defer_accept {
+            Some(limit) => {
+                self.set_alarm(accepted, self.now + limit.as_micros() as u64, Alarm::Admit { listener })
+            }
+            None => self.offer(listener, accepted),
         }
-        self.arm_keepalive(accepted);
-        self.changed(listener);
         Some(accepted)
     }
 
-    pub(super) fn syn_ack_arrives(&mut self, from: SocketId, to: SocketId) {
-        if !self.sockets.contains_key(to) {
-            return self.answer_with_reset(from);
+    /// Ends the wait of `TCP_DEFER_ACCEPT`, if this connection has one.
+    pub(super) fn admit(&mut self, id: SocketId) {
+        if let Some(stream) = self.stream_mut(id)
+            && let Some((_, Alarm::Admit { listener })) = stream.alarm
+        {
+            stream.alarm = None;
+            self.offer(listener, id);
         }
-        if self.dialling(to).is_some_and(|(host, _)| self.is_running(host)) {
-            let now = self.now;
-            let stream = self.stream_mut(to).expect("the socket is dialling");
-            (stream.connecting, stream.heard) = (false, now);
-            self.arm_keepalive(to);
+    }
+
+    fn offer(&mut self, listener: SocketId, id: SocketId) {
+        let Some(Socket { state: State::Listening { waiting, .. }, .. }) = self.sockets.get_mut(listener)
+        else {
+            return self.abort(id);
+        };
+        waiting.push_back(id);
+        self.changed(listener);
+    }
+
+    pub(super) fn syn_ack_arrives(&mut self, from: SocketId, to: SocketId, window: usize, round_trip: u64) {
+        if !self.stream(to).is_some_and(|stream| !stream.broken && stream.peer == Some(from)) {
+            if let Some(path) = self.stream(from).and_then(|stream| stream.path) {
+                self.send_reset(to, from, path.reversed());
+            }
+        } else if self.dialling(to).is_some_and(|(host, _)| self.is_running(host)) {
+            self.establish(to, window, round_trip);
             self.changed(to);
         }
     }

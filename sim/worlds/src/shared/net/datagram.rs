@@ -1,7 +1,7 @@
 //! Simulates UDP. A cut link drops datagrams, and a degraded link may also lose, duplicate and reorder them.
 
-use super::sockets::{Protocol, Socket, State};
-use super::{Event, Net, Result, SocketId};
+use super::sockets::{Protocol, State};
+use super::{Event, HEADER_BYTES, Net, Result, SocketId};
 use crate::world::HostIndex;
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -24,6 +24,10 @@ impl Inbox {
     }
 }
 
+fn is_for_many(address: SocketAddr) -> bool {
+    address.ip().is_multicast() || address.ip() == Ipv4Addr::BROADCAST
+}
+
 impl Net {
     fn inbox(&mut self, id: SocketId) -> Result<&mut Inbox> {
         if let State::Datagram(inbox) = &mut self.socket(id)?.state {
@@ -38,13 +42,6 @@ impl Net {
         if let Ok(inbox) = self.inbox(id) {
             inbox.groups.retain(|joined| *joined != group);
             inbox.groups.extend(member.then_some(group));
-        }
-    }
-
-    /// Lets a UDP socket receive from every peer again.
-    pub fn disconnect(&mut self, id: SocketId) {
-        if let Ok(socket @ Socket { state: State::Datagram(_), .. }) = self.socket(id) {
-            socket.remote = None;
         }
     }
 
@@ -63,7 +60,7 @@ impl Net {
         let to = if to.ip().is_unspecified() { (Ipv4Addr::LOCALHOST, to.port()).into() } else { to };
         let from = self.source_address(id, to)?;
         let own = self.sockets[id].host;
-        let hosts: Vec<HostIndex> = if to.ip().is_multicast() || to.ip() == Ipv4Addr::BROADCAST {
+        let hosts: Vec<HostIndex> = if is_for_many(to) {
             let all = (0..self.hosts.len() as u16).map(HostIndex);
             all.filter(|host| (loops_back || *host != own) && self.receiver_of(*host, from, to).is_some())
                 .collect()
@@ -73,7 +70,7 @@ impl Net {
         let bytes = Bytes::copy_from_slice(bytes);
         for host in hosts {
             for at in self.datagram_arrivals(own, host, bytes.len()) {
-                self.schedule(at, Event::Datagram { from, to, host, bytes: bytes.clone() });
+                self.schedule(at, Event::Datagram { socket: id, from, to, host, bytes: bytes.clone() });
             }
         }
         Ok(())
@@ -94,7 +91,7 @@ impl Net {
     }
 
     fn receiver_of(&self, host: HostIndex, from: SocketAddr, to: SocketAddr) -> Option<SocketId> {
-        self.receiver((host, Protocol::Udp), to, |socket| {
+        self.receiver((host, Protocol::Udp), (from, to), |socket| {
             let is_member =
                 matches!(&socket.state, State::Datagram(inbox) if inbox.groups.contains(&to.ip()));
             socket.remote.is_none_or(|peer| peer == from) && (is_member || !to.ip().is_multicast())
@@ -103,14 +100,35 @@ impl Net {
 
     pub(super) fn datagram_arrives(
         &mut self,
+        sender: SocketId,
         from: SocketAddr,
         to: SocketAddr,
         host: HostIndex,
         bytes: Bytes,
     ) {
-        let Some(id) = self.receiver_of(host, from, to).filter(|_| self.is_running(host)) else { return };
+        if !self.is_running(host) {
+            return;
+        }
+        let Some(id) = self.receiver_of(host, from, to) else { return self.refuse(sender, to, host) };
         if let Some(inbox) = self.inbox(id).ok().filter(|inbox| inbox.waiting.len() < QUEUE_MAX) {
             inbox.waiting.push_back((bytes, from));
+            self.changed(id);
+        }
+    }
+
+    /// Answers a datagram for a closed port. Linux reports that answer only to a socket that is connected to the port.
+    fn refuse(&mut self, sender: SocketId, address: SocketAddr, host: HostIndex) {
+        if self.peer_address(sender) == Some(address)
+            && !is_for_many(address)
+            && let Some(at) = self.uncounted_arrival((host, self.sockets[sender].host), HEADER_BYTES)
+        {
+            self.schedule(at, Event::PortUnreachable { socket: sender, address });
+        }
+    }
+
+    pub(super) fn port_unreachable(&mut self, id: SocketId, address: SocketAddr) {
+        if self.peer_address(id) == Some(address) && self.is_running(self.sockets[id].host) {
+            self.sockets[id].error = Some(ErrorKind::ConnectionRefused);
             self.changed(id);
         }
     }

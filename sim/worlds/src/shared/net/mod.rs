@@ -3,15 +3,22 @@
 //! Users' own Rust code and real programs both run on this network. It never blocks and never calls back: a call that cannot
 //! proceed fails with [`ErrorKind::WouldBlock`], and [`Net::take_changes`] later names the sockets that are worth another try.
 //!
-//! `sockets` creates, binds and closes sockets, `connect` opens connections, `stream` moves their bytes, and `datagram` is UDP.
-//! All times are microseconds of true time.
+//! `sockets` creates and binds sockets, and `datagram` is UDP. A TCP connection is opened by `connect`, used through `stream` and
+//! ended by `closing`. Each of its ends has a `sender` with its `congestion` window and a `receiver`, which only decide;
+//! `segments` and `timers` carry their decisions out. All times are microseconds of true time.
 
+mod closing;
+mod congestion;
 mod connect;
 mod datagram;
+mod receiver;
+mod segments;
+mod sender;
 mod sockets;
 mod stream;
 #[cfg(test)]
 mod tests;
+mod timers;
 
 pub use sockets::{Keepalive, Options, Readiness};
 
@@ -20,9 +27,10 @@ use crate::shared::network::Latency;
 use crate::shared::settings::Settings;
 use crate::world::{Degradation, FaultId, HostIndex, Pair};
 use bytes::Bytes;
+use segments::Segment;
 use slotmap::SlotMap;
 use sockets::{Protocol, Socket, State};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -67,63 +75,49 @@ struct Host {
     power: Power,
     ports: BTreeMap<(Protocol, u16), Vec<SocketId>>,
     last_port: u16,
-    /// Ports of connections in TIME_WAIT, and when that state ends.
-    time_wait: BTreeMap<u16, u64>,
+    /// The accepted sockets that remain after their program has closed them, by their ports.
+    closed_ports: BTreeMap<u16, BTreeSet<SocketId>>,
     /// Timers that came due while the machine was suspended.
     overdue: Vec<Event>,
     arrivals: u64,
 }
+
+/// The time of an event, and then the order in which it was scheduled.
+type EventKey = (u64, u64);
 
 enum Event {
     /// A connection request reaches a machine.
     Syn {
         from: SocketId,
         host: HostIndex,
+        sent: u64,
     },
     /// The answer to a connection request reaches the socket that asked.
     SynAck {
         from: SocketId,
         to: SocketId,
+        window: usize,
+        round_trip: u64,
     },
-    /// Bytes of a stream, or its end, reach the peer. The bytes stay in the sender's buffer until then.
-    Segment {
-        from: SocketId,
-        offset: u64,
-        length: usize,
-        sent: u64,
-    },
+    Segment(Box<Segment>),
+    /// A reset from no socket refuses a connection request.
     Reset {
+        from: Option<SocketId>,
         to: SocketId,
     },
     Datagram {
+        socket: SocketId,
         from: SocketAddr,
         to: SocketAddr,
         host: HostIndex,
         bytes: Bytes,
     },
-    /// The last packet of an aborted socket has arrived.
-    Release {
+    /// A UDP socket learns that nobody receives at this address.
+    PortUnreachable {
         socket: SocketId,
+        address: SocketAddr,
     },
-    Timer {
-        socket: SocketId,
-        timer: Timer,
-    },
-}
-
-#[derive(Clone, Copy)]
-enum Timer {
-    RepeatSyn {
-        attempt: u8,
-    },
-    /// `since` identifies the stall that this timer belongs to.
-    Retransmit {
-        since: u64,
-        attempt: u8,
-    },
-    Keepalive {
-        probes: u32,
-    },
+    Timer(SocketId),
 }
 
 /// All machines' sockets, and the packets between them.
@@ -136,8 +130,7 @@ pub struct Net {
     /// Virtual addresses, each of which leads to a machine whatever address that has now.
     services: BTreeMap<SocketAddr, HostIndex>,
     sockets: SlotMap<SocketId, Socket>,
-    /// Events by time, and then by the order in which they were scheduled.
-    events: BTreeMap<(u64, u64), Event>,
+    events: BTreeMap<EventKey, Event>,
     scheduled: u64,
     changes: Vec<Change>,
     effects: BTreeMap<FaultId, u64>,
@@ -161,7 +154,7 @@ impl Net {
             power: Power::On,
             ports: BTreeMap::new(),
             last_port: 0,
-            time_wait: BTreeMap::new(),
+            closed_ports: BTreeMap::new(),
             overdue: Vec::new(),
             arrivals: 0,
         };
@@ -228,7 +221,7 @@ impl Net {
         self.split_ppm = ppm;
     }
 
-    /// The number of packets that were sent so far.
+    /// The number of packets that were sent so far, without TCP's bare acknowledgements and probes.
     pub fn packets(&self) -> u64 {
         self.packets
     }
@@ -277,28 +270,28 @@ impl Net {
         self.services.get(&to).copied().or_else(|| self.host_at(to.ip()))
     }
 
-    fn schedule(&mut self, at: u64, event: Event) {
+    fn schedule(&mut self, at: u64, event: Event) -> EventKey {
         self.scheduled += 1;
         self.events.insert((at, self.scheduled), event);
+        (at, self.scheduled)
     }
 
     fn handle(&mut self, event: Event) {
         match event {
-            Event::Syn { from, host } => self.syn_arrives(from, host),
-            Event::SynAck { from, to } => self.syn_ack_arrives(from, to),
-            Event::Segment { from, offset, length, sent } => self.segment_arrives(from, offset, length, sent),
-            Event::Reset { to } => self.reset_arrives(to),
-            Event::Datagram { from, to, host, bytes } => self.datagram_arrives(from, to, host, bytes),
-            Event::Release { socket } => self.release(socket),
-            Event::Timer { socket, timer } => {
-                let Some(host) = self.sockets.get(socket).map(|socket| socket.host) else { return };
-                match timer {
-                    _ if !self.is_running(host) => self.host_mut(host).overdue.push(event),
-                    Timer::RepeatSyn { attempt } => self.send_syn(socket, attempt),
-                    Timer::Retransmit { since, attempt } => self.retransmit(socket, since, attempt),
-                    Timer::Keepalive { probes } => self.keep_alive(socket, probes),
-                }
+            Event::Syn { from, host, sent } => self.syn_arrives(from, host, sent),
+            Event::SynAck { from, to, window, round_trip } => {
+                self.syn_ack_arrives(from, to, window, round_trip)
             }
+            Event::Segment(segment) => self.segment_arrives(*segment),
+            Event::Reset { from, to } => self.reset_arrives(from, to),
+            Event::Datagram { socket, from, to, host, bytes } => {
+                self.datagram_arrives(socket, from, to, host, bytes)
+            }
+            Event::PortUnreachable { socket, address } => self.port_unreachable(socket, address),
+            Event::Timer(id) => match self.sockets.get(id).map(|socket| socket.host) {
+                Some(host) if !self.is_running(host) => self.host_mut(host).overdue.push(event),
+                _ => self.run_timers(id),
+            },
         }
     }
 
@@ -323,17 +316,21 @@ impl Net {
         }
     }
 
-    /// When a TCP packet that is sent now arrives, or `None` if the link is cut.
+    /// When a packet that is sent now arrives, or `None` if the link is cut or loses it.
     fn arrival(&mut self, pair: Pair, bytes: usize) -> Option<u64> {
+        self.uncounted_arrival(pair, bytes).inspect(|_| self.packets += 1)
+    }
+
+    /// As [`Net::arrival`] for a packet that no program has caused directly. Worlds take a counted one as a sign of activity.
+    fn uncounted_arrival(&mut self, pair: Pair, bytes: usize) -> Option<u64> {
         if !self.passes(pair) {
             return None;
         }
-        self.packets += 1;
         let span = if pair.0 == pair.1 {
             self.loopback.draw(self.links.random(pair.0))
         } else {
             self.count_degradations(pair);
-            self.links.pass(pair, self.now, bytes)
+            self.links.pass_packet(pair, self.now, bytes)?
         };
         Some(self.now + span.max(1))
     }
@@ -364,8 +361,9 @@ impl Net {
         let machine = self.host_mut(host);
         machine.power = Power::Off;
         machine.ports.clear();
-        machine.time_wait.clear();
         machine.overdue.clear();
+        self.events
+            .retain(|_, event| !matches!(event, Event::Segment(segment) if segment.path.hosts.0 == host));
         let lost = self.sockets.iter().filter(|(_, socket)| socket.host == host);
         for id in lost.map(|(id, _)| id).collect::<Vec<_>>() {
             self.release(id);
@@ -400,7 +398,7 @@ impl Net {
         let machine = self.host_mut(host);
         machine.ip = IpAddr::V4(to);
         machine.addressing += 1;
-        machine.time_wait.clear();
+        machine.closed_ports.clear();
         let is_orphan = |socket: &Socket| matches!(&socket.state, State::Stream(stream) if stream.closed);
         self.sockets.retain(|_, socket| socket.host != host || !is_orphan(socket));
     }

@@ -1,6 +1,7 @@
 //! Implements what all sockets have in common: creation, options, addresses, readiness and closing.
 
 use super::datagram::Inbox;
+use super::sender::Tail;
 use super::stream::Stream;
 use super::{Net, Result, SocketId};
 use crate::world::HostIndex;
@@ -12,6 +13,8 @@ use std::time::Duration;
 
 /// Linux's default `ip_local_port_range`.
 const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
+/// Linux's default `wmem_default` and `rmem_default`.
+const DATAGRAM_BUFFER: usize = 212_992;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Protocol {
@@ -22,28 +25,48 @@ pub(super) enum Protocol {
 /// The socket options that change what the network does. Accepted sockets inherit their listener's.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// The most bytes that may be written and not yet delivered.
+    /// The most bytes that may be written and not yet acknowledged.
     pub send_buffer: usize,
     /// The most bytes that may be delivered and not yet read.
     pub receive_buffer: usize,
+    /// The program has chosen the size of the buffer. Otherwise it grows with the traffic, as on Linux.
+    pub fixed_send_buffer: bool,
+    pub fixed_receive_buffer: bool,
+    /// `TCP_NODELAY`, which switches Nagle's algorithm off.
+    pub no_delay: bool,
+    /// `TCP_CORK`: bytes that do not fill a packet wait for about 200 ms.
+    pub cork: bool,
     pub reuse_address: bool,
     pub reuse_port: bool,
     /// `SO_LINGER` with a time of zero: closing the socket resets the connection.
     pub abort_on_close: bool,
+    /// `SO_LINGER` with a time above zero. See [`Net::linger`].
+    pub linger: Option<Duration>,
+    /// `TCP_LINGER2`: how long a closed socket waits for the peer's end. With `None` it resets the connection instead.
+    pub fin_timeout: Option<Duration>,
+    /// `TCP_DEFER_ACCEPT`: how long a listener hides a connection that has sent nothing.
+    pub defer_accept: Option<Duration>,
     /// `TCP_USER_TIMEOUT`.
     pub user_timeout: Option<Duration>,
     pub keepalive: Keepalive,
 }
 
 impl Default for Options {
-    /// The buffers have sizes that Linux's automatic tuning reaches on a busy connection.
+    /// Linux's defaults.
     fn default() -> Options {
         Options {
-            send_buffer: 2 << 20,
-            receive_buffer: 1 << 20,
+            send_buffer: 16 << 10,
+            receive_buffer: 128 << 10,
+            fixed_send_buffer: false,
+            fixed_receive_buffer: false,
+            no_delay: false,
+            cork: false,
             reuse_address: false,
             reuse_port: false,
             abort_on_close: false,
+            linger: None,
+            fin_timeout: Some(Duration::from_secs(60)),
+            defer_accept: None,
             user_timeout: None,
             keepalive: Keepalive {
                 enabled: false,
@@ -120,7 +143,10 @@ impl Net {
     }
 
     fn socket_in(&mut self, state: State, host: HostIndex, owner: u16) -> SocketId {
-        let options = Options::default();
+        let mut options = Options::default();
+        if matches!(state, State::Datagram(_)) {
+            (options.send_buffer, options.receive_buffer) = (DATAGRAM_BUFFER, DATAGRAM_BUFFER);
+        }
         self.sockets.insert(Socket { host, owner, local: None, remote: None, options, error: None, state })
     }
 
@@ -138,6 +164,14 @@ impl Net {
         let before = std::mem::replace(&mut socket.options, options);
         if before.keepalive != options.keepalive {
             self.arm_keepalive(id);
+        }
+        if options.no_delay && !before.no_delay {
+            self.transmit_with(id, Some(Tail::Send));
+        } else if before.cork && !options.cork {
+            self.transmit(id);
+        }
+        if options.send_buffer > before.send_buffer {
+            self.announce_room(id);
         }
     }
 
@@ -201,9 +235,9 @@ impl Net {
         }
     }
 
-    /// Whether a server has closed a connection at this port within the last minute.
+    /// Whether a connection that a server has closed still occupies this port, as it does for a minute in TIME_WAIT.
     pub fn is_in_time_wait(&self, host: HostIndex, port: u16) -> bool {
-        self.host(host).time_wait.get(&port).is_some_and(|until| *until > self.now)
+        self.host(host).closed_ports.contains_key(&port)
     }
 
     /// Whether another socket keeps this one from using an address.
@@ -232,11 +266,12 @@ impl Net {
         Ok(machine.last_port)
     }
 
-    /// The newest socket of a machine that receives what is sent to this address, among those that `accepts` allows.
+    /// The socket of a machine that receives what is sent between these addresses, among those that `accepts` allows. That is
+    /// the newest one, unless several share the address by `SO_REUSEPORT`: then a hash of the sender's address chooses.
     pub(super) fn receiver(
         &self,
         (host, protocol): (HostIndex, Protocol),
-        to: SocketAddr,
+        (from, to): (SocketAddr, SocketAddr),
         accepts: impl Fn(&Socket) -> bool,
     ) -> Option<SocketId> {
         // A service's address stands for the machine's own.
@@ -245,7 +280,16 @@ impl Net {
             accepts(socket) && socket.local.is_some_and(|at| at.ip().is_unspecified() || at.ip() == ip)
         };
         let users = self.host(host).ports.get(&(protocol, to.port()))?;
-        users.iter().copied().rfind(|id| receives(&self.sockets[*id]))
+        let receivers = users.iter().copied().filter(|id| receives(&self.sockets[*id]));
+        let newest = receivers.clone().next_back()?;
+        let Socket { local, remote, options, .. } = self.sockets[newest];
+        if !options.reuse_port {
+            return Some(newest);
+        }
+        let mut group =
+            receivers.filter(|id| (self.sockets[*id].local, self.sockets[*id].remote) == (local, remote));
+        let hash = xxhash_rust::xxh3::xxh3_64(from.to_string().as_bytes());
+        group.nth((hash % group.clone().count() as u64) as usize)
     }
 
     pub fn readiness(&self, id: SocketId) -> Readiness {

@@ -10,7 +10,7 @@ pub use datagram::UnixDatagram;
 use super::tcp::{HasSocket, Socket, TcpListener, TcpStream, readers, writers};
 use super::{here, refused};
 use crate::own::disk::Entry;
-use crate::own::fabric::{BACKLOG, Buffers, local};
+use crate::own::fabric::{BACKLOG, Tuning, local};
 use crate::own::fs::find;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -48,7 +48,7 @@ impl UnixListener {
         let (disk, whole) = find(path)?;
         let number = disk.lock().create_socket(&whole)?;
         let at = local(site.ip, number);
-        let listener = TcpListener::listen(site, at, BACKLOG, Buffers::default());
+        let listener = TcpListener::listen(site, at, BACKLOG, Tuning::default());
         Ok(UnixListener { listener, path: path.to_owned() })
     }
 

@@ -1,5 +1,9 @@
 //! Tests the simulated network of sockets.
 
+mod acknowledgements;
+mod closing;
+mod random;
+
 use super::*;
 use std::time::Duration;
 
@@ -54,6 +58,32 @@ fn cut(net: &mut Net) {
     net.cut(CUT, vec![(A, B), (B, A)]);
 }
 
+fn set(net: &mut Net, id: SocketId, change: fn(&mut Options)) {
+    let mut options = net.options(id);
+    change(&mut options);
+    net.set_options(id, options);
+}
+
+fn wait(net: &mut Net, millis: u64) {
+    net.advance(net.now() + millis * 1_000);
+}
+
+fn read(net: &mut Net, id: SocketId) -> Vec<u8> {
+    let bytes = net.unread(id).to_vec();
+    net.consume(id, bytes.len());
+    bytes
+}
+
+/// Writes until the socket takes no more although a little time passes, and returns the number of bytes.
+fn fill(net: &mut Net, id: SocketId) -> usize {
+    let mut written = 0;
+    while let Ok(length) = net.send(id, &[0; 1 << 20]) {
+        written += length;
+        wait(net, 10);
+    }
+    written
+}
+
 /// Runs until the socket is readable, and returns that time in milliseconds.
 fn readable_at(net: &mut Net, id: SocketId) -> u64 {
     while !net.readiness(id).readable {
@@ -70,8 +100,9 @@ fn bytes_behind_a_cut_arrive_with_the_first_retransmission_after_the_heal() {
     net.advance(3 * SECOND);
     net.heal(CUT);
     net.send(client, b"two").unwrap();
-    // Retransmissions follow after 0.2, 0.4, 0.8 and 1.6 s, by timers that are up to 32 ms late.
-    assert!((4_000..4_100).contains(&readable_at(&mut net, accepted)));
+    // A probe follows after 0.2 s, and retransmissions after 0.2, 0.4, 0.8 and 1.6 s more.
+    assert!((4_300..4_450).contains(&readable_at(&mut net, accepted)));
+    wait(&mut net, 10);
     assert_eq!(net.receive(accepted), Ok(&b"one two"[..]));
     assert!(net.effects(CUT) > 0);
 }
@@ -81,7 +112,7 @@ fn a_connection_that_stays_cut_is_given_up_after_fifteen_minutes() {
     let (mut net, client, _) = connected();
     cut(&mut net);
     net.send(client, b"x").unwrap();
-    assert_eq!(readable_at(&mut net, client), 925_600);
+    assert!((925_000..960_000).contains(&readable_at(&mut net, client)));
     assert_eq!(net.receive(client), Err(ErrorKind::TimedOut));
 }
 
@@ -93,7 +124,8 @@ fn a_user_timeout_ends_a_connection_only_while_bytes_are_unacknowledged() {
     net.advance(10 * SECOND);
     assert_eq!(net.receive(client), Err(ErrorKind::WouldBlock));
     net.send(client, b"x").unwrap();
-    assert!((12_000..12_250).contains(&readable_at(&mut net, client)));
+    // The time counts from the first retransmission.
+    assert!((12_400..12_480).contains(&readable_at(&mut net, client)));
     assert_eq!(net.receive(client), Err(ErrorKind::TimedOut));
 }
 
@@ -106,7 +138,7 @@ fn keepalive_finds_a_silent_peer_and_leaves_a_healthy_one_alone() {
     net.advance(95 * SECOND);
     assert_eq!(net.receive(client), Err(ErrorKind::WouldBlock));
     net.lose_power(B);
-    assert_eq!(readable_at(&mut net, client), 106_002);
+    assert!((106_000..106_100).contains(&readable_at(&mut net, client)));
     assert_eq!(net.receive(client), Err(ErrorKind::TimedOut));
 }
 
@@ -125,14 +157,14 @@ fn a_machine_that_rebooted_resets_its_old_connections() {
 #[test]
 fn a_reader_that_stands_still_stops_the_writer_and_loses_nothing() {
     let (mut net, client, accepted) = connected();
-    let Options { send_buffer, receive_buffer, .. } = Options::default();
     let bytes: Vec<u8> = (0..4 << 20).map(|at: u32| (at % 251) as u8).collect();
     let mut written = 0;
-    for second in 2..6 {
+    for second in 2..9 {
         written += net.send(client, &bytes[written..]).unwrap_or(0);
         net.advance(second * SECOND);
     }
-    assert_eq!(written, send_buffer + receive_buffer);
+    assert!((128 << 10..1 << 20).contains(&written), "{written}");
+    assert_eq!(net.unread(accepted).len(), 128 << 10);
     assert!(!net.readiness(client).writable);
     net.close(client);
     let mut read = Vec::new();
@@ -191,14 +223,45 @@ fn a_service_leads_to_a_machine_that_moved_and_its_old_connections_are_dead() {
 }
 
 #[test]
-fn closed_connections_leave_no_sockets_behind() {
-    let (mut net, client, accepted) = connected();
-    net.close(client);
-    net.advance(2 * SECOND);
-    assert_eq!(net.receive(accepted), Ok(&[][..]));
-    net.close(accepted);
-    let given_up = dial(&mut net, server());
-    net.close(given_up);
-    net.advance(3 * SECOND);
-    assert_eq!(net.sockets.len(), 1, "only the listener remains");
+fn listeners_that_share_a_port_share_its_connections() {
+    let (mut net, _) = listening(1);
+    let address = SocketAddr::new(server().ip(), 8);
+    let listeners = [(); 2].map(|()| {
+        let listener = net.tcp_socket(B, 1);
+        set(&mut net, listener, |options| options.reuse_port = true);
+        net.bind(listener, address).and_then(|_| net.listen(listener, 99)).unwrap();
+        listener
+    });
+    (0..40).for_each(|_| _ = dial(&mut net, address));
+    wait(&mut net, 10);
+    let counts = listeners.map(|listener| std::iter::from_fn(|| net.accept(listener).ok()).count());
+    assert!(counts[0] + counts[1] == 40 && counts.iter().all(|count| *count >= 10), "{counts:?}");
+}
+
+#[test]
+fn a_deferred_connection_is_accepted_with_its_first_bytes_or_after_the_time() {
+    let (mut net, listener) = listening(8);
+    set(&mut net, listener, |options| options.defer_accept = Some(Duration::from_secs(3)));
+    let [speaking, _silent] = [(); 2].map(|()| dial(&mut net, server()));
+    net.advance(SECOND);
+    net.send(speaking, b"x").unwrap();
+    assert_eq!(readable_at(&mut net, listener), 1_001);
+    net.accept(listener).unwrap();
+    assert_eq!(readable_at(&mut net, listener), 3_001);
+}
+
+#[test]
+fn a_closed_udp_port_refuses_a_connected_socket_unless_the_way_back_is_cut() {
+    let (mut net, _) = listening(1);
+    let socket = net.udp_socket(A, 0);
+    let error = |net: &mut Net| {
+        net.send_datagram(socket, server(), b"x", true).unwrap();
+        wait(net, 10);
+        net.take_error(socket)
+    };
+    assert_eq!(error(&mut net), None);
+    net.connect(socket, server()).unwrap();
+    assert_eq!(error(&mut net), Some(ErrorKind::ConnectionRefused));
+    net.cut(CUT, vec![(B, A)]);
+    assert_eq!(error(&mut net), None);
 }
