@@ -2,7 +2,8 @@
 //! trap them, so the supervisor replaces them.
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic};
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,22 +24,31 @@ pub struct RandomSite {
 }
 
 /// The sites in a range of a file. The result is kept if the file belongs to the host, whose files do not change.
-pub fn random_sites(path: &Path, (offset, length): (u64, u64), is_of_host: bool) -> Arc<[RandomSite]> {
+pub fn random_sites(
+    path: &Path,
+    (offset, length): (u64, u64),
+    is_of_host: bool,
+) -> io::Result<Arc<[RandomSite]>> {
     type Known = BTreeMap<(PathBuf, u64, u64), Arc<[RandomSite]>>;
     static KNOWN: Mutex<Known> = Mutex::new(BTreeMap::new());
-    let search = || search_file(path, offset, length as usize).unwrap_or_default().into();
+    let search = || {
+        search_file(path, offset, length as usize).map(Arc::from).map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("{} cannot be searched for `rdrand`: {error}", path.display()),
+            )
+        })
+    };
     if !is_of_host {
         return search();
     }
-    KNOWN
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .entry((path.to_owned(), offset, length))
-        .or_insert_with(search)
-        .clone()
+    match KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry((path.to_owned(), offset, length)) {
+        Entry::Occupied(known) => Ok(known.get().clone()),
+        Entry::Vacant(unknown) => Ok(unknown.insert(search()?).clone()),
+    }
 }
 
-fn search_file(path: &Path, offset: u64, length: usize) -> std::io::Result<Vec<RandomSite>> {
+fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<RandomSite>> {
     let (file, mut sites) = (std::fs::File::open(path)?, Vec::new());
     for start in (0..length).step_by(PIECE) {
         let (from, to) = (start.saturating_sub(CONTEXT), (start + PIECE + CONTEXT).min(length));
@@ -96,6 +106,17 @@ fn reads_carry(instruction: &Instruction) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_file_that_cannot_be_read_is_an_error_and_is_searched_again_later() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("library");
+        assert!(
+            random_sites(&path, (0, 6), true).unwrap_err().to_string().contains("library cannot be searched")
+        );
+        std::fs::write(&path, [0x0f, 0xc7, 0xf0, 0x0f, 0x92, 0xc0]).unwrap();
+        assert_eq!(random_sites(&path, (0, 6), true).unwrap().len(), 1);
+    }
 
     #[test]
     fn an_instruction_is_found_and_the_same_bytes_in_another_one_are_not() {

@@ -168,7 +168,7 @@ impl Linux {
             thread,
             (start, end, offset),
             path,
-            &random_sites(real, (offset, end - start), is_of_host),
+            &random_sites(real, (offset, end - start), is_of_host)?,
         )
     }
 
