@@ -41,6 +41,7 @@ macro_rules! programs {
 
 programs! {
     files_behave_as_on_linux: "files",
+    syncs_holes_mappings_seals_and_limits_behave_as_on_linux: "storage",
     names_and_metadata_behave_as_on_linux: "paths",
     descriptors_pipes_and_polling_behave_as_on_linux: "descriptors",
     tcp_and_udp_behave_as_on_linux: "inet",

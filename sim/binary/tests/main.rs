@@ -4,6 +4,7 @@
 
 mod calls;
 mod containment;
+mod disks;
 mod faults;
 mod repetition;
 mod stage;

@@ -146,7 +146,7 @@ fn disk_under(harm: &str) -> Vec<(u128, Option<std::io::ErrorKind>)> {
         loop {
             sleep(Duration::from_secs(1)).await;
             let began = Instant::now();
-            let written = log.write_all(b"entry").await;
+            let written = log.write_all(&[b'.'; 5_000]).await;
             let synced = written.and(log.sync_all().await);
             note((began.elapsed().as_millis(), synced.err().map(|error| error.kind())));
         }

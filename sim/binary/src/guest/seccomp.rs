@@ -3,7 +3,7 @@
 //! network or files by accident.
 
 use super::stub::Entry;
-use linux_raw_sys::general::{MAP_ANONYMOUS, MAP_SHARED};
+use linux_raw_sys::general::{MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use linux_raw_sys::ptrace::{
     AUDIT_ARCH_X86_64, BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, SECCOMP_RET_ALLOW,
     SECCOMP_RET_KILL_PROCESS, SECCOMP_RET_TRACE, seccomp_data,
@@ -11,8 +11,7 @@ use linux_raw_sys::ptrace::{
 use std::mem::offset_of;
 use syscalls::Sysno;
 
-const NATIVE: [Sysno; 6] =
-    [Sysno::munmap, Sysno::mprotect, Sysno::mremap, Sysno::madvise, Sysno::sigaltstack, Sysno::arch_prctl];
+const NATIVE: [Sysno; 4] = [Sysno::munmap, Sysno::madvise, Sysno::sigaltstack, Sysno::arch_prctl];
 
 /// An instruction of classic BPF, as `struct sock_filter`.
 fn instruction(code: u32, if_true: u8, if_false: u8, operand: u32) -> [u8; 8] {
@@ -43,6 +42,12 @@ pub(super) fn filter() -> Vec<[u8; 8]> {
         filter.extend([unless_equal(call.id() as u32, 1), decide(SECCOMP_RET_ALLOW)]);
     }
     filter.extend([
+        // The supervisor must learn when a mapped file becomes writable.
+        unless_equal(Sysno::mprotect.id() as u32, 4),
+        load(offset_of!(seccomp_data, args) + 2 * 8),
+        has_bits(PROT_WRITE, 1, 0),
+        decide(SECCOMP_RET_ALLOW),
+        decide(SECCOMP_RET_TRACE),
         unless_equal(Sysno::mmap.id() as u32, 4),
         load(offset_of!(seccomp_data, args) + 3 * 8),
         has_bits(MAP_ANONYMOUS, 0, 2),

@@ -98,6 +98,11 @@ impl Buffers {
         self.parts.iter().map(|part| part.len).sum()
     }
 
+    /// Whether each buffer begins and ends at a multiple of this size.
+    pub fn is_aligned(&self, size: usize) -> bool {
+        self.parts.iter().all(|part| part.len == 0 || (part.base | part.len).is_multiple_of(size))
+    }
+
     /// The buffers without their first bytes.
     pub fn skip(&self, mut bytes: usize) -> Buffers {
         let rest = |part: &Buffer| {

@@ -18,8 +18,8 @@ use crate::{Command, Exit, Usage};
 use firedrill_protocols::contract::{Random, stream};
 use firedrill_worlds::kernel::Settings;
 use firedrill_worlds::kernel::lateness::LateWakes;
+use firedrill_worlds::shared::disk::DiskMode;
 use firedrill_worlds::shared::net::{Change, Net};
-use firedrill_worlds::shared::power_loss::DiskFaults;
 use firedrill_worlds::trace::Tracer;
 use firedrill_worlds::world::{DiskFault, FaultId, Host, HostIndex};
 use linux_raw_sys::general::{O_RDONLY, O_WRONLY, SI_USER, SIGKILL, SIGTERM};
@@ -86,7 +86,7 @@ impl Linux {
             Machine::new(host.name.clone(), &mut stream(seed, purpose::MACHINE, at, 0))
         };
         let node = |(spec, at): (NodeSpec, u32)| {
-            Node::new(spec, plain.share(folder.path().join(at.to_string())), seed, at)
+            Node::new(spec, plain.share(folder.path().join(at.to_string()), DiskMode::default()), seed, at)
         };
         let nodes: Vec<Node> = nodes.into_iter().zip(0..).map(node).collect();
         let mut net = Net::new(settings, &hosts.iter().map(|host| host.ip).collect::<Vec<_>>());
@@ -114,6 +114,7 @@ impl Linux {
             watchers: BTreeMap::new(),
             schedule: Schedule::new(random),
             sync_latency: settings.sync.clone(),
+            disk_mode: DiskMode::default(),
             // The fast path leaves out the arguments that the log of calls shows.
             fast_path: FastPath::new(uses_fast_path && !super::strace::is_enabled()),
             events: Vec::new(),
@@ -143,7 +144,7 @@ impl Linux {
         let folder =
             self.folder.path().join(format!("{}-{}", self.nodes[node].name.replace('/', "-"), self.last_job));
         let node = &mut self.nodes[node];
-        std::mem::replace(&mut node.tree, image.share(folder)).delete();
+        std::mem::replace(&mut node.tree, image.share(folder, self.disk_mode)).delete();
         node.segments.clear();
         node.fifos.clear();
     }
@@ -297,14 +298,14 @@ impl Linux {
     /// Cuts a machine's power, and returns whether it had any.
     pub fn lose_power(&mut self, host: HostIndex) -> bool {
         self.net.lose_power(host);
+        self.machines[usize::from(host.0)].tune(self.now);
         for at in self.nodes_on(host) {
             self.kill(at, None);
             let node = &mut self.nodes[at];
             std::mem::take(&mut node.segments)
                 .into_values()
                 .for_each(|segment| node.tree.release(segment.inode));
-            node.disk.free_at = 0;
-            if let Err(error) = node.tree.lose_power(&mut node.disk.random) {
+            if let Err(error) = self.cut_disk_power(at) {
                 self.report_problem(format!("the host cannot store a node's files: {error}"));
             }
         }
@@ -325,6 +326,7 @@ impl Linux {
     }
 
     pub fn inject_disk_fault(&mut self, fault: FaultId, node: usize, kind: DiskFault) {
+        self.catch_up_disk(node);
         self.nodes[node].disk.faults.inject(fault, kind);
     }
 
@@ -341,6 +343,9 @@ impl Linux {
         }
         let mut resumed = Vec::new();
         for at in 0..self.nodes.len() {
+            if self.nodes[at].disk.faults.is_stuck() || self.nodes[at].disk.faults.is_failing() {
+                self.catch_up_disk(at);
+            }
             let node = &mut self.nodes[at];
             node.disk.faults.heal(fault);
             node.pauses_at_send.take_if(|by| *by == fault);
@@ -409,13 +414,7 @@ impl Node {
             name: spec.name,
             host: spec.host,
             tree,
-            disk: Disk {
-                faults: DiskFaults::default(),
-                free_at: 0,
-                syncing: BTreeMap::new(),
-                blocks_writes_after: spec.blocks_writes_after.map(|span| span.as_nanos() as u64),
-                random: stream(seed, purpose::DISK, at, 0),
-            },
+            disk: Disk::new(spec.blocks_writes_after, stream(seed, purpose::DISK, at, 0)),
             locks: Locks::default(),
             processes: BTreeMap::new(),
             // Programs seed their random numbers with their process id, which therefore differs between nodes.

@@ -11,6 +11,7 @@ mod abi;
 mod calls;
 mod clocks;
 mod control;
+mod disk;
 mod epoll;
 mod exec;
 mod fast_path;
@@ -30,12 +31,13 @@ pub use strace::shown_bytes;
 
 use crate::guest::Supervisor;
 use clocks::Machine;
+use disk::Disk;
 use files::OpenFile;
 use firedrill_protocols::contract::ChaCha8Rng;
 use firedrill_worlds::kernel::Latency;
 use firedrill_worlds::kernel::lateness::LateWakes;
+use firedrill_worlds::shared::disk::DiskMode;
 use firedrill_worlds::shared::net::Net;
-use firedrill_worlds::shared::power_loss::DiskFaults;
 use firedrill_worlds::trace::Tracer;
 use firedrill_worlds::world::{FaultId, HostIndex};
 use fs::{InodeId, Locks, RunFolder, Tree};
@@ -97,6 +99,8 @@ pub struct Linux {
     schedule: scheduler::Schedule,
     late_wakes: Option<LateWakes>,
     sync_latency: Latency,
+    /// The mode of the disks that nodes get from now on.
+    pub disk_mode: DiskMode,
     fast_path: fast_path::FastPath,
     events: Vec<Event>,
     effects: BTreeMap<FaultId, u64>,
@@ -132,18 +136,6 @@ struct Node {
     fifos: BTreeMap<InodeId, PipeId>,
     /// System V shared memory segments, by their ids.
     segments: BTreeMap<i32, calls::Segment>,
-}
-
-/// The device below a node's file system.
-struct Disk {
-    faults: DiskFaults,
-    /// The device does one sync at a time, and is free again at this time.
-    free_at: u64,
-    /// The threads whose sync is under way, with its file and its start.
-    syncing: BTreeMap<ThreadId, (Option<InodeId>, u64)>,
-    /// A write to a file waits once a sync of that file has taken this long, as it does for the journal of ext4.
-    blocks_writes_after: Option<u64>,
-    random: ChaCha8Rng,
 }
 
 impl Linux {

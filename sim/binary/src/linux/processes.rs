@@ -267,6 +267,8 @@ impl Linux {
         process.status = Some(status);
         let (node, job, directory, timers) =
             (process.node, process.job, process.directory, std::mem::take(&mut process.timers));
+        // Closing a file can write it back. If the host cannot read a mapped file, the next access to it reports that.
+        let _ = self.note_activity(node);
         self.kill_real_process(id);
         self.close_descriptors(id, |_, _| true);
         self.nodes[node].tree.release(directory);

@@ -39,6 +39,10 @@ fn signature(call: Sysno) -> &'static str {
         poll => "-dd",
         futex => "-dd",
         mmap => "-dxxd",
+        mprotect | msync => "-dx",
+        mremap => "-ddx",
+        sync_file_range => "dddx",
+        fallocate => "dxdd",
         clone => "x",
         close | fstat | fsync | fdatasync | readv | writev | recvmsg | sendmsg | sendmmsg | accept
         | accept4 | bind | connect | getsockname | getpeername | getdents64 | dup | wait4 | rt_sigaction
@@ -49,7 +53,7 @@ fn signature(call: Sysno) -> &'static str {
 
 /// Addresses depend on the host's kernel, and are no part of what a run did.
 fn returns_address(number: u64) -> bool {
-    matches!(Sysno::new(number as usize), Some(Sysno::mmap | Sysno::brk | Sysno::shmat))
+    matches!(Sysno::new(number as usize), Some(Sysno::mmap | Sysno::mremap | Sysno::brk | Sysno::shmat))
 }
 
 impl Linux {

@@ -24,15 +24,15 @@ fault! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DiskHarm {
-    /// Every sync takes this much longer, as with a noisy neighbour or a degraded array.
+    /// Every sync and every direct write takes this much longer, as with a noisy neighbour or a degraded array.
     Slow(Span),
-    /// No sync completes, as with a hung controller.
+    /// No sync or direct write completes, and nothing is written back, as with a hung controller.
     Stuck,
-    /// Every sync fails, as with a dying device.
+    /// Every sync and every write to the device fails, as with a dying device.
     Failing,
     /// One sync fails. Later syncs succeed, but do not store the data of the failed one.
     FailingOnce,
-    /// The disk has no free space.
+    /// The disk has no free space. Real programs can still write to the blocks that their files have.
     Full,
 }
 

@@ -34,6 +34,11 @@ pub(super) fn read(wall: bool) -> Option<u64> {
     Some(if wall { shown.wall.max(0) as u64 } else { shown.local })
 }
 
+/// The monotonic clock in microseconds, for the machine's own use. It does not count as a reading.
+pub(super) fn peek() -> Option<u64> {
+    SHOWN.get().map(|shown| shown.local)
+}
+
 /// The wall clock for programs.
 pub(super) fn system_time() -> SystemTime {
     SystemTime::UNIX_EPOCH + Duration::from_micros(read(true).unwrap_or(0))

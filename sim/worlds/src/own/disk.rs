@@ -1,13 +1,15 @@
 //! Simulates the disk of a machine. It tracks what the process wrote, which part of that survives a power loss, and
 //! which faults the device has.
 
-use crate::shared::power_loss::{DiskFaults, Survivor, Unsynced, surviving_names};
+use super::clocks;
+use crate::shared::disk::{Cache, DiskMode, Place, Scope, Stamp, Volume, WHOLE};
+use crate::shared::power_loss::{DiskFaults, SyncPlan};
 use crate::world::{DiskFault, FaultId};
 use firedrill_protocols::contract::ChaCha8Rng;
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
@@ -28,15 +30,16 @@ impl std::fmt::Debug for Disk {
     }
 }
 
+/// The number of a folder, and a name in it.
+type Name = (u64, OsString);
+
 #[derive(Default)]
 pub(super) struct State {
-    files: BTreeMap<u64, File>,
-    names: BTreeMap<PathBuf, Entry>,
-    /// The names as of the last sync, and each change since: the device stores them in their order.
-    stored_names: BTreeMap<PathBuf, Entry>,
-    changes: Vec<Vec<(PathBuf, Option<Entry>)>>,
-    /// How many changes have been stored.
-    stored_changes: usize,
+    files: BTreeMap<u64, Vec<u8>>,
+    names: BTreeMap<Name, Entry>,
+    volume: Volume,
+    /// For each change of names that is not durable, the entries as they were before it.
+    replaced: BTreeMap<Stamp, Vec<(Name, Option<Entry>)>>,
     next: u64,
     faults: DiskFaults,
     waiting: Vec<Waker>,
@@ -45,95 +48,9 @@ pub(super) struct State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
     File(u64),
-    Folder,
+    Folder(u64),
     /// Of a listener, with its number on this machine.
     Socket(u32),
-}
-
-#[derive(Default)]
-struct File {
-    content: Vec<u8>,
-    stored: Stored,
-}
-
-/// What the device holds of a file.
-#[derive(Clone, Default)]
-pub(super) struct Stored {
-    bytes: Vec<u8>,
-    /// Parts whose sync failed: the operating system does not write them again.
-    dropped: Vec<Range<usize>>,
-}
-
-impl Stored {
-    /// What the device would hold if all were written now.
-    fn with(&self, content: &[u8]) -> Vec<u8> {
-        let mut bytes = content.to_vec();
-        for at in self.dropped.iter().cloned().flatten().filter(|at| *at < content.len()) {
-            bytes[at] = self.bytes.get(at).copied().unwrap_or(0);
-        }
-        bytes
-    }
-
-    fn sync(&mut self, content: &[u8]) {
-        self.bytes = self.with(content);
-    }
-
-    fn fail(&mut self, content: &[u8]) {
-        let same = self.bytes.iter().zip(content).take_while(|(stored, new)| stored == new).count();
-        self.dropped.push(same..content.len());
-    }
-
-    fn written(&mut self, at: Range<usize>) {
-        let parts = self
-            .dropped
-            .drain(..)
-            .flat_map(|part| [part.start..part.end.min(at.start), part.start.max(at.end)..part.end]);
-        self.dropped = parts.filter(|part| !part.is_empty()).collect();
-    }
-
-    /// What a power loss leaves: what was synced, and a part of what was appended since. Of other changes, all or nothing.
-    fn after_power_loss(&mut self, content: &[u8], random: &mut ChaCha8Rng) -> Vec<u8> {
-        let mut new = self.with(content);
-        let unsynced = match new.starts_with(&self.bytes) {
-            true => Unsynced::Appended { synced: self.bytes.len() as u64, length: new.len() as u64 },
-            false => Unsynced::Rewritten,
-        };
-        match unsynced.survivor(random) {
-            Survivor::Prefix(length) => {
-                new.truncate(length as usize);
-                self.bytes = new;
-            }
-            Survivor::Present => self.bytes = new,
-            Survivor::Synced => {}
-        }
-        self.dropped.clear();
-        self.bytes.clone()
-    }
-}
-
-/// The files of [`Env::files`](super::Env::files) as of the last sync; `None` if the process never synced them, which means
-/// that each write is durable at once.
-#[derive(Default)]
-pub(super) struct Synced(Option<BTreeMap<String, Stored>>);
-
-impl Synced {
-    pub(super) fn end(&mut self, files: &BTreeMap<String, Vec<u8>>, result: &io::Result<()>) {
-        let synced = self.0.get_or_insert_default();
-        synced.retain(|name, _| files.contains_key(name) || result.is_err());
-        for (name, content) in files {
-            let stored = synced.entry(name.clone()).or_default();
-            if result.is_ok() { stored.sync(content) } else { stored.fail(content) }
-        }
-    }
-
-    pub(super) fn lose_power(&mut self, files: &mut BTreeMap<String, Vec<u8>>, random: &mut ChaCha8Rng) {
-        let Some(synced) = &mut self.0 else { return };
-        for (name, stored) in synced.iter_mut() {
-            let content = files.get(name).cloned().unwrap_or_default();
-            files.insert(name.clone(), stored.after_power_loss(&content, random));
-        }
-        files.retain(|name, _| synced.contains_key(name));
-    }
 }
 
 impl Disk {
@@ -141,9 +58,14 @@ impl Disk {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Wait as long as a sync takes, and say how it ends.
+    /// Waits as long as a sync takes, and says how it ends.
     pub(super) async fn sync(&self) -> io::Result<()> {
         let plan = self.lock().faults.begin_sync();
+        self.wait(plan).await;
+        outcome(plan.fails)
+    }
+
+    async fn wait(&self, plan: SyncPlan) {
         tokio::time::sleep(SYNC + plan.delay).await;
         poll_fn(|cx| {
             let mut disk = self.lock();
@@ -154,71 +76,113 @@ impl Disk {
             Poll::Pending
         })
         .await;
-        if plan.fails { Err(io::Error::from_raw_os_error(INPUT_OUTPUT_ERROR)) } else { Ok(()) }
     }
 
-    /// Sync a file, and the names of all files with it, as ext4 and XFS do.
-    pub(super) async fn sync_file(&self, file: u64) -> io::Result<()> {
-        // What is written meanwhile is not covered.
-        let (content, changes) = {
-            let disk = self.lock();
-            (disk.files.get(&file).map(|file| file.content.clone()).unwrap_or_default(), disk.all_changes())
+    /// Syncs a file or a folder for one of its open handles, as `fsync` does `with_inode` and `fdatasync` without.
+    pub(super) async fn sync_entry(&self, entry: Entry, opener: u64, with_inode: bool) -> io::Result<()> {
+        let (plan, pending) = {
+            let mut disk = self.lock();
+            let scope = match entry {
+                Entry::File(file) if with_inode => Scope::File(file, WHOLE),
+                Entry::File(file) => Scope::Data(file, WHOLE),
+                _ => Scope::Folder(entry.number()),
+            };
+            disk.advance();
+            let plan = disk.faults.begin_sync();
+            (plan, disk.volume.begin_sync(scope, plan.fails))
         };
-        let result = self.sync().await;
+        self.wait(plan).await;
         let mut disk = self.lock();
-        if let Some(file) = disk.files.get_mut(&file) {
-            if result.is_ok() { file.stored.sync(&content) } else { file.stored.fail(&content) }
+        disk.volume.end_sync(pending);
+        outcome(disk.volume.take_error(Some(entry.number()), opener) || plan.fails)
+    }
+}
+
+fn outcome(fails: bool) -> io::Result<()> {
+    if fails { Err(io::Error::from_raw_os_error(INPUT_OUTPUT_ERROR)) } else { Ok(()) }
+}
+
+impl Entry {
+    /// No two entries of a disk have the same number.
+    pub(super) fn number(self) -> u64 {
+        match self {
+            Entry::File(number) | Entry::Folder(number) => number,
+            Entry::Socket(number) => number.into(),
         }
-        if result.is_ok() {
-            disk.store_names(changes);
-        }
-        result
+    }
+
+    pub(super) fn is_folder(self) -> bool {
+        matches!(self, Entry::Folder(_))
     }
 }
 
 impl State {
-    fn all_changes(&self) -> usize {
-        self.stored_changes + self.changes.len()
+    /// Tells the volume the time of the machine whose code is running.
+    fn advance(&mut self) {
+        self.volume.advance(clocks::peek().unwrap_or(0) * 1_000, &self.faults);
+        self.volume.take_stored_names().iter().for_each(|stamp| _ = self.replaced.remove(stamp));
     }
 
-    /// Store the first so many of all changes.
-    fn store_names(&mut self, changes: usize) {
-        let new = changes.saturating_sub(self.stored_changes);
-        for (path, entry) in self.changes.drain(..new).flatten() {
-            set(&mut self.stored_names, path, entry);
-        }
-        self.stored_changes += new;
+    fn next_number(&mut self) -> u64 {
+        self.next += 1;
+        self.next
     }
 
-    fn change(&mut self, changes: Vec<(PathBuf, Option<Entry>)>) {
-        for (path, entry) in &changes {
-            set(&mut self.names, path.clone(), *entry);
+    /// Changes names in one step, which a power loss takes back as a whole or not at all.
+    fn change(&mut self, changes: Vec<(Name, Option<Entry>)>) {
+        self.advance();
+        let moves_folder =
+            changes.len() > 1 && changes.iter().any(|(_, new)| new.is_some_and(Entry::is_folder));
+        let places = changes.iter().map(|((folder, name), _)| Place::new(*folder, name.as_encoded_bytes()));
+        let stamp =
+            self.volume.change_names(places.chain(moves_folder.then_some(Place::FOLDER_MOVES)).collect());
+        let set = |(name, entry): (Name, _)| (name.clone(), set(&mut self.names, name, entry));
+        self.replaced.insert(stamp, changes.into_iter().map(set).collect());
+    }
+
+    /// Call this before a file gets or loses a name.
+    fn relink(&mut self, entry: Entry, replaces: bool) {
+        self.advance();
+        if let Some(content) = self.files.get(&entry.number()) {
+            self.volume.relink(entry.number(), content, replaces);
         }
-        self.changes.push(changes);
     }
 
     pub(super) fn entry(&self, path: &Path) -> io::Result<Entry> {
-        let root = path == Path::new("/");
-        let entry = if root { Some(Entry::Folder) } else { self.names.get(path).copied() };
-        entry.ok_or_else(|| missing(path))
+        let step =
+            |folder: Entry, name: &std::ffi::OsStr| self.names.get(&(folder.number(), name.into())).copied();
+        path.iter().skip(1).try_fold(Entry::Folder(0), step).ok_or_else(|| missing(path))
+    }
+
+    fn folder(&self, path: &Path) -> io::Result<u64> {
+        match self.entry(path)? {
+            Entry::Folder(number) => Ok(number),
+            _ => Err(io::Error::new(ErrorKind::NotADirectory, path.display().to_string())),
+        }
+    }
+
+    /// The place of a path, whose folder must exist.
+    fn name(&self, path: &Path) -> io::Result<Name> {
+        let is_root =
+            || io::Error::new(ErrorKind::ResourceBusy, "the root folder cannot be moved or removed");
+        let (parent, name) = path.parent().zip(path.file_name()).ok_or_else(is_root)?;
+        Ok((self.folder(parent)?, name.into()))
     }
 
     /// What is directly in a folder.
-    pub(super) fn list(&self, folder: &Path) -> io::Result<Vec<(PathBuf, Entry)>> {
-        if self.entry(folder)? != Entry::Folder {
-            return Err(io::Error::new(ErrorKind::NotADirectory, folder.display().to_string()));
-        }
-        let inside = self.names.iter().filter(|(path, _)| path.parent() == Some(folder));
-        Ok(inside.map(|(path, entry)| (path.clone(), *entry)).collect())
+    pub(super) fn list(&self, path: &Path) -> io::Result<Vec<(PathBuf, Entry)>> {
+        let folder = self.folder(path)?;
+        let inside = self.names.range((folder, OsString::new())..(folder + 1, OsString::new()));
+        Ok(inside.map(|((_, name), entry)| (path.join(name), *entry)).collect())
     }
 
     /// A new file; an existing one of this name is replaced.
-    pub(super) fn create(&mut self, path: &Path) -> io::Result<u64> {
-        self.check_parent(path)?;
-        self.next += 1;
-        self.files.insert(self.next, File::default());
-        self.change(vec![(path.into(), Some(Entry::File(self.next)))]);
-        Ok(self.next)
+    pub(super) fn create(&mut self, path: &Path) -> io::Result<Entry> {
+        let (name, file) = (self.name(path)?, self.next_number());
+        self.files.insert(file, Vec::new());
+        self.change(vec![(name, Some(Entry::File(file)))]);
+        self.volume.create(file);
+        Ok(Entry::File(file))
     }
 
     /// A name for a listener.
@@ -227,10 +191,8 @@ impl State {
             let text = format!("{} exists: remove it with tokio::fs::remove_file first", path.display());
             return Err(io::Error::new(ErrorKind::AddrInUse, text));
         }
-        self.check_parent(path)?;
-        self.next += 1;
-        let number = self.next as u32;
-        self.change(vec![(path.into(), Some(Entry::Socket(number)))]);
+        let (name, number) = (self.name(path)?, self.next_number() as u32);
+        self.change(vec![(name, Some(Entry::Socket(number)))]);
         Ok(number)
     }
 
@@ -238,81 +200,85 @@ impl State {
         if self.entry(path).is_ok() {
             return Err(io::Error::new(ErrorKind::AlreadyExists, path.display().to_string()));
         }
-        self.check_parent(path)?;
-        self.change(vec![(path.into(), Some(Entry::Folder))]);
+        let (name, number) = (self.name(path)?, self.next_number());
+        self.change(vec![(name, Some(Entry::Folder(number)))]);
         Ok(())
     }
 
-    fn check_parent(&self, path: &Path) -> io::Result<()> {
-        match path.parent() {
-            Some(parent) if self.entry(parent)? != Entry::Folder => {
-                Err(io::Error::new(ErrorKind::NotADirectory, parent.display().to_string()))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Remove a name, and all that is below it.
+    /// Removes a name, and with it all that is below it.
     pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
-        self.entry(path)?;
-        let below = self.names.keys().filter(|name| name.starts_with(path));
-        let changes = below.map(|name| (name.clone(), None)).collect();
-        self.change(changes);
+        let (entry, name) = (self.entry(path)?, self.name(path)?);
+        self.relink(entry, false);
+        self.change(vec![(name, None)]);
         Ok(())
     }
 
     pub(super) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
-        self.entry(from)?;
-        self.check_parent(to)?;
-        let below = self.names.iter().filter(|(name, _)| name.starts_with(from));
-        let changes = below.flat_map(|(name, entry)| {
-            let rest = name.strip_prefix(from).expect("it is below");
-            let to = if rest == Path::new("") { to.to_owned() } else { to.join(rest) };
-            [(name.clone(), None), (to, Some(*entry))]
-        });
-        let changes = changes.collect();
+        let (moved, replaced) = (self.entry(from)?, self.entry(to).ok());
+        let changes = vec![(self.name(from)?, None), (self.name(to)?, Some(moved))];
+        let refused =
+            |kind| Err(io::Error::new(kind, format!("cannot rename {} to {}", from.display(), to.display())));
+        match replaced.map(Entry::is_folder) {
+            _ if from == to => return Ok(()),
+            _ if to.starts_with(from) => return refused(ErrorKind::InvalidInput),
+            Some(false) if moved.is_folder() => return refused(ErrorKind::NotADirectory),
+            Some(true) if !moved.is_folder() => return refused(ErrorKind::IsADirectory),
+            Some(true) if !self.list(to)?.is_empty() => return refused(ErrorKind::DirectoryNotEmpty),
+            _ => {}
+        }
+        self.relink(moved, replaced.is_some());
         self.change(changes);
         Ok(())
     }
 
+    /// Returns the number of a new handle.
+    pub(super) fn open(&mut self, entry: Entry) -> u64 {
+        let opener = self.next_number();
+        self.volume.open(entry.number(), opener);
+        opener
+    }
+
+    pub(super) fn close(&mut self, entry: Entry) {
+        self.advance();
+        self.volume.close(entry.number());
+    }
+
     pub(super) fn content(&self, file: u64) -> &[u8] {
-        self.files.get(&file).map_or(&[], |file| &file.content)
+        self.files.get(&file).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn write(&mut self, file: u64, at: usize, bytes: &[u8]) -> io::Result<()> {
-        let end = at + bytes.len();
-        self.reserve(file, end)?;
-        let file = self.files.entry(file).or_default();
-        if file.content.len() < end {
-            file.content.resize(end, 0);
-        }
-        file.content[at..end].copy_from_slice(bytes);
-        file.stored.written(at..end);
-        Ok(())
+    /// Returns how many bytes were written. A full disk takes only those for which the file has blocks.
+    pub(super) fn write(&mut self, file: u64, at: u64, bytes: &[u8]) -> io::Result<usize> {
+        self.advance();
+        let content = self.files.entry(file).or_default();
+        let room = self.volume.room(file, content, at);
+        let length = match room < bytes.len() as u64 && self.faults.refuses_space() {
+            true if room == 0 => return Err(ErrorKind::StorageFull.into()),
+            true => room as usize,
+            false => bytes.len(),
+        };
+        self.volume.write(file, content, at, &bytes[..length]).map(|()| length)
     }
 
-    pub(super) fn set_length(&mut self, file: u64, length: usize) -> io::Result<()> {
-        self.reserve(file, length)?;
-        let file = self.files.entry(file).or_default();
-        file.content.resize(length, 0);
-        file.stored.written(length..usize::MAX);
-        Ok(())
-    }
-
-    /// Only what grows needs space.
-    fn reserve(&mut self, file: u64, length: usize) -> io::Result<()> {
-        let is_refused = length > self.content(file).len() && self.faults.refuses_space();
-        if is_refused { Err(ErrorKind::StorageFull.into()) } else { Ok(()) }
+    pub(super) fn set_length(&mut self, file: u64, length: u64) -> io::Result<()> {
+        self.advance();
+        self.volume.resize(file, self.files.entry(file).or_default(), length)
     }
 }
 
-/// What the world does with a disk.
+/// What the world does with a disk. `now` is on the machine's clock, in microseconds.
 impl State {
-    pub(super) fn begin(&mut self, fault: FaultId, kind: DiskFault) {
+    pub(super) fn set_mode(&mut self, mode: DiskMode) {
+        self.volume = Volume::new(mode);
+    }
+
+    pub(super) fn begin(&mut self, now: u64, fault: FaultId, kind: DiskFault) {
+        self.volume.catch_up(now * 1_000, &self.faults);
         self.faults.inject(fault, kind);
     }
 
-    pub(super) fn end(&mut self, fault: FaultId) {
+    pub(super) fn end(&mut self, now: u64, fault: FaultId) {
+        self.volume.catch_up(now * 1_000, &self.faults);
         self.faults.heal(fault);
         self.waiting.drain(..).for_each(Waker::wake);
     }
@@ -321,29 +287,31 @@ impl State {
         self.faults.effects(fault)
     }
 
-    /// Of the names that changed since the last sync, the first few were stored; of each file, what
-    /// [`Stored::after_power_loss`] says.
-    pub(super) fn lose_power(&mut self, random: &mut ChaCha8Rng) {
-        self.store_names(self.stored_changes + surviving_names(self.changes.len(), random));
-        self.changes.clear();
-        self.names = self.stored_names.clone();
-        for file in self.files.values_mut() {
-            file.content = file.stored.after_power_loss(&file.content, random);
+    pub(super) fn lose_power(&mut self, now: u64, random: &mut ChaCha8Rng) {
+        self.volume.catch_up(now * 1_000, &self.faults);
+        let mut files = self.files.iter_mut().map(|(file, content)| (*file, content as &mut dyn Cache));
+        for lost in self.volume.lose_power(&mut files, random).expect("files in memory do not fail") {
+            for (name, before) in self.replaced.remove(&lost).into_iter().flatten().rev() {
+                set(&mut self.names, name, before);
+            }
         }
+        self.volume.take_stored_names();
+        self.replaced.clear();
     }
 
     pub(super) fn wipe(&mut self) {
         self.files.clear();
         self.names.clear();
-        self.stored_names.clear();
-        self.changes.clear();
+        self.replaced.clear();
+        self.set_mode(self.volume.mode());
     }
 }
 
-fn set(names: &mut BTreeMap<PathBuf, Entry>, path: PathBuf, entry: Option<Entry>) {
+/// Sets an entry, and returns what it was.
+fn set(names: &mut BTreeMap<Name, Entry>, name: Name, entry: Option<Entry>) -> Option<Entry> {
     match entry {
-        Some(entry) => _ = names.insert(path, entry),
-        None => _ = names.remove(&path),
+        Some(entry) => names.insert(name, entry),
+        None => names.remove(&name),
     }
 }
 

@@ -2,10 +2,10 @@
 
 use super::bound::Bound;
 use super::clocks;
-use super::disk::Synced;
 use super::fabric::Shared;
 use super::messages::Hooks;
 use super::net::Site;
+use super::whole_files::Synced;
 use crate::trace::{StableHasher, Tracer};
 use crate::world::Happening;
 use firedrill_checkers::record::NodeIndex;

@@ -1,8 +1,8 @@
 //! Provides a simulated file system with the names and methods of `tokio::fs`.
 //!
 //! Each server has its own disk. Written data survives the end of the process. A power loss keeps the data that
-//! [`File::sync_all`] or [`File::sync_data`] has synced, and only a part of the rest. Writes go to the page cache and
-//! take no time.
+//! [`File::sync_all`] or [`File::sync_data`] has synced, and treats the rest as the scenario's disk mode says, by
+//! default as ext4 does. Writes go to the page cache and take no time.
 
 use super::disk::{Disk, Entry};
 use super::net::here;
@@ -12,7 +12,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
-use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 /// The disk of this machine, and a path from its root.
 pub(super) fn find(path: impl AsRef<Path>) -> io::Result<(Disk, PathBuf)> {
@@ -47,7 +47,7 @@ impl Metadata {
     fn of(disk: &Disk, entry: Entry) -> Metadata {
         let length = match entry {
             Entry::File(file) => disk.lock().content(file).len() as u64,
-            Entry::Folder | Entry::Socket(_) => 0,
+            Entry::Folder(_) | Entry::Socket(_) => 0,
         };
         Metadata { entry, length }
     }
@@ -69,7 +69,7 @@ impl Metadata {
 
     /// Whether it is a folder.
     pub fn is_dir(&self) -> bool {
-        self.entry == Entry::Folder
+        self.entry.is_folder()
     }
 
     /// Always returns `false`, because the simulated disk has no symbolic links.
@@ -129,33 +129,45 @@ impl OpenOptions {
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         let (disk, path) = find(path)?;
         let mut state = disk.lock();
-        let file = match state.entry(&path) {
-            Ok(Entry::Folder) if self.write || self.append => return Err(is_folder(&path)),
+        let entry = match state.entry(&path) {
+            Ok(Entry::Folder(_)) if self.write || self.append || self.truncate => {
+                return Err(is_folder(&path));
+            }
             // To sync a folder, it is opened.
-            Ok(Entry::Folder) => 0,
+            Ok(folder @ Entry::Folder(_)) => folder,
             Ok(_) if self.create_new => {
                 return Err(io::Error::new(ErrorKind::AlreadyExists, path.display().to_string()));
             }
-            Ok(Entry::File(file)) => file,
+            Ok(Entry::File(file)) if self.truncate => {
+                state.set_length(file, 0).map(|()| Entry::File(file))?
+            }
+            Ok(file @ Entry::File(_)) => file,
             Ok(Entry::Socket(_)) => return Err(is_socket()),
             Err(_) if self.create || self.create_new => state.create(&path)?,
             Err(error) => return Err(error),
         };
-        if self.truncate {
-            state.set_length(file, 0)?;
-        }
+        let opener = state.open(entry);
         drop(state);
-        Ok(File { disk, file, at: Arc::default(), options: self.clone() })
+        Ok(File(Arc::new(Handle { disk, entry, opener, at: AtomicU64::new(0), options: self.clone() })))
     }
 }
 
 /// A simulated file.
-pub struct File {
+pub struct File(Arc<Handle>);
+
+/// What the clones of a file share.
+struct Handle {
     disk: Disk,
-    file: u64,
-    /// Clones share it.
-    at: Arc<AtomicU64>,
+    entry: Entry,
+    opener: u64,
+    at: AtomicU64,
     options: OpenOptions,
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        self.disk.lock().close(self.entry);
+    }
 }
 
 impl std::fmt::Debug for File {
@@ -187,32 +199,35 @@ impl File {
 
     /// Makes the data that was written to the file durable.
     pub async fn sync_all(&self) -> io::Result<()> {
-        self.disk.sync_file(self.file).await
+        self.0.disk.sync_entry(self.0.entry, self.0.opener, true).await
     }
 
-    /// Does the same as `sync_all`.
+    /// Makes the data durable too, but may leave the file's other metadata and earlier renames at risk, as `fdatasync` does.
     pub async fn sync_data(&self) -> io::Result<()> {
-        self.sync_all().await
+        self.0.disk.sync_entry(self.0.entry, self.0.opener, false).await
     }
 
     /// Truncates the file, or extends it with zeros.
     pub async fn set_len(&self, size: u64) -> io::Result<()> {
-        self.disk.lock().set_length(self.file, size as usize)
+        self.0.disk.lock().set_length(self.number(), size)
     }
 
     /// Returns another handle to the same file. Both handles share one position.
     pub async fn try_clone(&self) -> io::Result<File> {
-        let (disk, at, options) = (self.disk.clone(), self.at.clone(), self.options.clone());
-        Ok(File { disk, file: self.file, at, options })
+        Ok(File(self.0.clone()))
+    }
+
+    fn number(&self) -> u64 {
+        self.0.entry.number()
     }
 
     fn at(&self) -> u64 {
-        self.at.load(Ordering::Relaxed)
+        self.0.at.load(Ordering::Relaxed)
     }
 
     /// Returns the metadata of the file.
     pub async fn metadata(&self) -> io::Result<Metadata> {
-        Ok(Metadata::of(&self.disk, Entry::File(self.file)))
+        Ok(Metadata::of(&self.0.disk, self.0.entry))
     }
 }
 
@@ -222,28 +237,28 @@ impl AsyncRead for File {
         _: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if !self.options.read {
+        if !self.0.options.read {
             return Poll::Ready(Err(io::Error::new(ErrorKind::PermissionDenied, "it is not open to read")));
         }
-        let disk = self.disk.lock();
-        let rest = disk.content(self.file).get(self.at() as usize..).unwrap_or_default();
+        let disk = self.0.disk.lock();
+        let rest = disk.content(self.number()).get(self.at() as usize..).unwrap_or_default();
         let bytes = rest.len().min(buffer.remaining());
         buffer.put_slice(&rest[..bytes]);
-        self.at.fetch_add(bytes as u64, Ordering::Relaxed);
+        self.0.at.fetch_add(bytes as u64, Ordering::Relaxed);
         Poll::Ready(Ok(()))
     }
 }
 
 impl AsyncWrite for File {
     fn poll_write(self: Pin<&mut Self>, _: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        if !self.options.write && !self.options.append {
+        if !self.0.options.write && !self.0.options.append {
             return Poll::Ready(Err(io::Error::new(ErrorKind::PermissionDenied, "it is not open to write")));
         }
-        let mut disk = self.disk.lock();
-        let at = if self.options.append { disk.content(self.file).len() } else { self.at() as usize };
-        disk.write(self.file, at, bytes)?;
-        self.at.store((at + bytes.len()) as u64, Ordering::Relaxed);
-        Poll::Ready(Ok(bytes.len()))
+        let mut disk = self.0.disk.lock();
+        let at = if self.0.options.append { disk.content(self.number()).len() as u64 } else { self.at() };
+        let length = disk.write(self.number(), at, bytes)?;
+        self.0.at.store(at + length as u64, Ordering::Relaxed);
+        Poll::Ready(Ok(length))
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -257,14 +272,14 @@ impl AsyncWrite for File {
 
 impl AsyncSeek for File {
     fn start_seek(self: Pin<&mut Self>, position: SeekFrom) -> io::Result<()> {
-        let length = self.disk.lock().content(self.file).len() as u64;
+        let length = self.0.disk.lock().content(self.number()).len() as u64;
         let at = match position {
             SeekFrom::Start(at) => Some(at),
             SeekFrom::End(by) => length.checked_add_signed(by),
             SeekFrom::Current(by) => self.at().checked_add_signed(by),
         };
         let at = at.ok_or_else(|| io::Error::new(ErrorKind::InvalidInput, "before the start of the file"))?;
-        self.at.store(at, Ordering::Relaxed);
+        self.0.at.store(at, Ordering::Relaxed);
         Ok(())
     }
 
@@ -279,7 +294,7 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     let disk = disk.lock();
     match disk.entry(&path)? {
         Entry::File(file) => Ok(disk.content(file).to_vec()),
-        Entry::Folder => Err(is_folder(&path)),
+        Entry::Folder(_) => Err(is_folder(&path)),
         Entry::Socket(_) => Err(is_socket()),
     }
 }
@@ -291,8 +306,7 @@ pub async fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
 
 /// Creates a file or replaces its content.
 pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> io::Result<()> {
-    let file = File::create(path).await?;
-    file.disk.lock().write(file.file, 0, contents.as_ref())
+    File::create(path).await?.write_all(contents.as_ref()).await
 }
 
 /// Renames a file or a folder, replacing any existing entry with the new name.
@@ -326,7 +340,7 @@ pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let mut disk = disk.lock();
     match disk.entry(&path)? {
         Entry::File(_) | Entry::Socket(_) => disk.remove(&path),
-        Entry::Folder => Err(is_folder(&path)),
+        Entry::Folder(_) => Err(is_folder(&path)),
     }
 }
 
@@ -362,7 +376,7 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     folders.reverse();
     for folder in folders {
         match disk.entry(folder) {
-            Ok(Entry::Folder) => {}
+            Ok(Entry::Folder(_)) => {}
             _ => disk.create_folder(folder)?,
         }
     }

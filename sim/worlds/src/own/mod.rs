@@ -15,6 +15,7 @@ mod process;
 pub mod signal;
 #[doc(hidden)]
 pub mod system;
+mod whole_files;
 mod world;
 
 pub use client::{Asker, Client};

@@ -5,16 +5,17 @@
 use super::OwnCode;
 use super::client::{Begin, Request};
 use super::clocks::{Clocks, Reading};
-use super::disk::Synced;
 use super::env::{Env, EventBoard, Files, Kept, Surroundings, code};
 use super::fabric::Shared;
 use super::messages::Hooks;
 use super::net::{Site, Visit};
 use super::process::Running;
 use super::signal::Signals;
+use super::whole_files::Synced;
 use super::{Program, panics, system};
 use crate::kernel::Settings;
 use crate::shared::agenda::Agenda;
+use crate::shared::disk::DiskMode;
 use crate::shared::stops::Stops;
 use crate::trace::{StableHasher, TraceHash, Tracer};
 use crate::world::{Action, Data, FaultId, Happening, HostIndex, Layout, World};
@@ -89,10 +90,22 @@ pub struct OwnWorld {
 
 impl OwnWorld {
     pub fn new(layout: &Layout<OwnCode>, settings: Settings, make_server: Make, make_client: Make) -> Self {
+        OwnWorld::with_disks(layout, settings, DiskMode::default(), make_server, make_client)
+    }
+
+    /// As [`OwnWorld::new`], with disks of this mode.
+    pub fn with_disks(
+        layout: &Layout<OwnCode>,
+        settings: Settings,
+        mode: DiskMode,
+        make_server: Make,
+        make_client: Make,
+    ) -> Self {
         let network = Shared::new(&settings, &layout.hosts);
         let processes: Vec<Process> = (0..layout.processes.len())
             .map(|at| Process::new(layout, NodeIndex(at as u16), &network))
             .collect();
+        processes.iter().for_each(|process| process.site.disk.lock().set_mode(mode));
         let servers = processes.iter().filter(|process| !process.is_client);
         let servers = servers.map(|process| (process.name.to_string(), process.address)).collect();
         let mut world = OwnWorld {
@@ -213,7 +226,7 @@ impl OwnWorld {
             ended |= self.end(at, Life::HostLost);
             let process = &mut self.processes[at];
             let mut random = stream(self.seed, PURPOSE_POWER, at as u32, process.incarnation);
-            process.site.disk.lock().lose_power(&mut random);
+            process.site.disk.lock().lose_power(process.clocks.local(self.now), &mut random);
             process.synced.borrow_mut().lose_power(&mut process.files.borrow_mut(), &mut random);
         }
         self.network.lock().net.lose_power(host);
@@ -446,7 +459,8 @@ impl World for OwnWorld {
                 false
             }
             Action::Disk(node, kind) => {
-                self.processes[usize::from(node.0)].site.disk.lock().begin(fault, *kind);
+                let process = &self.processes[usize::from(node.0)];
+                process.site.disk.lock().begin(process.clocks.local(self.now), fault, *kind);
                 self.refused.insert(fault, UNUSED);
                 false
             }
@@ -476,7 +490,7 @@ impl World for OwnWorld {
         for at in 0..self.processes.len() {
             let process = &mut self.processes[at];
             process.clocks.end(self.now, fault);
-            process.site.disk.lock().end(fault);
+            process.site.disk.lock().end(process.clocks.local(self.now), fault);
             if process.suspended_by.extract_if(.., |by| *by == fault).count() > 0 {
                 process.clocks.stop(self.now, !process.suspended_by.is_empty());
                 if process.suspended_by.is_empty() {

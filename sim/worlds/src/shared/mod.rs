@@ -4,7 +4,7 @@
 //! |---|---|
 //! | links | [`network`] decides the latency and the fate of each packet, and [`links`] applies that under the driver |
 //! | streams | [`net`] simulates TCP and UDP as bytes, and [`certificates`] and [`registry`] decide TLS handshakes |
-//! | disks | [`power_loss`] decides which unsynced data survives |
+//! | disks | [`disk`] decides which unsynced data survives, and [`power_loss`] how faults affect a sync |
 //! | clocks | [`clock`] drifts and jumps, and [`lateness`] delays timers |
 //! | faults | [`troubles`] and [`stops`] track the faults that are active |
 //! | the harness | [`load`] sends requests, [`agenda`] holds alarms, [`counts`] counts traffic, [`children`] runs scripts |
@@ -14,6 +14,7 @@ pub mod certificates;
 pub mod children;
 pub mod clock;
 pub mod counts;
+pub mod disk;
 pub mod lateness;
 pub mod links;
 pub mod load;

@@ -1,9 +1,5 @@
-//! Defines the rules that the byte-level disks share: how faults affect a sync, and which unsynced changes
-//! survive a power loss.
-//!
-//! The rules follow ext4 in its default mode. Changes to file names become durable in order, and any sync
-//! makes all earlier ones durable. Appended bytes also become durable in order. Other changes to a file
-//! survive either all together or not at all.
+//! Defines how the faults of a device affect a sync, and what a power loss leaves of a file that is only known as a whole,
+//! such as those of `Env::files`. [`super::disk`] has the rules for file systems.
 
 use crate::world::{DiskFault, FaultId};
 use firedrill_protocols::contract::{ChaCha8Rng, Random};
@@ -38,7 +34,7 @@ impl Unsynced {
     }
 }
 
-/// How many of the unsynced changes of names a power loss leaves. These are always the oldest ones.
+/// How many of the unsynced changes that survive in order, such as those of names, a power loss leaves.
 pub fn surviving_names(unsynced: usize, random: &mut ChaCha8Rng) -> usize {
     random.between(0, unsynced as u64) as usize
 }
@@ -75,11 +71,16 @@ impl DiskFaults {
         self.active.iter().any(|(_, kind)| *kind == DiskFault::Stuck)
     }
 
+    /// Whether the device refuses every write.
+    pub fn is_failing(&self) -> bool {
+        self.active.iter().any(|(_, kind)| *kind == DiskFault::Fail { once: false })
+    }
+
     pub fn is_full(&self) -> bool {
         self.active.iter().any(|(_, kind)| *kind == DiskFault::Full)
     }
 
-    /// Whether the device refuses to let a file grow, which counts as an effect of the fault that fills it.
+    /// Whether the device refuses a new block, which counts as an effect of the fault that fills it.
     pub fn refuses_space(&mut self) -> bool {
         let full = self.active.iter().find(|(_, kind)| *kind == DiskFault::Full);
         full.inspect(|(id, _)| *self.effects.entry(*id).or_default() += 1).is_some()

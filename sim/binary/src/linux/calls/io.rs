@@ -1,16 +1,19 @@
 //! `read`, `write` and their variants, for every kind of file.
 
 use super::sockets::errno_of;
+use super::sync::Request;
 use super::{Call, Halt, Reply, unsupported};
 use crate::linux::abi::Buffers;
 use crate::linux::files::{Kind, TimerFile};
-use crate::linux::fs::{Content, Device, InodeId};
+use crate::linux::fs::{Device, InodeId};
 use crate::linux::pipes::ATOMIC_WRITE;
 use crate::linux::signals::SignalInfo;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{Event, FileId, Linux, PipeId};
+use firedrill_worlds::shared::disk::{SECTOR, Scope};
 use linux_raw_sys::general::{
-    O_APPEND, O_DSYNC, SEEK_CUR, SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,
+    __O_SYNC, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, RWF_APPEND, RWF_DSYNC, RWF_HIPRI, RWF_SYNC, SEEK_CUR,
+    SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,
 };
 use linux_raw_sys::net::{MSG_DONTWAIT, MSG_NOSIGNAL, MSG_PEEK};
 use rustix::io::Errno;
@@ -19,8 +22,9 @@ use syscalls::Sysno;
 
 /// The supervisor holds at most this much of a transfer at once.
 pub(super) const CHUNK: usize = 4 << 20;
-/// Files are real, so a guest must not fill the host's disk with one of them.
-pub(super) const FILE_SIZE_MAX: u64 = 16 << 30;
+/// The flags of `preadv2` and `pwritev2` that are simulated, and the flags of `open` that do the same.
+const TRANSFER_FLAGS: [(u32, u32); 4] =
+    [(RWF_HIPRI, 0), (RWF_DSYNC, O_DSYNC), (RWF_SYNC, O_SYNC), (RWF_APPEND, O_APPEND)];
 
 impl Linux {
     /// The file, the buffers and the explicit offset of a call of this family.
@@ -30,7 +34,12 @@ impl Linux {
         let file = self.file(call, call.int(0))?;
         let offset = match number {
             read | write | readv | writev => None,
-            preadv2 | pwritev2 if flags as u32 != 0 => return Err(Errno::OPNOTSUPP.into()),
+            // Callers of `RWF_NOWAIT` expect this of some file systems.
+            preadv2 | pwritev2
+                if TRANSFER_FLAGS.iter().fold(flags as u32, |rest, (flag, _)| rest & !flag) != 0 =>
+            {
+                return Err(Errno::OPNOTSUPP.into());
+            }
             preadv2 | pwritev2 if offset as i64 == -1 => None,
             _ if (offset as i64) < 0 => return Err(Errno::INVAL.into()),
             _ => Some(offset),
@@ -51,10 +60,16 @@ impl Linux {
 
     pub(super) fn read(&mut self, call: &mut Call, number: Sysno) -> Reply {
         let (id, buffers, at) = self.transfer(call, number)?;
-        let file = &mut self.files[id];
-        if !file.can_read() {
+        if !self.files[id].can_read() {
             return Err(Errno::BADF.into());
         }
+        if let Kind::Regular { inode, offset, .. } = self.files[id].kind
+            && self.files[id].flags & O_DIRECT != 0
+            && at.unwrap_or(offset) < self.length_of(call.node, inode)
+        {
+            self.check_alignment(call.node, inode, at.unwrap_or(offset), &buffers)?;
+        }
+        let file = &mut self.files[id];
         let length = match &mut file.kind {
             Kind::Directory { .. } => return Err(Errno::ISDIR.into()),
             _ if buffers.len() == 0 => 0,
@@ -92,13 +107,21 @@ impl Linux {
     }
 
     pub(super) fn write(&mut self, call: &mut Call, number: Sysno) -> Reply {
+        if call.sync.is_some() {
+            return self.await_device(call).map(|_| call.progress as u64);
+        }
         let (id, buffers, at) = self.transfer(call, number)?;
         let file = &self.files[id];
         if !file.can_write() {
             return Err(Errno::BADF.into());
         }
         let length = match file.kind {
-            Kind::Regular { inode, .. } => self.write_regular(call, (id, inode), &buffers, at)?,
+            Kind::Regular { inode, .. } => {
+                let asked = if number == Sysno::pwritev2 { call.flags(5) } else { 0 };
+                let added = TRANSFER_FLAGS.iter().filter(|(flag, _)| asked & flag != 0);
+                let flags = added.fold(file.flags, |flags, (_, flag)| flags | flag);
+                self.write_regular(call, (id, inode, flags), &buffers, at)?
+            }
             Kind::Tcp(_) | Kind::Udp(_) | Kind::Unix(_) | Kind::Netlink(_) => {
                 self.send(call, id, &buffers, 0, None, &[])?
             }
@@ -131,41 +154,73 @@ impl Linux {
         Ok(length as u64)
     }
 
+    /// A transfer with `O_DIRECT` must consist of whole sectors.
+    fn check_alignment(
+        &self,
+        node: usize,
+        inode: InodeId,
+        offset: u64,
+        buffers: &Buffers,
+    ) -> Result<(), Errno> {
+        let is_aligned = offset.is_multiple_of(SECTOR) && buffers.is_aligned(SECTOR as usize);
+        if is_aligned || self.nodes[node].tree.inode(inode).is_volatile { Ok(()) } else { Err(Errno::INVAL) }
+    }
+
     fn write_regular(
         &mut self,
         call: &mut Call,
-        (id, inode): (FileId, InodeId),
+        (id, inode, flags): (FileId, InodeId, u32),
         buffers: &Buffers,
         at: Option<u64>,
     ) -> Result<usize, Halt> {
-        let flags = self.files[id].flags;
-        if call.sync.is_none() && buffers.len() > 0 {
-            self.wait_for_journal(call, inode)?;
-            let length = self.nodes[call.node].tree.content(inode).expect("it is a regular file").len();
-            let Kind::Regular { offset, .. } = self.files[id].kind else {
-                unreachable!("the caller has checked")
+        if buffers.len() == 0 {
+            return Ok(0);
+        }
+        self.wait_for_journal(call, inode)?;
+        let Kind::Regular { offset, .. } = self.files[id].kind else {
+            unreachable!("the caller has checked")
+        };
+        let start =
+            if flags & O_APPEND != 0 { self.length_of(call.node, inode) } else { at.unwrap_or(offset) };
+        if flags & O_DIRECT != 0 {
+            self.check_alignment(call.node, inode, start, buffers)?;
+        }
+        let flags = if self.nodes[call.node].tree.inode(inode).is_volatile { 0 } else { flags };
+        let length = self.writable_length(call, inode, start, buffers.len() as u64)? as usize;
+        let (range, is_direct, is_synced) =
+            (start..start + length as u64, flags & O_DIRECT != 0, flags & O_DSYNC != 0);
+        // A bad address must fail before the device is asked.
+        let mut bytes = buffers.read(CHUNK.min(length))?;
+        let request = if is_synced { Request::Sync } else { Request::Write };
+        let fails = (is_direct || is_synced) && self.begin_request(call, request, Some(inode));
+        // A direct write passes through no cache, so nothing is left of one that fails.
+        if is_direct && fails {
+            return self.await_device(call).map(|_| 0);
+        }
+        while !bytes.is_empty() {
+            call.note_written(&bytes);
+            self.storage(call.node).write(inode, start + call.progress as u64, &bytes)?;
+            call.progress += bytes.len();
+            bytes = match length - call.progress {
+                0 => Vec::new(),
+                rest => buffers.skip(call.progress).read(CHUNK.min(rest)).unwrap_or_default(),
             };
-            let start = if flags & O_APPEND != 0 { length } else { at.unwrap_or(offset) };
-            let end = start.saturating_add(buffers.len() as u64);
-            self.reserve(call.node, inode, end)?;
-            for done in (0..buffers.len()).step_by(CHUNK) {
-                let bytes = buffers.skip(done).read(CHUNK)?;
-                call.note_written(&bytes);
-                self.nodes[call.node]
-                    .tree
-                    .content(inode)
-                    .expect("it is a regular file")
-                    .write(start + done as u64, &bytes)?;
-            }
-            self.touch(call.node, inode);
-            if let (Kind::Regular { offset, .. }, None) = (&mut self.files[id].kind, at) {
-                *offset = end;
-            }
         }
-        if flags & O_DSYNC != 0 {
-            self.sync(call, Some(inode))?;
+        self.touch(call.node, inode);
+        if let (Kind::Regular { offset, .. }, None, false) = (&mut self.files[id].kind, at, fails) {
+            *offset = start + call.progress as u64;
         }
-        Ok(buffers.len())
+        if is_synced {
+            let scope =
+                if flags & __O_SYNC != 0 { Scope::File(inode.0, range) } else { Scope::Data(inode.0, range) };
+            self.cover(call, scope, Some(id))?;
+        } else if is_direct {
+            self.storage(call.node).volume.write_back(inode.0, range, false);
+        }
+        if call.sync.is_some() {
+            self.await_device(call)?;
+        }
+        Ok(call.progress)
     }
 
     /// Sends from a regular file to a TCP socket. Other kinds of files get the answer of those that do not support it.
@@ -200,26 +255,13 @@ impl Linux {
         Ok(length as u64)
     }
 
-    /// Fails unless a file may have this length.
-    pub(super) fn reserve(&mut self, node: usize, inode: InodeId, length: u64) -> Result<(), Errno> {
-        let node = &mut self.nodes[node];
-        let is_volatile = node.tree.inode(inode).is_volatile;
-        match node.tree.content(inode).ok_or(Errno::INVAL)?.len() {
-            _ if length > FILE_SIZE_MAX => Err(Errno::FBIG),
-            present if length > present && !is_volatile && node.disk.faults.refuses_space() => {
-                Err(Errno::NOSPC)
-            }
-            _ => Ok(()),
-        }
+    pub(super) fn length_of(&mut self, node: usize, inode: InodeId) -> u64 {
+        self.nodes[node].tree.content(inode).map_or(0, |content| content.len())
     }
 
     /// Notes that a file has changed.
     pub(super) fn touch(&mut self, node: usize, inode: InodeId) {
         self.nodes[node].tree.inode_mut(inode).modified = self.wall(node);
-        let tree = &mut self.nodes[node].tree;
-        if tree.inode(inode).is_volatile {
-            tree.content(inode).into_iter().for_each(Content::forget_changes);
-        }
     }
 
     /// What a call does that cannot proceed on a file: it fails at once, or waits for the file to change.

@@ -74,12 +74,35 @@ impl Linux {
         })
     }
 
+    /// Whether the holder of a record lock waits, perhaps through other processes, for the process that wants it. Linux checks
+    /// this only for the locks of processes, and follows only so many of them.
+    fn would_deadlock(&self, node: usize, wanted: Lock) -> bool {
+        const CHAIN_MAX: usize = 10;
+        let holder = |lock: &Lock| self.nodes[node].locks.conflict(lock).map(|held| held.owner);
+        let awaited_by = |owner: &LockOwner| {
+            let LockOwner::Process(process) = owner else { return None };
+            let mut threads = self.processes.get(*process)?.threads.iter();
+            holder(
+                &threads
+                    .find_map(|id| self.threads[*id].call.as_ref()?.lock.filter(|it| it.owner == *owner))?,
+            )
+        };
+        matches!(wanted.owner, LockOwner::Process(_))
+            && std::iter::successors(holder(&wanted), awaited_by)
+                .take(CHAIN_MAX)
+                .any(|owner| owner == wanted.owner)
+    }
+
     fn change_lock(&mut self, call: &mut Call, lock: Lock, kind: u32, waits: bool) -> Reply {
         let locks = &mut self.nodes[call.node].locks;
         match (kind, locks.conflict(&lock)) {
             (F_UNLCK, _) => locks.unlock(&lock),
             (_, None) => locks.lock(lock),
             (_, Some(_)) if waits => {
+                if self.would_deadlock(call.node, lock) {
+                    return Err(Errno::DEADLK.into());
+                }
+                call.lock = Some(lock);
                 return Err(self.wait_for(call, &[Channel::Locks(call.node)], OnSignal::Restart));
             }
             (_, Some(_)) => return Err(Errno::AGAIN.into()),

@@ -1,27 +1,20 @@
-//! Handles `brk` and the memory mappings that involve files or other processes. The seccomp filter lets a guest call
+//! Handles `brk`, and creates the memory mappings that involve files or other processes. The seccomp filter lets a guest call
 //! `mmap` natively for private anonymous memory, so those calls never get here.
 
+use super::mappings::{SharedMapping, pages};
+use super::space::{FILE_SIZE_MAX, WRITE_SEALS};
 use super::{Call, Halt, Reply};
 use crate::guest::NativeCall;
 use crate::guest::layout::{PAGE_SIZE, page_up};
 use crate::linux::abi::encode;
 use crate::linux::files::Kind;
 use crate::linux::fs::{Device, InodeId};
-use crate::linux::{Linux, USER};
+use crate::linux::{FileId, Linux, USER};
 use linux_raw_sys::general::*;
 use nix::libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_SET, IPC_STAT, SHM_RDONLY, shmid_ds};
 use rustix::io::Errno;
 use std::os::unix::ffi::OsStrExt;
 use syscalls::Sysno;
-
-/// A range of a process's memory that shows a file to other processes too. It keeps the inode alive.
-#[derive(Clone, Copy)]
-pub struct SharedMapping {
-    pub start: u64,
-    pub end: u64,
-    pub inode: InodeId,
-    pub offset: u64,
-}
 
 /// A segment of System V shared memory.
 #[derive(Clone, Copy)]
@@ -40,7 +33,7 @@ fn result_of(native: i64) -> Reply {
 }
 
 impl Linux {
-    fn run_natively(&mut self, call: &Call, number: Sysno, arguments: &[u64]) -> Reply {
+    pub(super) fn run_natively(&mut self, call: &Call, number: Sysno, arguments: &[u64]) -> Reply {
         let tracee = &mut self.threads[call.thread].tracee;
         result_of(tracee.native(&mut self.supervisor.page, &[], &[NativeCall::new(number, arguments)])?[0])
     }
@@ -52,9 +45,8 @@ impl Linux {
             // This is the answer of a machine without huge pages, and does not depend on the host's.
             return Err(Errno::NOMEM.into());
         }
-        let file =
-            if flags & MAP_ANONYMOUS == 0 { Some(&self.files[self.file(call, call.int(4))?]) } else { None };
-        match file.map(|file| (&file.kind, file.can_read(), file.can_write())) {
+        let id = if flags & MAP_ANONYMOUS == 0 { Some(self.file(call, call.int(4))?) } else { None };
+        match id.map(|id| &self.files[id]).map(|file| (&file.kind, file.can_read(), file.can_write())) {
             None | Some((Kind::Device(Device::Zero, _), ..)) => {
                 let start = self.run_natively(
                     call,
@@ -66,7 +58,13 @@ impl Linux {
                     let inode = self.anonymous_file(call.node, 0)?;
                     self.remember_mapping(
                         call,
-                        SharedMapping { start, end: start + length, inode, offset: 0 },
+                        SharedMapping {
+                            start,
+                            end: pages(start, length).end,
+                            inode,
+                            offset: 0,
+                            writer: None,
+                        },
                     );
                 }
                 Ok(start)
@@ -77,16 +75,18 @@ impl Linux {
                 Err(Errno::ACCESS.into())
             }
             Some((Kind::Regular { inode, path, .. }, _, can_write)) => {
-                let (inode, path, tree) = (*inode, path.clone(), &mut self.nodes[call.node].tree);
-                if is_shared && protection as u32 & PROT_WRITE != 0 && !tree.inode(inode).is_volatile {
-                    tree.content(inode).expect("it is a regular file").expect_stores()?;
+                let (inode, path, writes) =
+                    (*inode, path.clone(), is_shared && protection as u32 & PROT_WRITE != 0);
+                let is_sealed = self.is_sealed(call, inode, WRITE_SEALS);
+                if writes && is_sealed {
+                    return Err(Errno::PERM.into());
                 }
-                let start = self.map_file(
-                    call,
-                    inode,
-                    is_shared && can_write,
-                    [address, length, protection, flags.into(), offset],
-                )?;
+                let writer = id.filter(|_| is_shared && can_write && !is_sealed);
+                let arguments = [address, length, protection, flags.into(), offset];
+                let start = self.map_file(call, (inode, writer), writer.is_some(), arguments)?;
+                if writes {
+                    self.nodes[call.node].tree.watch(inode)?;
+                }
                 if protection as u32 & PROT_EXEC != 0 {
                     let content = self.nodes[call.node].tree.content(inode).expect("it is a regular file");
                     let (end, real) = (
@@ -105,7 +105,7 @@ impl Linux {
     fn map_file(
         &mut self,
         call: &Call,
-        inode: InodeId,
+        (inode, writer): (InodeId, Option<FileId>),
         may_change: bool,
         [address, length, protection, flags, offset]: [u64; 5],
     ) -> Reply {
@@ -128,22 +128,12 @@ impl Linux {
         }
         let start = result_of(results[1])?;
         if flags as u32 & MAP_SHARED != 0 {
-            self.remember_mapping(call, SharedMapping { start, end: start + length, inode, offset });
+            self.remember_mapping(
+                call,
+                SharedMapping { start, end: pages(start, length).end, inode, offset, writer },
+            );
         }
         Ok(start)
-    }
-
-    /// `munmap` runs natively, so a mapping is forgotten only when another one takes its place.
-    fn remember_mapping(&mut self, call: &Call, new: SharedMapping) {
-        self.nodes[call.node].tree.hold(new.inode);
-        self.forget_mappings(call, |old| new.start <= old.start && old.start < new.end);
-        self.processes[call.process].shared_mappings.insert(0, new);
-    }
-
-    fn forget_mappings(&mut self, call: &Call, is_gone: impl Fn(&SharedMapping) -> bool) {
-        for old in self.processes[call.process].shared_mappings.extract_if(.., |mapping| is_gone(mapping)) {
-            self.nodes[call.node].tree.release(old.inode);
-        }
     }
 
     pub(super) fn brk(&mut self, call: &Call) -> Reply {
@@ -170,16 +160,6 @@ impl Linux {
         Ok(wanted)
     }
 
-    pub(super) fn msync(&mut self, call: &mut Call) -> Reply {
-        let address = call.arguments[0];
-        let mappings = &self.processes[call.process].shared_mappings;
-        match mappings.iter().find(|mapping| (mapping.start..mapping.end).contains(&address)) {
-            _ if !address.is_multiple_of(PAGE_SIZE) => Err(Errno::INVAL.into()),
-            Some(mapping) if call.flags(2) & MS_SYNC != 0 => self.sync(call, Some(mapping.inode)),
-            _ => Ok(0),
-        }
-    }
-
     /// Every mapped page appears to be in memory, whatever the host has done with it.
     pub(super) fn mincore(&mut self, call: &Call) -> Reply {
         let [_, length, vector, ..] = call.arguments;
@@ -195,7 +175,7 @@ impl Linux {
             Some((_, segment)) if size > segment.size => Err(Errno::INVAL.into()),
             Some((id, _)) => Ok(*id as u64),
             None if key != IPC_PRIVATE && flags & IPC_CREAT == 0 => Err(Errno::NOENT.into()),
-            None if size == 0 || size > super::io::FILE_SIZE_MAX => Err(Errno::INVAL.into()),
+            None if size == 0 || size > FILE_SIZE_MAX => Err(Errno::INVAL.into()),
             None => {
                 let inode = self.anonymous_file(call.node, page_up(size))?;
                 self.nodes[call.node].tree.hold(inode);
@@ -213,13 +193,13 @@ impl Linux {
         let (Segment { inode, size, .. }, address) = (self.segment(call)?, call.arguments[1]);
         let protection = if call.int(2) & SHM_RDONLY != 0 { PROT_READ } else { PROT_READ | PROT_WRITE };
         let flags = MAP_SHARED | if address == 0 { 0 } else { MAP_FIXED_NOREPLACE };
-        self.map_file(call, inode, true, [address, size, protection.into(), flags.into(), 0])
+        self.map_file(call, (inode, None), true, [address, size, protection.into(), flags.into(), 0])
     }
 
     pub(super) fn shmdt(&mut self, call: &Call) -> Reply {
         let (address, mappings) = (call.arguments[0], &self.processes[call.process].shared_mappings);
         let end = mappings.iter().find(|mapping| mapping.start == address).ok_or(Errno::INVAL)?.end;
-        self.forget_mappings(call, |mapping| mapping.start == address);
+        self.forget_mappings(call, address..end);
         self.run_natively(call, Sysno::munmap, &[address, end - address])
     }
 

@@ -1,4 +1,4 @@
-//! Handles the calls that read or change a file's metadata (type, size, permissions and times), and those that list a
+//! Handles the calls that read or change a file's metadata (type, owner, permissions and times), and those that list a
 //! directory.
 
 use super::paths::At;
@@ -61,14 +61,7 @@ impl Linux {
                 };
                 other(mode, xxhash_rust::xxh3::xxh3_64(path.as_bytes()) >> 33)
             }
-            Target::Open(id) => {
-                let mode = match &self.files[*id] {
-                    file if file.is_socket() => S_IFSOCK | 0o777,
-                    file if matches!(file.kind, Kind::Pipe(_) | Kind::Output { .. }) => S_IFIFO | 0o600,
-                    _ => 0o600,
-                };
-                other(mode, slotmap::Key::data(id).as_ffi() << 33 >> 33 | 1 << 31)
-            }
+            Target::Open(id, mode) => other(*mode, slotmap::Key::data(id).as_ffi() << 33 >> 33 | 1 << 31),
         }
     }
 
@@ -124,7 +117,13 @@ impl Linux {
         }
         let target = self.existing(call, at)?;
         let is_executable = self.status(call, &target).mode & 0o111 != 0;
-        if wanted & X_OK != 0 && !is_executable { Err(Errno::ACCESS.into()) } else { Ok(0) }
+        let is_protected =
+            matches!(target, Target::Inode(inode) if self.nodes[call.node].tree.inode(inode).is_read_only());
+        if wanted & X_OK != 0 && !is_executable || wanted & W_OK != 0 && is_protected {
+            Err(Errno::ACCESS.into())
+        } else {
+            Ok(0)
+        }
     }
 
     /// Changes the inode behind a path. Pipes, sockets and `/proc` have nothing to change.
@@ -139,9 +138,11 @@ impl Linux {
         self.change_inode(call, at, |inode| inode.permissions = mode & 0o7777)
     }
 
-    /// There is only one user, who keeps the file.
-    pub(super) fn chown(&mut self, call: &Call, at: At) -> Reply {
-        self.change_inode(call, at, |_| {})
+    /// There is only one user, who is not root and so cannot give a file away.
+    pub(super) fn chown(&mut self, call: &Call, at: At, owners: [u64; 2]) -> Reply {
+        self.existing(call, at)?;
+        let keeps_user = owners.iter().all(|owner| matches!(*owner as u32, USER | u32::MAX));
+        if keeps_user { Ok(0) } else { Err(Errno::PERM.into()) }
     }
 
     pub(super) fn utimensat(&mut self, call: &Call, at: At) -> Reply {
@@ -165,51 +166,6 @@ impl Linux {
         self.change_inode(call, At::here(call.arguments[0]), |inode| inode.modified = time)
     }
 
-    pub(super) fn truncate(&mut self, call: &Call) -> Reply {
-        match self.existing(call, At::here(call.arguments[0]))? {
-            target if self.is_directory(call.process, &target) => Err(Errno::ISDIR.into()),
-            Target::Inode(inode) => self.set_length(call, inode, call.arguments[1]),
-            _ => Err(Errno::INVAL.into()),
-        }
-    }
-
-    fn writable_inode(&self, call: &Call, otherwise: Errno) -> Result<InodeId, Errno> {
-        let file = &self.files[self.file(call, call.int(0))?];
-        if let (Kind::Regular { inode, .. }, true) = (&file.kind, file.can_write()) {
-            Ok(*inode)
-        } else {
-            Err(otherwise)
-        }
-    }
-
-    pub(super) fn ftruncate(&mut self, call: &Call) -> Reply {
-        self.set_length(call, self.writable_inode(call, Errno::INVAL)?, call.arguments[1])
-    }
-
-    fn set_length(&mut self, call: &Call, inode: InodeId, length: u64) -> Reply {
-        if (length as i64) < 0 {
-            return Err(Errno::INVAL.into());
-        }
-        self.reserve(call.node, inode, length)?;
-        self.nodes[call.node].tree.content(inode).ok_or(Errno::INVAL)?.set_len(length)?;
-        self.touch(call.node, inode);
-        Ok(0)
-    }
-
-    pub(super) fn fallocate(&mut self, call: &Call) -> Reply {
-        let (inode, [_, _, offset, length, ..]) = (self.writable_inode(call, Errno::BADF)?, call.arguments);
-        if (offset as i64) < 0 || length as i64 <= 0 {
-            return Err(Errno::INVAL.into());
-        }
-        let present = self.nodes[call.node].tree.content(inode).map_or(0, |content| content.len());
-        match call.flags(1) {
-            0 => self.set_length(call, inode, present.max(offset + length)),
-            FALLOC_FL_KEEP_SIZE => Ok(self.reserve(call.node, inode, offset + length).map(|()| 0)?),
-            // Not every file system can punch holes, so callers expect this.
-            _ => Err(Errno::OPNOTSUPP.into()),
-        }
-    }
-
     /// The name, inode number and type of each entry.
     fn listing(&mut self, call: &Call, target: &Target) -> Vec<(Vec<u8>, u64, u32)> {
         let mut entries = vec![(b".".to_vec(), target.clone()), (b"..".to_vec(), target.clone())];
@@ -224,7 +180,7 @@ impl Linux {
                 entries
                     .extend(names.map(|name| (name.clone().into(), Target::Proc(format!("{path}/{name}")))));
             }
-            Target::Open(_) => {}
+            Target::Open(..) => {}
         }
         let describe = |(name, target)| {
             let status = self.status(call, &target);
@@ -238,6 +194,9 @@ impl Linux {
         let Kind::Directory { target, entries, .. } = &self.files[id].kind else {
             return Err(Errno::NOTDIR.into());
         };
+        if matches!(target, Target::Inode(inode) if self.nodes[call.node].tree.inode(*inode).links == 0) {
+            return Err(Errno::NOENT.into());
+        }
         let fresh = entries.is_none().then(|| target.clone()).map(|target| self.listing(call, &target));
         let Kind::Directory { entries, position, .. } = &mut self.files[id].kind else {
             unreachable!("it was checked")

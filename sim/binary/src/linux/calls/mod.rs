@@ -8,6 +8,7 @@ mod futex;
 mod interfaces;
 mod io;
 mod locks;
+mod mappings;
 mod memory;
 mod messages;
 mod metadata;
@@ -17,13 +18,15 @@ mod processes;
 mod signals;
 mod socket_options;
 mod sockets;
+mod space;
 mod sync;
 mod system;
 mod time;
 mod timers;
 mod unix;
 
-pub use memory::{Segment, SharedMapping};
+pub use mappings::SharedMapping;
+pub use memory::Segment;
 
 use super::processes::Thread;
 use super::waiting::{OnSignal, Timeout};
@@ -51,6 +54,8 @@ pub struct Call {
     /// The bits of a futex wait. A wake clears them.
     futex_bits: u32,
     sync: Option<sync::Ticket>,
+    /// The record lock that it waits for.
+    lock: Option<super::fs::Lock>,
     /// The end of a named pipe that it has opened while it waits for the other end. It is closed if the call never returns it.
     pub held: Option<super::files::Ends>,
 }
@@ -106,6 +111,7 @@ impl Call {
             written: 0,
             futex_bits: 0,
             sync: None,
+            lock: None,
             held: None,
         }
     }
@@ -140,6 +146,17 @@ impl Linux {
     }
 
     pub(super) fn dispatch(&mut self, call: &mut Call) -> Reply {
+        if call.timeout.is_some() {
+            self.note_activity(call.node)?;
+        }
+        let reply = self.handle(call);
+        if matches!(reply, Err(Halt::Block)) {
+            self.storage(call.node);
+        }
+        reply
+    }
+
+    fn handle(&mut self, call: &mut Call) -> Reply {
         if call.number == CALL_YIELD {
             self.wait(call, &[], Timeout::After(call.arguments[0]), OnSignal::Defer)?;
             return Err(Halt::Done);
@@ -155,6 +172,7 @@ impl Linux {
     /// Calls on descriptors.
     fn file_call(&mut self, number: Sysno, call: &mut Call) -> Option<Reply> {
         use Sysno::*;
+        use linux_raw_sys::general::{F_ADD_SEALS, F_GET_SEALS};
         let [_, b, c, ..] = call.arguments;
         Some(match number {
             read | readv | pread64 | preadv | preadv2 => self.read(call, number),
@@ -173,6 +191,7 @@ impl Linux {
             close_range => self.close_range(call),
             dup => self.duplicate(call, 0, false),
             dup2 | dup3 => self.duplicate_to(call, (number == dup3).then_some(c as u32)),
+            fcntl if matches!(b as u32, F_ADD_SEALS | F_GET_SEALS) => self.seals(call),
             fcntl => self.fcntl(call),
             ioctl => self.ioctl(call),
             flock => self.flock(call),
@@ -180,14 +199,14 @@ impl Linux {
             pipe2 => self.pipe(call, b as u32),
             eventfd => self.eventfd(call, 0),
             eventfd2 => self.eventfd(call, b as u32),
-            fsync | fdatasync => self.fsync(call),
-            sync | syncfs => self.sync_all(call),
+            fsync | fdatasync => self.fsync(call, number == fsync),
+            sync => self.sync_all(call),
+            syncfs => self.syncfs(call),
+            sync_file_range => self.sync_file_range(call),
             ftruncate => self.ftruncate(call),
             fallocate => self.fallocate(call),
             getdents64 => self.getdents(call),
-            fadvise64 | readahead | sync_file_range => {
-                self.file(call, call.int(0)).map(|_| 0).map_err(Halt::from)
-            }
+            fadvise64 | readahead => self.file(call, call.int(0)).map(|_| 0).map_err(Halt::from),
             _ => return None,
         })
     }
@@ -237,9 +256,11 @@ impl Linux {
             chmod => self.chmod(call, At::here(a), b as u32),
             fchmod => self.chmod(call, At::descriptor(a), b as u32),
             fchmodat => self.chmod(call, at_a, c as u32),
-            chown | lchown => self.chown(call, At::here(a).with(if number == lchown { NOFOLLOW } else { 0 })),
-            fchown => self.chown(call, At::descriptor(a)),
-            fchownat => self.chown(call, at_a.with(e as u32)),
+            chown | lchown => {
+                self.chown(call, At::here(a).with(if number == lchown { NOFOLLOW } else { 0 }), [b, c])
+            }
+            fchown => self.chown(call, At::descriptor(a), [b, c]),
+            fchownat => self.chown(call, at_a.with(e as u32), [c, d]),
             utimensat => self.utimensat(call, if b == 0 { At::descriptor(a) } else { at_a.with(d as u32) }),
             utime | utimes => self.utimes(call, number == utimes),
             truncate => self.truncate(call),
@@ -335,6 +356,8 @@ impl Linux {
             timerfd_settime => self.timerfd_settime(call, (b as u32, c), d),
             timerfd_gettime => self.timerfd_settime(call, (0, 0), b),
             mmap => self.mmap(call),
+            mremap => self.mremap(call),
+            mprotect => self.mprotect(call),
             brk => self.brk(call),
             msync => self.msync(call),
             mincore => self.mincore(call),

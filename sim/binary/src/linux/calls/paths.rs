@@ -1,12 +1,14 @@
-//! Handles the calls that open, create, link, rename and remove files. Nodes have a single user, so permissions never
-//! prevent a change.
+//! Handles the calls that open, create, link, rename and remove files. Nodes have a single user, and the only permission
+//! that prevents a change is that of a read-only file.
 
+use super::sync::opener;
 use super::{Call, Halt, Reply, unsupported};
 use crate::linux::files::{Descriptor, Ends, Kind};
 use crate::linux::fs::{Body, Device, Follow, InodeId, Resolved, Target, Tree};
 use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
 use crate::linux::waiting::{Channel, OnSignal};
 use crate::linux::{Linux, ProcessId};
+use firedrill_worlds::shared::disk::WHOLE;
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
 
@@ -94,9 +96,13 @@ impl Linux {
             return Err(Errno::NOSPC);
         }
         let permissions = if matches!(body, Body::Symlink(_)) { 0o777 } else { mode & 0o7777 & !umask };
-        let inode = node.tree.create(body, permissions, now);
-        node.tree.inode_mut(inode).is_volatile = is_volatile;
-        node.tree.change(vec![(directory, name, Some(inode))], now);
+        let (is_file, tree) = (matches!(body, Body::File(_)), self.storage(call.node));
+        let inode = tree.create(body, permissions, now);
+        tree.inode_mut(inode).is_volatile = is_volatile;
+        tree.change(vec![(directory, name, Some(inode))], now);
+        if is_file && !is_volatile {
+            tree.volume.create(inode.0);
+        }
         Ok(inode)
     }
 
@@ -106,13 +112,16 @@ impl Linux {
         let tree = &mut self.nodes[node].tree;
         let inode = tree.create(tree.file_with(&[]), 0o777, now);
         tree.inode_mut(inode).is_volatile = true;
-        tree.content(inode).expect("it is a regular file").set_len(length)?;
+        tree.resize(inode, length)?;
         Ok(inode)
     }
 
     pub(super) fn memfd_create(&mut self, call: &Call) -> Reply {
         let path = [b"/memfd:", &call.memory.read_string(call.arguments[0], 250)?[..]].concat();
         let inode = self.anonymous_file(call.node, 0)?;
+        if call.flags(1) & MFD_ALLOW_SEALING != 0 {
+            self.nodes[call.node].tree.inode_mut(inode).seals = 0;
+        }
         let flags = O_RDWR | if call.flags(1) & MFD_CLOEXEC != 0 { O_CLOEXEC } else { 0 };
         self.new_descriptor(call, Kind::Regular { inode, offset: 0, path }, flags)
     }
@@ -129,6 +138,7 @@ impl Linux {
             .as_ref()
             .map(|(directory, name)| self.nodes[call.node].tree.path_in(*directory, name))
             .unwrap_or_default();
+        let is_new = target.is_none();
         let target = match (target, place) {
             (Some(_), _) if must_be_new => return Err(Errno::EXIST.into()),
             (Some(target), _) => target,
@@ -145,17 +155,26 @@ impl Linux {
             _ if is_directory && flags & (O_ACCMODE | O_CREAT) != O_RDONLY => return Err(Errno::ISDIR.into()),
             _ if is_directory => Kind::Directory { target, entries: None, position: 0 },
             _ if self.link_of(call.process, &target).is_some() => return Err(Errno::LOOP.into()),
+            // The permissions of a new file, and `O_TRUNC`, do not apply to the call that creates it.
+            Target::Inode(inode) if is_new => Kind::Regular { inode, offset: 0, path },
             Target::Inode(inode) => self.open_inode(call, inode, path, flags)?,
             Target::Proc(ref name) => {
                 Kind::Text { bytes: self.proc_text(call.process, name), target, offset: 0 }
             }
-            Target::Open(file) => {
+            Target::Open(file, _) if !self.files.contains_key(file) => return Err(Errno::NXIO.into()),
+            Target::Open(file, _) => {
                 let descriptor =
                     Descriptor { file: self.retain_file(file), closes_on_exec: flags & O_CLOEXEC != 0 };
                 return Ok(self.install(call.process, descriptor, 0)?);
             }
         };
-        self.new_descriptor(call, kind, flags & !CREATION_FLAGS | flags & O_CLOEXEC | O_LARGEFILE)
+        let descriptor =
+            self.new_descriptor(call, kind, flags & !CREATION_FLAGS | flags & O_CLOEXEC | O_LARGEFILE)?;
+        let file = self.file(call, descriptor as i32)?;
+        if let Some(inode) = self.files[file].inode() {
+            self.nodes[call.node].tree.volume.open(inode.0, opener(file));
+        }
+        Ok(descriptor)
     }
 
     fn open_inode(
@@ -165,14 +184,15 @@ impl Linux {
         path: Vec<u8>,
         flags: u32,
     ) -> Result<Kind, Halt> {
-        match &mut self.nodes[call.node].tree.inode_mut(inode).body {
+        let file = self.nodes[call.node].tree.inode_mut(inode);
+        let is_refused = file.is_read_only() && flags & (O_ACCMODE | O_TRUNC) != O_RDONLY;
+        match &mut file.body {
             Body::File(content) => {
-                if !content.is_readable() {
+                if is_refused || !content.is_readable() {
                     return Err(Errno::ACCESS.into());
                 }
                 if flags & O_TRUNC != 0 {
-                    content.set_len(0)?;
-                    self.touch(call.node, inode);
+                    self.set_length(call, inode, 0)?;
                 }
                 Ok(Kind::Regular { inode, offset: 0, path })
             }
@@ -242,15 +262,32 @@ impl Linux {
         let (directory, name) = self.vacancy(call, to)?;
         match target {
             _ if self.is_directory(call.process, &target) => Err(Errno::PERM.into()),
-            Target::Inode(inode) => self.change_names(call, vec![(directory, name, Some(inode))]),
+            Target::Inode(inode) if self.is_on_one_device(call, inode, directory) => {
+                self.change_names(call, vec![(directory, name, Some(inode))])
+            }
             _ => Err(Errno::XDEV.into()),
         }
     }
 
     fn change_names(&mut self, call: &Call, entries: Vec<(InodeId, Vec<u8>, Option<InodeId>)>) -> Reply {
         let now = self.wall(call.node);
-        self.nodes[call.node].tree.change(entries, now);
+        let tree = self.storage(call.node);
+        if entries.iter().any(|(directory, ..)| tree.inode(*directory).links == 0) {
+            return Err(Errno::NOENT.into());
+        }
+        // A rename that replaces a file may write the moved one back, with what was stored through a mapping.
+        entries
+            .iter()
+            .filter_map(|(.., inode)| *inode)
+            .try_for_each(|inode| tree.note_stores(inode, WHOLE))?;
+        tree.change(entries, now);
         Ok(0)
+    }
+
+    /// The folders in memory are another file system than the disk.
+    fn is_on_one_device(&self, call: &Call, one: InodeId, other: InodeId) -> bool {
+        let tree = &self.nodes[call.node].tree;
+        tree.inode(one).is_volatile == tree.inode(other).is_volatile
     }
 
     /// The place of a name that can be changed, and what it stands for.
@@ -287,9 +324,14 @@ impl Linux {
         }
         let (source, source_name, moved) = self.changeable(call, from)?;
         let (target, target_name, replaced) = self.changeable(call, to)?;
+        if !self.is_on_one_device(call, source, target) {
+            return Err(Errno::XDEV.into());
+        }
         let (moved, tree) = (moved.ok_or(Errno::NOENT)?, &self.nodes[call.node].tree);
         let is_directory = tree.directory(moved).is_some();
-        if is_directory && tree.contains(moved, target) {
+        let swaps_with_ancestor =
+            flags & RENAME_EXCHANGE != 0 && replaced.is_some_and(|it| tree.contains(it, source));
+        if is_directory && tree.contains(moved, target) || swaps_with_ancestor {
             return Err(Errno::INVAL.into());
         }
         let left = match replaced {

@@ -1,76 +1,177 @@
-//! Making files durable. A sync takes virtual time, and never reaches the host's disk.
+//! Handles the calls that wait for the disk. They take virtual time, and never reach the host's disk.
 
 use super::{Call, Halt, Reply};
-use crate::linux::Linux;
 use crate::linux::files::Kind;
 use crate::linux::fs::InodeId;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
+use crate::linux::{FileId, Linux};
+use firedrill_worlds::shared::disk::{Pending, Scope, WHOLE};
 use rustix::io::Errno;
 
-/// A sync under way: what it covers, and how it will end.
+const RANGE_WAIT_BEFORE: u32 = 1;
+const RANGE_WRITE: u32 = 2;
+const RANGE_WAIT_AFTER: u32 = 4;
+
+/// A request that the device is working on.
 pub(super) struct Ticket {
-    files: Vec<(InodeId, u64)>,
-    names: u64,
+    /// What is durable when it has ended.
+    syncs: Vec<Pending>,
     /// On the machine's monotonic clock.
     ends_at: u64,
+    is_refused: bool,
+    /// The caller gets an error, which can also be that of an earlier request.
     fails: bool,
 }
 
+/// What a call asks of the device.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Request {
+    /// It writes pages, beside other requests.
+    Write,
+    /// It also empties the device's cache, which happens for one request at a time.
+    Sync,
+}
+
+/// The number by which a volume knows an open file.
+pub(super) fn opener(file: FileId) -> u64 {
+    slotmap::Key::data(&file).as_ffi()
+}
+
 impl Linux {
-    pub(super) fn fsync(&mut self, call: &mut Call) -> Reply {
-        let file = &self.files[self.file(call, call.int(0))?];
-        match (&file.kind, file.inode()) {
-            (Kind::Regular { .. } | Kind::Directory { .. }, Some(inode)) => self.sync(call, Some(inode)),
-            _ => Err(Errno::INVAL.into()),
-        }
-    }
-
-    pub(super) fn sync_all(&mut self, call: &mut Call) -> Reply {
-        self.sync(call, None)
-    }
-
-    /// Syncs one file or all, and with them all changes of names, as ext4 and XFS do.
-    pub(super) fn sync(&mut self, call: &mut Call, inode: Option<InodeId>) -> Reply {
-        if inode.is_some_and(|inode| self.nodes[call.node].tree.inode(inode).is_volatile) {
-            return Ok(0);
-        }
+    /// `fsync`, or `fdatasync` without the inode.
+    pub(super) fn fsync(&mut self, call: &mut Call, with_inode: bool) -> Reply {
+        // Another thread may close the descriptor while this one waits.
         if call.sync.is_none() {
-            call.timeout = None;
-            call.sync = Some(self.begin_sync(call, inode));
+            let id = self.file(call, call.int(0))?;
+            let (scope, inode) = match (&self.files[id].kind, self.files[id].inode()) {
+                (Kind::Regular { .. }, Some(inode)) if with_inode => (Scope::File(inode.0, WHOLE), inode),
+                (Kind::Regular { .. }, Some(inode)) => (Scope::Data(inode.0, WHOLE), inode),
+                (Kind::Directory { .. }, Some(inode)) => (Scope::Folder(inode.0), inode),
+                (Kind::Path(_), _) => return Err(Errno::BADF.into()),
+                _ => return Err(Errno::INVAL.into()),
+            };
+            if self.nodes[call.node].tree.inode(inode).is_volatile {
+                return Ok(0);
+            }
+            self.begin_request(call, Request::Sync, Some(inode));
+            self.cover(call, scope, Some(id))?;
         }
+        self.await_device(call)
+    }
+
+    /// `sync` has no way to report a failure.
+    pub(super) fn sync_all(&mut self, call: &mut Call) -> Reply {
+        if call.sync.is_none() {
+            self.begin_request(call, Request::Sync, None);
+            self.cover(call, Scope::Everything, None)?;
+        }
+        match self.await_device(call) {
+            Err(Halt::Errno(_)) => Ok(0),
+            other => other,
+        }
+    }
+
+    pub(super) fn syncfs(&mut self, call: &mut Call) -> Reply {
+        if call.sync.is_none() {
+            let id = self.file(call, call.int(0))?;
+            if self.files[id].inode().is_none_or(|inode| self.nodes[call.node].tree.inode(inode).is_volatile)
+            {
+                return Ok(0);
+            }
+            self.begin_request(call, Request::Sync, None);
+            self.cover(call, Scope::Everything, Some(id))?;
+        }
+        self.await_device(call)
+    }
+
+    /// It writes pages, but neither commits the journal nor empties the device's cache, so it makes nothing durable.
+    pub(super) fn sync_file_range(&mut self, call: &mut Call) -> Reply {
+        if call.sync.is_some() {
+            return self.await_device(call);
+        }
+        let (id, [_, offset, length, ..], flags) =
+            (self.file(call, call.int(0))?, call.arguments, call.flags(3));
+        let is_valid = (offset as i64) >= 0 && (offset as i64).checked_add_unsigned(length).is_some();
+        let inode = match self.files[id].kind {
+            Kind::Path(_) => return Err(Errno::BADF.into()),
+            _ if !is_valid || flags & !(RANGE_WAIT_BEFORE | RANGE_WRITE | RANGE_WAIT_AFTER) != 0 => {
+                return Err(Errno::INVAL.into());
+            }
+            Kind::Regular { inode, .. } if !self.nodes[call.node].tree.inode(inode).is_volatile => inode,
+            Kind::Regular { .. } | Kind::Directory { .. } | Kind::Text { .. } => return Ok(0),
+            _ => return Err(Errno::SPIPE.into()),
+        };
+        let range = offset..if length == 0 { u64::MAX } else { offset + length };
+        let waits = flags & (RANGE_WRITE | RANGE_WAIT_AFTER) == RANGE_WRITE | RANGE_WAIT_AFTER;
+        let tree = self.storage(call.node);
+        if flags & RANGE_WAIT_BEFORE != 0 && tree.volume.take_error(Some(inode.0), opener(id)) {
+            return Err(Errno::IO.into());
+        }
+        let fails = waits && self.begin_request(call, Request::Write, Some(inode));
+        let tree = self.storage(call.node);
+        if flags & RANGE_WRITE != 0 {
+            tree.note_stores(inode, range.clone())?;
+            tree.volume.write_back(inode.0, range, fails);
+        }
+        let has_failed = flags & RANGE_WAIT_AFTER != 0 && tree.volume.take_error(Some(inode.0), opener(id));
+        match &mut call.sync {
+            Some(ticket) => ticket.fails |= has_failed,
+            None if has_failed => return Err(Errno::IO.into()),
+            None => return Ok(0),
+        }
+        self.await_device(call)
+    }
+
+    /// Gives the device a request about one file or all, and returns whether it will fail. The call must then go on with
+    /// [`Linux::await_device`].
+    pub(super) fn begin_request(
+        &mut self,
+        call: &mut Call,
+        request: Request,
+        inode: Option<InodeId>,
+    ) -> bool {
+        let now = self.monotonic(call.node);
+        let disk = &mut self.nodes[call.node].disk;
+        let plan = disk.faults.begin_sync();
+        let span = self.sync_latency.draw(&mut disk.random) * 1_000 + plan.delay.as_nanos() as u64;
+        let mut ends_at = now + span;
+        if request == Request::Sync {
+            ends_at = disk.free_at.max(now) + span;
+            disk.free_at = ends_at;
+            disk.syncing.insert(call.thread, (inode, now));
+        }
+        call.sync = Some(Ticket { syncs: Vec::new(), ends_at, is_refused: plan.fails, fails: plan.fails });
+        plan.fails
+    }
+
+    /// Adds something to the call's sync. The sync fails if the open file `asker` has not yet heard of an earlier failure.
+    pub(super) fn cover(&mut self, call: &mut Call, scope: Scope, asker: Option<FileId>) -> Result<(), Halt> {
+        let (tree, ticket) = (self.storage(call.node), call.sync.as_mut().expect("the request has begun"));
+        let subject = match scope {
+            Scope::File(inode, _) | Scope::Data(inode, _) | Scope::Folder(inode) => Some(inode),
+            _ => None,
+        };
+        ticket.syncs.push(tree.begin_sync(scope, ticket.is_refused)?);
+        ticket.fails |= asker.is_some_and(|file| tree.volume.take_error(subject, opener(file)));
+        Ok(())
+    }
+
+    /// Waits for the end of the call's request.
+    pub(super) fn await_device(&mut self, call: &mut Call) -> Reply {
         let ends_at = call.sync.as_ref().map_or(0, |ticket| ticket.ends_at);
+        // A wait for the journal or for a stuck device leaves its own timeout behind.
+        call.timeout = None;
         self.wait(call, &[], Timeout::Monotonic(ends_at), OnSignal::Defer)?;
         if self.nodes[call.node].disk.faults.is_stuck() {
-            let halt = self.wait_for(call, &[Channel::Disk(call.node)], OnSignal::Defer);
-            call.timeout = None;
-            return Err(halt);
+            return Err(self.wait_for(call, &[Channel::Disk(call.node)], OnSignal::Defer));
         }
-        let Ticket { files, names, fails, .. } = call.sync.take().expect("it was begun");
-        let node = &mut self.nodes[call.node];
-        node.disk.syncing.remove(&call.thread);
-        for (inode, covered) in files {
-            node.tree.content(inode).into_iter().for_each(|content| content.end_sync(covered, !fails));
-        }
-        if !fails {
-            node.tree.sync_names(names);
-        }
+        let Ticket { syncs, fails, .. } = call.sync.take().expect("the request has begun");
+        let tree = self.storage(call.node);
+        syncs.into_iter().for_each(|pending| tree.volume.end_sync(pending));
+        tree.release_stored_names();
+        self.nodes[call.node].disk.syncing.remove(&call.thread);
         self.notify(Channel::Disk(call.node));
         if fails { Err(Errno::IO.into()) } else { Ok(0) }
-    }
-
-    fn begin_sync(&mut self, call: &Call, inode: Option<InodeId>) -> Ticket {
-        let now = self.monotonic(call.node);
-        let node = &mut self.nodes[call.node];
-        let plan = node.disk.faults.begin_sync();
-        let span = self.sync_latency.draw(&mut node.disk.random) * 1_000 + plan.delay.as_nanos() as u64;
-        node.disk.free_at = node.disk.free_at.max(now) + span;
-        node.disk.syncing.insert(call.thread, (inode, now));
-        let inodes = inode.map_or_else(|| node.tree.own_files(), |inode| vec![inode]);
-        let files = inodes
-            .into_iter()
-            .filter_map(|inode| Some((inode, node.tree.content(inode)?.begin_sync())))
-            .collect();
-        Ticket { files, names: node.tree.changes(), ends_at: node.disk.free_at, fails: plan.fails }
     }
 
     /// Holds a write back while a sync of its file has taken too long.

@@ -4,6 +4,7 @@ use super::proc::ProcEntry;
 use super::{Body, InodeId, Tree};
 use crate::linux::files::Kind;
 use crate::linux::{FileId, Linux, ProcessId};
+use linux_raw_sys::general::{S_IFIFO, S_IFSOCK};
 use rustix::io::{Errno, Result};
 
 const LINKS_MAX: usize = 40;
@@ -15,8 +16,8 @@ pub enum Target {
     Inode(InodeId),
     /// The path of an entry below `/proc`, without that prefix.
     Proc(String),
-    /// An open file without a name, reached through `/proc/self/fd`.
-    Open(FileId),
+    /// An open file without a name, reached through `/proc/self/fd`, and its `st_mode`. A handle of `O_PATH` may outlive the file.
+    Open(FileId, u32),
 }
 
 /// Whether a symbolic link at the end of a path is followed.
@@ -120,7 +121,7 @@ impl Linux {
                 self.proc_entry(process, &path).ok_or(Errno::NOENT)?;
                 unnamed(Target::Proc(path))
             }
-            (Target::Open(_), _) => Err(Errno::NOTDIR),
+            (Target::Open(..), _) => Err(Errno::NOTDIR),
         }
     }
 
@@ -128,7 +129,7 @@ impl Linux {
         match target {
             Target::Inode(id) => self.tree_of(process).directory(*id).is_some(),
             Target::Proc(path) => matches!(self.proc_entry(process, path), Some(ProcEntry::Directory)),
-            Target::Open(_) => false,
+            Target::Open(..) => false,
         }
     }
 
@@ -144,7 +145,7 @@ impl Linux {
                 ProcEntry::Descriptor(file) => Some(self.files[file].name()),
                 ProcEntry::Directory | ProcEntry::File => None,
             },
-            Target::Open(_) => None,
+            Target::Open(..) => None,
         }
     }
 
@@ -156,7 +157,9 @@ impl Linux {
             | Kind::Path(target)
             | Kind::Text { target, .. }
             | Kind::Device(_, target) => target.clone(),
-            _ => Target::Open(file),
+            Kind::Pipe(_) | Kind::Output { .. } => Target::Open(file, S_IFIFO | 0o600),
+            _ if self.files[file].is_socket() => Target::Open(file, S_IFSOCK | 0o777),
+            _ => Target::Open(file, 0o600),
         }
     }
 }

@@ -1,11 +1,10 @@
-//! Stores the inodes and directory entries of a node's file system. A journal records the unsynced changes to
-//! directories, so that a power loss can undo them.
+//! Stores the inodes and directory entries of a node's file system. `durability` has the calls that change them in
+//! ways that a power loss can take back.
 
 use super::Content;
-use firedrill_protocols::contract::ChaCha8Rng;
-use firedrill_worlds::shared::power_loss::surviving_names;
-use linux_raw_sys::general::{S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK};
-use std::collections::{BTreeMap, VecDeque};
+use firedrill_worlds::shared::disk::{DiskMode, Stamp, Volume};
+use linux_raw_sys::general::{F_SEAL_SEAL, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
@@ -26,6 +25,8 @@ pub struct Inode {
     /// It is in memory and not on the disk, as the files of `/dev/shm` are.
     pub is_volatile: bool,
     pub links: u32,
+    /// The `F_SEAL_...` bits, which only a file of `memfd_create` can change.
+    pub seals: u32,
     /// Open files, working directories and journal entries that need it.
     users: u32,
 }
@@ -53,7 +54,7 @@ pub enum Device {
 #[derive(Clone)]
 pub struct Directory {
     /// `None` hides the host's file of that name, or remembers that the host has none.
-    entries: BTreeMap<Vec<u8>, Option<InodeId>>,
+    pub(super) entries: BTreeMap<Vec<u8>, Option<InodeId>>,
     /// The host's folder that shows through.
     host: Option<PathBuf>,
     pub parent: InodeId,
@@ -64,13 +65,21 @@ pub struct Directory {
 pub type Entry = (InodeId, Vec<u8>, Option<InodeId>);
 
 pub struct Tree {
-    inodes: BTreeMap<InodeId, Inode>,
+    pub(super) inodes: BTreeMap<InodeId, Inode>,
     last_inode: u64,
     folder: PathBuf,
-    /// For each unsynced change, oldest first, the entries as they were before it.
-    journal: VecDeque<Vec<Entry>>,
-    /// The number of changes that were synced.
-    synced: u64,
+    pub volume: Volume,
+    /// For each change of names that is not durable, the entries as they were before it.
+    pub(super) replaced: BTreeMap<Stamp, Vec<Entry>>,
+    /// The files on the disk that a mapping may change.
+    pub(super) watched: BTreeSet<InodeId>,
+}
+
+impl Inode {
+    /// Whether it is a regular file that its owner may not write. A node may change its copy of any file of the host.
+    pub fn is_read_only(&self) -> bool {
+        matches!(self.body, Body::File(_)) && !self.is_host && self.permissions & 0o200 == 0
+    }
 }
 
 impl Body {
@@ -101,8 +110,8 @@ impl Tree {
 
     /// A tree that shows all of the host, and stores its own files in `folder`.
     pub(super) fn of_host(folder: PathBuf) -> Tree {
-        let mut tree =
-            Tree { inodes: BTreeMap::new(), last_inode: 0, folder, journal: VecDeque::new(), synced: 0 };
+        let (inodes, volume, replaced, watched) = Default::default();
+        let mut tree = Tree { inodes, last_inode: 0, folder, volume, replaced, watched };
         let root = tree.import(Path::new("/")).expect("the host has a root folder");
         tree.inode_mut(root).links = 1;
         tree
@@ -110,13 +119,13 @@ impl Tree {
 
     /// The tree as it is now, with everything synced and in memory.
     pub fn snapshot(&mut self) -> io::Result<Tree> {
-        self.sync_names(self.changes());
+        self.write_back();
         self.own_files().into_iter().try_for_each(|id| self.content(id).map_or(Ok(()), Content::load))?;
-        Ok(self.share(PathBuf::new()))
+        Ok(self.share(PathBuf::new(), self.volume.mode()))
     }
 
     /// A copy of a new tree or of a snapshot, which stores its own files in `folder`.
-    pub fn share(&self, folder: PathBuf) -> Tree {
+    pub fn share(&self, folder: PathBuf, mode: DiskMode) -> Tree {
         let copy = |(id, inode): (&InodeId, &Inode)| {
             let body = match &inode.body {
                 Body::File(content) => Body::File(content.share(folder.join(id.0.to_string()))),
@@ -130,7 +139,8 @@ impl Tree {
             (*id, Inode { body, users: 0, ..*inode })
         };
         let inodes = self.inodes.iter().map(copy).collect();
-        Tree { inodes, last_inode: self.last_inode, folder, journal: VecDeque::new(), synced: 0 }
+        let (replaced, watched) = Default::default();
+        Tree { inodes, last_inode: self.last_inode, folder, volume: Volume::new(mode), replaced, watched }
     }
 
     pub fn inode(&self, id: InodeId) -> &Inode {
@@ -164,8 +174,16 @@ impl Tree {
     /// A new inode without a name.
     pub fn create(&mut self, body: Body, permissions: u32, modified: i64) -> InodeId {
         self.last_inode += 1;
-        let inode =
-            Inode { body, permissions, modified, is_host: false, is_volatile: false, links: 0, users: 0 };
+        let inode = Inode {
+            body,
+            permissions,
+            modified,
+            is_host: false,
+            is_volatile: false,
+            links: 0,
+            seals: F_SEAL_SEAL,
+            users: 0,
+        };
         self.inodes.insert(InodeId(self.last_inode), inode);
         InodeId(self.last_inode)
     }
@@ -263,32 +281,12 @@ impl Tree {
         before.flatten().inspect(|before| self.inode_mut(*before).links -= 1)
     }
 
-    /// Changes entries in one step, which a power loss takes back as a whole or not at all.
-    pub fn change(&mut self, entries: Vec<Entry>, now: i64) {
-        let mut undo = Vec::new();
-        for (directory, name, inode) in entries {
-            let before = self.set_entry(directory, &name, inode);
-            [Some(directory), before].into_iter().flatten().for_each(|id| self.hold(id));
-            self.inode_mut(directory).modified = now;
-            undo.push((directory, name, before));
-        }
-        if undo.iter().all(|(directory, ..)| self.inode(*directory).is_volatile) {
-            return self.release_entries(undo);
-        }
-        self.journal.push_back(undo);
-    }
-
-    fn release_entries(&mut self, entries: Vec<Entry>) {
-        for (directory, _, before) in entries {
-            [before, Some(directory)].into_iter().flatten().for_each(|id| self.release(id));
-        }
-    }
-
     pub fn hold(&mut self, id: InodeId) {
         self.inode_mut(id).users += 1;
     }
 
     pub fn release(&mut self, id: InodeId) {
+        self.volume.close(id.0);
         let inode = self.inode_mut(id);
         inode.users -= 1;
         if inode.users > 0 {
@@ -301,62 +299,15 @@ impl Tree {
             && let Some(Inode { body: Body::File(content), .. }) = self.inodes.remove(&id)
         {
             content.delete();
-        }
-    }
-
-    /// The number of changes of names so far. Pass it to [`Tree::sync_names`].
-    pub fn changes(&self) -> u64 {
-        self.synced + self.journal.len() as u64
-    }
-
-    pub fn sync_names(&mut self, covered: u64) {
-        while self.synced < covered
-            && let Some(undo) = self.journal.pop_front()
-        {
-            self.synced += 1;
-            self.release_entries(undo);
+            self.volume.delete(id.0);
+            self.watched.remove(&id);
         }
     }
 
     /// The regular files that have real files of their own.
-    pub fn own_files(&self) -> Vec<InodeId> {
+    fn own_files(&self) -> Vec<InodeId> {
         let is_own = |inode: &Inode| matches!(&inode.body, Body::File(content) if content.is_own());
         self.inodes.iter().filter(|(_, inode)| is_own(inode)).map(|(id, _)| *id).collect()
-    }
-
-    /// Stores everything at once, as if Linux had had the time to write it back.
-    pub fn write_back(&mut self) {
-        self.sync_names(self.changes());
-        for inode in self.inodes.values_mut() {
-            if let Body::File(content) = &mut inode.body {
-                let covered = content.begin_sync();
-                content.end_sync(covered, true);
-            }
-        }
-    }
-
-    /// Takes back a random part of what was not synced. No process may use the tree.
-    pub fn lose_power(&mut self, random: &mut ChaCha8Rng) -> io::Result<()> {
-        self.sync_names(self.synced + surviving_names(self.journal.len(), random) as u64);
-        while let Some(undo) = self.journal.pop_back() {
-            for (directory, name, before) in undo.iter().rev() {
-                if let Some(replaced) = self.set_entry(*directory, name, *before) {
-                    self.hold(replaced);
-                    self.release(replaced);
-                }
-            }
-            self.release_entries(undo);
-        }
-        for (id, inode) in &mut self.inodes {
-            match &mut inode.body {
-                Body::File(content) => content.lose_power(random)?,
-                Body::Directory(directory) if inode.is_volatile && *id != Tree::ROOT => {
-                    directory.entries.clear()
-                }
-                _ => {}
-            }
-        }
-        Ok(())
     }
 
     /// Deletes the real files of this tree.

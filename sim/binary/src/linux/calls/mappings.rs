@@ -1,0 +1,172 @@
+//! Keeps track of the shared mappings of processes, and handles the calls that move, protect or sync them.
+
+use super::sync::Request;
+use super::{Call, Halt, Reply};
+use crate::guest::layout::PAGE_SIZE;
+use crate::guest::range_of_mapping;
+use crate::linux::fs::{InodeId, Tree};
+use crate::linux::{FileId, Linux, ProcessId};
+use firedrill_worlds::shared::disk::Scope;
+use linux_raw_sys::general::{MREMAP_DONTUNMAP, MS_ASYNC, MS_SYNC};
+use rustix::io::Errno;
+use std::io;
+use std::ops::Range;
+use syscalls::Sysno;
+
+/// A range of a process's memory that shows a file to other processes too. It keeps the inode alive.
+#[derive(Clone, Copy)]
+pub struct SharedMapping {
+    pub start: u64,
+    pub end: u64,
+    pub inode: InodeId,
+    pub offset: u64,
+    /// The open file through which it may change a regular file. That may have been closed since.
+    pub(super) writer: Option<FileId>,
+}
+
+impl SharedMapping {
+    /// The part of it that lies in a range of addresses.
+    fn within(&self, range: &Range<u64>) -> Option<SharedMapping> {
+        let (start, end) = (self.start.max(range.start), self.end.min(range.end));
+        (start < end).then(|| SharedMapping {
+            start,
+            end,
+            offset: self.offset + (start - self.start),
+            ..*self
+        })
+    }
+}
+
+/// The addresses that a call means by a start and a length.
+pub(super) fn pages(start: u64, length: u64) -> Range<u64> {
+    start..start.saturating_add(length.checked_next_multiple_of(PAGE_SIZE).unwrap_or(u64::MAX))
+}
+
+impl Linux {
+    pub(super) fn remember_mapping(&mut self, call: &Call, new: SharedMapping) {
+        self.nodes[call.node].tree.hold(new.inode);
+        self.forget_mappings(call, new.start..new.end);
+        self.processes[call.process].shared_mappings.insert(0, new);
+    }
+
+    pub(super) fn forget_mappings(&mut self, call: &Call, range: Range<u64>) {
+        self.keep_mappings(call.process, &[0..range.start, range.end..u64::MAX]);
+    }
+
+    /// Cuts the shared mappings of a process down to their parts in some ranges.
+    fn keep_mappings(&mut self, id: ProcessId, ranges: &[Range<u64>]) {
+        let process = &mut self.processes[id];
+        let (tree, old) = (&mut self.nodes[process.node].tree, std::mem::take(&mut process.shared_mappings));
+        for mapping in old {
+            let parts: Vec<_> = ranges.iter().filter_map(|range| mapping.within(range)).collect();
+            parts.iter().skip(1).for_each(|part| tree.hold(part.inode));
+            if parts.is_empty() {
+                tree.release(mapping.inode);
+            }
+            process.shared_mappings.extend(parts);
+        }
+    }
+
+    /// `munmap` runs natively, so the host is asked which shared mappings are left whenever that matters.
+    pub(in crate::linux) fn forget_unmapped(&mut self, id: ProcessId) -> io::Result<()> {
+        let Some(memory) = self.memory_of(id) else { return Ok(()) };
+        let (maps, mut ranges) = (memory.maps()?, Vec::<Range<u64>>::new());
+        let is_shared = |line: &&str| line.split(' ').nth(1).is_some_and(|access| access.ends_with('s'));
+        for (start, end) in maps.lines().filter(is_shared).filter_map(range_of_mapping) {
+            match ranges.last_mut().filter(|last| last.end == start) {
+                Some(last) => last.end = end,
+                None => ranges.push(start..end),
+            }
+        }
+        self.keep_mappings(id, &ranges);
+        Ok(())
+    }
+
+    /// The parts of the caller's shared mappings in a range, of those that meet a condition.
+    fn mappings_in(
+        &mut self,
+        call: &Call,
+        range: Range<u64>,
+        matters: fn(&Tree, &SharedMapping) -> bool,
+    ) -> io::Result<Vec<SharedMapping>> {
+        let find = |linux: &Linux| -> Vec<SharedMapping> {
+            let all = linux.processes[call.process].shared_mappings.iter();
+            all.filter_map(|it| it.within(&range))
+                .filter(|it| matters(&linux.nodes[call.node].tree, it))
+                .collect()
+        };
+        if !find(self).is_empty() {
+            self.forget_unmapped(call.process)?;
+        }
+        Ok(find(self))
+    }
+
+    pub(super) fn is_mapped_for_writing(&mut self, node: usize, inode: InodeId) -> io::Result<bool> {
+        for id in self.nodes[node].processes.values().copied().collect::<Vec<_>>() {
+            self.forget_unmapped(id)?;
+            if self.processes[id].shared_mappings.iter().any(|it| it.inode == inode && it.writer.is_some()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(super) fn mremap(&mut self, call: &Call) -> Reply {
+        let [address, old_length, new_length, ..] = call.arguments;
+        let moved = self.mappings_in(call, pages(address, 1), |_, _| true)?.pop();
+        let start = self.run_natively(call, Sysno::mremap, &call.arguments[..5])?;
+        let Some(moved) = moved else { return Ok(start) };
+        self.nodes[call.node].tree.hold(moved.inode);
+        if call.flags(3) & MREMAP_DONTUNMAP == 0 {
+            self.forget_mappings(call, pages(address, old_length));
+        }
+        self.remember_mapping(call, SharedMapping { start, end: pages(start, new_length).end, ..moved });
+        self.nodes[call.node].tree.release(moved.inode);
+        Ok(start)
+    }
+
+    /// Only calls that allow writing get here.
+    pub(super) fn mprotect(&mut self, call: &Call) -> Reply {
+        let range = pages(call.arguments[0], call.arguments[1]);
+        for mapping in
+            self.mappings_in(call, range, |tree, it| it.writer.is_some() && !tree.is_watched(it.inode))?
+        {
+            self.nodes[call.node].tree.watch(mapping.inode)?;
+        }
+        self.run_natively(call, Sysno::mprotect, &call.arguments[..3])
+    }
+
+    /// It is an `fdatasync` of the mapped ranges. Linux skips the mappings of files that were opened only for reading.
+    pub(super) fn msync(&mut self, call: &mut Call) -> Reply {
+        let ([address, length, ..], flags) = (call.arguments, call.flags(2));
+        if call.sync.is_none() {
+            if flags & (MS_SYNC | MS_ASYNC) == MS_SYNC | MS_ASYNC {
+                return Err(Errno::INVAL.into());
+            }
+            // Without `MS_SYNC` the host only checks the arguments. Linux syncs the mapped parts of a range that has gaps.
+            let has_gaps =
+                match self.run_natively(call, Sysno::msync, &[address, length, (flags & !MS_SYNC).into()]) {
+                    Err(Halt::Errno(Errno::NOMEM)) => true,
+                    other => other.map(|_| false)?,
+                };
+            call.progress = has_gaps.into();
+            let range = pages(address, if flags & MS_SYNC == 0 { 0 } else { length });
+            for it in self.mappings_in(call, range, |tree, it| {
+                it.writer.is_some() && !tree.inode(it.inode).is_volatile
+            })? {
+                if call.sync.is_none() {
+                    self.begin_request(call, Request::Sync, Some(it.inode));
+                }
+                self.cover(
+                    call,
+                    Scope::Data(it.inode.0, it.offset..it.offset + (it.end - it.start)),
+                    it.writer,
+                )?;
+            }
+        }
+        if call.sync.is_some() {
+            self.await_device(call)?;
+        }
+        if call.progress > 0 { Err(Errno::NOMEM.into()) } else { Ok(0) }
+    }
+}

@@ -1,0 +1,160 @@
+//! Handles the calls that change a file's length or its blocks, and decides how far a file may grow.
+
+use super::paths::At;
+use super::{Call, Reply};
+use crate::linux::Linux;
+use crate::linux::files::Kind;
+use crate::linux::fs::{InodeId, Target};
+use crate::linux::signals::SignalInfo;
+use linux_raw_sys::general::*;
+use rustix::io::Errno;
+
+/// Files are real, so a guest must not fill the host's disk with one of them.
+pub(super) const FILE_SIZE_MAX: u64 = 16 << 30;
+/// Either of these seals forbids new writes.
+pub(super) const WRITE_SEALS: u32 = F_SEAL_WRITE | F_SEAL_FUTURE_WRITE;
+
+impl Linux {
+    /// Fails unless the caller may make a file this long.
+    fn check_length(&mut self, call: &Call, length: u64) -> Result<(), Errno> {
+        let process = &self.processes[call.process];
+        if length > process.limits[RLIMIT_FSIZE as usize].0 {
+            let signal = SignalInfo::of_process(SIGXFSZ, SI_USER as i32, process.pid, 0);
+            self.send_signal(call.process, Some(call.thread), signal);
+            return Err(Errno::FBIG);
+        }
+        if length > FILE_SIZE_MAX { Err(Errno::FBIG) } else { Ok(()) }
+    }
+
+    /// How many bytes of a write fit. A full disk takes those for which the file already has blocks.
+    pub(super) fn writable_length(
+        &mut self,
+        call: &Call,
+        inode: InodeId,
+        start: u64,
+        length: u64,
+    ) -> Result<u64, Errno> {
+        self.check_length(call, start + 1)?;
+        let limit = self.processes[call.process].limits[RLIMIT_FSIZE as usize].0.min(FILE_SIZE_MAX);
+        let length = length.min(limit - start);
+        let grows = start + length > self.length_of(call.node, inode);
+        if self.is_sealed(call, inode, WRITE_SEALS | if grows { F_SEAL_GROW } else { 0 }) {
+            return Err(Errno::PERM);
+        }
+        let room = self.nodes[call.node].tree.room(inode, start);
+        match room < length && self.nodes[call.node].disk.faults.refuses_space() {
+            true if room == 0 => Err(Errno::NOSPC),
+            true => Ok(room),
+            false => Ok(length),
+        }
+    }
+
+    pub(super) fn is_sealed(&self, call: &Call, inode: InodeId, seals: u32) -> bool {
+        self.nodes[call.node].tree.inode(inode).seals & seals != 0
+    }
+
+    pub(super) fn truncate(&mut self, call: &Call) -> Reply {
+        match self.existing(call, At::here(call.arguments[0]))? {
+            target if self.is_directory(call.process, &target) => Err(Errno::ISDIR.into()),
+            Target::Inode(inode) if self.nodes[call.node].tree.inode(inode).is_read_only() => {
+                Err(Errno::ACCESS.into())
+            }
+            Target::Inode(inode) => self.set_length(call, inode, call.arguments[1]),
+            _ => Err(Errno::INVAL.into()),
+        }
+    }
+
+    fn writable_inode(&self, call: &Call, otherwise: Errno) -> Result<InodeId, Errno> {
+        let file = &self.files[self.file(call, call.int(0))?];
+        if let (Kind::Regular { inode, .. }, true) = (&file.kind, file.can_write()) {
+            Ok(*inode)
+        } else {
+            Err(otherwise)
+        }
+    }
+
+    pub(super) fn ftruncate(&mut self, call: &Call) -> Reply {
+        self.set_length(call, self.writable_inode(call, Errno::INVAL)?, call.arguments[1])
+    }
+
+    /// A longer file only gets a hole, which needs no space.
+    pub(super) fn set_length(&mut self, call: &Call, inode: InodeId, length: u64) -> Reply {
+        let present = self.nodes[call.node].tree.content(inode).ok_or(Errno::INVAL)?.len();
+        if (length as i64) < 0 {
+            return Err(Errno::INVAL.into());
+        }
+        if length > present {
+            self.check_length(call, length)?;
+        }
+        if length != present
+            && self.is_sealed(call, inode, if length > present { F_SEAL_GROW } else { F_SEAL_SHRINK })
+        {
+            return Err(Errno::PERM.into());
+        }
+        self.storage(call.node).resize(inode, length)?;
+        self.touch(call.node, inode);
+        Ok(0)
+    }
+
+    pub(super) fn fallocate(&mut self, call: &Call) -> Reply {
+        let (inode, [_, _, offset, length, ..]) = (self.writable_inode(call, Errno::BADF)?, call.arguments);
+        if (offset as i64) < 0 || length as i64 <= 0 {
+            return Err(Errno::INVAL.into());
+        }
+        let (range, keeps_size) = (offset..offset + length, call.flags(1) & FALLOC_FL_KEEP_SIZE != 0);
+        let (clears, allocates) = match call.flags(1) & !FALLOC_FL_KEEP_SIZE {
+            0 => (false, true),
+            FALLOC_FL_PUNCH_HOLE if keeps_size => (true, false),
+            FALLOC_FL_ZERO_RANGE if !self.nodes[call.node].tree.inode(inode).is_volatile => (true, true),
+            // Few file systems can shift the bytes of a file, so callers expect this.
+            _ => return Err(Errno::OPNOTSUPP.into()),
+        };
+        if clears && self.is_sealed(call, inode, WRITE_SEALS) {
+            return Err(Errno::PERM.into());
+        }
+        if allocates && range.end > FILE_SIZE_MAX {
+            return Err(Errno::FBIG.into());
+        }
+        let node = &mut self.nodes[call.node];
+        if allocates && node.tree.room(inode, offset) < length && node.disk.faults.refuses_space() {
+            return Err(Errno::NOSPC.into());
+        }
+        if !keeps_size && range.end > self.length_of(call.node, inode) {
+            self.set_length(call, inode, range.end)?;
+        }
+        if clears {
+            self.storage(call.node).punch(inode, range.clone())?;
+            self.touch(call.node, inode);
+        }
+        if allocates {
+            self.storage(call.node).allocate(inode, range);
+        }
+        Ok(0)
+    }
+
+    /// `F_ADD_SEALS` and `F_GET_SEALS` of `fcntl`.
+    pub(super) fn seals(&mut self, call: &Call) -> Reply {
+        const KNOWN: u32 = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | WRITE_SEALS;
+        let (file, added) = (&self.files[self.file(call, call.int(0))?], call.flags(2));
+        if call.flags(1) == F_ADD_SEALS && !file.can_write() {
+            return Err(Errno::PERM.into());
+        }
+        let inode = match file.kind {
+            Kind::Regular { inode, .. } if self.nodes[call.node].tree.inode(inode).is_volatile => inode,
+            _ => return Err(Errno::INVAL.into()),
+        };
+        let seals = self.nodes[call.node].tree.inode(inode).seals;
+        match call.flags(1) {
+            F_GET_SEALS => Ok(seals.into()),
+            _ if added & !KNOWN != 0 => Err(Errno::INVAL.into()),
+            _ if seals & F_SEAL_SEAL != 0 => Err(Errno::PERM.into()),
+            _ if added & !seals & F_SEAL_WRITE != 0 && self.is_mapped_for_writing(call.node, inode)? => {
+                Err(Errno::BUSY.into())
+            }
+            _ => {
+                self.nodes[call.node].tree.inode_mut(inode).seals |= added;
+                Ok(0)
+            }
+        }
+    }
+}

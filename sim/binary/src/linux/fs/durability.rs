@@ -1,0 +1,185 @@
+//! Changes a node's files and names through its [`Volume`], so that a power loss can take the changes back. Files in memory,
+//! such as those of `/dev/shm`, bypass the volume.
+
+use super::tree::Entry;
+use super::{Body, Content, InodeId, Tree};
+use firedrill_protocols::contract::ChaCha8Rng;
+use firedrill_worlds::shared::disk::{Cache, Pending, Place, Scope, Volume, WHOLE};
+use std::io;
+use std::ops::Range;
+
+impl Tree {
+    /// The bytes of a regular file, and the volume unless the file is in memory.
+    fn file(&mut self, id: InodeId) -> (&mut Content, Option<&mut Volume>) {
+        let inode = self.inodes.get_mut(&id).expect("an inode stays while it has a name or a user");
+        let Body::File(content) = &mut inode.body else { unreachable!("callers pass regular files") };
+        (content, (!inode.is_volatile).then_some(&mut self.volume))
+    }
+
+    pub fn write(&mut self, id: InodeId, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        self.note_stores(id, offset..offset + bytes.len() as u64)?;
+        match self.file(id) {
+            (content, Some(volume)) => volume.write(id.0, content, offset, bytes),
+            (content, None) => content.write(offset, bytes),
+        }
+    }
+
+    pub fn resize(&mut self, id: InodeId, length: u64) -> io::Result<()> {
+        self.note_stores(id, length..u64::MAX)?;
+        match self.file(id) {
+            (content, Some(volume)) => volume.resize(id.0, content, length),
+            (content, None) => content.resize(length),
+        }
+    }
+
+    pub fn punch(&mut self, id: InodeId, range: Range<u64>) -> io::Result<()> {
+        self.note_stores(id, range.clone())?;
+        match self.file(id) {
+            (content, Some(volume)) => volume.punch(id.0, content, range),
+            (content, None) => content.clear(range),
+        }
+    }
+
+    pub fn allocate(&mut self, id: InodeId, range: Range<u64>) {
+        if let (content, Some(volume)) = self.file(id) {
+            volume.allocate(id.0, content, range);
+        }
+    }
+
+    /// How many bytes a file can take at an offset without a new block of the disk.
+    pub fn room(&mut self, id: InodeId, offset: u64) -> u64 {
+        let (content, volume) = self.file(id);
+        volume.map_or(u64::MAX, |volume| volume.room(id.0, content, offset))
+    }
+
+    /// A mapping can change this file from now on.
+    pub fn watch(&mut self, id: InodeId) -> io::Result<()> {
+        if let (content, Some(_)) = self.file(id) {
+            content.watch()?;
+            self.watched.insert(id);
+        }
+        Ok(())
+    }
+
+    pub fn is_watched(&self, id: InodeId) -> bool {
+        self.watched.contains(&id)
+    }
+
+    pub fn watches_files(&self) -> bool {
+        !self.watched.is_empty()
+    }
+
+    /// Tells the volume what mappings have changed in a range of a file.
+    pub fn note_stores(&mut self, id: InodeId, range: Range<u64>) -> io::Result<()> {
+        if self.is_watched(id)
+            && let (content, Some(volume)) = self.file(id)
+        {
+            for (page, before) in content.find_stores(range)? {
+                volume.note_store(id.0, content, page, &before);
+            }
+        }
+        Ok(())
+    }
+
+    /// Does the same for all files, and stops watching those that are no longer mapped.
+    pub fn note_all_stores(&mut self, is_mapped: &dyn Fn(InodeId) -> bool) -> io::Result<()> {
+        for id in self.watched.clone() {
+            self.note_stores(id, WHOLE)?;
+            if !is_mapped(id) {
+                self.file(id).0.stop_watching();
+                self.watched.remove(&id);
+            }
+        }
+        Ok(())
+    }
+
+    pub fn begin_sync(&mut self, scope: Scope, fails: bool) -> io::Result<Pending> {
+        match &scope {
+            Scope::File(file, range) | Scope::Data(file, range) => {
+                self.note_stores(InodeId(*file), range.clone())?
+            }
+            Scope::Everything => self.note_all_stores(&|_| true)?,
+            _ => {}
+        }
+        Ok(self.volume.begin_sync(scope, fails))
+    }
+
+    /// Stores everything at once, as if Linux had had the time to write it back.
+    pub fn write_back(&mut self) {
+        // If the host cannot read a file, the next access to it reports that.
+        let _ = self.note_all_stores(&|_| true);
+        let pending = self.volume.begin_sync(Scope::Everything, false);
+        self.volume.end_sync(pending);
+        self.release_stored_names();
+    }
+
+    /// Changes entries in one step, which a power loss takes back as a whole or not at all.
+    pub fn change(&mut self, entries: Vec<Entry>, now: i64) {
+        let (is_rename, mut undo, mut places) = (entries.len() > 1, Vec::new(), Vec::new());
+        // An exchange of two names leaves no name empty, and ext4 does not protect it.
+        let is_move = is_rename && entries[0].2.is_none();
+        for (directory, name, inode) in entries {
+            let before = self.set_entry(directory, &name, inode);
+            [Some(directory), before].into_iter().flatten().for_each(|id| self.hold(id));
+            self.inode_mut(directory).modified = now;
+            for (id, replaces) in [(before, false), (inode, is_move && before.is_some())] {
+                if let Some(id) = id.filter(|id| matches!(self.inode(*id).body, Body::File(_)))
+                    && let (content, Some(volume)) = self.file(id)
+                {
+                    volume.relink(id.0, content, replaces);
+                }
+            }
+            if is_rename && inode.is_some_and(|inode| self.directory(inode).is_some()) {
+                places.push(Place::FOLDER_MOVES);
+            }
+            places.push(Place::new(directory.0, &name));
+            undo.push((directory, name, before));
+        }
+        if undo.iter().all(|(directory, ..)| self.inode(*directory).is_volatile) {
+            return self.release_entries(undo);
+        }
+        self.replaced.insert(self.volume.change_names(places), undo);
+    }
+
+    fn release_entries(&mut self, entries: Vec<Entry>) {
+        for (directory, _, before) in entries {
+            [before, Some(directory)].into_iter().flatten().for_each(|id| self.release(id));
+        }
+    }
+
+    /// Lets go of the inodes that were kept only because a power loss could have brought their names back.
+    pub fn release_stored_names(&mut self) {
+        for stamp in self.volume.take_stored_names() {
+            self.replaced.remove(&stamp).into_iter().for_each(|undo| self.release_entries(undo));
+        }
+    }
+
+    /// Takes back a random part of what is not durable. No process may use the tree, and no file may be watched.
+    pub fn lose_power(&mut self, random: &mut ChaCha8Rng) -> io::Result<()> {
+        let mut files = self.inodes.iter_mut().filter_map(|(id, inode)| match &mut inode.body {
+            Body::File(content) => Some((id.0, content as &mut dyn Cache)),
+            _ => None,
+        });
+        for lost in self.volume.lose_power(&mut files, random)? {
+            let undo = self.replaced.remove(&lost).unwrap_or_default();
+            for (directory, name, before) in undo.iter().rev() {
+                if let Some(replaced) = self.set_entry(*directory, name, *before) {
+                    self.hold(replaced);
+                    self.release(replaced);
+                }
+            }
+            self.release_entries(undo);
+        }
+        self.release_stored_names();
+        for (id, inode) in &mut self.inodes {
+            match &mut inode.body {
+                Body::File(content) => content.close(),
+                Body::Directory(directory) if inode.is_volatile && *id != Tree::ROOT => {
+                    directory.entries.clear()
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
