@@ -12,6 +12,9 @@ use std::collections::BTreeMap;
 pub struct Programs {
     /// What ran, as `Redis 7.0.15`.
     pub software: String,
+    /// The rules by which its disks lose data, as `ext4` or `strict`. It is empty in the results of earlier releases.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub disk_mode: String,
     /// What the run depends on beside its seed.
     pub fingerprints: Fingerprints,
     /// Why the run is no evidence, such as a system call that is not simulated.

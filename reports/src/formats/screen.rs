@@ -119,6 +119,9 @@ impl Screen {
         let mut table = Table::new(&["", ""]);
         if let Some(programs) = s.programs.as_ref().filter(|programs| !programs.software.is_empty()) {
             table.row(["real programs", &format!("{}, in virtual time", programs.software)]);
+            if !programs.disk_mode.is_empty() {
+                table.row(["disk mode", &programs.disk_mode]);
+            }
         }
         table.row(["recovery", &recovery(s)]);
         // Time before the first answer is part of the recovery only.

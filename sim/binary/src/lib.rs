@@ -30,6 +30,7 @@ use firedrill_node::driver::Wire;
 use firedrill_protocols::contract::{SocketAddrV4, System};
 use firedrill_worlds::compiled::Simulation;
 use firedrill_worlds::kernel::Settings;
+use firedrill_worlds::shared::disk::DiskMode;
 #[cfg(doc)]
 use firedrill_worlds::world::World;
 use firedrill_worlds::world::{HostIndex, Layout};
@@ -50,6 +51,7 @@ pub struct Deployment {
     /// Commands that run inside the world: when, on which process's node, and what. The run ends with the last of them.
     pub inspections: Vec<(Duration, usize, Command)>,
     pub values: Values,
+    pub disk_mode: DiskMode,
     /// The places at which threads are made to sleep, because they would spin there.
     pub busy_loops: Vec<BusyLoop>,
     /// Lets every call stop the guest. A run is the same either way.

@@ -3,6 +3,7 @@
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Deployment;
 use firedrill_checkers::record::NodeIndex;
+use firedrill_worlds::shared::disk::DiskMode;
 use firedrill_worlds::world::{Action, Data, DiskFault, FaultId, HostIndex};
 use std::collections::BTreeSet;
 
@@ -22,13 +23,15 @@ fn after_power_loss(stage: &mut Stage, millis: u64) -> String {
     stage.lines().pop().unwrap()
 }
 
-fn outcomes_at(case: &str, millis: u64) -> Vec<String> {
-    let outcome = |seed| after_power_loss(&mut stage(case, seed, Deployment::default()), millis);
+fn outcomes_at(case: &str, disk_mode: DiskMode, millis: u64) -> Vec<String> {
+    let outcome = |seed| {
+        after_power_loss(&mut stage(case, seed, Deployment { disk_mode, ..Deployment::default() }), millis)
+    };
     Vec::from_iter((1..=24).map(outcome).collect::<BTreeSet<_>>())
 }
 
 fn outcomes(case: &str) -> Vec<String> {
-    outcomes_at(case, 2_000)
+    outcomes_at(case, DiskMode::Ext4, 2_000)
 }
 
 /// The results of the calls of a program, without the calls.
@@ -47,7 +50,7 @@ fn harmed(case: &str, fault: DiskFault) -> Stage {
 #[test]
 fn overwritten_pages_survive_independently_until_they_are_old() {
     assert_eq!(outcomes("overwrite"), ["NN", "No", "oN", "oo"]);
-    assert_eq!(outcomes_at("overwrite", 45_000), ["NN"]);
+    assert_eq!(outcomes_at("overwrite", DiskMode::Ext4, 45_000), ["NN"]);
 }
 
 #[test]
@@ -67,14 +70,22 @@ fn a_direct_write_and_a_punched_hole_are_not_durable_without_a_sync() {
 fn a_file_that_replaces_another_is_whole_and_a_rewritten_one_is_safe_only_once_closed() {
     assert_eq!(outcomes("replace"), ["NN", "oo"]);
     assert_eq!(outcomes("rewrite"), ["NN"]);
-    assert_eq!(outcomes_at("rewrite-open", 20_000), ["--", "N-"]);
+    assert_eq!(outcomes_at("rewrite-open", DiskMode::Ext4, 20_000), ["--", "N-"]);
 }
 
 #[test]
 fn a_rename_is_durable_after_a_commit_of_the_journal() {
     assert_eq!(outcomes("rename-fdatasync"), ["NN", "oo"]);
     assert_eq!(outcomes("rename-fsync"), ["NN"]);
-    assert_eq!(outcomes_at("rename", 8_000), ["NN"]);
+    assert_eq!(outcomes_at("rename", DiskMode::Ext4, 8_000), ["NN"]);
+}
+
+#[test]
+fn the_strict_mode_keeps_a_rename_only_after_a_sync_of_its_folder_and_protects_no_content() {
+    let strict = |case| outcomes_at(case, DiskMode::Strict, 60_000);
+    assert_eq!(strict("rename-fsync"), ["NN", "oo"]);
+    assert_eq!(strict("rename-folder"), ["NN"]);
+    assert!(strict("replace").contains(&"--".to_owned()));
 }
 
 #[test]
@@ -86,7 +97,7 @@ fn stores_are_followed_through_mprotect_mremap_and_munmap() {
 
 #[test]
 fn stores_through_a_mapping_are_written_back_when_they_are_old() {
-    let late = |case| outcomes_at(case, 60_000);
+    let late = |case| outcomes_at(case, DiskMode::Ext4, 60_000);
     assert_eq!(late("store"), ["No"]);
     assert_eq!(late("store-then-wake"), ["No"]);
     assert_eq!(late("wake-then-store"), ["No", "oo"]);

@@ -5,6 +5,7 @@
 mod calls;
 mod containment;
 mod disks;
+mod engines;
 mod faults;
 mod repetition;
 mod stage;

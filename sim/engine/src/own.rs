@@ -209,7 +209,7 @@ impl Drill {
         let setup = Setup::new(scenario, &**system, &layout);
         let (server, client) = (Make::Server(self.server.clone()), Make::Client(self.client.clone()));
         let settings = kernel_settings(scenario, &layout, seed, &Detail::default());
-        let mut world = OwnWorld::new(&layout, settings, server, client);
+        let mut world = OwnWorld::with_disks(&layout, settings, scenario.disk.mode, server, client);
         if events {
             world.keep_events();
         }

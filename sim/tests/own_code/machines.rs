@@ -17,16 +17,24 @@ pub(super) fn notes<T: 'static, F: Future<Output = std::io::Result<()>> + 'stati
     fault: &str,
     serve: impl Fn(Env, Box<dyn Fn(T)>) -> F + 'static,
 ) -> Vec<(String, u32, T)> {
+    notes_with_seeds("1", fault, serve)
+}
+
+fn notes_with_seeds<T: 'static, F: Future<Output = std::io::Result<()>> + 'static>(
+    seeds: &str,
+    fault: &str,
+    serve: impl Fn(Env, Box<dyn Fn(T)>) -> F + 'static,
+) -> Vec<(String, u32, T)> {
     let notes: Notes<T> = Rc::default();
     let all = notes.clone();
     let server = move |env: Env| {
         let (all, name, start) = (all.clone(), env.name().to_owned(), env.incarnation());
         serve(env, Box::new(move |note| all.borrow_mut().push((name.clone(), start, note))))
     };
-    let line = Drill::text(&with_fault(fault), "crash.json", server, |_| Nobody).run("1").scenarios[0].lines
-        [0]
-    .clone();
-    assert!(!line.inert, "{:?}", line.measurement.strikes);
+    let campaign = Drill::text(&with_fault(fault), "crash.json", server, |_| Nobody).run(seeds);
+    for line in &campaign.scenarios[0].lines {
+        assert!(!line.inert, "{:?}", line.measurement.strikes);
+    }
     notes.take()
 }
 
@@ -105,7 +113,7 @@ fn a_process_that_handles_sigterm_ends_by_itself_and_any_other_at_once() {
 #[test]
 fn a_power_loss_leaves_what_was_synced() {
     let fault = r#"{"host_crash": {"target": "one", "at": "5s", "restart_after": "1s"}}"#;
-    let found = notes(fault, |env, note| async move {
+    let found = notes_with_seeds("1..10", fault, |env, note| async move {
         note((fs::read("data/log").await.unwrap_or_default(), env.files().borrow().get("list").cloned()));
         if env.incarnation() == 1 {
             fs::create_dir_all("data").await?;
@@ -119,10 +127,55 @@ fn a_power_loss_leaves_what_was_synced() {
         }
         std::future::pending().await
     });
-    let (log, list) = of_one(found, 2).pop().expect("it started again");
-    for found in [log, list.expect("it was synced")] {
-        assert!(found.starts_with(b"synced") && found.len() < 1_006, "{} bytes", found.len());
+    let (logs, lists): (Vec<_>, Vec<_>) =
+        of_one(found, 2).into_iter().map(|(log, list)| (log, list.expect("it was synced"))).unzip();
+    for found in [logs, lists] {
+        assert!(found.iter().all(|bytes| bytes.starts_with(b"synced")), "{found:?}");
+        assert!(found.iter().any(|bytes| bytes.len() < 1_006), "no seed has lost anything");
     }
+}
+
+/// Everything that `folder/vote` can hold after a power loss at 5 s. It was replaced at 4 s without a sync of its content.
+fn votes_after_a_power_loss(mode: &str, syncs_folder: bool) -> Vec<String> {
+    let fault = r#"{"host_crash": {"target": "one", "at": "5s", "restart_after": "1s"}}"#;
+    let text = with_fault(fault).replace(r#""20s","#, &format!(r#""10s", "disk": {{"mode": "{mode}"}},"#));
+    let found = Rc::new(RefCell::new(std::collections::BTreeSet::new()));
+    let votes = found.clone();
+    let server = move |env: Env| {
+        let votes = votes.clone();
+        async move {
+            if env.incarnation() > 1 {
+                let vote = fs::read_to_string("folder/vote").await?;
+                votes.borrow_mut().insert(if vote == "old" || vote == "new" {
+                    vote
+                } else {
+                    "torn".to_owned()
+                });
+                return std::future::pending().await;
+            }
+            fs::create_dir("folder").await?;
+            fs::write("folder/vote", "old").await?;
+            for path in ["folder/vote", "folder", "/"] {
+                fs::File::open(path).await?.sync_all().await?;
+            }
+            sleep(Duration::from_secs(4)).await;
+            fs::write("folder/next", "new").await?;
+            fs::rename("folder/next", "folder/vote").await?;
+            if syncs_folder {
+                fs::File::open("folder").await?.sync_all().await?;
+            }
+            std::future::pending().await
+        }
+    };
+    Drill::text(&text, "crash.json", server, |_| Nobody).run("1..20");
+    Vec::from_iter(found.take())
+}
+
+#[test]
+fn a_file_that_replaces_another_is_whole_on_ext4_and_can_be_torn_in_the_strict_mode() {
+    assert_eq!(votes_after_a_power_loss("ext4", false), ["new", "old"]);
+    assert_eq!(votes_after_a_power_loss("ext4", true), ["new"]);
+    assert_eq!(votes_after_a_power_loss("strict", true), ["new", "torn"]);
 }
 
 #[test]

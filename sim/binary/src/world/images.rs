@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// A set-up command may take this long, in virtual time.
 const SET_UP_WITHIN: u64 = 600 * SECOND;
-/// Older images are dropped, so that memory does not grow with the number of scenarios.
+/// Older images that no world uses are dropped, so that memory does not grow with the number of scenarios.
 const IMAGES_KEPT: usize = 8;
 
 /// A disk, and the programs and libraries that have prepared it.
@@ -99,8 +99,13 @@ pub(super) fn of(program: &Program, node: &str, host: &Host) -> Result<Image, Er
         return Ok(image.clone());
     }
     let image = set_up(&tree, &program.set_up, node, host)?;
-    prepared.truncate(IMAGES_KEPT - 1);
     prepared.push_front((key, image.clone()));
+    let mut unused = 0;
+    prepared.retain(|(_, (tree, _))| {
+        let is_used = Arc::strong_count(tree) > 1;
+        unused += usize::from(!is_used);
+        is_used || unused < IMAGES_KEPT
+    });
     Ok(image)
 }
 
@@ -179,4 +184,24 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, String> {
     let output = String::from_utf8_lossy(&output);
     let lines: Vec<String> = output.lines().map(|line| format!("\n  {}", without_passwords(line))).collect();
     Err(format!("{why}{}", lines[lines.len().saturating_sub(12)..].concat()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_images_of_a_world_with_many_nodes_are_prepared_once() {
+        let mut program = Program::new(Command::new(["true"]));
+        program.set_up.push(Command::new(["true"]));
+        let host =
+            Host { name: "host".into(), zone: "z".into(), region: "r".into(), ip: [10, 1, 0, 0].into() };
+        let world = || {
+            let images: Vec<Image> =
+                (0..=IMAGES_KEPT).map(|at| of(&program, &format!("node-{at}"), &host).unwrap()).collect();
+            images.iter().map(|(tree, _)| Arc::downgrade(tree)).collect::<Vec<_>>()
+        };
+        let (first, second) = (world(), world());
+        assert!(first.iter().zip(&second).all(|(first, second)| first.ptr_eq(second)));
+    }
 }

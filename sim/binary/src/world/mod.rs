@@ -196,6 +196,7 @@ impl BinaryWorld {
             .iter()
             .for_each(|(address, host)| linux.net.add_service((*address).into(), *host));
         linux.busy_loops = deployment.busy_loops;
+        linux.disk_mode = deployment.disk_mode;
         let mut programs = BTreeMap::new();
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];

@@ -162,6 +162,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) 
             let RealPrograms { software, changes, mut deployment, .. } = system.programs(&layout)?;
             let are_lists = matches!(scenario.workload, Workload::Append(_));
             deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
+            deployment.disk_mode = scenario.disk.mode;
             extras.add_to(&mut deployment, &layout)?;
             let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
             let (settings, wire) =
@@ -170,6 +171,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) 
                 .map_err(|error| error.to_string())?;
             let mut programs = Programs::default();
             (programs.software, programs.changes) = (software, changes);
+            programs.disk_mode = scenario.disk.mode.name().to_owned();
             Ok(complete(world, (scenario, setup, seed), detail, programs, extras.measures_memory))
         }
     }

@@ -77,8 +77,11 @@ impl Backend {
             );
         };
         match self {
-            Backend::Kernel => Ok(()),
             Backend::Binary => super::binary::can_run(scenario),
+            _ if scenario.disk.mode != crate::scenario::DiskMode::Ext4 => {
+                Err("`disk.mode` needs real programs on simulated disks: add --real".to_owned())
+            }
+            Backend::Kernel => Ok(()),
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Dns(_))) => {
                 Err("names are looked up at once here: the fault `dns` needs the backend kernel or binary"
                     .to_owned())

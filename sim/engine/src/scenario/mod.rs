@@ -24,6 +24,7 @@ pub use affected::Affected;
 pub use clients::{clients_of, load_begins};
 pub use deployment::NOT_SIMULATED;
 pub use firedrill_worlds::load::{Load, Phase, Probe, Workload};
+pub use firedrill_worlds::shared::disk::DiskMode;
 pub use form::schema;
 pub use load::{LoadError, Loaded, decode, load, load_recorded, load_text, parse, reread};
 pub use places::{layout_of, placed, view_of};
@@ -250,11 +251,19 @@ pub struct Link {
 pub struct Disks {
     /// The time that a sync takes.
     pub sync: Latency,
+    /// What a power loss may take from real programs and from your own servers. The default is `ext4`. The models have no
+    /// files, so they skip a scenario with `strict`.
+    #[serde(skip_serializing_if = "is_ext4")]
+    pub mode: DiskMode,
+}
+
+fn is_ext4(mode: &DiskMode) -> bool {
+    *mode == DiskMode::Ext4
 }
 
 impl Default for Disks {
     fn default() -> Self {
-        Disks { sync: Latency { p50: Span::millis(1), p99: Span::millis(5) } }
+        Disks { sync: Latency { p50: Span::millis(1), p99: Span::millis(5) }, mode: DiskMode::Ext4 }
     }
 }
 

@@ -143,8 +143,7 @@ impl Linux {
                 Ok(pipe.capacity as u64)
             }
             // Without `O_ASYNC` the owner gets no signal, and hints about the lifetime of data change nothing.
-            F_SETOWN | F_GETOWN | F_SET_RW_HINT | F_ADD_SEALS => Ok(0),
-            F_GET_SEALS => Err(Errno::INVAL.into()),
+            F_SETOWN | F_GETOWN | F_SET_RW_HINT => Ok(0),
             _ => Err(unsupported(format!("the command {command} of `fcntl`"))),
         }
     }
