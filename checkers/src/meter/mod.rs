@@ -128,7 +128,7 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
         strikes: crate::injections::strikes(records),
         rpo,
         probes_apart: true,
-        programs: records.programs.clone(),
+        programs: records.programs.as_ref().map(crate::record::programs::Programs::measured),
         split_brain: split_brain::measure(&run),
         clients_reported: clients::reported(&run, &probes, &clients),
         clients,

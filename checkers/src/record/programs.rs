@@ -3,7 +3,7 @@
 
 use super::SimTime;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The real programs of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,15 +32,43 @@ pub struct Programs {
     /// How the configuration files that the servers got differ from the user's.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<String>,
+    /// The names of the system calls, options and situations that the simulation has only approximated.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub approximated: BTreeSet<String>,
+    /// The names of those that it has refused.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub refused: BTreeSet<String>,
+    /// How those among both differ from Linux that can affect the verdict, by their names.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub caveats: BTreeMap<String, String>,
 }
 
-/// Digests of the files that a run has loaded, and of the CPU, whose features choose code paths.
+impl Programs {
+    /// Adds the differences from Linux that another run has met.
+    pub fn add_deviations_of(&mut self, other: &Programs) {
+        self.approximated.extend(other.approximated.iter().cloned());
+        self.refused.extend(other.refused.iter().cloned());
+        self.caveats.extend(other.caveats.clone());
+    }
+
+    /// A copy for a measurement. A program in Python reads hundreds of files, whose fingerprints only records and capsules keep.
+    pub(crate) fn measured(&self) -> Programs {
+        let mut copy = self.clone();
+        copy.fingerprints.read.clear();
+        copy
+    }
+}
+
+/// Digests of the files that a run has read, and of the CPU.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Fingerprints {
     /// The digest of each program and library, by its path.
     pub files: BTreeMap<String, String>,
+    /// The digest of each other file of the host that the programs opened, such as a script or a module.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub read: BTreeMap<String, String>,
     /// The CPU's name, and a digest of its features.
     pub cpu: String,
 }
@@ -69,15 +97,43 @@ pub struct Crash {
 impl Fingerprints {
     /// What differs from the fingerprints of an earlier run, each as the end of a sentence.
     pub fn differences(&self, earlier: &Fingerprints) -> Vec<String> {
-        let changed = earlier.files.iter().filter_map(|(path, digest)| match self.files.get(path) {
-            Some(now) => (now != digest).then(|| format!("{path} has changed")),
-            None => Some(format!("{path} was not loaded this time")),
-        });
-        let new = self.files.keys().filter(|path| !earlier.files.contains_key(*path));
         let cpu =
             (self.cpu != earlier.cpu).then(|| format!("the CPU was {}, and is {}", earlier.cpu, self.cpu));
-        changed.chain(new.map(|path| format!("{path} was not loaded before"))).chain(cpu).collect()
+        differences(&self.files, &earlier.files, "loaded").into_iter().chain(cpu).collect()
     }
+
+    /// The same for the other files that both runs have read. Earlier releases recorded none, so there is nothing to compare.
+    pub fn differences_in_read_files(&self, earlier: &Fingerprints) -> Vec<String> {
+        if earlier.read.is_empty() { Vec::new() } else { differences(&self.read, &earlier.read, "read") }
+    }
+}
+
+/// A file that has only moved is no difference. Changed files come first, because they often cause the other differences.
+fn differences(
+    now: &BTreeMap<String, String>,
+    earlier: &BTreeMap<String, String>,
+    verb: &str,
+) -> Vec<String> {
+    let name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_owned();
+    let mut new = BTreeMap::<String, Vec<(&String, &String)>>::new();
+    now.iter()
+        .filter(|(path, _)| !earlier.contains_key(*path))
+        .for_each(|file| new.entry(name(file.0)).or_default().push(file));
+    let (mut changed, mut gone) = (Vec::new(), Vec::new());
+    for (path, digest) in earlier {
+        let namesakes = new.entry(name(path)).or_default();
+        match (now.get(path), namesakes.iter().position(|(_, other)| *other == digest)) {
+            (Some(other), _) => changed.extend((other != digest).then(|| format!("{path} has changed"))),
+            (None, Some(at)) => _ = namesakes.remove(at),
+            (None, None) if namesakes.is_empty() => gone.push(format!("{path} was not {verb} this time")),
+            (None, None) => changed.push(format!(
+                "{path} has been replaced by {}, which differs from it",
+                namesakes.remove(0).0
+            )),
+        }
+    }
+    let new = new.into_values().flatten().map(|(path, _)| format!("{path} was not {verb} before"));
+    changed.into_iter().chain(gone).chain(new).collect()
 }
 
 impl Crash {
@@ -98,9 +154,12 @@ mod tests {
         let of = |files: &[(&str, &str)], cpu: &str| Fingerprints {
             files: files.iter().map(|(path, digest)| ((*path).to_owned(), (*digest).to_owned())).collect(),
             cpu: cpu.to_owned(),
+            ..Fingerprints::default()
         };
         let earlier = of(&[("/a", "1"), ("/b", "2"), ("/c", "3")], "old");
         assert_eq!(earlier.differences(&earlier), [""; 0]);
+        let moved = of(&[("/x/a", "1"), ("/x/b", "9"), ("/c", "3")], "old");
+        assert_eq!(moved.differences(&earlier), ["/b has been replaced by /x/b, which differs from it"]);
         assert_eq!(
             of(&[("/a", "1"), ("/b", "9"), ("/d", "4")], "new").differences(&earlier),
             [

@@ -122,6 +122,9 @@ impl Screen {
             if !programs.disk_mode.is_empty() {
                 table.row(["disk mode", &programs.disk_mode]);
             }
+            for (name, how) in &programs.caveats {
+                table.row(["unlike Linux", &printable(&format!("{name}: {how}"))]);
+            }
         }
         table.row(["recovery", &recovery(s)]);
         // Time before the first answer is part of the recovery only.

@@ -1,5 +1,5 @@
-//! Computes digests of the inputs that a run depends on besides its seed: the files that it loads, and the CPU, whose
-//! features decide which code paths a program takes.
+//! Computes digests of the inputs that a run depends on besides its seed: the files that it reads, and the CPU, which
+//! code that is generated during a run can still ask for its features.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -23,16 +23,18 @@ pub fn file_fingerprint(path: &Path) -> Option<String> {
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(path.to_owned()).or_insert_with(digest).clone()
 }
 
+/// A field of the host's `/proc/cpuinfo`.
+pub(crate) fn cpu_field(name: &str) -> &'static str {
+    static INFO: LazyLock<String> =
+        LazyLock::new(|| std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default());
+    let line = INFO.lines().filter_map(|line| line.split_once(':')).find(|(key, _)| key.trim() == name);
+    line.map_or("unknown", |(_, value)| value.trim())
+}
+
 /// The CPU's name and a digest of its features.
 pub fn cpu_fingerprint() -> &'static str {
     static CPU: LazyLock<String> = LazyLock::new(|| {
-        let info = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-        let field = |name: &str| {
-            let line =
-                info.lines().filter_map(|line| line.split_once(':')).find(|(key, _)| key.trim() == name);
-            line.map_or("unknown", |(_, value)| value.trim())
-        };
-        format!("{} ({:08x})", field("model name"), xxh3_64(field("flags").as_bytes()) >> 32)
+        format!("{} ({:08x})", cpu_field("model name"), xxh3_64(cpu_field("flags").as_bytes()) >> 32)
     });
     &CPU
 }

@@ -52,6 +52,8 @@ pub struct Deployment {
     pub inspections: Vec<(Duration, usize, Command)>,
     pub values: Values,
     pub disk_mode: DiskMode,
+    /// The features that the CPU shows in addition to the usual ones, by their names in `/proc/cpuinfo`.
+    pub cpu_features: Vec<String>,
     /// The places at which threads are made to sleep, because they would spin there.
     pub busy_loops: Vec<BusyLoop>,
     /// Lets every call stop the guest. A run is the same either way.
@@ -98,7 +100,22 @@ pub struct Report {
     pub inspections: Vec<(Option<Exit>, String)>,
     /// The programs and libraries that were loaded.
     pub loaded: Vec<PathBuf>,
+    /// The other files of the host that were opened.
+    pub read: Vec<PathBuf>,
+    pub deviations: Vec<Deviation>,
     pub usage: Usage,
+}
+
+/// A system call, an option or a situation that a run has met, and in which the simulation differs from Linux.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Deviation {
+    pub name: &'static str,
+    /// The call has failed. Otherwise it was approximated.
+    pub is_refusal: bool,
+    /// The difference in complete sentences. It is empty for what is missing, which [`Report::problems`] describes.
+    pub how: &'static str,
+    pub can_affect_verdict: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -153,6 +170,15 @@ pub fn check_host() -> Result<(), Error> {
     });
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(Error::Platform)
+}
+
+/// The folders in which a program asks the loader to search for its libraries. A file that cannot be read has none.
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+pub fn library_paths_of(program: &std::path::Path) -> Vec<String> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    return guest::library_paths_of(program).unwrap_or_default();
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    Vec::new()
 }
 
 /// What a program prints when it runs alone in a world without a network, as for `--version`. It runs once in the life of this process.

@@ -49,6 +49,7 @@ programs! {
     processes_behave_as_on_linux: "processes",
     threads_and_futexes_behave_as_on_linux: "threads",
     signals_behave_as_on_linux: "signals",
+    stops_robust_mutexes_and_priorities_behave_as_on_linux: "jobs",
     clocks_and_timers_behave_as_on_linux: "time",
     memory_and_the_machine_behave_as_on_linux: "system",
 }
@@ -79,7 +80,7 @@ fn an_unknown_call_or_option_is_named_and_makes_the_run_inconclusive() {
     let mut stage = Stage::new(vec![program(&compiled("odd", &[]), &["unknown"])], 1);
     let problems = stage.finish().problems();
     assert!(problems.contains("program uses the system call `acct`, which is not simulated"), "{problems}");
-    assert!(problems.contains("the socket option 18 of level SOL_SOCKET"), "{problems}");
+    assert!(problems.contains("the option `SO_RCVLOWAT` of the level `SOL_SOCKET`"), "{problems}");
 }
 
 #[test]

@@ -252,7 +252,17 @@ fn assumptions(campaign: &Campaign) -> Vec<String> {
         let changes = plural(changes.len() as u64, "change");
         format!("The servers got your configuration files with {changes}, such as addresses and paths. The details list them.")
     });
-    changed.into_iter().chain(campaign.cover.assumptions.iter().cloned()).collect()
+    let programs = || summaries(campaign).filter_map(|s| s.programs.as_ref());
+    let caveats: BTreeSet<_> = programs().flat_map(|programs| &programs.caveats).collect();
+    let caveats = caveats
+        .into_iter()
+        .map(|(name, how)| format!("The runs met {name}, where the simulation differs from Linux. {how}"));
+    let modes = distinct(programs().map(|programs| &programs.disk_mode).filter(|mode| !mode.is_empty()));
+    let modes = modes.into_iter().map(|mode| match mode.as_str() {
+        "strict" => "A power loss may take all that POSIX allows (disk mode strict).".to_owned(),
+        _ => format!("A power loss takes what it would on {mode} with its default options."),
+    });
+    caveats.chain(changed).chain(modes).chain(campaign.cover.assumptions.iter().cloned()).collect()
 }
 
 /// Why results are inconclusive, and what the scenarios leave out.

@@ -63,6 +63,9 @@ impl Gatherer {
             s.programs.clone_from(&m.programs);
             s.cpu_seconds = Some(0.0);
         }
+        if let Some((all, programs)) = s.programs.as_mut().zip(m.programs.as_ref()) {
+            all.add_deviations_of(programs);
+        }
         s.runs += 1;
         s.inert += u64::from(line.inert);
         s.rpo = add_loss(take(&mut s.rpo), m);

@@ -32,6 +32,8 @@ pub struct Executable {
     pub segments: Vec<Segment>,
     /// The path of its dynamic linker, if it is not linked statically.
     pub interpreter: Option<Vec<u8>>,
+    /// The address of its dynamic section.
+    pub(super) dynamic: Option<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -98,6 +100,7 @@ impl Executable {
             headers: (holder.address + table - holder.offset, all.len() as u64),
             segments,
             interpreter,
+            dynamic: of_type(elf::PT_DYNAMIC).next().map(|segment| segment.p_vaddr(Le)),
         })
     }
 

@@ -13,14 +13,15 @@
 mod affinity;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
 mod blank;
+mod host_instructions;
 pub mod layout;
+mod library_paths;
 pub mod loader;
 mod mailbox;
 mod memory;
 #[expect(unsafe_code, reason = "it maps memory that guests share")]
 mod page;
 pub mod patch;
-mod random_sites;
 mod seccomp;
 #[expect(unsafe_code, reason = "it is written in assembly")]
 mod stub;
@@ -31,9 +32,10 @@ mod vdso;
 mod watchdog;
 
 pub use blank::too_small_address_space;
+pub use host_instructions::{Effect, Site, host_instructions};
+pub use library_paths::library_paths_of;
 pub use memory::{Buffer, Memory, range_of_mapping};
 pub use page::Page;
-pub use random_sites::{RandomSite, random_sites};
 pub use tracee::{Fault, NativeCall, Stop, Tracee};
 
 use crate::activity;

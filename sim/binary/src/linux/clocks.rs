@@ -31,13 +31,17 @@ pub(super) enum Alarm {
 pub(super) struct Interval {
     pub(super) next: Option<TimerKey>,
     pub(super) period: u64,
+    /// It was set to a time of the wall clock, and moves when that clock is stepped.
+    pub(super) follows_wall: bool,
 }
 
 pub(super) struct Machine {
     pub(super) name: String,
     clock: Clock,
-    /// The monotonic clock at the start of the run.
-    uptime: u64,
+    /// The monotonic clock minus the time that the machine's clock has counted in the run. It is negative after a late boot.
+    uptime: i64,
+    pub(super) boot_id: [u8; 16],
+    random: ChaCha8Rng,
     /// Monotonic time minus true time. It changes only between time slices, because guests compute their clocks from it.
     offset: u64,
     /// The monotonic clock has shown this time, and must not go back behind it.
@@ -50,13 +54,19 @@ pub(super) struct Machine {
     last_timer: u64,
 }
 
+fn boot_id(random: &mut ChaCha8Rng) -> [u8; 16] {
+    std::array::from_fn(|_| random.between(0, 255) as u8)
+}
+
 impl Machine {
-    pub(super) fn new(name: String, random: &mut ChaCha8Rng) -> Machine {
+    pub(super) fn new(name: String, mut random: ChaCha8Rng) -> Machine {
         let uptime = random.between(1_000 * SECOND, 100_000 * SECOND);
         Machine {
             name,
             clock: Clock::new(),
-            uptime,
+            uptime: uptime as i64,
+            boot_id: boot_id(&mut random),
+            random,
             offset: uptime,
             shown: uptime,
             jump: 0,
@@ -68,9 +78,27 @@ impl Machine {
         }
     }
 
+    fn counted(&self, now: u64) -> u64 {
+        self.clock.local(now / 1_000).0 * 1_000 + now % 1_000
+    }
+
+    /// A time that follows the monotonic clock, but does not restart with it. The disk ages by it.
+    pub(super) fn age(&self, now: u64) -> u64 {
+        (self.monotonic(now) + 1_000 * SECOND).saturating_add_signed(-self.uptime)
+    }
+
+    /// The first program starts some seconds after the kernel has. The wall clock goes on, and no timer is left.
+    pub(super) fn restart_clock(&mut self, now: u64) {
+        self.shown = self.random.between(3 * SECOND, 20 * SECOND);
+        self.uptime = self.shown as i64 - self.counted(now) as i64;
+        self.boot_id = boot_id(&mut self.random);
+        self.timers.clear();
+        self.tune(now);
+    }
+
     /// Brings the offset up to date with drift and suspension.
     pub(super) fn tune(&mut self, now: u64) {
-        let exact = self.uptime + self.clock.local(now / 1_000).0 * 1_000 + now % 1_000;
+        let exact = self.counted(now).saturating_add_signed(self.uptime);
         self.offset = exact.max(self.shown).wrapping_sub(now);
     }
 
@@ -80,7 +108,7 @@ impl Machine {
 
     /// Wall time minus monotonic time.
     pub(super) fn wall_offset(&self) -> i64 {
-        EPOCH_MICROS * 1_000 + self.jump - self.uptime as i64
+        EPOCH_MICROS * 1_000 + self.jump - self.uptime
     }
 
     pub(super) fn end_slice(&mut self, now: u64) {
@@ -90,7 +118,7 @@ impl Machine {
     /// The true time at which the first timer fires.
     fn next_timer(&self, now: u64) -> Option<u64> {
         let ((due, _), _) = self.timers.first_key_value()?;
-        let local = LocalTime(due.saturating_sub(self.uptime).div_ceil(1_000));
+        let local = LocalTime(due.saturating_add_signed(-self.uptime).div_ceil(1_000));
         self.clock.when(local, now / 1_000).map(|micros| micros.saturating_mul(1_000))
     }
 }
@@ -222,7 +250,8 @@ impl Linux {
         }
         let expired =
             1 + (self.monotonic(node).saturating_sub(due) + SHORTEST.saturating_sub(period)) / period;
-        (Interval { next: Some(self.set_timer(node, due + expired * period, alarm)), period }, expired)
+        let next = Some(self.set_timer(node, due.saturating_add(expired * period), alarm));
+        (Interval { next, ..interval }, expired)
     }
 
     pub fn inject_clock_fault(&mut self, fault: FaultId, host: HostIndex, kind: ClockFault) {
@@ -245,9 +274,36 @@ impl Linux {
                 ClockFault::Drift(ppm) => drift += ppm,
             }
         }
-        machine.jump = jump;
+        let step = jump - std::mem::replace(&mut machine.jump, jump);
         machine.clock.set_drift(self.now / 1_000, drift);
+        if step != 0 {
+            self.follow_step(host, step);
+        }
         self.notify(Channel::WallClock(host));
+    }
+
+    /// Moves the timers that were set to a time of the wall clock, and tells the timer files that want to hear of a step.
+    fn follow_step(&mut self, host: HostIndex, step: i64) {
+        let (machine, mut cancelled) = (&mut self.machines[usize::from(host.0)], Vec::new());
+        let mut follow = |interval: &mut Interval| {
+            if let Some(key) = interval.next.as_mut().filter(|_| interval.follows_wall)
+                && let Some(alarm) = machine.timers.remove(key)
+            {
+                key.0 = key.0.saturating_add_signed(-step);
+                machine.timers.insert(*key, alarm);
+            }
+        };
+        for process in self.processes.values_mut().filter(|process| self.nodes[process.node].host == host) {
+            process.timers.values_mut().for_each(|timer| follow(&mut timer.interval));
+        }
+        for (id, file) in self.files.iter_mut().filter(|(_, file)| self.nodes[file.node].host == host) {
+            if let Kind::Timer(timer) = &mut file.kind {
+                follow(&mut timer.interval);
+                timer.is_cancelled |= timer.cancels_on_set;
+                cancelled.extend(timer.cancels_on_set.then_some(id));
+            }
+        }
+        cancelled.into_iter().for_each(|id| self.notify(Channel::File(id)));
     }
 
     pub(super) fn stop_clocks(&mut self, host: HostIndex, stopped: bool) {

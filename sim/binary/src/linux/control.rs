@@ -12,7 +12,7 @@ use super::processes::Process;
 use super::scheduler::Schedule;
 use super::signals::SignalInfo;
 use super::waiting::Channel;
-use super::{Disk, HOME, Linux, Node, PipeId, ProcessId, purpose};
+use super::{Disk, HOME, HostFiles, Linux, Node, PipeId, ProcessId, purpose};
 use crate::guest::{Supervisor, Tracee};
 use crate::{Command, Exit, Usage};
 use firedrill_protocols::contract::{Random, stream};
@@ -82,9 +82,8 @@ impl Linux {
     ) -> io::Result<Linux> {
         let (seed, folder) = (settings.seed, RunFolder::create()?);
         let plain = Tree::new(PathBuf::new());
-        let machine = |(host, at): (&Host, u32)| {
-            Machine::new(host.name.clone(), &mut stream(seed, purpose::MACHINE, at, 0))
-        };
+        let machine =
+            |(host, at): (&Host, u32)| Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0));
         let node = |(spec, at): (NodeSpec, u32)| {
             Node::new(spec, plain.share(folder.path().join(at.to_string()), DiskMode::default()), seed, at)
         };
@@ -120,7 +119,9 @@ impl Linux {
             events: Vec::new(),
             effects: BTreeMap::new(),
             problems: Vec::new(),
-            loaded: Default::default(),
+            host_files: HostFiles::default(),
+            deviations: BTreeMap::new(),
+            cpu: Default::default(),
             usage: Usage::default(),
             busy_loops: Vec::new(),
             new_busy_loop: None,
@@ -284,7 +285,7 @@ impl Linux {
         self.nodes[node].paused_by.clone().into_iter().for_each(|fault| self.count_effect(fault));
     }
 
-    fn nodes_on(&self, host: HostIndex) -> Vec<usize> {
+    pub(super) fn nodes_on(&self, host: HostIndex) -> Vec<usize> {
         (0..self.nodes.len()).filter(|node| self.nodes[*node].host == host).collect()
     }
 
@@ -295,39 +296,12 @@ impl Linux {
         self.nodes_on(host).into_iter().for_each(|node| self.pause(fault, node, false));
     }
 
-    /// Cuts a machine's power, and returns whether it had any.
-    pub fn lose_power(&mut self, host: HostIndex) -> bool {
-        self.net.lose_power(host);
-        self.machines[usize::from(host.0)].tune(self.now);
-        for at in self.nodes_on(host) {
-            self.kill(at, None);
-            let node = &mut self.nodes[at];
-            std::mem::take(&mut node.segments)
-                .into_values()
-                .for_each(|segment| node.tree.release(segment.inode));
-            if let Err(error) = self.cut_disk_power(at) {
-                self.report_problem(format!("the host cannot store a node's files: {error}"));
-            }
-        }
-        std::mem::replace(&mut self.machines[usize::from(host.0)].has_power, false)
-    }
-
-    /// Gives a machine power, and returns whether it had none.
-    pub fn boot(&mut self, host: HostIndex) -> bool {
-        let machine = &mut self.machines[usize::from(host.0)];
-        let was_off = !std::mem::replace(&mut machine.has_power, true);
-        if was_off {
-            self.net.power_on(host);
-            if !machine.suspended_by.is_empty() {
-                self.net.suspend(host);
-            }
-        }
-        was_off
-    }
-
     pub fn inject_disk_fault(&mut self, fault: FaultId, node: usize, kind: DiskFault) {
         self.catch_up_disk(node);
         self.nodes[node].disk.faults.inject(fault, kind);
+        if self.nodes[node].disk.faults.is_full() && self.nodes[node].tree.watches_files() {
+            self.meet(super::table::cases::MAPPING_ON_FULL_DISK);
+        }
     }
 
     /// Undoes a fault, and returns the nodes that it kept paused until now.
@@ -378,16 +352,13 @@ impl Linux {
         &self.problems
     }
 
-    pub fn note_loaded(&mut self, files: Vec<PathBuf>) {
-        self.loaded.extend(files);
+    pub fn note_host_files(&mut self, files: HostFiles) {
+        self.host_files.loaded.extend(files.loaded);
+        self.host_files.read.extend(files.read);
     }
 
-    pub fn has_power(&self, host: HostIndex) -> bool {
-        self.machines[usize::from(host.0)].has_power
-    }
-
-    pub fn loaded_files(&self) -> Vec<PathBuf> {
-        self.loaded.iter().cloned().collect()
+    pub fn host_files(&self) -> HostFiles {
+        self.host_files.clone()
     }
 
     pub(super) fn measure_thread(&mut self, tracee: &Tracee) {
@@ -410,6 +381,8 @@ impl Linux {
 impl Node {
     fn new(spec: NodeSpec, tree: Tree, seed: u64, at: u32) -> Node {
         let mut random = stream(seed, purpose::NODE, at, 0);
+        // Programs seed their random numbers with their process id, which therefore differs between nodes.
+        let pid_at_boot = random.between(1_000, 8_000) as i32;
         Node {
             name: spec.name,
             host: spec.host,
@@ -417,8 +390,8 @@ impl Node {
             disk: Disk::new(spec.blocks_writes_after, stream(seed, purpose::DISK, at, 0)),
             locks: Locks::default(),
             processes: BTreeMap::new(),
-            // Programs seed their random numbers with their process id, which therefore differs between nodes.
-            last_pid: random.between(1_000, 8_000) as i32,
+            last_pid: pid_at_boot,
+            pid_at_boot,
             random,
             paused_by: Vec::new(),
             parked: Vec::new(),

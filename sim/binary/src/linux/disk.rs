@@ -42,7 +42,7 @@ impl Disk {
 impl Linux {
     /// A node's file system, which now knows the time. Every change of a file or a name must go through this.
     pub(super) fn storage(&mut self, node: usize) -> &mut Tree {
-        let now = self.monotonic(node);
+        let now = self.machine_of(node).age(self.now);
         let Node { tree, disk, .. } = &mut self.nodes[node];
         tree.volume.advance(now, &disk.faults);
         tree.release_stored_names();
@@ -51,7 +51,7 @@ impl Linux {
 
     /// A thread of a node goes on after a wait, or a process ends.
     pub(super) fn note_activity(&mut self, node: usize) -> io::Result<()> {
-        let now = self.monotonic(node);
+        let now = self.machine_of(node).age(self.now);
         if now < self.nodes[node].disk.searches_at || !self.nodes[node].tree.watches_files() {
             self.storage(node);
             return Ok(());
@@ -75,7 +75,7 @@ impl Linux {
     pub(super) fn catch_up_disk(&mut self, node: usize) {
         let now = self.now;
         self.machine_mut(node).tune(now);
-        let now = self.monotonic(node);
+        let now = self.machine_of(node).age(self.now);
         let Node { tree, disk, .. } = &mut self.nodes[node];
         tree.volume.catch_up(now, &disk.faults);
     }

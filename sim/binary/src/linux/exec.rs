@@ -5,8 +5,8 @@ use super::calls::Halt;
 use super::fs::{Follow, Target};
 use super::signals::{Action, IGNORE};
 use super::{Linux, ProcessId, ThreadId, USER, fast_path};
+use crate::guest::host_instructions;
 use crate::guest::loader::{self, Executable, Start};
-use crate::guest::random_sites;
 use rustix::io::Errno;
 
 /// Linux follows this many interpreters of scripts.
@@ -50,6 +50,7 @@ impl Linux {
         let loaded = loaded.inspect_err(|_| crate::guest::Tracee::kill_process(&[&tracee]))?;
         let [_, first_argument] = tracee.memory().read_words(tracee.registers().rsp)?;
 
+        self.abandon_mutexes_of_process(id);
         self.kill_real_process(id);
         self.close_descriptors(id, |_, descriptor| descriptor.closes_on_exec);
         let timers: Vec<_> = self.processes[id].timers.split_off(&0).into_values().collect();
@@ -102,7 +103,9 @@ impl Linux {
                 found => return found,
             }
             let (inode, _) = self.find_executable_file(id, &exec.path)?;
-            let start = self.tree_of(id).content(inode).ok_or(Errno::ACCESS)?.read(0, 256)?;
+            let content = self.nodes[self.processes[id].node].tree.content(inode).ok_or(Errno::ACCESS)?;
+            self.host_files.read.extend(content.host_path().map(std::path::Path::to_owned));
+            let start = content.read(0, 256)?;
             let line = start
                 .strip_prefix(b"#!")
                 .ok_or(Errno::NOEXEC)?
@@ -162,13 +165,13 @@ impl Linux {
         code.push((start, end, offset, path.to_vec()));
         let is_of_host = !real.starts_with(self.folder.path());
         if is_of_host {
-            self.loaded.insert(real.to_owned());
+            self.host_files.loaded.insert(real.to_owned());
         }
         self.set_traps(
             thread,
             (start, end, offset),
             path,
-            &random_sites(real, (offset, end - start), is_of_host)?,
+            &host_instructions(real, (offset, end - start), is_of_host)?,
         )
     }
 

@@ -73,7 +73,7 @@ impl Linux {
     pub(super) fn consider_patching(&mut self, id: ThreadId) {
         let thread = &self.threads[id];
         let Some(call) = thread.call.as_ref().filter(|_| self.fast_path.is_enabled) else { return };
-        let (owner, descriptor) = (thread.process, call.int(0));
+        let (owner, descriptor) = (thread.process, call.arguments[0] as i32);
         if SERVED.iter().any(|served| served.id() as u64 == call.number) {
             self.expect_use(owner, descriptor);
         }

@@ -80,11 +80,14 @@ pub struct Ends {
     pub output: Option<PipeId>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub struct TimerFile {
     pub(super) interval: Interval,
     pub expirations: u64,
     pub is_wall: bool,
+    /// Whether a step of the wall clock makes the next read fail, and whether one has happened.
+    pub cancels_on_set: bool,
+    pub is_cancelled: bool,
 }
 
 #[derive(Clone, Default)]
@@ -336,7 +339,7 @@ impl Linux {
             }
             Kind::Netlink(replies) => WRITABLE | when(!replies.is_empty(), READABLE),
             Kind::Counter { value, .. } => WRITABLE | when(*value > 0, READABLE),
-            Kind::Timer(timer) => when(timer.expirations > 0, READABLE),
+            Kind::Timer(timer) => when(timer.expirations > 0 || timer.is_cancelled, READABLE),
             Kind::Signals { mask } => when(self.pending_in_process(process) & mask != 0, READABLE),
             Kind::Output { .. } => WRITABLE,
             Kind::Epoll(_) => when(self.has_ready_interest(id, process), READABLE),

@@ -8,20 +8,24 @@
 //! call, and jumps when no thread can run. All times here are nanoseconds.
 
 mod abi;
+mod boot;
 mod calls;
 mod clocks;
 mod control;
+pub mod cpu;
 mod disk;
 mod epoll;
 mod exec;
 mod fast_path;
 mod files;
 pub mod fs;
+mod job_control;
 mod pipes;
 mod processes;
 mod scheduler;
 mod signals;
 mod strace;
+mod table;
 mod traps;
 mod waiting;
 
@@ -44,8 +48,9 @@ use fs::{InodeId, Locks, RunFolder, Tree};
 use pipes::Pipe;
 use processes::{Process, Thread};
 use slotmap::SlotMap;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::path::PathBuf;
 use waiting::Channel;
 
 pub const SECOND: u64 = 1_000_000_000;
@@ -106,8 +111,10 @@ pub struct Linux {
     effects: BTreeMap<FaultId, u64>,
     /// Why this run is no evidence, without repetitions.
     problems: Vec<String>,
-    /// The programs and libraries that were loaded, by their real paths.
-    loaded: std::collections::BTreeSet<std::path::PathBuf>,
+    host_files: HostFiles,
+    /// The rows of the table that the run has met and that are not exact, by their names.
+    deviations: BTreeMap<&'static str, table::Support>,
+    pub cpu: cpu::Cpu,
     usage: crate::Usage,
     /// The busy loops that are known, and the one that has ended this run.
     pub busy_loops: Vec<crate::BusyLoop>,
@@ -115,6 +122,15 @@ pub struct Linux {
     // Fields are dropped in order, and the guests must be gone before their files.
     supervisor: Supervisor,
     folder: RunFolder,
+}
+
+/// The real paths of the host's files that a run depends on.
+#[derive(Clone, Default)]
+pub struct HostFiles {
+    /// Programs and libraries.
+    pub loaded: BTreeSet<PathBuf>,
+    /// All files that were opened, and scripts that were run.
+    pub read: BTreeSet<PathBuf>,
 }
 
 struct Node {
@@ -125,6 +141,8 @@ struct Node {
     locks: Locks,
     processes: BTreeMap<i32, ProcessId>,
     last_pid: i32,
+    /// The last process id before the first program, which varies only a little between boots.
+    pid_at_boot: i32,
     /// The source of `getrandom` and its like.
     random: ChaCha8Rng,
     /// The faults that keep its threads from running, and the threads that would run.

@@ -1,17 +1,19 @@
 //! Holds the state of simulated processes and threads, and creates and ends them.
 
-use super::calls::{Call, SharedMapping};
+use super::calls::{Call, Scheduling, SharedMapping};
 use super::clocks::{Interval, TimerKey};
 use super::files::Descriptors;
 use super::fs::InodeId;
+use super::job_control::{CONTINUED, STOPPED};
 use super::signals::{Action, IGNORE, SIGNALS, SignalInfo};
+use super::table::cases;
 use super::waiting::Channel;
 use super::{Event, JobId, Linux, ProcessId, ThreadId, fast_path};
 use crate::guest::layout::STACK_SIZE;
 use crate::guest::{Memory, Tracee};
 use linux_raw_sys::general::{
-    CLD_EXITED, CLD_KILLED, RLIM_NLIMITS, RLIMIT_CORE, RLIMIT_NOFILE, RLIMIT_STACK, SA_NOCLDWAIT, SI_USER,
-    SIGABRT, SIGBUS, SIGCHLD, SIGFPE, SIGILL, SIGSEGV,
+    CLD_CONTINUED, CLD_EXITED, CLD_KILLED, CLD_STOPPED, RLIM_NLIMITS, RLIMIT_CORE, RLIMIT_NOFILE,
+    RLIMIT_STACK, SA_NOCLDWAIT, SI_USER, SIGABRT, SIGBUS, SIGCHLD, SIGCONT, SIGFPE, SIGILL, SIGSEGV,
 };
 use std::collections::BTreeMap;
 
@@ -32,6 +34,8 @@ pub struct Process {
     /// The wait status, from the end of the process until its parent has asked for it.
     pub status: Option<i32>,
     pub is_stopped: bool,
+    /// The wait status of its last stop or continuation, until its parent has asked for it.
+    pub unreported_change: Option<i32>,
     /// After `vfork`, the process uses its parent's memory until it calls `exec` or ends.
     pub borrows_memory: bool,
     /// The signals that its end sends to its parent, and that its parent's end sends to it.
@@ -91,6 +95,9 @@ pub struct Thread {
     pub signals: Vec<SignalInfo>,
     /// The address that is cleared and woken as a futex when the thread ends.
     pub clear_tid: u64,
+    /// The address of the list of the robust mutexes that it holds.
+    pub robust_list: u64,
+    pub scheduling: Scheduling,
     /// The virtual time that it has run for.
     pub cpu_time: u64,
     /// Since when it has run without waiting for anything.
@@ -119,6 +126,7 @@ impl Process {
             exited_leader: None,
             status: None,
             is_stopped: false,
+            unreported_change: None,
             borrows_memory: false,
             exit_signal: SIGCHLD,
             death_signal: 0,
@@ -220,6 +228,8 @@ impl Linux {
             saved_mask: None,
             signals: Vec::new(),
             clear_tid: 0,
+            robust_list: 0,
+            scheduling: Scheduling::default(),
             cpu_time: 0,
             busy_since: None,
             cpu_time_at_rest: 0,
@@ -269,6 +279,14 @@ impl Linux {
             (process.node, process.job, process.directory, std::mem::take(&mut process.timers));
         // Closing a file can write it back. If the host cannot read a mapped file, the next access to it reports that.
         let _ = self.note_activity(node);
+        if self.machine_of(node).has_power {
+            self.abandon_mutexes_of_process(id);
+            let mut calls =
+                self.processes[id].threads.iter().filter_map(|thread| self.threads[*thread].call.as_ref());
+            if self.nodes[node].disk.faults.is_stuck() && calls.any(Call::waits_for_disk) {
+                self.meet(cases::KILL_ON_STUCK_DISK);
+            }
+        }
         self.kill_real_process(id);
         self.close_descriptors(id, |_, _| true);
         self.nodes[node].tree.release(directory);
@@ -324,9 +342,13 @@ impl Linux {
     }
 }
 
-/// What a parent learns of a child that has ended with this wait status.
+/// What a parent learns of a child that has this wait status.
 pub(super) fn child_info(signal: u32, pid: i32, status: i32) -> SignalInfo {
     match exit_of(status) {
+        _ if status == CONTINUED => SignalInfo::of_process(signal, CLD_CONTINUED as i32, pid, SIGCONT.into()),
+        _ if status & 0xff == STOPPED => {
+            SignalInfo::of_process(signal, CLD_STOPPED as i32, pid, status as u64 >> 8)
+        }
         crate::Exit::Code(code) => SignalInfo::of_process(signal, CLD_EXITED as i32, pid, code.into()),
         crate::Exit::Signal(cause) => SignalInfo::of_process(signal, CLD_KILLED as i32, pid, cause.into()),
     }

@@ -115,8 +115,15 @@ impl Linux {
                 self.enqueue(id);
                 return Ok(());
             }
-            self.deliver_signals(id)?;
+            let is_stopped = |linux: &Linux| linux.processes[linux.threads[id].process].is_stopped;
+            if !is_stopped(self) {
+                self.deliver_signals(id)?;
+            }
             if !self.threads.contains_key(id) {
+                return Ok(());
+            }
+            if is_stopped(self) {
+                self.enqueue(id);
                 return Ok(());
             }
             self.run_to_stop(id)?;

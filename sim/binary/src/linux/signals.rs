@@ -17,7 +17,7 @@ pub const IGNORE: u64 = 1;
 pub const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
 /// The offset of `uc_sigmask` in `struct ucontext`.
 pub const MASK_IN_CONTEXT: u64 = 296;
-/// There are no terminals, so the signals of job control do nothing, as for an orphaned process group.
+/// The stop signals among these do nothing unless `Linux::stop_by` has acted on them.
 const IGNORED_BY_DEFAULT: u64 =
     bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit(SIGCONT) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
 const QUEUE_MAX: usize = 1_024;
@@ -79,18 +79,18 @@ impl Linux {
     /// Sends a signal to a process, or to one thread of it.
     pub(super) fn send_signal(&mut self, id: ProcessId, to: Option<ThreadId>, info: SignalInfo) {
         let signal = info.signal;
-        let Some(process) = self.processes.get_mut(id).filter(|process| process.status.is_none()) else {
+        if self.processes.get(id).is_none_or(|process| process.status.is_some()) {
             return;
+        }
+        if signal == SIGKILL {
+            return self.end_process(id, SIGKILL as i32);
+        }
+        self.cancel_opposite_signals(id, signal);
+        let accepts = |thread: &ThreadId| {
+            to.is_none_or(|to| to == *thread) && self.threads[*thread].mask & bit(signal) == 0
         };
-        match signal {
-            SIGKILL => return self.end_process(id, SIGKILL as i32),
-            SIGSTOP => return process.is_stopped = true,
-            SIGCONT => {
-                process.is_stopped = false;
-                let node = process.node;
-                self.unpark(node);
-            }
-            _ => {}
+        if self.processes[id].threads.iter().any(accepts) && self.stop_by(id, signal) {
+            return;
         }
         let process = &self.processes[id];
         let mut receivers =
@@ -199,7 +199,7 @@ impl Linux {
     fn deliver(&mut self, id: ThreadId, info: SignalInfo) -> io::Result<()> {
         let (signal, owner) = (info.signal, self.threads[id].process);
         let action = self.processes[owner].actions[signal as usize];
-        if action.ignores(signal) {
+        if self.stop_by(owner, signal) || action.ignores(signal) {
             return Ok(());
         }
         self.trace_signal(id, signal);

@@ -1,6 +1,8 @@
 //! The record of system calls: each one enters the run's digest, and the most verbose log shows it as `strace` would.
 
 use super::calls::Call;
+use super::calls::arguments::Type;
+use super::calls::table::types_of;
 use super::{Linux, ThreadId};
 use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::trace::StableHasher;
@@ -18,37 +20,6 @@ pub(super) fn is_enabled() -> bool {
 
 pub(super) fn name_of(number: u64) -> String {
     Sysno::new(number as usize).map_or_else(|| format!("syscall_{number}"), |call| call.name().to_owned())
-}
-
-/// How the log shows a call's arguments, one letter each: `d` a number, `x` flags, `s` a string, `w` the bytes that were
-/// written or read, and `-` an address, which is left out.
-fn signature(call: Sysno) -> &'static str {
-    use Sysno::*;
-    match call {
-        read | write | pread64 | pwrite64 | recvfrom | sendto => "dwd",
-        open | access | mkdir | chmod => "sx",
-        stat | lstat | statfs | unlink | rmdir | chdir | readlink | execve | truncate => "s",
-        rename | link | symlink => "ss",
-        openat | mkdirat | unlinkat | faccessat | faccessat2 | fchmodat => "dsx",
-        newfstatat | readlinkat | utimensat | statx => "ds",
-        renameat | renameat2 | linkat => "dsds",
-        socket | setsockopt | getsockopt | epoll_ctl | lseek | tgkill | fcntl => "ddd",
-        kill | dup2 | dup3 | listen | shutdown | ftruncate | flock => "dd",
-        ioctl => "dx",
-        epoll_wait | epoll_pwait => "d-dd",
-        poll => "-dd",
-        futex => "-dd",
-        mmap => "-dxxd",
-        mprotect | msync => "-dx",
-        mremap => "-ddx",
-        sync_file_range => "dddx",
-        fallocate => "dxdd",
-        clone => "x",
-        close | fstat | fsync | fdatasync | readv | writev | recvmsg | sendmsg | sendmmsg | accept
-        | accept4 | bind | connect | getsockname | getpeername | getdents64 | dup | wait4 | rt_sigaction
-        | clock_gettime | prctl | exit | exit_group => "d",
-        _ => "",
-    }
 }
 
 /// Addresses depend on the host's kernel, and are no part of what a run did.
@@ -102,17 +73,18 @@ impl Linux {
 
 pub(super) fn arguments_of(call: &Call, result: i64) -> String {
     let quoted = |bytes: &[u8]| format!("\"{}\"", bytes.escape_ascii());
-    let show = |(letter, value): (char, u64)| match letter {
-        'd' => Some((value as i32).to_string()),
-        'x' => Some(format!("{value:#x}")),
-        's' => Some(quoted(&call.memory.read_string(value, 4_096).unwrap_or_default())),
-        'w' => Some(quoted(&shown_bytes(
+    let show = |(kind, value): (&Type, u64)| match kind {
+        Type::Fd | Type::Int | Type::Uint => Some((value as i32).to_string()),
+        Type::Size => Some((value as i64).to_string()),
+        Type::Flags => Some(format!("{:#x}", value as u32)),
+        Type::Path => Some(quoted(&call.memory.read_string(value, 4_096).unwrap_or_default())),
+        Type::Bytes => Some(quoted(&shown_bytes(
             &call.memory.read(value, (result.max(0) as usize).min(SHOWN_BYTES)).unwrap_or_default(),
         ))),
-        _ => None,
+        Type::Address => None,
     };
-    let letters = Sysno::new(call.number as usize).map_or("", signature).chars();
-    letters.zip(call.arguments).filter_map(show).collect::<Vec<_>>().join(", ")
+    let types = Sysno::new(call.number as usize).map_or(&[][..], types_of);
+    types.iter().zip(call.arguments).filter_map(show).collect::<Vec<_>>().join(", ")
 }
 
 /// The start of a buffer, or nothing if it may hold a password.

@@ -1,5 +1,5 @@
-//! Replaces two kinds of instructions with breakpoints: those that draw random numbers, and one in each known busy
-//! loop.
+//! Replaces two kinds of instructions with breakpoints: those that ask the host for random numbers or for its CPU, and
+//! one in each known busy loop.
 //!
 //! A busy loop waits for another thread without a system call, so it would never end. The first run that meets such a
 //! loop locates it and stops. In the next run, the thread sleeps briefly after every few passes through the breakpoint.
@@ -7,7 +7,7 @@
 
 use super::{Linux, ThreadId};
 use crate::BusyLoop;
-use crate::guest::RandomSite;
+use crate::guest::{Effect, Site};
 use nix::libc::user_regs_struct;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ const FLAGS: u64 = 0x8d5;
 
 #[derive(Clone, Copy)]
 pub enum Trap {
-    Random(RandomSite),
+    Replaced(Site),
     /// It stands in place of this byte.
     BusyLoop(u8),
 }
@@ -45,13 +45,13 @@ impl Linux {
         id: ThreadId,
         (start, end, offset): (u64, u64, u64),
         path: &[u8],
-        sites: &[RandomSite],
+        sites: &[Site],
     ) -> io::Result<()> {
         let (memory, traps) =
             (self.threads[id].tracee.memory(), &mut self.processes[self.threads[id].process].traps);
         traps.retain(|address, _| !(start..end).contains(address));
         let mut new: Vec<(u64, Trap)> =
-            sites.iter().map(|site| (start + site.offset, Trap::Random(*site))).collect();
+            sites.iter().map(|site| (start + site.offset, Trap::Replaced(*site))).collect();
         for known in self
             .busy_loops
             .iter()
@@ -71,13 +71,19 @@ impl Linux {
         let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
         match self.processes[process].traps.get(&address).copied() {
             None => return Ok(false),
-            Some(Trap::Random(site)) => {
+            Some(Trap::Replaced(Site { length, effect: Effect::Cpuid, .. })) => {
+                let it = self.threads[id].tracee.registers();
+                [it.rax, it.rbx, it.rcx, it.rdx] =
+                    self.cpu.answer(it.rax as u32, it.rcx as u32).map(u64::from);
+                it.rip = address + u64::from(length);
+            }
+            Some(Trap::Replaced(Site { length, effect: Effect::Random { register, bytes }, .. })) => {
                 let random = rand_core::Rng::next_u64(&mut self.nodes[node].random);
                 let it = self.threads[id].tracee.registers();
-                (it.rip, it.eflags) = (address + u64::from(site.length), it.eflags & !FLAGS | 1);
-                let register = general(it).into_iter().nth(site.register.into()).expect("there are sixteen");
-                let kept = if site.bytes == 2 { *register & !0xffff } else { 0 };
-                *register = kept | random >> (64 - 8 * site.bytes);
+                (it.rip, it.eflags) = (address + u64::from(length), it.eflags & !FLAGS | 1);
+                let register = general(it).into_iter().nth(register.into()).expect("there are sixteen");
+                let kept = if bytes == 2 { *register & !0xffff } else { 0 };
+                *register = kept | random >> (64 - 8 * bytes);
             }
             Some(Trap::BusyLoop(original)) => {
                 let thread = &mut self.threads[id];

@@ -3,7 +3,7 @@
 
 use crate::activity::{self, Activity, Phase};
 use crate::linux::fs::Tree;
-use crate::linux::{Event, Linux, NodeSpec, SECOND};
+use crate::linux::{Event, HostFiles, Linux, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, Program, Start};
 use firedrill_worlds::kernel::{Latency, Settings};
 use firedrill_worlds::secrets::without_passwords;
@@ -20,8 +20,8 @@ const SET_UP_WITHIN: u64 = 600 * SECOND;
 /// Older images that no world uses are dropped, so that memory does not grow with the number of scenarios.
 const IMAGES_KEPT: usize = 8;
 
-/// A disk, and the programs and libraries that have prepared it.
-type Image = (Arc<Tree>, Vec<PathBuf>);
+/// A disk, and the host's files with which it was prepared.
+type Image = (Arc<Tree>, HostFiles);
 
 /// Writes the files that tell a machine its own name and address.
 pub(super) fn name_machine(tree: &mut Tree, host: &Host) {
@@ -31,7 +31,11 @@ pub(super) fn name_machine(tree: &mut Tree, host: &Host) {
 
 fn files_of(program: &Program) -> Tree {
     let mut tree = Tree::new(PathBuf::new());
-    program.mounts.iter().for_each(|(from, at)| tree.mount(from, at));
+    // The real path of an installation has any number of folders, which must not change the numbers of other inodes.
+    let (in_place, moved): (Vec<_>, Vec<_>) = program.mounts.iter().partition(|(from, at)| from == at);
+    moved.into_iter().for_each(|(from, at)| tree.mount(from, at));
+    in_place.into_iter().for_each(|(from, at)| tree.mount(from, at));
+    tree.round_inode_numbers();
     program.files.iter().for_each(|(path, bytes)| tree.put_file(path, bytes));
     tree
 }
@@ -88,7 +92,7 @@ pub(super) fn of(program: &Program, node: &str, host: &Host) -> Result<Image, Er
     static PREPARED: Mutex<VecDeque<(u64, Image)>> = Mutex::new(VecDeque::new());
     let mut tree = files_of(program);
     if program.set_up.is_empty() {
-        return Ok((Arc::new(tree), Vec::new()));
+        return Ok((Arc::new(tree), HostFiles::default()));
     }
     name_machine(&mut tree, host);
     let key =
@@ -141,7 +145,7 @@ fn set_up(tree: &Tree, commands: &[Command], node: &str, host: &Host) -> Result<
         run(&mut linux, command).map_err(failed)?;
     }
     linux.kill(0, None);
-    Ok((Arc::new(linux.tree(0).snapshot()?), linux.loaded_files()))
+    Ok((Arc::new(linux.tree(0).snapshot()?), linux.host_files()))
 }
 
 /// Runs a command for at most `limit` nanoseconds of virtual time, and returns how it ended, if it did.

@@ -12,6 +12,7 @@ mod programs;
 pub(crate) use images::{output_of, run_alone};
 
 use crate::activity::{self, Phase};
+use crate::linux::cpu::Cpu;
 use crate::linux::{Event, JobId, Linux, NodeSpec, SECOND};
 use crate::{Deployment, Error, ProgramWorld, Report};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
@@ -196,13 +197,14 @@ impl BinaryWorld {
             .iter()
             .for_each(|(address, host)| linux.net.add_service((*address).into(), *host));
         linux.busy_loops = deployment.busy_loops;
+        linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
         linux.disk_mode = deployment.disk_mode;
         let mut programs = BTreeMap::new();
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];
             let (image, loaded) = images::of(&program, &members[at].name, host)?;
             linux.replace_tree(at, &image);
-            linux.note_loaded(loaded);
+            linux.note_host_files(loaded);
             programs.insert(at, RealNode::new(program, image));
         }
         let mut world = BinaryWorld {
@@ -497,7 +499,9 @@ impl ProgramWorld for BinaryWorld {
         let linux = &self.shared.linux;
         Report {
             problems: linux.problems().iter().cloned().chain(self.useless_status()).collect(),
-            loaded: linux.loaded_files(),
+            loaded: linux.host_files().loaded.into_iter().collect(),
+            read: linux.host_files().read.into_iter().collect(),
+            deviations: linux.deviations(),
             usage: linux.usage(),
             busy_loop: linux.new_busy_loop.clone(),
             hanging: self.hanging_clients(),

@@ -224,6 +224,17 @@ fn with_report(mut programs: Programs, report: &Report) -> Programs {
         let digest = firedrill_binary::file_fingerprint(path).unwrap_or_default();
         programs.fingerprints.files.insert(path.to_string_lossy().into_owned(), digest);
     }
+    for path in report.read.iter().filter(|path| report.loaded.binary_search(path).is_err()) {
+        let digest = firedrill_binary::file_fingerprint(path).unwrap_or_default();
+        programs.fingerprints.read.insert(path.to_string_lossy().into_owned(), digest);
+    }
+    for found in &report.deviations {
+        let names = if found.is_refusal { &mut programs.refused } else { &mut programs.approximated };
+        names.insert(found.name.to_owned());
+        if found.can_affect_verdict && !found.how.is_empty() {
+            programs.caveats.insert(found.name.to_owned(), found.how.to_owned());
+        }
+    }
     for found in &report.crashes {
         let mut crash = Crash::default();
         (crash.node, crash.at) = (found.node.clone(), SimTime(found.at.as_micros() as u64));

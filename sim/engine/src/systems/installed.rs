@@ -5,9 +5,13 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 /// Debian installs servers such as HAProxy here, which is not in the search path of ordinary users.
 const SYSTEM_FOLDERS: [&str; 2] = ["/usr/sbin", "/sbin"];
+
+/// Nodes see each installation that can be moved below this folder, under the name of its program.
+const FIXED_PLACE: &str = "/opt/installed";
 
 /// A program's file.
 #[derive(Clone, Debug)]
@@ -40,7 +44,7 @@ impl Installed {
     /// The variable `PATH` under which a node finds these programs.
     pub(crate) fn search_path(programs: &[Installed]) -> BTreeMap<String, String> {
         let mut folders: Vec<String> = Vec::new();
-        let own = programs.iter().map(|program| program.folder.to_string_lossy().into_owned());
+        let own = programs.iter().map(|program| program.folder_on_nodes().to_string_lossy().into_owned());
         // The usual folders come last even if they hold one of the programs, because they may hold other releases of the others.
         let usual = || firedrill_binary::PATH.split(':');
         for folder in
@@ -95,13 +99,46 @@ impl Installed {
         self.folder.join(&self.name).to_string_lossy().into_owned()
     }
 
+    pub(crate) fn path_on_nodes(&self) -> String {
+        self.folder_on_nodes().join(&self.name).to_string_lossy().into_owned()
+    }
+
+    fn folder_on_nodes(&self) -> PathBuf {
+        match self.movable_root() {
+            Some(root) if root == self.folder => self.fixed_place(),
+            Some(_) => self.fixed_place().join(self.folder.file_name().unwrap_or_default()),
+            None => self.folder.clone(),
+        }
+    }
+
+    fn fixed_place(&self) -> PathBuf {
+        Path::new(FIXED_PLACE).join(&self.name)
+    }
+
+    /// The folder of the whole installation, if the program works just as well from another path. A run then does not depend on
+    /// where it is installed. The system's packages have fixed paths anyway, and scripts and Python's environments contain theirs.
+    fn movable_root(&self) -> Option<&Path> {
+        let has_prefix = self.folder.ends_with("bin") || self.folder.ends_with("sbin");
+        let root = if has_prefix { self.folder.parent()? } else { &self.folder };
+        let file = self.folder.join(&self.name).canonicalize().ok()?;
+        let is_movable = root.parent().is_some()
+            && !root.starts_with("/usr")
+            && file.starts_with(root)
+            && !root.join("pyvenv.cfg").exists()
+            && self.is_compiled()
+            && levels_of_libraries(&file) <= usize::from(has_prefix);
+        is_movable.then_some(root)
+    }
+
     pub(crate) fn command(&self, arguments: impl IntoIterator<Item = impl Into<String>>) -> Command {
         let words = [self.name.clone()].into_iter().chain(arguments.into_iter().map(Into::into));
-        Command { path: Some(self.path()), ..Command::new(words) }
+        Command { path: Some(self.path_on_nodes()), ..Command::new(words) }
     }
 
     /// Shows the installation to a node, whose folders such as `/tmp` are empty otherwise. Libraries lie beside a folder `bin`.
     pub(crate) fn show_to(&self, program: &mut Program) {
+        program.mounts.extend(self.movable_root().map(|root| (root.to_owned(), self.fixed_place())));
+        // Scenarios and the programs themselves may still name the real path.
         let file = self.folder.join(&self.name);
         for file in [file.canonicalize().ok(), Some(file)].into_iter().flatten() {
             let folder = file.parent().unwrap_or(Path::new("/"));
@@ -112,6 +149,17 @@ impl Installed {
             }
         }
     }
+}
+
+/// How many folders above itself a program looks for its libraries, by search paths such as `$ORIGIN/../lib`.
+fn levels_of_libraries(file: &Path) -> usize {
+    static KNOWN: Mutex<BTreeMap<PathBuf, usize>> = Mutex::new(BTreeMap::new());
+    let search = || {
+        let paths = firedrill_binary::library_paths_of(file);
+        let relative = paths.iter().filter(|path| path.contains("ORIGIN"));
+        relative.map(|path| path.split('/').filter(|name| *name == "..").count()).max().unwrap_or(0)
+    };
+    *KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(file.to_owned()).or_insert_with(search)
 }
 
 /// The first number with a dot in what a program says of itself.

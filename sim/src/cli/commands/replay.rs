@@ -11,6 +11,7 @@ use crate::trace::TraceHash;
 use firedrill_checkers::expect;
 use firedrill_checkers::linear::{self, picture::Span};
 use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::record::programs::Fingerprints;
 use firedrill_checkers::record::{Fact, FaultRecord, NodeClass, Observation, Records, SimTime};
 use firedrill_reports::Report;
 use firedrill_reports::lanes::{Lane, lanes, role_word};
@@ -139,6 +140,7 @@ fn execute(args: &Args, job: &Job, seed: u64) -> Result<Option<Exit>, Failure> {
 struct Replay {
     trace: TraceHash,
     line: RunLine,
+    fingerprints: Option<Fingerprints>,
 }
 
 /// Make the run, print its story, and write what was asked for.
@@ -192,6 +194,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
         write(path, capsule.as_bytes())?;
         warn_of_passwords(&capsule);
     }
+    let fingerprints = outcome.records.programs.as_ref().map(|programs| programs.fingerprints.clone());
     let stored = StoredRun {
         seed: Seed(seed),
         why: "replayed".to_owned(),
@@ -200,7 +203,7 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
         replay: crate::campaign::replay_command(job, seed),
         records: outcome.records,
     };
-    let replayed = Replay { trace: outcome.trace, line };
+    let replayed = Replay { trace: outcome.trace, line, fingerprints };
     write_records(args, job, &replayed.line, stored)?;
     Ok(replayed)
 }
@@ -337,6 +340,18 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
 }
 
 /// Replay a capsule: the same engine must meet the same digest; another one judges by the violation.
+/// What differs in the surroundings of a capsule's run. Files such as the loader's cache differ between most machines, so they
+/// are named only if the run differs too.
+fn changes_since(earlier: &Fingerprints, now: &Fingerprints, is_same_run: bool) -> Vec<String> {
+    const SHOWN: usize = 10;
+    let mut read = if is_same_run { Vec::new() } else { now.differences_in_read_files(earlier) };
+    if read.len() > SHOWN + 1 {
+        let more = read.split_off(SHOWN).len();
+        read.push(format!("{more} more files differ"));
+    }
+    [now.differences(earlier), read].concat()
+}
+
 fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> {
     let capsule = Capsule::read(path)?;
     let ((loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);
@@ -345,10 +360,9 @@ fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> 
         return Ok(exit);
     }
     let replayed = tell(cli, args, &job, seed)?;
-    let now = replayed.line.measurement.programs.as_ref().map(|programs| &programs.fingerprints);
-    let differences = now
-        .zip(Capsule::read_fingerprints(path))
-        .map(|(now, then)| now.differences(&then))
+    let differences = Capsule::read_fingerprints(path)
+        .zip(replayed.fingerprints.as_ref())
+        .map(|(earlier, now)| changes_since(&earlier, now, replayed.trace.hex() == capsule.trace_hash))
         .unwrap_or_default();
     differences
         .iter()

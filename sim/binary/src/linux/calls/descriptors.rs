@@ -1,15 +1,18 @@
 //! Creating, copying, configuring and closing descriptors.
 
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::files::{Descriptor, Ends, Kind};
 use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
+use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::*;
 use linux_raw_sys::ioctl::{FICLONE, FIOASYNC, FIOCLEX, FIONBIO, FIONCLEX, FIONREAD, TIOCOUTQ};
 use rustix::io::Errno;
+use std::ops::RangeInclusive;
 
 /// The status flags that `F_SETFL` changes.
 const SETTABLE: u32 = O_APPEND | O_NONBLOCK | O_DIRECT | O_NOATIME;
+const CLOSE_RANGE_UNSHARE: u32 = 2;
 const CLOSE_RANGE_CLOEXEC: u32 = 4;
 
 impl Linux {
@@ -35,39 +38,38 @@ impl Linux {
         Ok(result.map(|()| 0)?)
     }
 
-    pub(super) fn pipe(&mut self, call: &Call, flags: u32) -> Reply {
+    pub(super) fn pipe(&mut self, call: &Call, address: u64, flags: u32) -> Reply {
         if flags & !(O_CLOEXEC | O_NONBLOCK | O_DIRECT) != 0 {
             return Err(Errno::INVAL.into());
         }
         let pipe = Some(self.pipes.insert(Pipe::new(PIPE_CAPACITY, flags & O_DIRECT != 0)));
         let reader = (Kind::Pipe(Ends { input: pipe, output: None }), flags | O_RDONLY);
         let writer = (Kind::Pipe(Ends { input: None, output: pipe }), flags | O_WRONLY);
-        self.new_pair(call, [reader, writer], call.arguments[0])
+        self.new_pair(call, [reader, writer], address)
     }
 
-    pub(super) fn eventfd(&mut self, call: &Call, flags: u32) -> Reply {
+    pub(super) fn eventfd(&mut self, call: &Call, value: u32, flags: u32) -> Reply {
         if flags & !(O_CLOEXEC | O_NONBLOCK | EFD_SEMAPHORE) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let counter = Kind::Counter { value: call.flags(0).into(), is_semaphore: flags & EFD_SEMAPHORE != 0 };
+        let counter = Kind::Counter { value: value.into(), is_semaphore: flags & EFD_SEMAPHORE != 0 };
         self.new_descriptor(call, counter, flags & !EFD_SEMAPHORE | O_RDWR)
     }
 
-    pub(super) fn close(&mut self, call: &mut Call) -> Reply {
-        self.linger(call)?;
-        if self.replace_descriptor(call.process, call.flags(0) as usize, None) {
+    pub(super) fn close(&mut self, call: &mut Call, descriptor: i32) -> Reply {
+        self.linger(call, descriptor)?;
+        if self.replace_descriptor(call.process, descriptor as u32 as usize, None) {
             Ok(0)
         } else {
             Err(Errno::BADF.into())
         }
     }
 
-    pub(super) fn close_range(&mut self, call: &Call) -> Reply {
-        let range = call.flags(0)..=call.flags(1);
-        if range.is_empty() {
+    pub(super) fn close_range(&mut self, call: &Call, range: RangeInclusive<u32>, flags: u32) -> Reply {
+        if range.is_empty() || flags & !(CLOSE_RANGE_UNSHARE | CLOSE_RANGE_CLOEXEC) != 0 {
             return Err(Errno::INVAL.into());
         }
-        if call.flags(2) & CLOSE_RANGE_CLOEXEC == 0 {
+        if flags & CLOSE_RANGE_CLOEXEC == 0 {
             self.close_descriptors(call.process, |number, _| range.contains(&(number as u32)));
             return Ok(0);
         }
@@ -88,8 +90,14 @@ impl Linux {
         self.processes[call.process].limits[RLIMIT_NOFILE as usize].0
     }
 
-    pub(super) fn duplicate(&mut self, call: &Call, lowest: u32, closes_on_exec: bool) -> Reply {
-        let file = self.file(call, call.int(0))?;
+    pub(super) fn duplicate(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        lowest: u32,
+        closes_on_exec: bool,
+    ) -> Reply {
+        let file = self.file(call, descriptor)?;
         if u64::from(lowest) >= self.descriptor_limit(call) {
             return Err(Errno::INVAL.into());
         }
@@ -98,12 +106,18 @@ impl Linux {
     }
 
     /// `dup2`, or `dup3` with its flags.
-    pub(super) fn duplicate_to(&mut self, call: &Call, flags: Option<u32>) -> Reply {
-        let (is_same, target) = (call.int(0) == call.int(1), u64::from(call.flags(1)));
+    pub(super) fn duplicate_to(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        target: i32,
+        flags: Option<u32>,
+    ) -> Reply {
+        let (is_same, target) = (descriptor == target, u64::from(target as u32));
         if flags.is_some_and(|flags| is_same || flags & !O_CLOEXEC != 0) {
             return Err(Errno::INVAL.into());
         }
-        let file = self.file(call, call.int(0))?;
+        let file = self.file(call, descriptor)?;
         if target >= self.descriptor_limit(call) {
             return Err(Errno::BADF.into());
         }
@@ -115,22 +129,24 @@ impl Linux {
         Ok(target)
     }
 
-    pub(super) fn fcntl(&mut self, call: &mut Call) -> Reply {
-        let (number, command, value) = (call.int(0), call.flags(1), call.flags(2));
+    pub(super) fn fcntl(&mut self, call: &mut Call, number: i32, command: u32, argument: u64) -> Reply {
+        let value = argument as u32;
         let Descriptor { file: id, closes_on_exec } =
             self.processes[call.process].descriptors.get(number).ok_or(Errno::BADF)?;
+        self.admit(&options::FCNTL, command)?;
         match command {
-            F_DUPFD | F_DUPFD_CLOEXEC => self.duplicate(call, value, command == F_DUPFD_CLOEXEC),
+            F_ADD_SEALS | F_GET_SEALS => self.seals(call, id, command, value),
+            F_DUPFD | F_DUPFD_CLOEXEC => self.duplicate(call, number, value, command == F_DUPFD_CLOEXEC),
             F_GETFD => Ok(closes_on_exec.into()),
             F_SETFD => self.set_close_on_exec(call, number, value & FD_CLOEXEC != 0),
             F_GETFL => Ok(self.files[id].flags.into()),
-            F_SETFL if value & FASYNC != 0 => Err(unsupported("signal-driven input and output (`O_ASYNC`)")),
+            F_SETFL if value & FASYNC != 0 => Err(self.refuse(cases::SIGNAL_DRIVEN)),
             F_SETFL => {
                 self.files[id].flags = self.files[id].flags & !SETTABLE | value & SETTABLE;
                 Ok(0)
             }
             F_GETLK | F_SETLK | F_SETLKW | F_OFD_GETLK | F_OFD_SETLK | F_OFD_SETLKW => {
-                self.record_lock(call, id, command)
+                self.record_lock(call, id, command, argument)
             }
             F_GETPIPE_SZ | F_SETPIPE_SZ => {
                 let Kind::Pipe(Ends { input, output }) = self.files[id].kind else {
@@ -142,18 +158,16 @@ impl Linux {
                 }
                 Ok(pipe.capacity as u64)
             }
-            // Without `O_ASYNC` the owner gets no signal, and hints about the lifetime of data change nothing.
-            F_SETOWN | F_GETOWN | F_SET_RW_HINT => Ok(0),
-            _ => Err(unsupported(format!("the command {command} of `fcntl`"))),
+            _ => Ok(0),
         }
     }
 
-    pub(super) fn ioctl(&mut self, call: &Call) -> Reply {
-        let (id, request, address) = (self.file(call, call.int(0))?, call.flags(1), call.arguments[2]);
+    pub(super) fn ioctl(&mut self, call: &Call, descriptor: i32, request: u32, address: u64) -> Reply {
+        let id = self.file(call, descriptor)?;
         let answer =
             |value: usize| Ok(call.memory.write(address, &(value as u32).to_le_bytes()).map(|()| 0)?);
         match request {
-            FIOCLEX | FIONCLEX => self.set_close_on_exec(call, call.int(0), request == FIOCLEX),
+            FIOCLEX | FIONCLEX => self.set_close_on_exec(call, descriptor, request == FIOCLEX),
             FIONBIO => {
                 let on = call.memory.read_u32(address)? != 0;
                 self.files[id].flags = self.files[id].flags & !O_NONBLOCK | if on { O_NONBLOCK } else { 0 };
@@ -167,13 +181,11 @@ impl Linux {
                     0
                 })
             }
-            FIOASYNC => Err(unsupported("signal-driven input and output (`FIOASYNC`)")),
-            FICLONE => Err(Errno::OPNOTSUPP.into()),
+            FIOASYNC | FICLONE => self.admit(&options::IOCTL, request).map(|()| 0),
             _ if request >> 8 == 0x89 && self.files[id].is_socket() => {
                 self.interface_request(call, request, address)
             }
-            // No file is a terminal or a block device, or has attributes of a particular file system.
-            _ => Err(Errno::NOTTY.into()),
+            _ => Err(self.refuse(cases::OTHER_REQUEST)),
         }
     }
 

@@ -1,7 +1,8 @@
 //! Futexes, within a process and in memory that processes share. Waiters are woken in the order in which they came.
 
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::abi::read_timespec;
+use crate::linux::table::options;
 use crate::linux::waiting::{Channel, FutexKey, OnSignal, Timeout};
 use crate::linux::{Linux, ProcessId};
 use firedrill_worlds::kernel::lateness::Wake;
@@ -20,40 +21,49 @@ impl Linux {
         })
     }
 
-    pub(super) fn futex(&mut self, call: &mut Call) -> Reply {
-        let [address, _, _, time, second_address, _] = call.arguments;
-        let (operation, count) = (call.flags(1), call.int(2).max(1) as usize);
+    /// For a requeue, `time` is the number of waiters to move. The second value is a set of bits, or what a requeue expects.
+    pub(super) fn futex(
+        &mut self,
+        call: &mut Call,
+        addresses: [u64; 2],
+        operation: u32,
+        [value, other]: [u32; 2],
+        time: u64,
+    ) -> Reply {
+        let (address, command, count) =
+            (addresses[0], operation & FUTEX_CMD_MASK as u32, (value as i32).max(1) as usize);
+        self.admit(&options::FUTEX, command)?;
         if address % 4 != 0 {
             return Err(Errno::INVAL.into());
         }
-        let [key, second] = [address, second_address]
-            .map(|at| self.futex_key(call.process, at, operation & FUTEX_PRIVATE_FLAG != 0));
-        match operation & FUTEX_CMD_MASK as u32 {
-            FUTEX_WAIT_BITSET | FUTEX_WAKE_BITSET if call.flags(5) == 0 => Err(Errno::INVAL.into()),
-            FUTEX_WAIT => self.futex_wait(call, key, u32::MAX, Timeout::After),
+        let [key, second] =
+            addresses.map(|at| self.futex_key(call.process, at, operation & FUTEX_PRIVATE_FLAG != 0));
+        let word = (key, address, value);
+        match command {
+            FUTEX_WAIT_BITSET | FUTEX_WAKE_BITSET if other == 0 => Err(Errno::INVAL.into()),
+            FUTEX_WAIT => self.futex_wait(call, word, u32::MAX, time, Timeout::After),
             FUTEX_WAIT_BITSET if operation & FUTEX_CLOCK_REALTIME != 0 => {
-                self.futex_wait(call, key, call.flags(5), Timeout::Wall)
+                self.futex_wait(call, word, other, time, Timeout::Wall)
             }
-            FUTEX_WAIT_BITSET => self.futex_wait(call, key, call.flags(5), Timeout::Monotonic),
+            FUTEX_WAIT_BITSET => self.futex_wait(call, word, other, time, Timeout::Monotonic),
             FUTEX_WAKE => Ok(self.futex_wake(key, count, u32::MAX)),
-            FUTEX_WAKE_BITSET => Ok(self.futex_wake(key, count, call.flags(5))),
-            FUTEX_CMP_REQUEUE if call.memory.read_u32(address)? != call.flags(5) => Err(Errno::AGAIN.into()),
-            FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => {
-                let woken = self.futex_wake(key, call.int(2).max(0) as usize, u32::MAX);
+            FUTEX_WAKE_BITSET => Ok(self.futex_wake(key, count, other)),
+            FUTEX_CMP_REQUEUE if call.memory.read_u32(address)? != other => Err(Errno::AGAIN.into()),
+            _ => {
+                let woken = self.futex_wake(key, (value as i32).max(0) as usize, u32::MAX);
                 Ok(woken + self.futex_requeue(key, second, time as u32 as usize))
             }
-            other => Err(unsupported(format!("the operation {other} of `futex`"))),
         }
     }
 
     fn futex_wait(
         &mut self,
         call: &mut Call,
-        key: Channel,
+        (key, address, expected): (Channel, u64, u32),
         bits: u32,
+        time: u64,
         timeout_of: fn(u64) -> Timeout,
     ) -> Reply {
-        let time = call.arguments[3];
         let has_waited = call.timeout.is_some();
         let timeout = call.timeout(|| {
             if time == 0 { Ok(Timeout::Never) } else { read_timespec(call.memory, time).map(timeout_of) }
@@ -63,7 +73,7 @@ impl Linux {
         }
         // After any other wake-up the thread was in no queue for a moment, so the value is checked again, as Linux does.
         let has_expired = self.has_expired(call);
-        if !has_expired && call.memory.read_u32(call.arguments[0])? != call.flags(2) {
+        if !has_expired && call.memory.read_u32(address)? != expected {
             return Err(Errno::AGAIN.into());
         }
         call.futex_bits = bits;

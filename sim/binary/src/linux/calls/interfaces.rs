@@ -1,7 +1,7 @@
 //! The network interfaces of a machine, as routing sockets and `ioctl` list them: `lo` and `eth0`, each with one address.
 
 use super::sockets::Address;
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::abi::{decode, encode};
 use crate::linux::files::Kind;
 use crate::linux::waiting::Channel;
@@ -128,7 +128,12 @@ impl Linux {
             }
             // All machines are on one link, so there are no routes to list.
             kind if kind == RTM_GETROUTE as u32 => Vec::new(),
-            other => return Err(unsupported(format!("the routing request {other}"))),
+            other => {
+                return Err(Halt::Unsupported(
+                    format!("the routing request {other} of netlink"),
+                    Errno::INVAL,
+                ));
+            }
         };
         reply.extend(message(NLMSG_DONE, vec![0; 4]));
         if let Kind::Netlink(replies) = &mut self.files[id].kind {
@@ -167,7 +172,7 @@ impl Linux {
             SIOCGIFBRDADDR => socket_address(ip | host_bits),
             SIOCGIFHWADDR => [&interface.hardware.to_le_bytes()[..], &interface.mac].concat(),
             SIOCETHTOOL => return Err(Errno::OPNOTSUPP.into()),
-            _ => return Err(unsupported(format!("the request {request:#x} of `ioctl`"))),
+            _ => return Err(Halt::Unsupported(format!("the request {request:#x} of `ioctl`"), Errno::INVAL)),
         };
         Ok(call.memory.write(address, &interface.request(&value)).map(|()| 0)?)
     }

@@ -1,24 +1,22 @@
 //! `read`, `write` and their variants, for every kind of file.
 
-use super::sockets::errno_of;
 use super::sync::Request;
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::abi::Buffers;
 use crate::linux::files::{Kind, TimerFile};
 use crate::linux::fs::{Device, InodeId};
 use crate::linux::pipes::ATOMIC_WRITE;
 use crate::linux::signals::SignalInfo;
+use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{Event, FileId, Linux, PipeId};
 use firedrill_worlds::shared::disk::{SECTOR, Scope};
 use linux_raw_sys::general::{
-    __O_SYNC, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, RWF_APPEND, RWF_DSYNC, RWF_HIPRI, RWF_SYNC, SEEK_CUR,
-    SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,
+    __O_SYNC, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, POSIX_FADV_NOREUSE, RWF_APPEND, RWF_DSYNC, RWF_HIPRI,
+    RWF_SYNC, SEEK_CUR, SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,
 };
 use linux_raw_sys::net::{MSG_DONTWAIT, MSG_NOSIGNAL, MSG_PEEK};
 use rustix::io::Errno;
-use std::io::ErrorKind;
-use syscalls::Sysno;
 
 /// The supervisor holds at most this much of a transfer at once.
 pub(super) const CHUNK: usize = 4 << 20;
@@ -26,24 +24,56 @@ pub(super) const CHUNK: usize = 4 << 20;
 const TRANSFER_FLAGS: [(u32, u32); 4] =
     [(RWF_HIPRI, 0), (RWF_DSYNC, O_DSYNC), (RWF_SYNC, O_SYNC), (RWF_APPEND, O_APPEND)];
 
+/// The arguments of `read`, `write` and their variants.
+#[derive(Clone, Copy)]
+pub(super) struct Transfer {
+    descriptor: i32,
+    address: u64,
+    /// The number of bytes, or of the parts of a vector.
+    length: u64,
+    is_vector: bool,
+    offset: Option<u64>,
+    flags: u32,
+}
+
+/// The bytes of a write to a regular file.
+pub(super) struct Source<'a> {
+    pub(super) length: usize,
+    pub(super) is_aligned: bool,
+    /// Takes the number of bytes to skip, and the most that it may return.
+    pub(super) read: &'a dyn Fn(usize, usize) -> Result<Vec<u8>, Errno>,
+}
+
+impl Transfer {
+    pub(super) fn single(descriptor: i32, address: u64, length: u64) -> Transfer {
+        Transfer { descriptor, address, length, is_vector: false, offset: None, flags: 0 }
+    }
+
+    pub(super) fn vector(descriptor: i32, address: u64, count: u64) -> Transfer {
+        Transfer { is_vector: true, ..Transfer::single(descriptor, address, count) }
+    }
+
+    pub(super) fn at(self, offset: u64) -> Transfer {
+        Transfer { offset: Some(offset), ..self }
+    }
+
+    /// For the calls with flags, the offset -1 means the file's own.
+    pub(super) fn with(self, offset: u64, flags: u32) -> Transfer {
+        Transfer { offset: (offset != u64::MAX).then_some(offset), flags, ..self }
+    }
+}
+
 impl Linux {
-    /// The file, the buffers and the explicit offset of a call of this family.
-    fn transfer(&self, call: &Call, number: Sysno) -> Result<(FileId, Buffers, Option<u64>), Halt> {
-        use Sysno::*;
-        let [_, address, length, offset, _, flags] = call.arguments;
-        let file = self.file(call, call.int(0))?;
-        let offset = match number {
-            read | write | readv | writev => None,
-            // Callers of `RWF_NOWAIT` expect this of some file systems.
-            preadv2 | pwritev2
-                if TRANSFER_FLAGS.iter().fold(flags as u32, |rest, (flag, _)| rest & !flag) != 0 =>
-            {
-                return Err(Errno::OPNOTSUPP.into());
-            }
-            preadv2 | pwritev2 if offset as i64 == -1 => None,
-            _ if (offset as i64) < 0 => return Err(Errno::INVAL.into()),
-            _ => Some(offset),
-        };
+    /// The file, the buffers and the explicit offset of a transfer.
+    fn transfer(&mut self, call: &Call, transfer: Transfer) -> Result<(FileId, Buffers, Option<u64>), Halt> {
+        let Transfer { descriptor, address, length, is_vector, offset, flags } = transfer;
+        if offset.is_some_and(|offset| (offset as i64) < 0) {
+            return Err(Errno::INVAL.into());
+        }
+        let file = self.file(call, descriptor)?;
+        if TRANSFER_FLAGS.iter().fold(flags, |rest, (flag, _)| rest & !flag) != 0 {
+            return Err(self.refuse(cases::TRANSFER_WITHOUT_WAIT));
+        }
         let can_seek = matches!(
             self.files[file].kind,
             Kind::Regular { .. } | Kind::Text { .. } | Kind::Device(..) | Kind::Directory { .. }
@@ -51,15 +81,15 @@ impl Linux {
         if offset.is_some() && !can_seek {
             return Err(Errno::SPIPE.into());
         }
-        let buffers = match number {
-            read | write | pread64 | pwrite64 => Buffers::single(call.memory, address, length),
-            _ => Buffers::vector(call.memory, address, length)?,
+        let buffers = match is_vector {
+            true => Buffers::vector(call.memory, address, length)?,
+            false => Buffers::single(call.memory, address, length),
         };
         Ok((file, buffers, offset))
     }
 
-    pub(super) fn read(&mut self, call: &mut Call, number: Sysno) -> Reply {
-        let (id, buffers, at) = self.transfer(call, number)?;
+    pub(super) fn read(&mut self, call: &mut Call, transfer: Transfer) -> Reply {
+        let (id, buffers, at) = self.transfer(call, transfer)?;
         if !self.files[id].can_read() {
             return Err(Errno::BADF.into());
         }
@@ -67,16 +97,23 @@ impl Linux {
             && self.files[id].flags & O_DIRECT != 0
             && at.unwrap_or(offset) < self.length_of(call.node, inode)
         {
-            self.check_alignment(call.node, inode, at.unwrap_or(offset), &buffers)?;
+            self.check_alignment(
+                call.node,
+                inode,
+                at.unwrap_or(offset),
+                buffers.is_aligned(SECTOR as usize),
+            )?;
         }
         let file = &mut self.files[id];
         let length = match &mut file.kind {
             Kind::Directory { .. } => return Err(Errno::ISDIR.into()),
             _ if buffers.len() == 0 => 0,
             Kind::Regular { inode, offset, .. } => {
-                let content = self.nodes[call.node].tree.content(*inode).expect("it is a regular file");
-                let length = buffers.fill(&content.read(at.unwrap_or(*offset), buffers.len())?)?;
-                *offset += if at.is_none() { length as u64 } else { 0 };
+                let (inode, start) = (*inode, at.unwrap_or(*offset));
+                let length = self.read_regular(call.node, inode, start, &buffers)?;
+                if let (Kind::Regular { offset, .. }, None) = (&mut self.files[id].kind, at) {
+                    *offset += length as u64;
+                }
                 length
             }
             Kind::Text { bytes, offset, .. } => {
@@ -106,21 +143,27 @@ impl Linux {
         Ok(length as u64)
     }
 
-    pub(super) fn write(&mut self, call: &mut Call, number: Sysno) -> Reply {
+    pub(super) fn write(&mut self, call: &mut Call, transfer: Transfer) -> Reply {
         if call.sync.is_some() {
             return self.await_device(call).map(|_| call.progress as u64);
         }
-        let (id, buffers, at) = self.transfer(call, number)?;
+        let (id, buffers, at) = self.transfer(call, transfer)?;
         let file = &self.files[id];
         if !file.can_write() {
             return Err(Errno::BADF.into());
         }
         let length = match file.kind {
             Kind::Regular { inode, .. } => {
-                let asked = if number == Sysno::pwritev2 { call.flags(5) } else { 0 };
-                let added = TRANSFER_FLAGS.iter().filter(|(flag, _)| asked & flag != 0);
+                let added = TRANSFER_FLAGS.iter().filter(|(flag, _)| transfer.flags & flag != 0);
                 let flags = added.fold(file.flags, |flags, (_, flag)| flags | flag);
-                self.write_regular(call, (id, inode, flags), &buffers, at)?
+                let source = |skipped, limit| buffers.skip(skipped).read(limit);
+                let is_aligned = buffers.is_aligned(SECTOR as usize);
+                self.write_regular(
+                    call,
+                    (id, inode, flags),
+                    Source { length: buffers.len(), is_aligned, read: &source },
+                    at,
+                )?
             }
             Kind::Tcp(_) | Kind::Udp(_) | Kind::Unix(_) | Kind::Netlink(_) => {
                 self.send(call, id, &buffers, 0, None, &[])?
@@ -143,12 +186,16 @@ impl Linux {
                 let value = value
                     .checked_add(added)
                     .filter(|sum| *sum < u64::MAX)
-                    .ok_or_else(|| unsupported("an eventfd that overflows"))?;
+                    .ok_or_else(|| self.refuse(cases::COUNTER_OVERFLOW))?;
                 self.files[id].kind = Kind::Counter { value, is_semaphore };
                 self.notify(Channel::File(id));
                 8
             }
-            Kind::Device(..) | Kind::Text { .. } => buffers.len(),
+            Kind::Device(..) => buffers.len(),
+            Kind::Text { .. } => {
+                self.meet(cases::WRITE_TO_PROC);
+                buffers.len()
+            }
             _ => return Err(Errno::INVAL.into()),
         };
         Ok(length as u64)
@@ -160,20 +207,20 @@ impl Linux {
         node: usize,
         inode: InodeId,
         offset: u64,
-        buffers: &Buffers,
+        has_aligned_buffers: bool,
     ) -> Result<(), Errno> {
-        let is_aligned = offset.is_multiple_of(SECTOR) && buffers.is_aligned(SECTOR as usize);
+        let is_aligned = offset.is_multiple_of(SECTOR) && has_aligned_buffers;
         if is_aligned || self.nodes[node].tree.inode(inode).is_volatile { Ok(()) } else { Err(Errno::INVAL) }
     }
 
-    fn write_regular(
+    pub(super) fn write_regular(
         &mut self,
         call: &mut Call,
         (id, inode, flags): (FileId, InodeId, u32),
-        buffers: &Buffers,
+        source: Source<'_>,
         at: Option<u64>,
     ) -> Result<usize, Halt> {
-        if buffers.len() == 0 {
+        if source.length == 0 {
             return Ok(0);
         }
         self.wait_for_journal(call, inode)?;
@@ -183,14 +230,14 @@ impl Linux {
         let start =
             if flags & O_APPEND != 0 { self.length_of(call.node, inode) } else { at.unwrap_or(offset) };
         if flags & O_DIRECT != 0 {
-            self.check_alignment(call.node, inode, start, buffers)?;
+            self.check_alignment(call.node, inode, start, source.is_aligned)?;
         }
         let flags = if self.nodes[call.node].tree.inode(inode).is_volatile { 0 } else { flags };
-        let length = self.writable_length(call, inode, start, buffers.len() as u64)? as usize;
+        let length = self.writable_length(call, inode, start, source.length as u64)? as usize;
         let (range, is_direct, is_synced) =
             (start..start + length as u64, flags & O_DIRECT != 0, flags & O_DSYNC != 0);
         // A bad address must fail before the device is asked.
-        let mut bytes = buffers.read(CHUNK.min(length))?;
+        let mut bytes = (source.read)(0, CHUNK.min(length))?;
         let request = if is_synced { Request::Sync } else { Request::Write };
         let fails = (is_direct || is_synced) && self.begin_request(call, request, Some(inode));
         // A direct write passes through no cache, so nothing is left of one that fails.
@@ -203,7 +250,7 @@ impl Linux {
             call.progress += bytes.len();
             bytes = match length - call.progress {
                 0 => Vec::new(),
-                rest => buffers.skip(call.progress).read(CHUNK.min(rest)).unwrap_or_default(),
+                rest => (source.read)(call.progress, CHUNK.min(rest)).unwrap_or_default(),
             };
         }
         self.touch(call.node, inode);
@@ -223,36 +270,38 @@ impl Linux {
         Ok(call.progress)
     }
 
-    /// Sends from a regular file to a TCP socket. Other kinds of files get the answer of those that do not support it.
-    pub(super) fn sendfile(&mut self, call: &mut Call) -> Reply {
-        let (to, from) = (self.file(call, call.int(0))?, self.file(call, call.int(1))?);
-        let (&Kind::Tcp(socket), &Kind::Regular { inode, offset, .. }) =
-            (&self.files[to].kind, &self.files[from].kind)
-        else {
-            return Err(Errno::INVAL.into());
-        };
-        let [_, _, pointer, count, ..] = call.arguments;
-        let start = if pointer == 0 { offset } else { call.memory.read_words::<1>(pointer)?[0] };
-        if !self.files[from].can_read() {
-            return Err(Errno::BADF.into());
-        } else if self.holds_send(call.node) {
-            return Err(Halt::Yield);
+    /// Reads in pieces, so that a huge request does not need as much of the supervisor's memory.
+    fn read_regular(
+        &mut self,
+        node: usize,
+        inode: InodeId,
+        start: u64,
+        buffers: &Buffers,
+    ) -> Result<usize, Halt> {
+        let (faults, file) = (&self.nodes[node].disk.faults, self.nodes[node].tree.inode(inode));
+        if (faults.is_stuck() || faults.is_failing()) && !file.is_volatile && !file.is_host {
+            self.meet(cases::READ_FROM_HARMED_DISK);
         }
-        let limit = count.min(self.net.room(socket) as u64 + 1) as usize;
-        let bytes =
-            self.nodes[call.node].tree.content(inode).expect("it is a regular file").read(start, limit)?;
-        let length = match self.net.send(socket, &bytes) {
-            Ok(length) => length,
-            Err(ErrorKind::WouldBlock) => return Err(self.would_block(call, to, 0, true)),
-            Err(ErrorKind::BrokenPipe) => self.broken_pipe(call, 0)?,
-            Err(error) => return Err(errno_of(error).into()),
-        };
-        call.note_written(&bytes[..length]);
-        match &mut self.files[from].kind {
-            Kind::Regular { offset, .. } if pointer == 0 => *offset += length as u64,
-            _ => call.memory.write(pointer, &(start + length as u64).to_le_bytes())?,
+        let (content, mut done) = (self.nodes[node].tree.content(inode).expect("it is a regular file"), 0);
+        loop {
+            let piece = content.read(start + done as u64, CHUNK.min(buffers.len() - done))?;
+            match buffers.skip(done).fill(&piece) {
+                Ok(CHUNK) => done += CHUNK,
+                Ok(length) => return Ok(done + length),
+                Err(_) if done > 0 => return Ok(done),
+                Err(errno) => return Err(errno.into()),
+            }
         }
-        Ok(length as u64)
+    }
+
+    /// `fadvise64` and `readahead`, of which only the arguments are checked.
+    pub(super) fn advise(&mut self, call: &Call, descriptor: i32, length: u64, advice: u32) -> Reply {
+        match self.files[self.file(call, descriptor)?].kind {
+            Kind::Path(_) => Err(Errno::BADF.into()),
+            Kind::Pipe(_) | Kind::Output { .. } => Err(Errno::SPIPE.into()),
+            _ if (length as i64) < 0 || advice > POSIX_FADV_NOREUSE => Err(Errno::INVAL.into()),
+            _ => Ok(0),
+        }
     }
 
     pub(super) fn length_of(&mut self, node: usize, inode: InodeId) -> u64 {
@@ -275,6 +324,7 @@ impl Linux {
                 0 => (Timeout::Never, OnSignal::Restart),
                 span => (Timeout::After(span), OnSignal::Fail),
             };
+        call.fails_after_stop = on_signal == OnSignal::Fail;
         let channels = self.channels_of(id, call.process);
         self.wait(call, &channels, timeout, on_signal).err().unwrap_or(Errno::AGAIN.into())
     }
@@ -367,6 +417,10 @@ impl Linux {
     fn read_count(&mut self, call: &mut Call, id: FileId, buffers: &Buffers) -> Result<usize, Halt> {
         let (count, one_at_a_time) = match &mut self.files[id].kind {
             _ if buffers.len() < 8 => return Err(Errno::INVAL.into()),
+            Kind::Timer(timer) if timer.is_cancelled => {
+                (timer.is_cancelled, timer.expirations) = (false, 0);
+                return Err(Errno::CANCELED.into());
+            }
             Kind::Counter { value, is_semaphore } => (value, *is_semaphore),
             Kind::Timer(TimerFile { expirations, .. }) => (expirations, false),
             _ => unreachable!("the caller has checked"),
@@ -380,15 +434,15 @@ impl Linux {
         Ok(length)
     }
 
-    pub(super) fn lseek(&mut self, call: &Call) -> Reply {
-        let (id, distance) = (self.file(call, call.int(0))?, call.arguments[1] as i64);
+    pub(super) fn lseek(&mut self, call: &Call, descriptor: i32, distance: i64, whence: u32) -> Reply {
+        let id = self.file(call, descriptor)?;
         let (offset, length) = match &mut self.files[id].kind {
             Kind::Regular { inode, offset, .. } => {
                 (offset, self.nodes[call.node].tree.content(*inode).map_or(0, |it| it.len()))
             }
             Kind::Text { offset, .. } => (offset, 0),
             Kind::Directory { entries, position, .. } => {
-                if call.flags(2) == SEEK_SET {
+                if whence == SEEK_SET {
                     *position = usize::try_from(distance).map_err(|_| Errno::INVAL)?;
                     entries.take_if(|_| distance == 0);
                 }
@@ -397,7 +451,7 @@ impl Linux {
             Kind::Device(..) => return Ok(0),
             _ => return Err(Errno::SPIPE.into()),
         };
-        let target = match call.flags(2) {
+        let target = match whence {
             SEEK_SET => 0_u64.checked_add_signed(distance),
             SEEK_CUR => offset.checked_add_signed(distance),
             SEEK_END => length.checked_add_signed(distance),

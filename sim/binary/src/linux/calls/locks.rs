@@ -10,8 +10,8 @@ use linux_raw_sys::general::*;
 use rustix::io::Errno;
 
 impl Linux {
-    pub(super) fn flock(&mut self, call: &mut Call) -> Reply {
-        let (id, operation) = (self.file(call, call.int(0))?, call.flags(1));
+    pub(super) fn flock(&mut self, call: &mut Call, descriptor: i32, operation: u32) -> Reply {
+        let id = self.file(call, descriptor)?;
         let kind = match operation & !LOCK_NB {
             LOCK_SH => F_RDLCK,
             LOCK_EX => F_WRLCK,
@@ -29,8 +29,8 @@ impl Linux {
         self.change_lock(call, lock, kind, operation & LOCK_NB == 0)
     }
 
-    pub(super) fn record_lock(&mut self, call: &mut Call, id: FileId, command: u32) -> Reply {
-        let (address, file) = (call.arguments[2], &self.files[id]);
+    pub(super) fn record_lock(&mut self, call: &mut Call, id: FileId, command: u32, address: u64) -> Reply {
+        let file = &self.files[id];
         let request = call.memory.read(address, size_of::<flock>())?;
         let Kind::Regular { inode, offset, .. } = file.kind else { return Err(Errno::BADF.into()) };
         let kind = decode!(request, flock, l_type) as u32;

@@ -111,13 +111,20 @@ impl Linux {
         Ok(false)
     }
 
-    pub(super) fn mremap(&mut self, call: &Call) -> Reply {
-        let [address, old_length, new_length, ..] = call.arguments;
+    pub(super) fn mremap(
+        &mut self,
+        call: &Call,
+        address: u64,
+        [old_length, new_length]: [u64; 2],
+        flags: u32,
+        target: u64,
+    ) -> Reply {
         let moved = self.mappings_in(call, pages(address, 1), |_, _| true)?.pop();
-        let start = self.run_natively(call, Sysno::mremap, &call.arguments[..5])?;
+        let start =
+            self.run_natively(call, Sysno::mremap, &[address, old_length, new_length, flags.into(), target])?;
         let Some(moved) = moved else { return Ok(start) };
         self.nodes[call.node].tree.hold(moved.inode);
-        if call.flags(3) & MREMAP_DONTUNMAP == 0 {
+        if flags & MREMAP_DONTUNMAP == 0 {
             self.forget_mappings(call, pages(address, old_length));
         }
         self.remember_mapping(call, SharedMapping { start, end: pages(start, new_length).end, ..moved });
@@ -126,19 +133,18 @@ impl Linux {
     }
 
     /// Only calls that allow writing get here.
-    pub(super) fn mprotect(&mut self, call: &Call) -> Reply {
-        let range = pages(call.arguments[0], call.arguments[1]);
+    pub(super) fn mprotect(&mut self, call: &Call, address: u64, length: u64, protection: u32) -> Reply {
+        let range = pages(address, length);
         for mapping in
             self.mappings_in(call, range, |tree, it| it.writer.is_some() && !tree.is_watched(it.inode))?
         {
             self.nodes[call.node].tree.watch(mapping.inode)?;
         }
-        self.run_natively(call, Sysno::mprotect, &call.arguments[..3])
+        self.run_natively(call, Sysno::mprotect, &[address, length, protection.into()])
     }
 
     /// It is an `fdatasync` of the mapped ranges. Linux skips the mappings of files that were opened only for reading.
-    pub(super) fn msync(&mut self, call: &mut Call) -> Reply {
-        let ([address, length, ..], flags) = (call.arguments, call.flags(2));
+    pub(super) fn msync(&mut self, call: &mut Call, address: u64, length: u64, flags: u32) -> Reply {
         if call.sync.is_none() {
             if flags & (MS_SYNC | MS_ASYNC) == MS_SYNC | MS_ASYNC {
                 return Err(Errno::INVAL.into());

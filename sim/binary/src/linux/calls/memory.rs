@@ -9,9 +9,10 @@ use crate::guest::layout::{PAGE_SIZE, page_up};
 use crate::linux::abi::encode;
 use crate::linux::files::Kind;
 use crate::linux::fs::{Device, InodeId};
+use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux, USER};
 use linux_raw_sys::general::*;
-use nix::libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_SET, IPC_STAT, SHM_RDONLY, shmid_ds};
+use nix::libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_STAT, SHM_RDONLY, shmid_ds};
 use rustix::io::Errno;
 use std::os::unix::ffi::OsStrExt;
 use syscalls::Sysno;
@@ -22,6 +23,16 @@ pub struct Segment {
     key: i32,
     pub inode: InodeId,
     size: u64,
+}
+
+/// The arguments of `mmap`, apart from the file.
+#[derive(Clone, Copy)]
+pub(super) struct Mapping {
+    pub(super) address: u64,
+    pub(super) length: u64,
+    pub(super) protection: u32,
+    pub(super) flags: u32,
+    pub(super) offset: u64,
 }
 
 fn result_of(native: i64) -> Reply {
@@ -38,20 +49,19 @@ impl Linux {
         result_of(tracee.native(&mut self.supervisor.page, &[], &[NativeCall::new(number, arguments)])?[0])
     }
 
-    pub(super) fn mmap(&mut self, call: &Call) -> Reply {
-        let [address, length, protection, _, _, offset] = call.arguments;
-        let (flags, is_shared) = (call.flags(3), call.flags(3) & MAP_SHARED != 0);
+    pub(super) fn mmap(&mut self, call: &Call, mapping: Mapping, descriptor: i32) -> Reply {
+        let Mapping { address, length, protection, flags, offset } = mapping;
+        let is_shared = flags & MAP_SHARED != 0;
         if flags & MAP_HUGETLB != 0 {
-            // This is the answer of a machine without huge pages, and does not depend on the host's.
-            return Err(Errno::NOMEM.into());
+            return Err(self.refuse(cases::HUGE_PAGES));
         }
-        let id = if flags & MAP_ANONYMOUS == 0 { Some(self.file(call, call.int(4))?) } else { None };
+        let id = if flags & MAP_ANONYMOUS == 0 { Some(self.file(call, descriptor)?) } else { None };
         match id.map(|id| &self.files[id]).map(|file| (&file.kind, file.can_read(), file.can_write())) {
             None | Some((Kind::Device(Device::Zero, _), ..)) => {
                 let start = self.run_natively(
                     call,
                     Sysno::mmap,
-                    &[address, length, protection, (flags | MAP_ANONYMOUS).into(), u64::MAX],
+                    &[address, length, protection.into(), (flags | MAP_ANONYMOUS).into(), u64::MAX],
                 )?;
                 if is_shared {
                     // The inode only gives the memory an identity, by which futexes in it are found.
@@ -70,24 +80,22 @@ impl Linux {
                 Ok(start)
             }
             Some((Kind::Regular { .. }, can_read, can_write))
-                if !can_read || is_shared && !can_write && protection as u32 & PROT_WRITE != 0 =>
+                if !can_read || is_shared && !can_write && protection & PROT_WRITE != 0 =>
             {
                 Err(Errno::ACCESS.into())
             }
             Some((Kind::Regular { inode, path, .. }, _, can_write)) => {
-                let (inode, path, writes) =
-                    (*inode, path.clone(), is_shared && protection as u32 & PROT_WRITE != 0);
+                let (inode, path, writes) = (*inode, path.clone(), is_shared && protection & PROT_WRITE != 0);
                 let is_sealed = self.is_sealed(call, inode, WRITE_SEALS);
                 if writes && is_sealed {
                     return Err(Errno::PERM.into());
                 }
                 let writer = id.filter(|_| is_shared && can_write && !is_sealed);
-                let arguments = [address, length, protection, flags.into(), offset];
-                let start = self.map_file(call, (inode, writer), writer.is_some(), arguments)?;
+                let start = self.map_file(call, (inode, writer), writer.is_some(), mapping)?;
                 if writes {
                     self.nodes[call.node].tree.watch(inode)?;
                 }
-                if protection as u32 & PROT_EXEC != 0 {
+                if protection & PROT_EXEC != 0 {
                     let content = self.nodes[call.node].tree.content(inode).expect("it is a regular file");
                     let (end, real) = (
                         start + length.min(content.len().saturating_sub(offset)),
@@ -107,7 +115,7 @@ impl Linux {
         call: &Call,
         (inode, writer): (InodeId, Option<FileId>),
         may_change: bool,
-        [address, length, protection, flags, offset]: [u64; 5],
+        Mapping { address, length, protection, flags, offset }: Mapping,
     ) -> Reply {
         let content = self.nodes[call.node].tree.content(inode).expect("it is a regular file");
         let path = [content.real_path(may_change)?.as_os_str().as_bytes(), &[0]].concat();
@@ -118,7 +126,7 @@ impl Linux {
             ),
             NativeCall::new(
                 Sysno::mmap,
-                &[address, length, protection, flags, NativeCall::DESCRIPTOR, offset],
+                &[address, length, protection.into(), flags.into(), NativeCall::DESCRIPTOR, offset],
             ),
             NativeCall::new(Sysno::close, &[NativeCall::DESCRIPTOR]),
         ];
@@ -127,7 +135,7 @@ impl Linux {
             return Err(Halt::Host(std::io::Error::from_raw_os_error(-results[0] as i32)));
         }
         let start = result_of(results[1])?;
-        if flags as u32 & MAP_SHARED != 0 {
+        if flags & MAP_SHARED != 0 {
             self.remember_mapping(
                 call,
                 SharedMapping { start, end: pages(start, length).end, inode, offset, writer },
@@ -136,8 +144,8 @@ impl Linux {
         Ok(start)
     }
 
-    pub(super) fn brk(&mut self, call: &Call) -> Reply {
-        let ((start, end), wanted) = (self.processes[call.process].heap, call.arguments[0]);
+    pub(super) fn brk(&mut self, call: &Call, wanted: u64) -> Reply {
+        let (start, end) = self.processes[call.process].heap;
         if wanted < start || wanted - start > 1 << 40 {
             return Ok(end);
         }
@@ -161,14 +169,12 @@ impl Linux {
     }
 
     /// Every mapped page appears to be in memory, whatever the host has done with it.
-    pub(super) fn mincore(&mut self, call: &Call) -> Reply {
-        let [_, length, vector, ..] = call.arguments;
-        self.run_natively(call, Sysno::mincore, &call.arguments[..3])?;
+    pub(super) fn mincore(&mut self, call: &Call, address: u64, length: u64, vector: u64) -> Reply {
+        self.run_natively(call, Sysno::mincore, &[address, length, vector])?;
         Ok(call.memory.write(vector, &vec![1; length.div_ceil(PAGE_SIZE) as usize]).map(|()| 0)?)
     }
 
-    pub(super) fn shmget(&mut self, call: &Call) -> Reply {
-        let (key, size, flags) = (call.int(0), call.arguments[1], call.int(2));
+    pub(super) fn shmget(&mut self, call: &Call, key: i32, size: u64, flags: i32) -> Reply {
         let segments = &self.nodes[call.node].segments;
         match segments.iter().find(|(_, segment)| key != IPC_PRIVATE && segment.key == key) {
             Some(_) if flags & IPC_CREAT != 0 && flags & IPC_EXCL != 0 => Err(Errno::EXIST.into()),
@@ -185,29 +191,35 @@ impl Linux {
         }
     }
 
-    fn segment(&self, call: &Call) -> Result<Segment, Errno> {
-        self.nodes[call.node].segments.get(&call.int(0)).copied().ok_or(Errno::INVAL)
+    fn segment(&self, call: &Call, id: i32) -> Result<Segment, Errno> {
+        self.nodes[call.node].segments.get(&id).copied().ok_or(Errno::INVAL)
     }
 
-    pub(super) fn shmat(&mut self, call: &Call) -> Reply {
-        let (Segment { inode, size, .. }, address) = (self.segment(call)?, call.arguments[1]);
-        let protection = if call.int(2) & SHM_RDONLY != 0 { PROT_READ } else { PROT_READ | PROT_WRITE };
+    pub(super) fn shmat(&mut self, call: &Call, id: i32, address: u64, flags: i32) -> Reply {
+        let Segment { inode, size, .. } = self.segment(call, id)?;
+        let protection = if flags & SHM_RDONLY != 0 { PROT_READ } else { PROT_READ | PROT_WRITE };
         let flags = MAP_SHARED | if address == 0 { 0 } else { MAP_FIXED_NOREPLACE };
-        self.map_file(call, (inode, None), true, [address, size, protection.into(), flags.into(), 0])
+        self.map_file(
+            call,
+            (inode, None),
+            true,
+            Mapping { address, length: size, protection, flags, offset: 0 },
+        )
     }
 
-    pub(super) fn shmdt(&mut self, call: &Call) -> Reply {
-        let (address, mappings) = (call.arguments[0], &self.processes[call.process].shared_mappings);
+    pub(super) fn shmdt(&mut self, call: &Call, address: u64) -> Reply {
+        let mappings = &self.processes[call.process].shared_mappings;
         let end = mappings.iter().find(|mapping| mapping.start == address).ok_or(Errno::INVAL)?.end;
         self.forget_mappings(call, address..end);
         self.run_natively(call, Sysno::munmap, &[address, end - address])
     }
 
-    pub(super) fn shmctl(&mut self, call: &Call) -> Reply {
-        let Segment { key, inode, size } = self.segment(call)?;
-        match call.int(1) {
+    pub(super) fn shmctl(&mut self, call: &Call, id: i32, command: i32, address: u64) -> Reply {
+        self.admit(&options::SHMCTL, command as u32)?;
+        let Segment { key, inode, size } = self.segment(call, id)?;
+        match command {
             IPC_RMID => {
-                self.nodes[call.node].segments.remove(&call.int(0));
+                self.nodes[call.node].segments.remove(&id);
                 self.nodes[call.node].tree.release(inode);
             }
             IPC_STAT => {
@@ -227,10 +239,9 @@ impl Linux {
                     shm_segsz: size,
                     shm_nattch: attached,
                 });
-                call.memory.write(call.arguments[2], &status)?;
+                call.memory.write(address, &status)?;
             }
-            IPC_SET => {}
-            other => return Err(super::unsupported(format!("the command {other} of `shmctl`"))),
+            _ => {}
         }
         Ok(0)
     }

@@ -1,9 +1,10 @@
 //! Sending to and receiving from sockets.
 
 use super::sockets::{Address, errno_of};
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::abi::{Buffers, decode, encode};
 use crate::linux::files::{Descriptor, Kind};
+use crate::linux::table::cases;
 use crate::linux::{FileId, Linux, PipeId};
 use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::net::*;
@@ -161,7 +162,7 @@ impl Linux {
         files: &[FileId],
     ) -> Result<usize, Halt> {
         if flags & (MSG_OOB | nix::libc::MSG_FASTOPEN as u32) != 0 {
-            return Err(unsupported("`MSG_OOB` or `MSG_FASTOPEN`"));
+            return Err(self.refuse(cases::URGENT_DATA));
         }
         if matches!(self.files[id].kind, Kind::Tcp(_) | Kind::Udp(_)) && self.holds_send(call.node) {
             return Err(Halt::Yield);
@@ -223,24 +224,35 @@ impl Linux {
         }
     }
 
-    pub(super) fn sendto(&mut self, call: &mut Call) -> Reply {
-        let (id, [_, address, length, _, to, _]) = (self.socket_file(call)?, call.arguments);
-        let to =
-            (to != 0 && call.flags(5) != 0).then(|| Address::read(call, to, call.flags(5))).transpose()?;
-        Ok(self.send(call, id, &Buffers::single(call.memory, address, length), call.flags(3), to, &[])?
-            as u64)
+    pub(super) fn sendto(
+        &mut self,
+        call: &mut Call,
+        descriptor: i32,
+        (address, length): (u64, u64),
+        flags: u32,
+        (to, to_length): (u64, u32),
+    ) -> Reply {
+        let id = self.socket_file(call, descriptor)?;
+        let to = (to != 0 && to_length != 0).then(|| Address::read(call, to, to_length)).transpose()?;
+        Ok(self.send(call, id, &Buffers::single(call.memory, address, length), flags, to, &[])? as u64)
     }
 
-    pub(super) fn recvfrom(&mut self, call: &mut Call) -> Reply {
-        let (id, [_, address, length, _, from, from_length]) = (self.socket_file(call)?, call.arguments);
-        let received =
-            self.receive(call, id, &Buffers::single(call.memory, address, length), call.flags(3))?;
+    pub(super) fn recvfrom(
+        &mut self,
+        call: &mut Call,
+        descriptor: i32,
+        (address, length): (u64, u64),
+        flags: u32,
+        (from, from_length): (u64, u64),
+    ) -> Reply {
+        let id = self.socket_file(call, descriptor)?;
+        let received = self.receive(call, id, &Buffers::single(call.memory, address, length), flags)?;
         received.from.write(call, from, from_length)?;
-        Ok(received.result(call.flags(3)))
+        Ok(received.result(flags))
     }
 
-    pub(super) fn sendmsg(&mut self, call: &mut Call, address: u64, flags: u32) -> Reply {
-        let id = self.socket_file(call)?;
+    pub(super) fn sendmsg(&mut self, call: &mut Call, descriptor: i32, address: u64, flags: u32) -> Reply {
+        let id = self.socket_file(call, descriptor)?;
         let [name, name_length, vector, count, control, control_length, _] =
             call.memory.read_words(address)?;
         let to = (name != 0 && name_length as u32 != 0)
@@ -251,8 +263,8 @@ impl Linux {
         Ok(self.send(call, id, &Buffers::vector(call.memory, vector, count)?, flags, to, &files)? as u64)
     }
 
-    /// The files that control messages pass. Other control messages only tune how packets are sent.
-    fn files_in(&self, call: &Call, mut control: &[u8]) -> Result<Vec<FileId>, Errno> {
+    /// The files that control messages pass.
+    fn files_in(&mut self, call: &Call, mut control: &[u8]) -> Result<Vec<FileId>, Errno> {
         let mut files = Vec::new();
         while control.len() >= CONTROL_HEADER {
             let length = decode!(control, cmsghdr, cmsg_len) as usize;
@@ -263,14 +275,16 @@ impl Linux {
                 for number in data.chunks_exact(4) {
                     files.push(self.file(call, i32::from_le_bytes(number.try_into().expect("four bytes")))?);
                 }
+            } else {
+                self.meet(cases::CONTROL_MESSAGE);
             }
             control = control.get(length.next_multiple_of(8)..).unwrap_or_default();
         }
         Ok(files)
     }
 
-    pub(super) fn recvmsg(&mut self, call: &mut Call, address: u64, flags: u32) -> Reply {
-        let id = self.socket_file(call)?;
+    pub(super) fn recvmsg(&mut self, call: &mut Call, descriptor: i32, address: u64, flags: u32) -> Reply {
+        let id = self.socket_file(call, descriptor)?;
         let [name, _, vector, count, control, control_room, _] = call.memory.read_words(address)?;
         let received =
             self.receive_with_files(call, id, &Buffers::vector(call.memory, vector, count)?, flags)?;
@@ -302,13 +316,18 @@ impl Linux {
     }
 
     /// `sendmmsg` and `recvmmsg`. Only the first message may wait.
-    pub(super) fn many_messages(&mut self, call: &mut Call, sends: bool) -> Reply {
-        let count = u64::from(call.flags(2)).min(1_024);
+    pub(super) fn many_messages(
+        &mut self,
+        call: &mut Call,
+        descriptor: i32,
+        (messages, count): (u64, u32),
+        flags: u32,
+        transfer: fn(&mut Linux, &mut Call, i32, u64, u32) -> Reply,
+    ) -> Reply {
+        let count = u64::from(count).min(1_024);
         for done in 0..count {
-            let address = call.arguments[1] + done * size_of::<mmsghdr>() as u64;
-            let flags = call.flags(3) | if done > 0 { MSG_DONTWAIT } else { 0 };
-            match if sends { self.sendmsg(call, address, flags) } else { self.recvmsg(call, address, flags) }
-            {
+            let address = messages.wrapping_add(done * size_of::<mmsghdr>() as u64);
+            match transfer(self, call, descriptor, address, flags | if done > 0 { MSG_DONTWAIT } else { 0 }) {
                 Ok(length) => call
                     .memory
                     .write(address + offset_of!(mmsghdr, msg_len) as u64, &(length as u32).to_le_bytes())?,

@@ -90,7 +90,7 @@ impl Linux {
         Ok(call.memory.write(address, &bytes).map(|()| 0)?)
     }
 
-    pub(super) fn statfs(&mut self, call: &Call, at: At) -> Reply {
+    pub(super) fn statfs(&mut self, call: &Call, at: At, address: u64) -> Reply {
         let magic = if matches!(self.existing(call, at)?, Target::Proc(_)) {
             PROC_SUPER_MAGIC
         } else {
@@ -108,7 +108,7 @@ impl Linux {
             f_ffree: 1 << 22,
             f_namelen: NAME_MAX,
         });
-        Ok(call.memory.write(call.arguments[1], &bytes).map(|()| 0)?)
+        Ok(call.memory.write(address, &bytes).map(|()| 0)?)
     }
 
     pub(super) fn access(&mut self, call: &Call, at: At, wanted: u32) -> Reply {
@@ -139,14 +139,13 @@ impl Linux {
     }
 
     /// There is only one user, who is not root and so cannot give a file away.
-    pub(super) fn chown(&mut self, call: &Call, at: At, owners: [u64; 2]) -> Reply {
+    pub(super) fn chown(&mut self, call: &Call, at: At, owners: [i32; 2]) -> Reply {
         self.existing(call, at)?;
         let keeps_user = owners.iter().all(|owner| matches!(*owner as u32, USER | u32::MAX));
         if keeps_user { Ok(0) } else { Err(Errno::PERM.into()) }
     }
 
-    pub(super) fn utimensat(&mut self, call: &Call, at: At) -> Reply {
-        let address = call.arguments[2];
+    pub(super) fn utimensat(&mut self, call: &Call, at: At, address: u64) -> Reply {
         let time =
             match if address == 0 { UTIME_NOW.into() } else { call.memory.read_words::<4>(address)?[3] } {
                 nanos if nanos == u64::from(UTIME_NOW) => Some(self.wall(call.node)),
@@ -157,13 +156,13 @@ impl Linux {
     }
 
     /// `utime`, or `utimes` with its microseconds.
-    pub(super) fn utimes(&mut self, call: &Call, has_micros: bool) -> Reply {
-        let time = match call.arguments[1] {
+    pub(super) fn utimes(&mut self, call: &Call, at: At, times: u64, has_micros: bool) -> Reply {
+        let time = match times {
             0 => self.wall(call.node),
-            address if has_micros => read_timeval(call.memory, address + 16)? as i64,
+            address if has_micros => read_timeval(call.memory, address.wrapping_add(16))? as i64,
             address => (call.memory.read_words::<2>(address)?[1] as i64).saturating_mul(SECOND as i64),
         };
-        self.change_inode(call, At::here(call.arguments[0]), |inode| inode.modified = time)
+        self.change_inode(call, at, |inode| inode.modified = time)
     }
 
     /// The name, inode number and type of each entry.
@@ -189,8 +188,14 @@ impl Linux {
         entries.into_iter().map(describe).collect()
     }
 
-    pub(super) fn getdents(&mut self, call: &Call) -> Result<u64, Halt> {
-        let id = self.file(call, call.int(0))?;
+    pub(super) fn getdents(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        address: u64,
+        size: u32,
+    ) -> Result<u64, Halt> {
+        let id = self.file(call, descriptor)?;
         let Kind::Directory { target, entries, .. } = &self.files[id].kind else {
             return Err(Errno::NOTDIR.into());
         };
@@ -206,7 +211,7 @@ impl Linux {
         for (name, number, kind) in entries.iter().skip(next) {
             let name_at = std::mem::offset_of!(linux_dirent64, d_name);
             let length = (name_at + name.len() + 1).next_multiple_of(8);
-            if bytes.len() + length > call.flags(2) as usize {
+            if bytes.len() + length > size as usize {
                 break;
             }
             next += 1;
@@ -223,7 +228,7 @@ impl Linux {
         if bytes.is_empty() && next < entries.len() {
             return Err(Errno::INVAL.into());
         }
-        call.memory.write(call.arguments[1], &bytes)?;
+        call.memory.write(address, &bytes)?;
         *position = next;
         Ok(bytes.len() as u64)
     }

@@ -2,15 +2,17 @@
 //! that prevents a change is that of a read-only file.
 
 use super::sync::opener;
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::files::{Descriptor, Ends, Kind};
 use crate::linux::fs::{Body, Device, Follow, InodeId, Resolved, Target, Tree};
 use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
+use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal};
 use crate::linux::{Linux, ProcessId};
 use firedrill_worlds::shared::disk::WHOLE;
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
+use std::path::Path;
 
 /// The flags of `open` that `F_GETFL` does not return.
 const CREATION_FLAGS: u32 = O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC;
@@ -25,16 +27,20 @@ pub(super) struct At {
 }
 
 impl At {
-    pub(super) fn new(directory: u64, path: u64) -> At {
-        At { directory: directory as i32, path: Some(path), flags: 0 }
+    pub(super) fn new(directory: i32, path: u64) -> At {
+        At { directory, path: Some(path), flags: 0 }
     }
 
     pub(super) fn here(path: u64) -> At {
-        At::new(AT_FDCWD as u64, path)
+        At::new(AT_FDCWD, path)
     }
 
-    pub(super) fn descriptor(descriptor: u64) -> At {
-        At { directory: descriptor as i32, path: None, flags: AT_EMPTY_PATH }
+    pub(super) fn descriptor(descriptor: i32) -> At {
+        At { directory: descriptor, path: None, flags: AT_EMPTY_PATH }
+    }
+
+    fn text(self, call: &Call) -> Result<Vec<u8>, Errno> {
+        self.path.map_or(Ok(Vec::new()), |address| call.memory.read_string(address, PATH_MAX as usize))
     }
 
     /// With `AT_SYMLINK_NOFOLLOW` or `AT_EMPTY_PATH`.
@@ -45,8 +51,7 @@ impl At {
 
 impl Linux {
     fn locate(&mut self, call: &Call, at: At) -> Result<Resolved, Errno> {
-        let path =
-            at.path.map_or(Ok(Vec::new()), |address| call.memory.read_string(address, PATH_MAX as usize))?;
+        let path = at.text(call)?;
         let start = match at.directory {
             _ if path.starts_with(b"/") => Target::Inode(Tree::ROOT),
             AT_FDCWD if at.path.is_some() => Target::Inode(self.processes[call.process].directory),
@@ -116,20 +121,19 @@ impl Linux {
         Ok(inode)
     }
 
-    pub(super) fn memfd_create(&mut self, call: &Call) -> Reply {
-        let path = [b"/memfd:", &call.memory.read_string(call.arguments[0], 250)?[..]].concat();
+    pub(super) fn memfd_create(&mut self, call: &Call, name: u64, flags: u32) -> Reply {
+        let path = [b"/memfd:", &call.memory.read_string(name, 250)?[..]].concat();
         let inode = self.anonymous_file(call.node, 0)?;
-        if call.flags(1) & MFD_ALLOW_SEALING != 0 {
+        if flags & MFD_ALLOW_SEALING != 0 {
             self.nodes[call.node].tree.inode_mut(inode).seals = 0;
         }
-        let flags = O_RDWR | if call.flags(1) & MFD_CLOEXEC != 0 { O_CLOEXEC } else { 0 };
+        let flags = O_RDWR | if flags & MFD_CLOEXEC != 0 { O_CLOEXEC } else { 0 };
         self.new_descriptor(call, Kind::Regular { inode, offset: 0, path }, flags)
     }
 
     pub(super) fn open(&mut self, call: &mut Call, at: At, flags: u32, mode: u32) -> Reply {
         if flags & __O_TMPFILE != 0 {
-            // Callers expect this of some file systems, and then create and unlink a file.
-            return Err(Errno::OPNOTSUPP.into());
+            return Err(self.refuse(cases::TEMPORARY_FILE));
         }
         let must_be_new = flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL;
         let at = at.with(if must_be_new || flags & O_NOFOLLOW != 0 { AT_SYMLINK_NOFOLLOW } else { 0 });
@@ -143,6 +147,9 @@ impl Linux {
             (Some(_), _) if must_be_new => return Err(Errno::EXIST.into()),
             (Some(target), _) => target,
             (None, Some(place)) if flags & O_CREAT != 0 => {
+                if at.text(call)?.ends_with(b"/") {
+                    return Err(Errno::ISDIR.into());
+                }
                 let body = self.nodes[call.node].tree.file_with(&[]);
                 Target::Inode(self.create(call, place, body, mode)?)
             }
@@ -158,6 +165,9 @@ impl Linux {
             // The permissions of a new file, and `O_TRUNC`, do not apply to the call that creates it.
             Target::Inode(inode) if is_new => Kind::Regular { inode, offset: 0, path },
             Target::Inode(inode) => self.open_inode(call, inode, path, flags)?,
+            Target::Proc(ref name) if flags & O_ACCMODE != O_RDONLY && name.starts_with("/sys/") => {
+                return Err(Errno::ACCESS.into());
+            }
             Target::Proc(ref name) => {
                 Kind::Text { bytes: self.proc_text(call.process, name), target, offset: 0 }
             }
@@ -191,6 +201,7 @@ impl Linux {
                 if is_refused || !content.is_readable() {
                     return Err(Errno::ACCESS.into());
                 }
+                self.host_files.read.extend(content.host_path().map(Path::to_owned));
                 if flags & O_TRUNC != 0 {
                     self.set_length(call, inode, 0)?;
                 }
@@ -247,8 +258,8 @@ impl Linux {
         Ok(self.create(call, place, body, mode).map(|_| 0)?)
     }
 
-    pub(super) fn symlink(&mut self, call: &Call, at: At) -> Reply {
-        let target = call.memory.read_string(call.arguments[0], PATH_MAX as usize)?;
+    pub(super) fn symlink(&mut self, call: &Call, text: u64, at: At) -> Reply {
+        let target = call.memory.read_string(text, PATH_MAX as usize)?;
         if target.is_empty() {
             return Err(Errno::NOENT.into());
         }
@@ -315,12 +326,19 @@ impl Linux {
     pub(super) fn unlink(&mut self, call: &Call, at: At, flags: u32) -> Reply {
         let (directory, name, inode) = self.changeable(call, at)?;
         self.check_removal(call, inode.ok_or(Errno::NOENT)?, flags & AT_REMOVEDIR != 0)?;
+        if self.nodes[call.node].disk.faults.is_full()
+            && !self.nodes[call.node].tree.inode(directory).is_volatile
+        {
+            self.meet(cases::REMOVAL_ON_FULL_DISK);
+        }
         self.change_names(call, vec![(directory, name, None)])
     }
 
     pub(super) fn rename(&mut self, call: &Call, [from, to]: [At; 2], flags: u32) -> Reply {
-        if flags & !(RENAME_NOREPLACE | RENAME_EXCHANGE) != 0 {
-            return Err(unsupported("`renameat2` with a whiteout"));
+        match flags {
+            0 | RENAME_NOREPLACE | RENAME_EXCHANGE => {}
+            _ if flags & !RENAME_NOREPLACE == RENAME_WHITEOUT => return Err(self.refuse(cases::WHITEOUT)),
+            _ => return Err(Errno::INVAL.into()),
         }
         let (source, source_name, moved) = self.changeable(call, from)?;
         let (target, target_name, replaced) = self.changeable(call, to)?;
@@ -344,8 +362,8 @@ impl Linux {
         self.change_names(call, vec![(source, source_name, left), (target, target_name, Some(moved))])
     }
 
-    pub(super) fn readlink(&mut self, call: &Call, at: At, address: u64, size: u64) -> Reply {
-        let limit = usize::try_from(size as i32).ok().filter(|limit| *limit > 0).ok_or(Errno::INVAL)?;
+    pub(super) fn readlink(&mut self, call: &Call, at: At, address: u64, size: i32) -> Reply {
+        let limit = usize::try_from(size).ok().filter(|limit| *limit > 0).ok_or(Errno::INVAL)?;
         let target = self.existing(call, at.with(AT_SYMLINK_NOFOLLOW))?;
         let mut link = self.link_of(call.process, &target).ok_or(Errno::INVAL)?;
         link.truncate(limit);
@@ -357,7 +375,7 @@ impl Linux {
         match self.existing(call, at)? {
             target if !self.is_directory(call.process, &target) => return Err(Errno::NOTDIR.into()),
             Target::Inode(inode) => self.change_directory(call.process, inode),
-            _ => return Err(unsupported("a working directory in `/proc`")),
+            _ => return Err(self.refuse(cases::DIRECTORY_IN_PROC)),
         }
         Ok(0)
     }
@@ -368,13 +386,13 @@ impl Linux {
         self.tree_of(process).release(before);
     }
 
-    pub(super) fn getcwd(&mut self, call: &Call) -> Reply {
+    pub(super) fn getcwd(&mut self, call: &Call, address: u64, size: u64) -> Reply {
         let (tree, directory) = (&self.nodes[call.node].tree, self.processes[call.process].directory);
         let path = [&tree.path_of(directory)[..], &[0]].concat();
         match path.len() as u64 {
             _ if tree.inode(directory).links == 0 => Err(Errno::NOENT.into()),
-            length if length > call.arguments[1] => Err(Errno::RANGE.into()),
-            length => Ok(call.memory.write(call.arguments[0], &path).map(|()| length)?),
+            length if length > size => Err(Errno::RANGE.into()),
+            length => Ok(call.memory.write(address, &path).map(|()| length)?),
         }
     }
 }

@@ -11,13 +11,23 @@ use rustix::io::Errno;
 /// More events than this wait for the next call.
 const EVENTS_MAX: usize = 1_024;
 
-fn after_millis(millis: i32) -> Timeout {
-    u64::try_from(millis).map_or(Timeout::Never, |millis| Timeout::After(millis * 1_000_000))
+/// A timeout as a call passes it: a number, which is negative for none, or an address, which is null for none.
+#[derive(Clone, Copy)]
+pub(super) enum Limit {
+    Millis(i32),
+    Timeval(u64),
+    Timespec(u64),
 }
 
-/// Reads a timeout whose address may be null.
-fn after(address: u64, read: impl FnOnce(u64) -> Result<u64, Errno>) -> Result<Timeout, Errno> {
-    if address == 0 { Ok(Timeout::Never) } else { read(address).map(Timeout::After) }
+impl Limit {
+    fn read(self, call: &Call) -> Result<Timeout, Errno> {
+        call.timeout(|| match self {
+            Limit::Millis(..0) | Limit::Timeval(0) | Limit::Timespec(0) => Ok(Timeout::Never),
+            Limit::Millis(millis) => Ok(Timeout::After(millis as u64 * 1_000_000)),
+            Limit::Timeval(address) => read_timeval(call.memory, address).map(Timeout::After),
+            Limit::Timespec(address) => read_timespec(call.memory, address).map(Timeout::After),
+        })
+    }
 }
 
 impl Linux {
@@ -33,16 +43,30 @@ impl Linux {
         self.wait(call, channels, timeout, OnSignal::Fail)
     }
 
-    pub(super) fn poll(&mut self, call: &mut Call, has_timespec: bool) -> Reply {
-        let [address, count, time, mask, ..] = call.arguments;
-        let timeout = call.timeout(|| match has_timespec {
-            true => after(time, |address| read_timespec(call.memory, address)),
-            false => Ok(after_millis(time as i32)),
-        })?;
-        if count as u32 as u64 > self.processes[call.process].limits[RLIMIT_NOFILE as usize].0 {
+    /// Tells the caller how much of its time is left. Linux ignores an address that it cannot write to.
+    fn report_time_left(&self, call: &Call, limit: Limit) {
+        let Some(Timeout::Monotonic(due)) = call.timeout else { return };
+        let left = due.saturating_sub(self.monotonic(call.node));
+        let _ = match limit {
+            Limit::Millis(_) => Ok(()),
+            Limit::Timeval(address) => call.memory.write(address, &timeval_of(left)),
+            Limit::Timespec(address) => call.memory.write(address, &timespec_of(left)),
+        };
+    }
+
+    pub(super) fn poll(
+        &mut self,
+        call: &mut Call,
+        address: u64,
+        count: u32,
+        limit: Limit,
+        mask: u64,
+    ) -> Reply {
+        let timeout = limit.read(call)?;
+        if u64::from(count) > self.processes[call.process].limits[RLIMIT_NOFILE as usize].0 {
             return Err(Errno::INVAL.into());
         }
-        let mut entries = call.memory.read(address, count as u32 as usize * size_of::<pollfd>())?;
+        let mut entries = call.memory.read(address, count as usize * size_of::<pollfd>())?;
         let (mut ready, mut channels) = (0, Vec::new());
         for entry in entries.chunks_exact_mut(size_of::<pollfd>()) {
             let (descriptor, wanted) =
@@ -58,24 +82,29 @@ impl Linux {
             entry.copy_from_slice(&encode!(pollfd { fd: descriptor, events: wanted, revents: events }));
             ready += u64::from(events != 0);
         }
-        if ready == 0 {
-            self.wait_with_mask(call, &channels, timeout, if has_timespec { mask } else { 0 })?;
+        let waited = if ready == 0 { self.wait_with_mask(call, &channels, timeout, mask) } else { Ok(()) };
+        if !matches!(waited, Err(Halt::Block)) {
+            self.report_time_left(call, limit);
         }
+        waited?;
         self.restore_mask(call);
         call.memory.write(address, &entries)?;
         Ok(ready)
     }
 
-    pub(super) fn select(&mut self, call: &mut Call, has_timespec: bool) -> Reply {
+    pub(super) fn select(
+        &mut self,
+        call: &mut Call,
+        count: i32,
+        addresses: [u64; 3],
+        limit: Limit,
+        mask: u64,
+    ) -> Reply {
         const WANTED: [u32; 3] = [READABLE | POLLHUP | POLLERR, WRITABLE | POLLERR, POLLPRI];
-        let [_, reads, writes, exceptions, time, mask] = call.arguments;
-        let read_time = if has_timespec { read_timespec } else { read_timeval };
-        let timeout = call.timeout(|| after(time, |address| read_time(call.memory, address)))?;
-        let count = usize::try_from(call.int(0)).map_err(|_| Errno::INVAL)?.min(1 << 16);
+        let timeout = limit.read(call)?;
+        let count = usize::try_from(count).map_err(|_| Errno::INVAL)?.min(1 << 16);
         let (mut ready, mut channels, mut sets) = (0, Vec::new(), Vec::new());
-        for (address, wanted) in
-            [reads, writes, exceptions].into_iter().zip(WANTED).filter(|(address, _)| *address != 0)
-        {
+        for (address, wanted) in addresses.into_iter().zip(WANTED).filter(|(address, _)| *address != 0) {
             let asked = call.memory.read(address, count.div_ceil(64) * 8)?;
             let mut found = vec![0_u8; asked.len()];
             for number in (0..count).filter(|number| asked[number / 8] >> (number % 8) & 1 != 0) {
@@ -88,13 +117,10 @@ impl Linux {
             }
             sets.push((address, found));
         }
-        let mask =
-            if has_timespec && mask != 0 && ready == 0 { call.memory.read_words::<1>(mask)?[0] } else { 0 };
+        let mask = if mask != 0 && ready == 0 { call.memory.read_words::<1>(mask)?[0] } else { 0 };
         let waited = if ready == 0 { self.wait_with_mask(call, &channels, timeout, mask) } else { Ok(()) };
-        // Linux tells the caller how much of the time is left.
-        if let (Some(Timeout::Monotonic(due)), false) = (call.timeout, matches!(waited, Err(Halt::Block))) {
-            let left = due.saturating_sub(self.monotonic(call.node));
-            call.memory.write(time, &if has_timespec { timespec_of(left) } else { timeval_of(left) })?;
+        if !matches!(waited, Err(Halt::Block)) {
+            self.report_time_left(call, limit);
         }
         waited?;
         self.restore_mask(call);
@@ -109,14 +135,20 @@ impl Linux {
         self.new_descriptor(call, Kind::Epoll(Default::default()), flags | O_RDWR)
     }
 
-    pub(super) fn epoll_ctl(&mut self, call: &Call) -> Reply {
-        let operation = call.flags(1);
+    pub(super) fn epoll_ctl(
+        &mut self,
+        call: &Call,
+        epoll: i32,
+        operation: u32,
+        descriptor: i32,
+        event: u64,
+    ) -> Reply {
         let event = if operation == EPOLL_CTL_DEL {
             vec![0; 12]
         } else {
-            call.memory.read(call.arguments[3], size_of::<epoll_event>())?
+            call.memory.read(event, size_of::<epoll_event>())?
         };
-        let (epoll, file) = (self.file(call, call.int(0))?, self.file(call, call.int(2))?);
+        let (epoll, file) = (self.file(call, epoll)?, self.file(call, descriptor)?);
         if matches!(
             self.files[file].kind,
             Kind::Regular { .. } | Kind::Directory { .. } | Kind::Text { .. } | Kind::Device(..)
@@ -126,7 +158,7 @@ impl Linux {
         if epoll == file || !matches!(self.files[epoll].kind, Kind::Epoll(_)) {
             return Err(Errno::INVAL.into());
         }
-        let key = (call.int(2), file);
+        let key = (descriptor, file);
         let interest = (decode!(event, epoll_event, events) as u32, decode!(event, epoll_event, data));
         match (operation, self.has_interest(epoll, key)) {
             (EPOLL_CTL_ADD, true) => return Err(Errno::EXIST.into()),
@@ -139,15 +171,23 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn epoll_wait(&mut self, call: &mut Call, mask: u64) -> Reply {
-        let limit = usize::try_from(call.int(2)).ok().filter(|limit| *limit > 0).ok_or(Errno::INVAL)?;
-        let epoll = self.file(call, call.int(0))?;
+    pub(super) fn epoll_wait(
+        &mut self,
+        call: &mut Call,
+        epoll: i32,
+        (address, count): (u64, i32),
+        millis: i32,
+        mask: u64,
+    ) -> Reply {
+        let limit = usize::try_from(count).ok().filter(|limit| *limit > 0).ok_or(Errno::INVAL)?;
+        let epoll = self.file(call, epoll)?;
         if !matches!(self.files[epoll].kind, Kind::Epoll(_)) {
             return Err(Errno::INVAL.into());
         }
         let found = self.take_epoll_events(epoll, limit.min(EVENTS_MAX), call.process);
         if found.is_empty() {
-            self.wait_with_mask(call, &[Channel::File(epoll)], after_millis(call.int(3)), mask)?;
+            call.fails_after_stop = true;
+            self.wait_with_mask(call, &[Channel::File(epoll)], Limit::Millis(millis).read(call)?, mask)?;
         }
         self.restore_mask(call);
         let mut bytes = Vec::with_capacity(found.len() * size_of::<epoll_event>());
@@ -155,7 +195,7 @@ impl Linux {
             self.expect_use(call.process, *descriptor);
             bytes.extend(encode!(epoll_event { events: *events, data: *data }));
         }
-        self.threads[call.thread].tracee.write_output(call.arguments[1], bytes)?;
+        self.threads[call.thread].tracee.write_output(address, bytes)?;
         Ok(found.len() as u64)
     }
 }

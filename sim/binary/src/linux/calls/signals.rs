@@ -22,8 +22,8 @@ fn valid(signal: u32) -> Result<u32, Errno> {
 }
 
 impl Linux {
-    pub(super) fn sigaction(&mut self, call: &Call) -> Reply {
-        let (signal, [_, new, old, size, ..]) = (valid(call.flags(0))?, call.arguments);
+    pub(super) fn sigaction(&mut self, call: &Call, signal: u32, new: u64, old: u64, size: u64) -> Reply {
+        let signal = valid(signal)?;
         if size != 8 || signal == 0 || new != 0 && UNBLOCKABLE & bit(signal) != 0 {
             return Err(Errno::INVAL.into());
         }
@@ -42,9 +42,9 @@ impl Linux {
         Ok(call.memory.write_optional(old, before.as_flattened()).map(|()| 0)?)
     }
 
-    pub(super) fn sigprocmask(&mut self, call: &Call) -> Reply {
-        let ([_, new, old, size, ..], before) = (call.arguments, self.threads[call.thread].mask);
-        self.threads[call.thread].mask = match call.flags(0) {
+    pub(super) fn sigprocmask(&mut self, call: &Call, how: u32, new: u64, old: u64, size: u64) -> Reply {
+        let before = self.threads[call.thread].mask;
+        self.threads[call.thread].mask = match how {
             _ if size != 8 => return Err(Errno::INVAL.into()),
             _ if new == 0 => before,
             SIG_BLOCK => before | read_mask(call, new)?,
@@ -69,8 +69,8 @@ impl Linux {
         Err(Halt::Done)
     }
 
-    pub(super) fn sigpending(&mut self, call: &Call) -> Reply {
-        Ok(call.memory.write(call.arguments[0], &self.pending_for(call.thread).to_le_bytes()).map(|()| 0)?)
+    pub(super) fn sigpending(&mut self, call: &Call, set: u64) -> Reply {
+        Ok(call.memory.write(set, &self.pending_for(call.thread).to_le_bytes()).map(|()| 0)?)
     }
 
     /// Replaces the thread's mask by the one at `address`, unless that is null, until the call returns.
@@ -88,17 +88,17 @@ impl Linux {
         thread.mask = thread.saved_mask.take().unwrap_or(thread.mask);
     }
 
-    pub(super) fn sigsuspend(&mut self, call: &mut Call) -> Reply {
-        self.use_mask_while_waiting(call, call.arguments[0])?;
+    pub(super) fn sigsuspend(&mut self, call: &mut Call, mask: u64) -> Reply {
+        self.use_mask_while_waiting(call, mask)?;
         Err(self.wait_for(call, &[], OnSignal::Fail))
     }
 
-    pub(super) fn sigtimedwait(&mut self, call: &mut Call) -> Reply {
-        let [set, address, time, ..] = call.arguments;
+    pub(super) fn sigtimedwait(&mut self, call: &mut Call, set: u64, address: u64, time: u64) -> Reply {
         let timeout = call.timeout(|| {
             if time == 0 { Ok(Timeout::Never) } else { read_timespec(call.memory, time).map(Timeout::After) }
         })?;
         let Some(info) = self.take_signal(call.thread, read_mask(call, set)?) else {
+            call.fails_after_stop = true;
             self.wait(call, &[Channel::Signals(call.process)], timeout, OnSignal::Fail)?;
             return Err(Errno::AGAIN.into());
         };
@@ -110,8 +110,8 @@ impl Linux {
         SignalInfo::of_process(signal, code, self.processes[call.process].pid, 0)
     }
 
-    pub(super) fn kill_processes(&mut self, call: &Call) -> Reply {
-        let (target, signal, own) = (call.int(0), valid(call.flags(1))?, self.processes[call.process].group);
+    pub(super) fn kill_processes(&mut self, call: &Call, target: i32, signal: u32) -> Reply {
+        let (signal, own) = (valid(signal)?, self.processes[call.process].group);
         let is_meant = |id: &ProcessId| match target {
             1.. => self.processes[*id].pid == target,
             0 => self.processes[*id].group == own,
@@ -143,10 +143,9 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn sigqueue(&mut self, call: &Call) -> Reply {
-        let (signal, [_, code, sender, value]) =
-            (valid(call.flags(1))?, call.memory.read_words(call.arguments[2])?);
-        let process = self.process_numbered(call.node, call.int(0)).ok_or(Errno::SRCH)?;
+    pub(super) fn sigqueue(&mut self, call: &Call, pid: i32, signal: u32, info: u64) -> Reply {
+        let (signal, [_, code, sender, value]) = (valid(signal)?, call.memory.read_words(info)?);
+        let process = self.process_numbered(call.node, pid).ok_or(Errno::SRCH)?;
         if signal != 0 {
             self.send_signal(
                 process,
@@ -157,19 +156,19 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn signalfd(&mut self, call: &Call, flags: u32) -> Reply {
+    pub(super) fn signalfd(&mut self, call: &Call, descriptor: i32, mask: u64, flags: u32) -> Reply {
         if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let kind = Kind::Signals { mask: read_mask(call, call.arguments[1])? };
-        if call.int(0) == -1 {
+        let kind = Kind::Signals { mask: read_mask(call, mask)? };
+        if descriptor == -1 {
             return self.new_descriptor(call, kind, flags | O_RDWR);
         }
-        let id = self.file(call, call.int(0))?;
+        let id = self.file(call, descriptor)?;
         let Kind::Signals { .. } = self.files[id].kind else { return Err(Errno::INVAL.into()) };
         self.files[id].kind = kind;
         self.notify(Channel::Signals(call.process));
-        Ok(call.int(0) as u64)
+        Ok(descriptor as u64)
     }
 
     pub(super) fn read_signals(

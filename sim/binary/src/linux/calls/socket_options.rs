@@ -1,9 +1,9 @@
-//! Handles `setsockopt` and `getsockopt`. Each option is treated in one of four ways: it is simulated, it is only
-//! stored because it has no effect here, it is refused as if the kernel lacked it, or it is reported as unsupported.
+//! Handles `setsockopt` and `getsockopt`. `table::options` says which options exist here. Those without an effect are only stored.
 
 use super::{Call, Halt, Reply};
 use crate::linux::abi::{encode, read_timeval, timeval_of};
 use crate::linux::files::Kind;
+use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux, USER};
 use firedrill_worlds::shared::net::{Options, SocketId};
 use linux_raw_sys::net::*;
@@ -16,67 +16,15 @@ const IP: u32 = IPPROTO_IP as u32;
 /// Linux's default `wmem_max` and `rmem_max`.
 const BUFFER_MAX: u32 = 212_992;
 
-/// Options about packets and priorities, and those that mean nothing to a Unix socket. The simulated network delivers no control
-/// messages about packets, which servers need only to answer from the right one of several addresses.
-fn is_stored(level: u32, name: u32) -> bool {
-    match level {
-        SOL_SOCKET => [
-            SO_BROADCAST,
-            SO_OOBINLINE,
-            SO_PRIORITY,
-            SO_DONTROUTE,
-            SO_DEBUG,
-            SO_REUSEADDR,
-            SO_REUSEPORT,
-            SO_KEEPALIVE,
-            SO_SNDBUF,
-            SO_RCVBUF,
-        ]
-        .contains(&name),
-        TCP => [TCP_MAXSEG, TCP_NOTSENT_LOWAT].contains(&name),
-        IP => [
-            IP_TOS,
-            IP_TTL,
-            IP_RECVERR,
-            IP_PKTINFO,
-            IP_RECVTOS,
-            IP_RECVTTL,
-            IP_MTU_DISCOVER,
-            IP_BIND_ADDRESS_NO_PORT,
-            IP_MULTICAST_TTL,
-            IP_MULTICAST_LOOP,
-            IP_MULTICAST_IF,
-            IP_MULTICAST_ALL,
-        ]
-        .contains(&name),
-        SOL_NETLINK => true,
-        _ => false,
-    }
-}
-
-/// Options that programs try and do without.
-fn is_optional(level: u32, name: u32) -> bool {
-    match level {
-        SOL_SOCKET => {
-            [SO_ZEROCOPY, SO_INCOMING_NAPI_ID, SO_INCOMING_CPU, SO_BUSY_POLL, SO_PEERSEC, SO_MARK, SO_MEMINFO]
-                .contains(&name)
-        }
-        TCP => [TCP_FASTOPEN, TCP_FASTOPEN_CONNECT, TCP_ULP, TCP_CONGESTION, TCP_INQ].contains(&name),
-        IP => [IP_OPTIONS, IP_FREEBIND, IP_TRANSPARENT, SO_ORIGINAL_DST].contains(&name),
-        level => [IPPROTO_IPV6 as u32, IPPROTO_UDP as u32, IPPROTO_MPTCP as u32].contains(&level),
-    }
-}
-
-fn refusal(level: u32, name: u32) -> Halt {
-    let level = match level {
-        _ if is_optional(level, name) => return Errno::NOPROTOOPT.into(),
-        SOL_SOCKET => "SOL_SOCKET".to_owned(),
-        TCP => "IPPROTO_TCP".to_owned(),
-        IP => "IPPROTO_IP".to_owned(),
-        other => other.to_string(),
-    };
-    Halt::Unsupported(format!("the socket option {name} of level {level}"), Errno::NOPROTOOPT)
-}
+const READ_ONLY: [OptionName; 7] = [
+    (SOL_SOCKET, SO_ERROR),
+    (SOL_SOCKET, SO_TYPE),
+    (SOL_SOCKET, SO_DOMAIN),
+    (SOL_SOCKET, SO_PROTOCOL),
+    (SOL_SOCKET, SO_ACCEPTCONN),
+    (SOL_SOCKET, SO_PEERCRED),
+    (TCP, TCP_INFO),
+];
 
 /// Linux ends the wait of `TCP_DEFER_ACCEPT` only when it repeats its answer to the connection request.
 fn deferral(seconds: u32) -> Duration {
@@ -146,21 +94,42 @@ fn network_option(options: &Options, option: (u32, u32)) -> Option<u32> {
 type OptionName = (u32, u32);
 
 impl Linux {
-    /// The socket of a call, its id in the network, and the option's level and name.
-    fn option_of(&self, call: &Call) -> Result<(FileId, Option<SocketId>, OptionName), Errno> {
-        let (id, level) = (self.socket_file(call)?, call.flags(1));
+    /// The socket of a call and its id in the network, if the option is simulated.
+    fn socket_with(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        (level, name): OptionName,
+    ) -> Result<(FileId, Option<SocketId>), Halt> {
+        let id = self.socket_file(call, descriptor)?;
         let socket = match self.files[id].kind {
-            Kind::Udp(_) if level == TCP => return Err(Errno::NOPROTOOPT),
+            Kind::Udp(_) if level == TCP => return Err(Errno::NOPROTOOPT.into()),
             Kind::Tcp(socket) | Kind::Udp(socket) => Some(socket),
-            Kind::Unix(_) if level != SOL_SOCKET => return Err(Errno::OPNOTSUPP),
+            Kind::Unix(_) if level != SOL_SOCKET => return Err(Errno::OPNOTSUPP.into()),
             _ => None,
         };
-        Ok((id, socket, (level, call.flags(2))))
+        match level {
+            SOL_SOCKET => self.admit(&options::SOCKET, name)?,
+            TCP => self.admit(&options::TCP, name)?,
+            IP => self.admit(&options::IP, name)?,
+            SOL_NETLINK => self.meet(cases::NETLINK_OPTION),
+            _ => return Err(self.refuse(cases::OTHER_LEVEL)),
+        }
+        if socket.is_none() && level == SOL_SOCKET && [SO_SNDBUF, SO_RCVBUF].contains(&name) {
+            self.meet(cases::UNIX_BUFFER);
+        }
+        Ok((id, socket))
     }
 
-    pub(super) fn setsockopt(&mut self, call: &Call) -> Reply {
-        let ((id, socket, option), address, length) =
-            (self.option_of(call)?, call.arguments[3], call.flags(4) as usize);
+    pub(super) fn setsockopt(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        option: OptionName,
+        address: u64,
+        length: u32,
+    ) -> Reply {
+        let ((id, socket), length) = (self.socket_with(call, descriptor, option)?, length as usize);
         let bytes = call.memory.read(address, length.min(64))?;
         let word = |at: usize| {
             bytes
@@ -191,28 +160,34 @@ impl Linux {
                 let group = Ipv4Addr::from(word(0)?.to_le_bytes()).into();
                 self.net.set_membership(socket.ok_or(Errno::INVAL)?, group, option.1 == IP_ADD_MEMBERSHIP);
             }
-            _ if option.0 != IP && length < 4 && !is_optional(option.0, option.1) => {
+            _ if option.0 != IP && length < 4 => {
                 return Err(Errno::INVAL.into());
             }
             _ if socket.is_some() && set_network_option(&mut options, option, word(0).unwrap_or(0))? => {}
-            (level, name) if is_stored(level, name) => _ = own.stored.insert(option, bytes),
-            (level, name) => return Err(refusal(level, name)),
+            _ if READ_ONLY.contains(&option) => return Err(Errno::NOPROTOOPT.into()),
+            _ => _ = own.stored.insert(option, bytes),
         }
         socket.into_iter().for_each(|socket| self.net.set_options(socket, options));
         Ok(0)
     }
 
-    pub(super) fn getsockopt(&mut self, call: &Call) -> Reply {
-        let (id, socket, option) = self.option_of(call)?;
-        let room =
-            usize::try_from(call.memory.read_u32(call.arguments[4])? as i32).map_err(|_| Errno::INVAL)?;
+    pub(super) fn getsockopt(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        option: OptionName,
+        address: u64,
+        length_at: u64,
+    ) -> Reply {
+        let (id, socket) = self.socket_with(call, descriptor, option)?;
+        let room = usize::try_from(call.memory.read_u32(length_at)? as i32).map_err(|_| Errno::INVAL)?;
         let mut bytes = match self.number_option(id, socket, option) {
             Some(number) => number.to_le_bytes().to_vec(),
             None => self.structured_option(id, option)?,
         };
         bytes.truncate(room);
-        call.memory.write(call.arguments[3], &bytes)?;
-        Ok(call.memory.write(call.arguments[4], &(bytes.len() as u32).to_le_bytes()).map(|()| 0)?)
+        call.memory.write(address, &bytes)?;
+        Ok(call.memory.write(length_at, &(bytes.len() as u32).to_le_bytes()).map(|()| 0)?)
     }
 
     fn number_option(&mut self, id: FileId, socket: Option<SocketId>, option: (u32, u32)) -> Option<u32> {
@@ -251,8 +226,9 @@ impl Linux {
             ((TCP, TCP_INFO), Kind::Tcp(socket)) => {
                 encode!(tcp_info { tcpi_state: if self.net.peer_address(*socket).is_some() { 1 } else { 7 } })
             }
-            ((level, name), _) if is_stored(level, name) => stored(4),
-            ((level, name), _) => return Err(refusal(level, name)),
+            ((SOL_SOCKET, SO_PEERCRED), _) => encode!(ucred { uid: u32::MAX, gid: u32::MAX }),
+            ((IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP), _) => return Err(Errno::NOPROTOOPT.into()),
+            _ => stored(4),
         })
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{Call, Halt, Reply};
 use crate::linux::files::{Kind, UnixSocket};
+use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use firedrill_worlds::shared::net::SocketId;
@@ -95,9 +96,8 @@ pub(super) fn type_and_flags(value: u32) -> Result<(u32, u32), Errno> {
 }
 
 impl Linux {
-    /// The socket behind the call's first argument.
-    pub(super) fn socket_file(&self, call: &Call) -> Result<FileId, Errno> {
-        Some(self.file(call, call.int(0))?).filter(|file| self.files[*file].is_socket()).ok_or(Errno::NOTSOCK)
+    pub(super) fn socket_file(&self, call: &Call, descriptor: i32) -> Result<FileId, Errno> {
+        Some(self.file(call, descriptor)?).filter(|file| self.files[*file].is_socket()).ok_or(Errno::NOTSOCK)
     }
 
     /// The error that a socket reports once, to its next call or as `SO_ERROR`.
@@ -113,8 +113,8 @@ impl Linux {
 
     /// Lets the last `close` of a socket with `SO_LINGER` wait for the peer's acknowledgements. As on Linux, a socket that
     /// does not block waits too, and neither a timeout nor a signal makes the call fail.
-    pub(super) fn linger(&mut self, call: &mut Call) -> Result<(), Halt> {
-        if let Ok(id) = self.file(call, call.int(0))
+    pub(super) fn linger(&mut self, call: &mut Call, descriptor: i32) -> Result<(), Halt> {
+        if let Ok(id) = self.file(call, descriptor)
             && let Kind::Tcp(socket) = self.files[id].kind
             && !self.files[id].is_shared()
             && let Some(limit) = self.net.linger(socket)
@@ -127,10 +127,10 @@ impl Linux {
         Ok(())
     }
 
-    pub(super) fn socket(&mut self, call: &Call) -> Reply {
-        let ((socket_type, flags), protocol) = (type_and_flags(call.flags(1))?, call.flags(2));
+    pub(super) fn socket(&mut self, call: &Call, family: u32, kind: u32, protocol: u32) -> Reply {
+        let (socket_type, flags) = type_and_flags(kind)?;
         let (host, owner) = (self.nodes[call.node].host, call.node as u16);
-        let kind = match (call.flags(0), socket_type) {
+        let kind = match (family, socket_type) {
             (AF_INET, SOCK_STREAM) if [0, IPPROTO_TCP as u32].contains(&protocol) => {
                 Kind::Tcp(self.net.tcp_socket(host, owner))
             }
@@ -144,14 +144,14 @@ impl Linux {
             (AF_NETLINK, SOCK_RAW | SOCK_DGRAM) if protocol == NETLINK_ROUTE => {
                 Kind::Netlink(Default::default())
             }
-            (AF_INET | AF_UNIX | AF_NETLINK, _) => return Err(Errno::PROTONOSUPPORT.into()),
-            _ => return Err(Errno::AFNOSUPPORT.into()),
+            (AF_INET | AF_UNIX | AF_NETLINK, _) => return Err(self.refuse(cases::OTHER_PROTOCOL)),
+            _ => return Err(self.refuse(cases::OTHER_FAMILY)),
         };
         self.new_descriptor(call, kind, flags)
     }
 
-    pub(super) fn bind(&mut self, call: &Call) -> Reply {
-        let (id, address) = (self.socket_file(call)?, Address::read(call, call.arguments[1], call.flags(2))?);
+    pub(super) fn bind(&mut self, call: &Call, descriptor: i32, address: u64, length: u32) -> Reply {
+        let (id, address) = (self.socket_file(call, descriptor)?, Address::read(call, address, length)?);
         match (&self.files[id].kind, address) {
             (Kind::Tcp(socket) | Kind::Udp(socket), address) => {
                 _ = self.net.bind(*socket, address.inet()?).map_err(errno_of)?
@@ -163,21 +163,28 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn listen(&mut self, call: &Call) -> Reply {
-        let id = self.socket_file(call)?;
+    pub(super) fn listen(&mut self, call: &Call, descriptor: i32, backlog: u32) -> Reply {
+        let id = self.socket_file(call, descriptor)?;
         match self.files[id].kind {
-            Kind::Tcp(socket) => self.net.listen(socket, call.flags(1) as usize).map_err(errno_of)?,
-            Kind::Unix(_) => self.listen_unix(call, id)?,
+            Kind::Tcp(socket) => self.net.listen(socket, backlog as usize).map_err(errno_of)?,
+            Kind::Unix(_) => self.listen_unix(call, id, backlog)?,
             _ => return Err(Errno::OPNOTSUPP.into()),
         }
         Ok(0)
     }
 
-    pub(super) fn accept(&mut self, call: &mut Call, flags: u32) -> Reply {
+    pub(super) fn accept(
+        &mut self,
+        call: &mut Call,
+        descriptor: i32,
+        address: u64,
+        length_at: u64,
+        flags: u32,
+    ) -> Reply {
         if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let id = self.socket_file(call)?;
+        let id = self.socket_file(call, descriptor)?;
         let (number, peer) = match self.files[id].kind {
             Kind::Tcp(listener) => match self.net.accept(listener) {
                 Ok(socket) => {
@@ -196,12 +203,15 @@ impl Linux {
             Kind::Unix(_) => self.accept_unix(call, id, flags)?,
             _ => return Err(Errno::OPNOTSUPP.into()),
         };
-        peer.write(call, call.arguments[1], call.arguments[2])?;
+        peer.write(call, address, length_at)?;
         Ok(number)
     }
 
-    pub(super) fn connect(&mut self, call: &mut Call) -> Reply {
-        let (id, address) = (self.socket_file(call)?, Address::read(call, call.arguments[1], call.flags(2))?);
+    pub(super) fn connect(&mut self, call: &mut Call, descriptor: i32, address: u64, length: u32) -> Reply {
+        let (id, address) = (self.socket_file(call, descriptor)?, Address::read(call, address, length)?);
+        if address.inet().is_ok_and(|to| to.ip().is_loopback()) {
+            self.meet(cases::LOOPBACK);
+        }
         match (&self.files[id].kind, address) {
             // HAProxy closes connections in this way, so that they are reset.
             (Kind::Tcp(socket) | Kind::Udp(socket), Address::Unspecified) => {
@@ -237,8 +247,8 @@ impl Linux {
         }
     }
 
-    pub(super) fn shutdown(&mut self, call: &Call) -> Reply {
-        let (id, how) = (self.socket_file(call)?, call.flags(1));
+    pub(super) fn shutdown(&mut self, call: &Call, descriptor: i32, how: u32) -> Reply {
+        let id = self.socket_file(call, descriptor)?;
         let (reads, writes) = (how != SHUT_WR, how != SHUT_RD);
         match self.files[id].kind {
             _ if how > SHUT_RDWR => return Err(Errno::INVAL.into()),
@@ -250,8 +260,15 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn socket_name(&mut self, call: &Call, of_peer: bool) -> Reply {
-        let address = match &self.files[self.socket_file(call)?].kind {
+    pub(super) fn socket_name(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        at: u64,
+        length_at: u64,
+        of_peer: bool,
+    ) -> Reply {
+        let address = match &self.files[self.socket_file(call, descriptor)?].kind {
             Kind::Tcp(socket) | Kind::Udp(socket) if of_peer => {
                 Address::Inet(self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?)
             }
@@ -264,9 +281,9 @@ impl Linux {
             }
             _ => Address::Netlink(if of_peer { 0 } else { self.processes[call.process].pid as u32 }),
         };
-        if call.arguments[1] == 0 {
+        if at == 0 {
             return Err(Errno::FAULT.into());
         }
-        Ok(address.write(call, call.arguments[1], call.arguments[2]).map(|()| 0)?)
+        Ok(address.write(call, at, length_at).map(|()| 0)?)
     }
 }

@@ -2,10 +2,11 @@
 
 use super::paths::At;
 use super::{Call, Reply};
-use crate::linux::Linux;
 use crate::linux::files::Kind;
 use crate::linux::fs::{InodeId, Target};
 use crate::linux::signals::SignalInfo;
+use crate::linux::table::cases;
+use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
 
@@ -53,19 +54,19 @@ impl Linux {
         self.nodes[call.node].tree.inode(inode).seals & seals != 0
     }
 
-    pub(super) fn truncate(&mut self, call: &Call) -> Reply {
-        match self.existing(call, At::here(call.arguments[0]))? {
+    pub(super) fn truncate(&mut self, call: &Call, at: At, length: u64) -> Reply {
+        match self.existing(call, at)? {
             target if self.is_directory(call.process, &target) => Err(Errno::ISDIR.into()),
             Target::Inode(inode) if self.nodes[call.node].tree.inode(inode).is_read_only() => {
                 Err(Errno::ACCESS.into())
             }
-            Target::Inode(inode) => self.set_length(call, inode, call.arguments[1]),
+            Target::Inode(inode) => self.set_length(call, inode, length),
             _ => Err(Errno::INVAL.into()),
         }
     }
 
-    fn writable_inode(&self, call: &Call, otherwise: Errno) -> Result<InodeId, Errno> {
-        let file = &self.files[self.file(call, call.int(0))?];
+    fn writable_inode(&self, call: &Call, descriptor: i32, otherwise: Errno) -> Result<InodeId, Errno> {
+        let file = &self.files[self.file(call, descriptor)?];
         if let (Kind::Regular { inode, .. }, true) = (&file.kind, file.can_write()) {
             Ok(*inode)
         } else {
@@ -73,8 +74,8 @@ impl Linux {
         }
     }
 
-    pub(super) fn ftruncate(&mut self, call: &Call) -> Reply {
-        self.set_length(call, self.writable_inode(call, Errno::INVAL)?, call.arguments[1])
+    pub(super) fn ftruncate(&mut self, call: &Call, descriptor: i32, length: u64) -> Reply {
+        self.set_length(call, self.writable_inode(call, descriptor, Errno::INVAL)?, length)
     }
 
     /// A longer file only gets a hole, which needs no space.
@@ -96,17 +97,26 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn fallocate(&mut self, call: &Call) -> Reply {
-        let (inode, [_, _, offset, length, ..]) = (self.writable_inode(call, Errno::BADF)?, call.arguments);
+    pub(super) fn fallocate(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        mode: u32,
+        offset: u64,
+        length: u64,
+    ) -> Reply {
+        let inode = self.writable_inode(call, descriptor, Errno::BADF)?;
         if (offset as i64) < 0 || length as i64 <= 0 {
             return Err(Errno::INVAL.into());
         }
-        let (range, keeps_size) = (offset..offset + length, call.flags(1) & FALLOC_FL_KEEP_SIZE != 0);
-        let (clears, allocates) = match call.flags(1) & !FALLOC_FL_KEEP_SIZE {
+        let (range, keeps_size) = (offset..offset + length, mode & FALLOC_FL_KEEP_SIZE != 0);
+        let (clears, allocates) = match mode & !FALLOC_FL_KEEP_SIZE {
             0 => (false, true),
             FALLOC_FL_PUNCH_HOLE if keeps_size => (true, false),
             FALLOC_FL_ZERO_RANGE if !self.nodes[call.node].tree.inode(inode).is_volatile => (true, true),
-            // Few file systems can shift the bytes of a file, so callers expect this.
+            FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE => {
+                return Err(self.refuse(cases::SHIFTING_ALLOCATION));
+            }
             _ => return Err(Errno::OPNOTSUPP.into()),
         };
         if clears && self.is_sealed(call, inode, WRITE_SEALS) {
@@ -133,10 +143,10 @@ impl Linux {
     }
 
     /// `F_ADD_SEALS` and `F_GET_SEALS` of `fcntl`.
-    pub(super) fn seals(&mut self, call: &Call) -> Reply {
+    pub(super) fn seals(&mut self, call: &Call, id: FileId, command: u32, added: u32) -> Reply {
         const KNOWN: u32 = F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | WRITE_SEALS;
-        let (file, added) = (&self.files[self.file(call, call.int(0))?], call.flags(2));
-        if call.flags(1) == F_ADD_SEALS && !file.can_write() {
+        let file = &self.files[id];
+        if command == F_ADD_SEALS && !file.can_write() {
             return Err(Errno::PERM.into());
         }
         let inode = match file.kind {
@@ -144,7 +154,7 @@ impl Linux {
             _ => return Err(Errno::INVAL.into()),
         };
         let seals = self.nodes[call.node].tree.inode(inode).seals;
-        match call.flags(1) {
+        match command {
             F_GET_SEALS => Ok(seals.into()),
             _ if added & !KNOWN != 0 => Err(Errno::INVAL.into()),
             _ if seals & F_SEAL_SEAL != 0 => Err(Errno::PERM.into()),

@@ -3,6 +3,7 @@
 use super::{Call, Halt, Reply};
 use crate::linux::files::Kind;
 use crate::linux::fs::InodeId;
+use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use firedrill_worlds::shared::disk::{Pending, Scope, WHOLE};
@@ -39,10 +40,10 @@ pub(super) fn opener(file: FileId) -> u64 {
 
 impl Linux {
     /// `fsync`, or `fdatasync` without the inode.
-    pub(super) fn fsync(&mut self, call: &mut Call, with_inode: bool) -> Reply {
+    pub(super) fn fsync(&mut self, call: &mut Call, descriptor: i32, with_inode: bool) -> Reply {
         // Another thread may close the descriptor while this one waits.
         if call.sync.is_none() {
-            let id = self.file(call, call.int(0))?;
+            let id = self.file(call, descriptor)?;
             let (scope, inode) = match (&self.files[id].kind, self.files[id].inode()) {
                 (Kind::Regular { .. }, Some(inode)) if with_inode => (Scope::File(inode.0, WHOLE), inode),
                 (Kind::Regular { .. }, Some(inode)) => (Scope::Data(inode.0, WHOLE), inode),
@@ -71,9 +72,9 @@ impl Linux {
         }
     }
 
-    pub(super) fn syncfs(&mut self, call: &mut Call) -> Reply {
+    pub(super) fn syncfs(&mut self, call: &mut Call, descriptor: i32) -> Reply {
         if call.sync.is_none() {
-            let id = self.file(call, call.int(0))?;
+            let id = self.file(call, descriptor)?;
             if self.files[id].inode().is_none_or(|inode| self.nodes[call.node].tree.inode(inode).is_volatile)
             {
                 return Ok(0);
@@ -85,12 +86,18 @@ impl Linux {
     }
 
     /// It writes pages, but neither commits the journal nor empties the device's cache, so it makes nothing durable.
-    pub(super) fn sync_file_range(&mut self, call: &mut Call) -> Reply {
+    pub(super) fn sync_file_range(
+        &mut self,
+        call: &mut Call,
+        descriptor: i32,
+        offset: u64,
+        length: u64,
+        flags: u32,
+    ) -> Reply {
         if call.sync.is_some() {
             return self.await_device(call);
         }
-        let (id, [_, offset, length, ..], flags) =
-            (self.file(call, call.int(0))?, call.arguments, call.flags(3));
+        let id = self.file(call, descriptor)?;
         let is_valid = (offset as i64) >= 0 && (offset as i64).checked_add_unsigned(length).is_some();
         let inode = match self.files[id].kind {
             Kind::Path(_) => return Err(Errno::BADF.into()),
@@ -141,6 +148,9 @@ impl Linux {
             disk.syncing.insert(call.thread, (inode, now));
         }
         call.sync = Some(Ticket { syncs: Vec::new(), ends_at, is_refused: plan.fails, fails: plan.fails });
+        if plan.fails {
+            self.meet(cases::FAILED_SYNC);
+        }
         plan.fails
     }
 

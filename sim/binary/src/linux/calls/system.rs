@@ -4,33 +4,35 @@
 use super::io::CHUNK;
 use super::{Call, Reply};
 use crate::linux::abi::encode;
-use crate::linux::{CPUS, KERNEL_RELEASE, Linux, MEMORY_BYTES, SECOND, USER};
+use crate::linux::table::cases;
+use crate::linux::{KERNEL_RELEASE, Linux, MEMORY_BYTES, SECOND, USER};
 use linux_raw_sys::general::{
-    _LINUX_CAPABILITY_VERSION_3, GRND_INSECURE, GRND_NONBLOCK, GRND_RANDOM, RLIM_NLIMITS,
+    _LINUX_CAPABILITY_VERSION_3, GRND_INSECURE, GRND_NONBLOCK, GRND_RANDOM, RLIM_NLIMITS, RLIMIT_AS,
+    RLIMIT_CPU, RLIMIT_DATA, RLIMIT_NPROC,
 };
 use linux_raw_sys::system::sysinfo;
 use rustix::io::Errno;
 
 impl Linux {
-    pub(super) fn getrandom(&mut self, call: &Call) -> Reply {
-        if call.flags(2) & !(GRND_NONBLOCK | GRND_RANDOM | GRND_INSECURE) != 0 {
+    pub(super) fn getrandom(&mut self, call: &Call, address: u64, length: u64, flags: u32) -> Reply {
+        if flags & !(GRND_NONBLOCK | GRND_RANDOM | GRND_INSECURE) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let bytes = self.random_bytes(call.node, call.arguments[1].min(CHUNK as u64) as usize);
-        Ok(call.memory.write(call.arguments[0], &bytes).map(|()| bytes.len() as u64)?)
+        let bytes = self.random_bytes(call.node, length.min(CHUNK as u64) as usize);
+        Ok(call.memory.write(address, &bytes).map(|()| bytes.len() as u64)?)
     }
 
-    pub(super) fn uname(&mut self, call: &Call) -> Reply {
+    pub(super) fn uname(&mut self, call: &Call, address: u64) -> Reply {
         const FIELD: usize = 65;
         let fields = ["Linux", &self.machine_of(call.node).name, KERNEL_RELEASE, "#1", "x86_64", "(none)"];
         let bytes: Vec<u8> = fields
             .iter()
             .flat_map(|text| text.bytes().take(FIELD - 1).chain([0; FIELD]).take(FIELD))
             .collect();
-        Ok(call.memory.write(call.arguments[0], &bytes).map(|()| 0)?)
+        Ok(call.memory.write(address, &bytes).map(|()| 0)?)
     }
 
-    pub(super) fn sysinfo(&mut self, call: &Call) -> Reply {
+    pub(super) fn sysinfo(&mut self, call: &Call, address: u64) -> Reply {
         let uptime = self.monotonic(call.node) / SECOND;
         let bytes = encode!(sysinfo {
             uptime: uptime,
@@ -39,16 +41,15 @@ impl Linux {
             procs: 1,
             mem_unit: 1
         });
-        Ok(call.memory.write(call.arguments[0], &bytes).map(|()| 0)?)
+        Ok(call.memory.write(address, &bytes).map(|()| 0)?)
     }
 
-    /// Limits are kept and read back. Only the number of descriptors is enforced.
-    pub(super) fn prlimit(&mut self, call: &Call, (pid, resource): (i32, u64), new: u64, old: u64) -> Reply {
-        if resource as u32 >= RLIM_NLIMITS {
+    pub(super) fn prlimit(&mut self, call: &Call, (pid, resource): (i32, u32), new: u64, old: u64) -> Reply {
+        if resource >= RLIM_NLIMITS {
             return Err(Errno::INVAL.into());
         }
         let process = self.process_or_own(call, pid)?;
-        let limit = &mut self.processes[process].limits[resource as u32 as usize];
+        let limit = &mut self.processes[process].limits[resource as usize];
         let before = [limit.0, limit.1].map(u64::to_le_bytes);
         if new != 0 {
             *limit = match call.memory.read_words(new)? {
@@ -56,16 +57,12 @@ impl Linux {
                 [_, hard] if hard > limit.1 => return Err(Errno::PERM.into()),
                 [soft, hard] => (soft, hard),
             };
+            if limit.0 != u64::MAX && [RLIMIT_AS, RLIMIT_DATA, RLIMIT_NPROC, RLIMIT_CPU].contains(&resource) {
+                self.meet(cases::UNENFORCED_LIMIT);
+            }
         }
         Ok(call.memory.write_optional(old, before.as_flattened()).map(|()| 0)?)
     }
-}
-
-pub(super) fn sched_getaffinity(call: &Call) -> Reply {
-    if call.flags(1) < 8 || !call.flags(1).is_multiple_of(8) {
-        return Err(Errno::INVAL.into());
-    }
-    Ok(call.memory.write(call.arguments[2], &((1_u64 << CPUS) - 1).to_le_bytes()).map(|()| 8)?)
 }
 
 /// Stores a number at each of the addresses that is not null.
@@ -75,7 +72,7 @@ pub(super) fn fill_ints(call: &Call, addresses: &[u64], value: u32) -> Reply {
 }
 
 /// A process may set its ids only to what they are. -1 leaves an id alone.
-pub(super) fn keep_user(ids: &[u64]) -> Reply {
+pub(super) fn keep_user(ids: &[i32]) -> Reply {
     if ids.iter().all(|id| [USER, u32::MAX].contains(&(*id as u32))) {
         Ok(0)
     } else {
@@ -84,7 +81,7 @@ pub(super) fn keep_user(ids: &[u64]) -> Reply {
 }
 
 /// No process has a capability.
-pub(super) fn capget(call: &Call) -> Reply {
-    call.memory.write(call.arguments[0], &_LINUX_CAPABILITY_VERSION_3.to_le_bytes())?;
-    Ok(call.memory.write_optional(call.arguments[1], &[0; 24]).map(|()| 0)?)
+pub(super) fn capget(call: &Call, header: u64, data: u64) -> Reply {
+    call.memory.write(header, &_LINUX_CAPABILITY_VERSION_3.to_le_bytes())?;
+    Ok(call.memory.write_optional(data, &[0; 24]).map(|()| 0)?)
 }

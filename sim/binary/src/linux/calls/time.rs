@@ -44,24 +44,24 @@ impl Linux {
         }
     }
 
-    pub(super) fn clock_gettime(&mut self, call: &Call) -> Reply {
-        let time = self.read_clock(call, clock_kind(call.flags(0))?);
-        Ok(call.memory.write(call.arguments[1], &timespec_of(time)).map(|()| 0)?)
+    pub(super) fn clock_gettime(&mut self, call: &Call, clock: u32, address: u64) -> Reply {
+        let time = self.read_clock(call, clock_kind(clock)?);
+        Ok(call.memory.write(address, &timespec_of(time)).map(|()| 0)?)
     }
 
-    pub(super) fn clock_getres(&mut self, call: &Call) -> Reply {
-        clock_kind(call.flags(0))?;
-        Ok(call.memory.write_optional(call.arguments[1], &timespec_of(1)).map(|()| 0)?)
+    pub(super) fn clock_getres(&mut self, call: &Call, clock: u32, address: u64) -> Reply {
+        clock_kind(clock)?;
+        Ok(call.memory.write_optional(address, &timespec_of(1)).map(|()| 0)?)
     }
 
-    pub(super) fn gettimeofday(&mut self, call: &Call) -> Reply {
-        call.memory.write_optional(call.arguments[0], &timeval_of(self.read_clock(call, ClockKind::Wall)))?;
-        Ok(call.memory.write_optional(call.arguments[1], &[0; 8]).map(|()| 0)?)
+    pub(super) fn gettimeofday(&mut self, call: &Call, time: u64, zone: u64) -> Reply {
+        call.memory.write_optional(time, &timeval_of(self.read_clock(call, ClockKind::Wall)))?;
+        Ok(call.memory.write_optional(zone, &[0; 8]).map(|()| 0)?)
     }
 
-    pub(super) fn time(&mut self, call: &Call) -> Reply {
+    pub(super) fn time(&mut self, call: &Call, address: u64) -> Reply {
         let seconds = self.read_clock(call, ClockKind::Wall) / SECOND;
-        Ok(call.memory.write_optional(call.arguments[0], &seconds.to_le_bytes()).map(|()| seconds)?)
+        Ok(call.memory.write_optional(address, &seconds.to_le_bytes()).map(|()| seconds)?)
     }
 
     pub(super) fn sleep(
@@ -88,22 +88,21 @@ impl Linux {
         slept.map(|()| 0)
     }
 
-    pub(super) fn getrusage(&mut self, call: &Call) -> Reply {
-        let used = match call.int(0) {
+    pub(super) fn getrusage(&mut self, call: &Call, who: i32, address: u64) -> Reply {
+        let used = match who {
             0 => self.read_clock(call, ClockKind::ProcessCpu),
             1 => self.read_clock(call, ClockKind::ThreadCpu),
             RUSAGE_CHILDREN => 0,
             _ => return Err(Errno::INVAL.into()),
         };
         let usage = encode!(rusage { ru_utime.tv_sec: used / SECOND, ru_utime.tv_usec: used % SECOND / 1_000, ru_maxrss: 10_240 });
-        Ok(call.memory.write(call.arguments[1], &usage).map(|()| 0)?)
+        Ok(call.memory.write(address, &usage).map(|()| 0)?)
     }
 
-    pub(super) fn times(&mut self, call: &Call) -> Reply {
+    pub(super) fn times(&mut self, call: &Call, address: u64) -> Reply {
         const TICK: u64 = SECOND / 100;
         let used = self.read_clock(call, ClockKind::ProcessCpu) / TICK;
-        call.memory
-            .write_optional(call.arguments[0], [used, 0, 0, 0].map(u64::to_le_bytes).as_flattened())?;
+        call.memory.write_optional(address, [used, 0, 0, 0].map(u64::to_le_bytes).as_flattened())?;
         Ok(self.monotonic(call.node) / TICK)
     }
 }

@@ -8,6 +8,7 @@ use crate::linux::clocks::{Alarm, Interval};
 use crate::linux::files::{Kind, TimerFile};
 use crate::linux::processes::SignalTimer;
 use crate::linux::signals::SIGNALS;
+use crate::linux::table::cases;
 use crate::linux::{Linux, SECOND};
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
@@ -24,7 +25,7 @@ fn read_setting(
     address: u64,
     read: fn(Memory, u64) -> Result<u64, Errno>,
 ) -> Result<Option<Setting>, Errno> {
-    (address != 0).then(|| Ok((read(memory, address)?, read(memory, address + 16)?))).transpose()
+    (address != 0).then(|| Ok((read(memory, address)?, read(memory, address.wrapping_add(16))?))).transpose()
 }
 
 impl Linux {
@@ -44,9 +45,10 @@ impl Linux {
         let due = match base {
             Some(ClockKind::Wall) => self.monotonic_at(node, first),
             Some(_) => first,
-            None => now + first,
+            None => now.saturating_add(first),
         };
-        (Interval { next: (first != 0).then(|| self.set_timer(node, due, alarm)), period }, before)
+        let next = (first != 0).then(|| self.set_timer(node, due, alarm));
+        (Interval { next, period, follows_wall: base == Some(ClockKind::Wall) }, before)
     }
 
     fn reset_signal_timer(
@@ -58,8 +60,10 @@ impl Linux {
     ) -> Result<Setting, Errno> {
         let timer = *self.processes[call.process].timers.get(&id).ok_or(Errno::INVAL)?;
         let kind = clock_kind(timer.clock)?;
-        // Computation takes no time here, so a timer on a CPU clock never expires.
-        let setting = setting.filter(|_| matches!(kind, ClockKind::Wall | ClockKind::Monotonic));
+        let setting = match kind {
+            ClockKind::Wall | ClockKind::Monotonic => setting,
+            ClockKind::ProcessCpu | ClockKind::ThreadCpu => self.ignore_cpu_timer(setting),
+        };
         let (interval, before) = self.reset(
             call.node,
             timer.interval,
@@ -71,6 +75,13 @@ impl Linux {
         Ok(before)
     }
 
+    fn ignore_cpu_timer(&mut self, setting: Option<Setting>) -> Option<Setting> {
+        if setting.is_some_and(|(_, first)| first != 0) {
+            self.meet(cases::CPU_TIMER);
+        }
+        None
+    }
+
     fn reset_alarm(&mut self, call: &Call, setting: Option<Setting>) -> Result<Setting, Errno> {
         self.processes[call.process]
             .timers
@@ -79,24 +90,23 @@ impl Linux {
         self.reset_signal_timer(call, ALARM, setting, false)
     }
 
-    pub(super) fn alarm(&mut self, call: &Call) -> Reply {
-        let (_, left) = self.reset_alarm(call, Some((0, u64::from(call.flags(0)) * SECOND)))?;
+    pub(super) fn alarm(&mut self, call: &Call, seconds: u32) -> Reply {
+        let (_, left) = self.reset_alarm(call, Some((0, u64::from(seconds) * SECOND)))?;
         Ok(((left + SECOND / 2) / SECOND).max(left.min(1)))
     }
 
-    pub(super) fn itimer(&mut self, call: &Call, new: u64, old: u64) -> Reply {
+    pub(super) fn itimer(&mut self, call: &Call, which: u32, new: u64, old: u64) -> Reply {
         let setting = read_setting(call.memory, new, read_timeval)?;
-        let (period, left) = match call.flags(0) {
+        let (period, left) = match which {
             ITIMER_REAL => self.reset_alarm(call, setting)?,
-            ITIMER_VIRTUAL | ITIMER_PROF => (0, 0),
+            ITIMER_VIRTUAL | ITIMER_PROF => self.ignore_cpu_timer(setting).unwrap_or_default(),
             _ => return Err(Errno::INVAL.into()),
         };
         Ok(call.memory.write_optional(old, &[timeval_of(period), timeval_of(left)].concat()).map(|()| 0)?)
     }
 
-    pub(super) fn timer_create(&mut self, call: &Call) -> Reply {
-        let [_, event, address, ..] = call.arguments;
-        clock_kind(call.flags(0))?;
+    pub(super) fn timer_create(&mut self, call: &Call, clock: u32, event: u64, address: u64) -> Reply {
+        clock_kind(clock)?;
         let id =
             (0..).find(|id| !self.processes[call.process].timers.contains_key(id)).expect("an id is free");
         // `struct sigevent` begins with the value, the signal, the kind of notification, and a thread id.
@@ -111,14 +121,19 @@ impl Linux {
             _ => (how as u32, None),
         };
         call.memory.write(address, &id.to_le_bytes())?;
-        let timer =
-            SignalTimer { interval: Interval::default(), signal, value, thread, clock: call.flags(0) };
+        let timer = SignalTimer { interval: Interval::default(), signal, value, thread, clock };
         self.processes[call.process].timers.insert(id, timer);
         Ok(0)
     }
 
-    pub(super) fn timer_settime(&mut self, call: &Call, (flags, new): (u32, u64), old: u64) -> Reply {
-        let id = Some(call.int(0)).filter(|id| *id != ALARM).ok_or(Errno::INVAL)?;
+    pub(super) fn timer_settime(
+        &mut self,
+        call: &Call,
+        id: i32,
+        (flags, new): (u32, u64),
+        old: u64,
+    ) -> Reply {
+        let id = Some(id).filter(|id| *id != ALARM).ok_or(Errno::INVAL)?;
         let (period, left) = self.reset_signal_timer(
             call,
             id,
@@ -128,25 +143,33 @@ impl Linux {
         Ok(call.memory.write_optional(old, &[timespec_of(period), timespec_of(left)].concat()).map(|()| 0)?)
     }
 
-    pub(super) fn timer_delete(&mut self, call: &Call) -> Reply {
-        let id = Some(call.int(0)).filter(|id| *id != ALARM).ok_or(Errno::INVAL)?;
+    pub(super) fn timer_delete(&mut self, call: &Call, id: i32) -> Reply {
+        let id = Some(id).filter(|id| *id != ALARM).ok_or(Errno::INVAL)?;
         let timer = self.processes[call.process].timers.remove(&id).ok_or(Errno::INVAL)?;
         self.cancel_timer(call.node, timer.interval.next);
         Ok(0)
     }
 
-    pub(super) fn timerfd_create(&mut self, call: &Call) -> Reply {
-        let (kind, flags) = (clock_kind(call.flags(0))?, call.flags(1));
+    pub(super) fn timerfd_create(&mut self, call: &Call, clock: u32, flags: u32) -> Reply {
+        let kind = clock_kind(clock)?;
         if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 || !matches!(kind, ClockKind::Wall | ClockKind::Monotonic) {
             return Err(Errno::INVAL.into());
         }
-        let timer =
-            TimerFile { interval: Interval::default(), expirations: 0, is_wall: kind == ClockKind::Wall };
+        let timer = TimerFile { is_wall: kind == ClockKind::Wall, ..TimerFile::default() };
         self.new_descriptor(call, Kind::Timer(timer), flags | O_RDWR)
     }
 
-    pub(super) fn timerfd_settime(&mut self, call: &Call, (flags, new): (u32, u64), old: u64) -> Reply {
-        let (setting, id) = (read_setting(call.memory, new, read_timespec)?, self.file(call, call.int(0))?);
+    pub(super) fn timerfd_settime(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        (flags, new): (u32, u64),
+        old: u64,
+    ) -> Reply {
+        if flags & !(TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) != 0 {
+            return Err(Errno::INVAL.into());
+        }
+        let (setting, id) = (read_setting(call.memory, new, read_timespec)?, self.file(call, descriptor)?);
         let Kind::Timer(timer) = self.files[id].kind else { return Err(Errno::INVAL.into()) };
         let base = (flags & TFD_TIMER_ABSTIME != 0).then_some(if timer.is_wall {
             ClockKind::Wall
@@ -155,8 +178,19 @@ impl Linux {
         });
         let (interval, (period, left)) =
             self.reset(call.node, timer.interval, setting, base, Alarm::TimerFile(id));
-        let expirations = if setting.is_some() { 0 } else { timer.expirations };
-        self.files[id].kind = Kind::Timer(TimerFile { interval, expirations, ..timer });
+        if setting.is_some() {
+            let cancels_on_set = interval.follows_wall && flags & TFD_TIMER_CANCEL_ON_SET != 0;
+            self.files[id].kind = Kind::Timer(TimerFile {
+                interval,
+                is_wall: timer.is_wall,
+                cancels_on_set,
+                ..TimerFile::default()
+            });
+            // Linux sets the timer, and still reports a step that no read has reported.
+            if cancels_on_set && timer.is_cancelled && interval.next.is_some() {
+                return Err(Errno::CANCELED.into());
+            }
+        }
         Ok(call.memory.write_optional(old, &[timespec_of(period), timespec_of(left)].concat()).map(|()| 0)?)
     }
 }

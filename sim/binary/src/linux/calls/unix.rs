@@ -1,10 +1,11 @@
 //! Unix sockets. Each node has its own names for them, and a connection is a pair of pipes.
 
 use super::sockets::{Address, type_and_flags};
-use super::{Call, Halt, Reply, unsupported};
+use super::{Call, Halt, Reply};
 use crate::linux::files::{Descriptor, Ends, Kind, UnixName, UnixSocket};
 use crate::linux::fs::{Body, Follow, Resolved, Target};
 use crate::linux::pipes::{Pipe, SOCKET_CAPACITY};
+use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
@@ -34,13 +35,13 @@ impl Linux {
             .map(|(input, output)| UnixSocket { ends: Ends { input, output }, ..end.clone() })
     }
 
-    pub(super) fn socketpair(&mut self, call: &Call) -> Reply {
-        let (socket_type, flags) = type_and_flags(call.flags(1))?;
-        if call.flags(0) != AF_UNIX || ![SOCK_STREAM, SOCK_DGRAM, SOCK_SEQPACKET].contains(&socket_type) {
+    pub(super) fn socketpair(&mut self, call: &Call, family: u32, kind: u32, address: u64) -> Reply {
+        let (socket_type, flags) = type_and_flags(kind)?;
+        if family != AF_UNIX || ![SOCK_STREAM, SOCK_DGRAM, SOCK_SEQPACKET].contains(&socket_type) {
             return Err(Errno::OPNOTSUPP.into());
         }
         let ends = self.connected_pair(call, socket_type).map(|socket| (Kind::Unix(socket), flags));
-        self.new_pair(call, ends, call.arguments[3])
+        self.new_pair(call, ends, address)
     }
 
     fn resolve_socket(&mut self, call: &Call, path: &[u8], follow: Follow) -> Result<Resolved, Errno> {
@@ -50,11 +51,7 @@ impl Linux {
     pub(super) fn bind_unix(&mut self, call: &Call, id: FileId, path: Vec<u8>) -> Result<(), Halt> {
         if self.unix_socket(id).socket_type == SOCK_DGRAM {
             // Without a path Linux chooses a name, which nobody knows to send to. Loggers do so before they look for journald.
-            return if path.is_empty() {
-                Ok(())
-            } else {
-                Err(unsupported("a Unix datagram socket with a name"))
-            };
+            return if path.is_empty() { Ok(()) } else { Err(self.refuse(cases::NAMED_DATAGRAMS)) };
         }
         let name = match path.first() {
             _ if self.unix_socket(id).name.is_some() => return Err(Errno::INVAL.into()),
@@ -75,14 +72,14 @@ impl Linux {
         Ok(())
     }
 
-    pub(super) fn listen_unix(&mut self, call: &Call, id: FileId) -> Result<(), Errno> {
+    pub(super) fn listen_unix(&mut self, call: &Call, id: FileId, backlog: u32) -> Result<(), Errno> {
         let pid = self.processes[call.process].pid;
         let socket = self.unix_socket(id);
         if socket.name.is_none() || socket.is_connected {
             return Err(Errno::INVAL);
         }
         socket.backlog.get_or_insert_default();
-        (socket.peer_pid, socket.backlog_limit) = (pid, (call.flags(1) as usize).min(BACKLOG_MAX));
+        (socket.peer_pid, socket.backlog_limit) = (pid, (backlog as usize).min(BACKLOG_MAX));
         Ok(())
     }
 

@@ -70,6 +70,11 @@ impl Content {
         matches!(self.source, Source::Own)
     }
 
+    /// The host's file, unless the node has a copy of its own.
+    pub fn host_path(&self) -> Option<&Path> {
+        if let Source::Host(path) = &self.source { Some(path) } else { None }
+    }
+
     /// A real file with these bytes. With `to_change` it is the node's own.
     pub fn real_path(&mut self, to_change: bool) -> io::Result<&Path> {
         if to_change || matches!(self.source, Source::Bytes(_)) {

@@ -53,7 +53,7 @@ impl Tree {
         for path in EMPTY_FOLDERS {
             let folder =
                 tree.put(path, Body::empty_directory(), if path.ends_with("tmp") { 0o1777 } else { 0o755 });
-            tree.inode_mut(folder).is_volatile = matches!(path, "/dev/shm" | "/run/lock");
+            tree.inode_mut(folder).is_volatile = path.starts_with("/run") || path == "/dev/shm";
         }
         for path in HIDDEN_FILES {
             let (parent, name) = tree.place(Path::new(path));
@@ -88,6 +88,7 @@ impl Tree {
             let found = self.look_up(directory, name).filter(|found| self.directory(*found).is_some());
             directory = found.unwrap_or_else(|| {
                 let new = self.create(Body::empty_directory(), 0o755, CREATED);
+                self.inode_mut(new).is_volatile = self.inode(directory).is_volatile;
                 self.set_entry(directory, name, Some(new));
                 new
             });
@@ -98,6 +99,7 @@ impl Tree {
     fn put(&mut self, path: &str, body: Body, permissions: u32) -> InodeId {
         let inode = self.create(body, permissions, CREATED);
         let (parent, name) = self.place(Path::new(path));
+        self.inode_mut(inode).is_volatile = self.inode(parent).is_volatile;
         self.set_entry(parent, &name, Some(inode));
         inode
     }

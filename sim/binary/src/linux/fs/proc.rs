@@ -2,6 +2,7 @@
 
 use crate::guest::layout::{SHARED, STACK_SIZE, STACK_TOP};
 use crate::guest::range_of_mapping;
+use crate::linux::processes::Process;
 use crate::linux::{CPUS, FileId, KERNEL_RELEASE, Linux, MEMORY_BYTES, ProcessId, SECOND, USER};
 use linux_raw_sys::general::RLIMIT_NOFILE;
 
@@ -31,12 +32,13 @@ const FIXED: [(&str, &str); 14] = [
     ("/sys/vm/swappiness", "0\n"),
     ("/vmstat", "pgfault 0\npgmajfault 0\n"),
 ];
-const COMPUTED: [&str; 8] = [
+const COMPUTED: [&str; 9] = [
     "/cpuinfo",
     "/meminfo",
     "/stat",
     "/sys/kernel/hostname",
     "/sys/kernel/osrelease",
+    "/sys/kernel/random/boot_id",
     "/sys/kernel/random/uuid",
     "/uptime",
     "/version",
@@ -60,6 +62,11 @@ const PAGES: u64 = 2_560;
 /// The files that belong to no process.
 fn files() -> impl Iterator<Item = &'static str> {
     FIXED.iter().map(|(name, _)| *name).chain(COMPUTED)
+}
+
+fn uuid(random: &[u8]) -> String {
+    let hex: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
 }
 
 fn names_below(path: &str) -> impl Iterator<Item = &'static str> {
@@ -132,10 +139,10 @@ impl Linux {
             return self.process_text(process, rest);
         }
         let node = self.processes[reader].node;
-        let (uptime, wall) = (self.monotonic(node) / SECOND, self.wall(node) / SECOND as i64);
+        let uptime = self.monotonic(node) / SECOND;
         let (total, free) = (MEMORY_BYTES >> 10, (MEMORY_BYTES >> 10) * 3 / 4);
         let text = match path {
-            "/cpuinfo" => (0..CPUS).map(cpu_info).collect(),
+            "/cpuinfo" => self.cpu.info(),
             "/meminfo" => format!(
                 "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\nBuffers: 0 kB\nCached: 0 kB\n\
                  SwapTotal: 0 kB\nSwapFree: 0 kB\nActive: 0 kB\nInactive: 0 kB\nShmem: 0 kB\n"
@@ -145,17 +152,14 @@ impl Linux {
                 let lines: String = cpus.map(|cpu| format!("cpu{cpu} 0 0 0 0 0 0 0 0 0 0\n")).collect();
                 format!(
                     "{lines}ctxt 0\nbtime {}\nprocesses 1\nprocs_running 1\nprocs_blocked 0\n",
-                    wall - uptime as i64
+                    self.machine_of(node).wall_offset() / SECOND as i64
                 )
             }
             "/sys/kernel/hostname" => format!("{}\n", self.machine_of(node).name),
             "/sys/kernel/osrelease" => format!("{KERNEL_RELEASE}\n"),
-            "/sys/kernel/random/uuid" => {
-                let hex: String =
-                    self.random_bytes(node, 16).iter().map(|byte| format!("{byte:02x}")).collect();
-                format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
-            }
-            "/uptime" => format!("{uptime}.00 0.00\n"),
+            "/sys/kernel/random/boot_id" => uuid(&self.machine_of(node).boot_id),
+            "/sys/kernel/random/uuid" => uuid(&self.random_bytes(node, 16)),
+            "/uptime" => format!("{uptime}.{:02} 0.00\n", self.monotonic(node) % SECOND / (SECOND / 100)),
             "/version" => format!("Linux version {KERNEL_RELEASE} (firedrill) #1\n"),
             _ => FIXED
                 .iter()
@@ -170,7 +174,11 @@ impl Linux {
         let process = &self.processes[id];
         let (pid, parent, threads) = (process.pid, self.parent_pid(id), process.threads.len());
         let name = String::from_utf8_lossy(&process.name);
-        let state = if process.status.is_some() { 'Z' } else { 'S' };
+        let state = match process {
+            Process { status: Some(_), .. } => 'Z',
+            Process { is_stopped: true, .. } => 'T',
+            _ => 'S',
+        };
         let text = match file {
             "cgroup" => "0::/\n".to_owned(),
             "cmdline" => return self.command_line(id),
@@ -224,12 +232,4 @@ impl Linux {
         };
         maps.lines().filter_map(line).collect()
     }
-}
-
-/// The flags leave out `constant_tsc`, so that servers read the vDSO's clock and not `rdtsc`, which is slow to emulate.
-fn cpu_info(cpu: u32) -> String {
-    format!(
-        "processor\t: {cpu}\nvendor_id\t: Firedrill\nmodel name\t: Simulated CPU\ncpu MHz\t\t: 2000.000\nphysical id\t: 0\n\
-         core id\t\t: {cpu}\ncpu cores\t: {CPUS}\nflags\t\t: fpu sse sse2\n\n"
-    )
 }

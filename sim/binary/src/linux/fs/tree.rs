@@ -22,7 +22,7 @@ pub struct Inode {
     pub modified: i64,
     /// It comes from the host, and appears to belong to root.
     pub is_host: bool,
-    /// It is in memory and not on the disk, as the files of `/dev/shm` are.
+    /// It is in memory and not on the disk, as the files of `/dev/shm` and `/run` are.
     pub is_volatile: bool,
     pub links: u32,
     /// The `F_SEAL_...` bits, which only a file of `memfd_create` can change.
@@ -67,6 +67,8 @@ pub type Entry = (InodeId, Vec<u8>, Option<InodeId>);
 pub struct Tree {
     pub(super) inodes: BTreeMap<InodeId, Inode>,
     last_inode: u64,
+    /// The inodes up to this one came with the image.
+    pub(super) last_of_image: InodeId,
     folder: PathBuf,
     pub volume: Volume,
     /// For each change of names that is not durable, the entries as they were before it.
@@ -111,7 +113,8 @@ impl Tree {
     /// A tree that shows all of the host, and stores its own files in `folder`.
     pub(super) fn of_host(folder: PathBuf) -> Tree {
         let (inodes, volume, replaced, watched) = Default::default();
-        let mut tree = Tree { inodes, last_inode: 0, folder, volume, replaced, watched };
+        let mut tree =
+            Tree { inodes, last_inode: 0, last_of_image: InodeId(0), folder, volume, replaced, watched };
         let root = tree.import(Path::new("/")).expect("the host has a root folder");
         tree.inode_mut(root).links = 1;
         tree
@@ -140,7 +143,8 @@ impl Tree {
         };
         let inodes = self.inodes.iter().map(copy).collect();
         let (replaced, watched) = Default::default();
-        Tree { inodes, last_inode: self.last_inode, folder, volume: Volume::new(mode), replaced, watched }
+        let (last_inode, last_of_image) = (self.last_inode, InodeId(self.last_inode));
+        Tree { inodes, last_inode, last_of_image, folder, volume: Volume::new(mode), replaced, watched }
     }
 
     pub fn inode(&self, id: InodeId) -> &Inode {
@@ -165,6 +169,11 @@ impl Tree {
         } else {
             None
         }
+    }
+
+    /// Lets the next inode have a round number, whatever few inodes there are so far.
+    pub fn round_inode_numbers(&mut self) {
+        self.last_inode = self.last_inode.next_multiple_of(1_000);
     }
 
     fn next_path(&self) -> PathBuf {

@@ -23,7 +23,7 @@ impl Config {
         cli.show_to(program);
         program.files.push((path.to_owned(), HAND_OVER.into()));
         let variables = [
-            ("CLI", cli.path()),
+            ("CLI", cli.path_on_nodes()),
             ("PORT", PORT_CLIENT.to_string()),
             ("PASSWORD", self.accounts.requirepass.clone()),
         ];

@@ -24,6 +24,9 @@ settings! {
         /// The path of another installation of one of the programs. Its folder is searched first. `--run` sets this.
         #[serde(skip_serializing_if = "Option::is_none")]
         run: Option<String> = None,
+        /// The features that the CPU shows in addition to those of x86-64-v3, such as `avx512f` or `sha_ni`. The host must have them.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        cpu_features: Vec<String> = Vec::new(),
         /// Values for the templates, which `sweep` and `compare` can vary.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, serde_json::Value> = BTreeMap::new(),

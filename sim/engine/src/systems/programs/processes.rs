@@ -191,7 +191,12 @@ impl Config {
             software,
             changes: Vec::new(),
             modelled_commands: Vec::new(),
-            deployment: Deployment { programs, environment, ..Deployment::default() },
+            deployment: Deployment {
+                programs,
+                environment,
+                cpu_features: self.cpu_features.clone(),
+                ..Deployment::default()
+            },
         })
     }
 

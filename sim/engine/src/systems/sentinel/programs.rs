@@ -278,7 +278,7 @@ impl Config {
         let sentinels = (0..usize::from(self.sentinels))
             .map(|next| format!("sentinel-{}", (at + 1 + next) % usize::from(self.sentinels) + 1));
         let variables = [
-            ("CLI", cli.path()),
+            ("CLI", cli.path_on_nodes()),
             ("GROUP", group_name(at as u16 / self.nodes_of_a_group())),
             ("PASSWORD", self.data.accounts.requirepass.clone()),
             ("SENTINELS", sentinels.collect::<Vec<_>>().join(" ")),

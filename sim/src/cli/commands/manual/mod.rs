@@ -31,6 +31,7 @@ const PAGES: &[(&str, &str)] = &[
     ("server-settings", include_str!("../../../../manual/server-settings.md")),
     ("metric-names", include_str!("../../../../manual/metric-names.md")),
     ("exit-codes", include_str!("../../../../manual/exit-codes.md")),
+    ("system-calls", include_str!("../../../../manual/system-calls.md")),
     ("limits", include_str!("../../../../manual/limits.md")),
 ];
 

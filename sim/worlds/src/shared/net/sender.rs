@@ -190,7 +190,7 @@ impl Sender {
         let window = self.window_end.saturating_sub(self.sent) as usize;
         let mut length = unsent.min(window).min(packets.min(allowed) * self.packet_size);
         let ends = self.has_ended && length == unsent;
-        if length == unsent && !ends && length % self.packet_size != 0 {
+        if length == unsent && !ends && !length.is_multiple_of(self.packet_size) {
             match tail {
                 Tail::Nagle if self.small_end > self.acknowledged => length -= length % self.packet_size,
                 Tail::Cork => length -= length % self.packet_size,

@@ -1,0 +1,232 @@
+//! Finds the instructions whose results come from the host and not from the seed: `rdrand`, `rdseed` and `cpuid`. Most hosts
+//! cannot trap them, so the supervisor replaces them.
+
+use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, Register};
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// Decoding that begins this far before a site has found the true bounds of the instructions long before it.
+const CONTEXT: usize = 256;
+const PIECE: usize = 1 << 20;
+
+/// One such instruction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Site {
+    /// From the start of the range that was searched.
+    pub offset: u64,
+    pub length: u8,
+    pub effect: Effect,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// It fills some bytes of the register with this number, in the CPU's order.
+    Random {
+        register: u8,
+        bytes: u8,
+    },
+    Cpuid,
+}
+
+/// The sites in a range of a file. The result is kept if the file belongs to the host, whose files do not change.
+pub fn host_instructions(
+    path: &Path,
+    (offset, length): (u64, u64),
+    is_of_host: bool,
+) -> io::Result<Arc<[Site]>> {
+    type Known = BTreeMap<(PathBuf, u64, u64), Arc<[Site]>>;
+    static KNOWN: Mutex<Known> = Mutex::new(BTreeMap::new());
+    let search = || {
+        search_file(path, offset, length as usize).map(Arc::from).map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("{} cannot be searched for `rdrand` and `cpuid`: {error}", path.display()),
+            )
+        })
+    };
+    if !is_of_host {
+        return search();
+    }
+    match KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry((path.to_owned(), offset, length)) {
+        Entry::Occupied(known) => Ok(known.get().clone()),
+        Entry::Vacant(unknown) => Ok(unknown.insert(search()?).clone()),
+    }
+}
+
+fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>> {
+    let (file, mut sites) = (std::fs::File::open(path)?, Vec::new());
+    for start in (0..length).step_by(PIECE) {
+        let (from, to) = (start.saturating_sub(CONTEXT), (start + PIECE + CONTEXT).min(length));
+        let mut code = vec![0; to - from];
+        file.read_exact_at(&mut code, offset + from as u64)?;
+        let candidates = |opcode: &'static [u8; 2]| {
+            memchr::memmem::find_iter(&code, opcode)
+                .filter(move |at| (start..start + PIECE).contains(&(from + at)))
+        };
+        let random = candidates(&[0x0f, 0xc7]).filter_map(|at| random_at(&code, at));
+        let found = random.chain(candidates(&[0x0f, 0xa2]).filter_map(|at| cpuid_at(&code, at)));
+        sites.extend(found.map(|site| Site { offset: site.offset + from as u64, ..site }));
+    }
+    Ok(sites)
+}
+
+/// The instruction whose opcode is at this place. The same bytes also occur inside other instructions, and in tables.
+fn random_at(code: &[u8], opcode: usize) -> Option<Site> {
+    let operand = *code.get(opcode + 2).filter(|operand| **operand >= 0xf0)?;
+    let from = opcode.saturating_sub(CONTEXT);
+    let decoder = Decoder::with_ip(64, &code[from..], from as u64, DecoderOptions::NONE);
+    let mut instructions = decoder.into_iter().peekable();
+    let mut is_all_code = true;
+    while let Some(before) = instructions.next_if(|it| it.next_ip() <= opcode as u64) {
+        // The first few may begin in the middle of an instruction.
+        is_all_code &= !before.is_invalid() || before.ip() < (from + CONTEXT / 4) as u64;
+    }
+    let found =
+        instructions.next().filter(|it| matches!(it.mnemonic(), Mnemonic::Rdrand | Mnemonic::Rdseed))?;
+    // Real code asks the carry flag whether there was a number, or at least stands among valid instructions.
+    let after: Vec<Instruction> = instructions.take(6).collect();
+    let is_code = after.iter().any(reads_carry) || is_all_code && !after.iter().any(Instruction::is_invalid);
+    if !is_code || found.next_ip() != opcode as u64 + 3 {
+        return None;
+    }
+    let prefixes = &code[found.ip() as usize..opcode];
+    let rex = prefixes.last().copied().filter(|byte| byte & 0xf0 == 0x40).unwrap_or(0);
+    let bytes = if rex & 8 != 0 {
+        8
+    } else if prefixes.contains(&0x66) {
+        2
+    } else {
+        4
+    };
+    let effect = Effect::Random { register: (rex & 1) << 3 | operand & 7, bytes };
+    Some(Site { offset: found.ip(), length: found.len() as u8, effect })
+}
+
+/// The opcode has only two bytes, which many tables contain too. A real one stands among ordinary instructions, of which one
+/// chooses the leaf.
+fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
+    const BEFORE: usize = 16;
+    const NEIGHBOURS: usize = 3;
+    let from = opcode.saturating_sub(CONTEXT);
+    let decoder = Decoder::with_ip(64, &code[from..], from as u64, DecoderOptions::NONE);
+    let all: Vec<Instruction> =
+        decoder.into_iter().take_while(|it| it.ip() < (opcode + CONTEXT / 4) as u64).collect();
+    let at = all.iter().position(|it| it.ip() == opcode as u64)?;
+    let (before, after) = (&all[at.saturating_sub(BEFORE)..at], &all[at + 1..]);
+    let chooses_leaf = |it: &Instruction| {
+        matches!(it.op0_register(), Register::EAX | Register::RAX)
+            && matches!(it.mnemonic(), Mnemonic::Mov | Mnemonic::Xor | Mnemonic::Lea | Mnemonic::Xchg)
+    };
+    let mut neighbours = before.iter().rev().take(NEIGHBOURS).chain(after.iter().take(NEIGHBOURS));
+    let is_code = before.iter().any(chooses_leaf)
+        && !before.iter().any(Instruction::is_invalid)
+        && neighbours.all(is_ordinary);
+    is_code.then_some(Site { offset: opcode as u64, length: 2, effect: Effect::Cpuid })
+}
+
+/// Data decodes mostly to arithmetic on bytes in memory, and to instructions that compilers never emit.
+fn is_ordinary(instruction: &Instruction) -> bool {
+    use Mnemonic::*;
+    let is_byte =
+        instruction.op0_register() <= Register::R15L && instruction.op1_register() <= Register::R15L;
+    let has_byte_register = is_byte
+        && (instruction.op0_register(), instruction.op1_register()) != (Register::None, Register::None);
+    match instruction.mnemonic() {
+        Add | Or | Adc | Sbb | Sub => !has_byte_register,
+        INVALID | In | Out | Insb | Insd | Outsb | Outsd | Hlt | Cli | Sti | Cmc | Std | Int | Int1
+        | Iretd | Retf | Enter | Xlatb | Sahf | Lahf | Wait | Loop | Loope | Loopne | Jrcxz | Lodsb
+        | Lodsd | Scasb | Scasd | Cmpsb | Stosb | Movsb | Rcl | Rcr => false,
+        _ => true,
+    }
+}
+
+fn reads_carry(instruction: &Instruction) -> bool {
+    use Mnemonic::*;
+    matches!(instruction.mnemonic(), Jb | Jae | Setb | Setae | Cmovb | Cmovae | Adc | Sbb)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_cannot_be_read_is_an_error_and_is_searched_again_later() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("library");
+        assert!(
+            host_instructions(&path, (0, 6), true)
+                .unwrap_err()
+                .to_string()
+                .contains("library cannot be searched")
+        );
+        std::fs::write(&path, [0x0f, 0xc7, 0xf0, 0x0f, 0x92, 0xc0]).unwrap();
+        assert_eq!(host_instructions(&path, (0, 6), true).unwrap().len(), 1);
+    }
+
+    #[test]
+    fn cpuid_is_found_in_code_and_not_in_an_operand_or_a_table() {
+        // mov eax, 7; xor ecx, ecx; cpuid; mov edx, ebx; ret
+        let code = [0xb8, 7, 0, 0, 0, 0x31, 0xc9, 0x0f, 0xa2, 0x89, 0xda, 0xc3];
+        assert_eq!(cpuid_at(&code, 7), Some(Site { offset: 7, length: 2, effect: Effect::Cpuid }));
+        assert_eq!(cpuid_at(&[0x31, 0xc0, 0xe8, 0x0f, 0xa2, 0, 0, 0xc3], 3), None);
+        assert_eq!(cpuid_at(&[0xb8, 0xa1, 0, 0, 0, 0, 0, 0x0f, 0xa2, 0, 0, 0, 0], 7), None);
+    }
+
+    /// A disassembler that follows sections and symbols is the judge. A site that it lacks would be damaged data.
+    #[test]
+    #[ignore = "it needs objdump, and takes minutes"]
+    fn the_sites_in_installed_programs_are_those_that_objdump_finds() {
+        use super::super::loader::Executable;
+        let folders = std::env::var("FIREDRILL_CODE")
+            .unwrap_or_else(|_| "/usr/lib/x86_64-linux-gnu:/usr/bin".to_owned());
+        let files = folders.split(':').flat_map(std::fs::read_dir).flatten().flatten();
+        let (mut found, mut wrong) = (0, Vec::new());
+        for path in files
+            .filter(|it| it.metadata().is_ok_and(|it| it.is_file() && it.len() < 30 << 20))
+            .map(|it| it.path())
+        {
+            let Ok(executable) = Executable::read(&path) else { continue };
+            let mut ours = Vec::new();
+            for segment in
+                executable.segments.iter().filter(|it| it.protection & linux_raw_sys::general::PROT_EXEC != 0)
+            {
+                let sites = search_file(&path, segment.offset, segment.file_size as usize).unwrap();
+                ours.extend(
+                    sites
+                        .iter()
+                        .filter(|it| it.effect == Effect::Cpuid)
+                        .map(|it| segment.address + it.offset),
+                );
+            }
+            if ours.is_empty() {
+                continue;
+            }
+            let script = "objdump -d --no-show-raw-insn \"$0\" | grep -E '\\scpuid *$'";
+            let listing =
+                std::process::Command::new("sh").args(["-c", script]).arg(&path).output().unwrap().stdout;
+            let address = |line: &str| u64::from_str_radix(line.split(':').next()?.trim(), 16).ok();
+            let theirs: Vec<u64> = String::from_utf8_lossy(&listing).lines().filter_map(address).collect();
+            let missed = theirs.iter().filter(|it| !ours.contains(it)).map(|it| ("missed", it));
+            let invented = ours.iter().filter(|it| !theirs.contains(it)).map(|it| ("invented", it));
+            wrong.extend(missed.chain(invented).map(|(how, at)| format!("{how} {} {at:#x}", path.display())));
+            found += ours.len();
+        }
+        println!("{found} sites");
+        assert!(found > 10 && wrong.is_empty(), "{}", wrong.join("\n"));
+    }
+
+    #[test]
+    fn an_instruction_is_found_and_the_same_bytes_in_another_one_are_not() {
+        // nop; rdrand r9; setb al
+        let site = random_at(&[0x90, 0x49, 0x0f, 0xc7, 0xf1, 0x0f, 0x92, 0xc0], 2);
+        assert_eq!(
+            site,
+            Some(Site { offset: 1, length: 4, effect: Effect::Random { register: 9, bytes: 8 } })
+        );
+        // A call backwards, and then a jump.
+        assert_eq!(random_at(&[0xe8, 0x10, 0x0f, 0xc7, 0xff, 0x72, 0x00], 2), None);
+    }
+}

@@ -1,0 +1,52 @@
+//! Cuts a machine's power, and boots it again.
+
+use super::Linux;
+use firedrill_protocols::contract::Random;
+use firedrill_worlds::world::HostIndex;
+
+/// A boot starts up to this many processes more or fewer than the first one did. A new process therefore often gets the id
+/// that a stale pid file names.
+const PID_JITTER: i32 = 3;
+
+impl Linux {
+    /// Cuts a machine's power, and returns whether it had any.
+    pub fn lose_power(&mut self, host: HostIndex) -> bool {
+        self.net.lose_power(host);
+        let machine = &mut self.machines[usize::from(host.0)];
+        machine.tune(self.now);
+        let had_power = std::mem::replace(&mut machine.has_power, false);
+        for at in self.nodes_on(host) {
+            self.kill(at, None);
+            let node = &mut self.nodes[at];
+            std::mem::take(&mut node.segments)
+                .into_values()
+                .for_each(|segment| node.tree.release(segment.inode));
+            if let Err(error) = self.cut_disk_power(at) {
+                self.report_problem(format!("the host cannot store a node's files: {error}"));
+            }
+        }
+        had_power
+    }
+
+    /// Gives a machine power, and returns whether it had none.
+    pub fn boot(&mut self, host: HostIndex) -> bool {
+        let machine = &mut self.machines[usize::from(host.0)];
+        if std::mem::replace(&mut machine.has_power, true) {
+            return false;
+        }
+        machine.restart_clock(self.now);
+        self.net.power_on(host);
+        if !machine.suspended_by.is_empty() {
+            self.net.suspend(host);
+        }
+        for node in self.nodes.iter_mut().filter(|node| node.host == host) {
+            node.last_pid =
+                node.pid_at_boot - PID_JITTER + node.random.between(0, 2 * PID_JITTER as u64) as i32;
+        }
+        true
+    }
+
+    pub fn has_power(&self, host: HostIndex) -> bool {
+        self.machines[usize::from(host.0)].has_power
+    }
+}

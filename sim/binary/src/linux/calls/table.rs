@@ -1,0 +1,385 @@
+//! Lists every known system call, with the types of its arguments, its difference from Linux, and its handler. An argument whose
+//! name begins with an underscore is not looked at. Any other call makes a run inconclusive.
+
+use super::arguments::{Type, calls};
+use super::io::Transfer;
+use super::memory::Mapping;
+use super::paths::At;
+use super::poll::Limit;
+use super::processes::NewTask;
+use super::{Call, Halt, Reply, scheduling, system};
+use crate::linux::table::{EXACT, MISSING, Row, Support, approximate, refused};
+use crate::linux::waiting::{OnSignal, Timeout};
+use crate::linux::{Linux, USER};
+use linux_raw_sys::general::{
+    AT_REMOVEDIR, AT_SYMLINK_NOFOLLOW, CLOCK_MONOTONIC, CLONE_VFORK, CLONE_VM, O_CREAT, O_TRUNC, O_WRONLY,
+    SIGCHLD,
+};
+use rustix::io::Errno;
+use syscalls::Sysno;
+
+const PERMISSIONS: Support = approximate(
+    "Only the write permission of a node's own regular files and the permission to execute are checked. A node may change its \
+     copy of any file of the host.",
+);
+const STATUS: Support = approximate(
+    "A file has one time, which stands for all three. Holes count as blocks, a folder has one link, and all files have the same device.",
+);
+const ONE_TIME: Support = approximate("Only the time of the last change is stored.");
+const FIXED_DISK: Support =
+    approximate("The disk has 128 GiB, and is half empty unless a fault has filled it.");
+const ONE_USER: Support =
+    approximate("There is one user, who is not root. A change to that user's own ids changes nothing.");
+const HINT: Support = approximate("The hint has no effect.");
+const PLACEMENT: Support =
+    approximate("It is stored and inherited, and does not change the order of threads.");
+const LOCKED: Support = approximate("It succeeds for any range, because nothing is ever swapped.");
+const CPU_TIME: Support = approximate(
+    "CPU time is the virtual time that calls have taken. Children have none, and all other figures are fixed.",
+);
+const NO_USAGE: Support = approximate("The child's use of resources is zero.");
+const GROUPS: Support =
+    approximate("It does not check whether the process or the group belongs to the caller's session.");
+const LIMITS: Support = approximate("Only the limits on descriptors and on the size of files are enforced.");
+const AT_CALLS: Support = approximate(
+    "A signal arrives when its thread next makes a system call. There are no core dumps and no terminals.",
+);
+const OLD_KERNEL: Support =
+    refused(Errno::NOSYS, "Older kernels lack it, so libraries fall back to other calls.");
+const OTHER_IO: Support = refused(
+    Errno::NOSYS,
+    "The program falls back to ordinary reads and writes, which it may not use in production.",
+)
+.can_affect_verdict();
+const NOT_BUILT_IN: Support = refused(Errno::NOSYS, "A kernel can be built without it.");
+// After ENOSYS, Go would drop the connection.
+const NO_SPLICE: Support =
+    refused(Errno::INVAL, "Not all files support it, so programs fall back to copying.");
+const NO_ATTRIBUTES: Support = refused(Errno::OPNOTSUPP, "Some file systems have no extended attributes.");
+const PIPE_ROOM: Support = approximate("A pipe counts its room in bytes, where Linux counts pages.");
+const FIRST_WAITS: Support = approximate("Only the first message may wait.");
+const NO_PRIORITY: Support = approximate("Disks know no priorities, so nothing is stored.");
+const CLOCKS: Support = approximate(
+    "Coarse clocks are precise, the raw and the boot clock equal the monotonic one, and every CPU clock is the caller's own.",
+);
+const FORBIDDEN: Support = refused(Errno::PERM, "Containers and security modules often forbid it.");
+const ONLY_ROOT: Support = refused(Errno::PERM, "Only root may do this.");
+
+calls! { linux, call;
+    "Reading and writing" {
+        read(fd: Fd, buffer: Bytes, length: Size) EXACT => linux.read(call, Transfer::single(fd, buffer, length));
+        readv(fd: Fd, vector: Address, count: Size) EXACT => linux.read(call, Transfer::vector(fd, vector, count));
+        pread64(fd: Fd, buffer: Bytes, length: Size, offset: Size) EXACT =>
+            linux.read(call, Transfer::single(fd, buffer, length).at(offset));
+        preadv(fd: Fd, vector: Address, count: Size, offset: Size) EXACT =>
+            linux.read(call, Transfer::vector(fd, vector, count).at(offset));
+        preadv2(fd: Fd, vector: Address, count: Size, offset: Size, _high: Address, flags: Flags) EXACT =>
+            linux.read(call, Transfer::vector(fd, vector, count).with(offset, flags));
+        write(fd: Fd, buffer: Bytes, length: Size) EXACT => linux.write(call, Transfer::single(fd, buffer, length));
+        writev(fd: Fd, vector: Address, count: Size) EXACT => linux.write(call, Transfer::vector(fd, vector, count));
+        pwrite64(fd: Fd, buffer: Bytes, length: Size, offset: Size) EXACT =>
+            linux.write(call, Transfer::single(fd, buffer, length).at(offset));
+        pwritev(fd: Fd, vector: Address, count: Size, offset: Size) EXACT =>
+            linux.write(call, Transfer::vector(fd, vector, count).at(offset));
+        pwritev2(fd: Fd, vector: Address, count: Size, offset: Size, _high: Address, flags: Flags) EXACT =>
+            linux.write(call, Transfer::vector(fd, vector, count).with(offset, flags));
+        sendfile(to: Fd, from: Fd, offset: Address, count: Size) EXACT => linux.sendfile(call, to, from, offset, count);
+        fsync(fd: Fd) EXACT => linux.fsync(call, fd, true);
+        fdatasync(fd: Fd) EXACT => linux.fsync(call, fd, false);
+        sync() EXACT => linux.sync_all(call);
+        syncfs(fd: Fd) EXACT => linux.syncfs(call, fd);
+        sync_file_range(fd: Fd, offset: Size, length: Size, flags: Flags) EXACT =>
+            linux.sync_file_range(call, fd, offset, length, flags);
+        truncate(path: Path, length: Size) EXACT => linux.truncate(call, At::here(path), length);
+        ftruncate(fd: Fd, length: Size) EXACT => linux.ftruncate(call, fd, length);
+        fallocate(fd: Fd, mode: Flags, offset: Size, length: Size) EXACT => linux.fallocate(call, fd, mode, offset, length);
+        lseek(fd: Fd, distance: Size, whence: Uint) approximate("`SEEK_DATA` and `SEEK_HOLE` find no holes.") =>
+            linux.lseek(call, fd, distance as i64, whence);
+        fadvise64(fd: Fd, _offset: Size, length: Size, advice: Uint) HINT => linux.advise(call, fd, length, advice);
+        readahead(fd: Fd, _offset: Size, _length: Size) HINT => linux.advise(call, fd, 0, 0);
+        copy_file_range() OLD_KERNEL;
+        splice() NO_SPLICE;
+        tee() NO_SPLICE;
+        vmsplice() NO_SPLICE;
+        io_uring_setup() OTHER_IO;
+        io_setup() OTHER_IO;
+    }
+    "Descriptors and polling" {
+        close(fd: Fd) EXACT => linux.close(call, fd);
+        close_range(first: Uint, last: Uint, flags: Flags) EXACT => linux.close_range(call, first..=last, flags);
+        dup(fd: Fd) EXACT => linux.duplicate(call, fd, 0, false);
+        dup2(fd: Fd, target: Fd) EXACT => linux.duplicate_to(call, fd, target, None);
+        dup3(fd: Fd, target: Fd, flags: Flags) EXACT => linux.duplicate_to(call, fd, target, Some(flags));
+        fcntl(fd: Fd, command: Uint, argument: Address) EXACT => linux.fcntl(call, fd, command, argument);
+        ioctl(fd: Fd, request: Flags, argument: Address) EXACT => linux.ioctl(call, fd, request, argument);
+        flock(fd: Fd, operation: Flags) EXACT => linux.flock(call, fd, operation);
+        eventfd(value: Uint) EXACT => linux.eventfd(call, value, 0);
+        eventfd2(value: Uint, flags: Flags) EXACT => linux.eventfd(call, value, flags);
+        epoll_create(size: Int) EXACT => if size > 0 { linux.epoll_create(call, 0) } else { Err(Errno::INVAL.into()) };
+        epoll_create1(flags: Flags) EXACT => linux.epoll_create(call, flags);
+        epoll_ctl(epoll: Fd, operation: Uint, fd: Fd, event: Address) EXACT => linux.epoll_ctl(call, epoll, operation, fd, event);
+        epoll_wait(epoll: Fd, events: Address, count: Int, millis: Int) EXACT =>
+            linux.epoll_wait(call, epoll, (events, count), millis, 0);
+        epoll_pwait(epoll: Fd, events: Address, count: Int, millis: Int, mask: Address) EXACT =>
+            linux.epoll_wait(call, epoll, (events, count), millis, mask);
+        poll(entries: Address, count: Uint, millis: Int) EXACT => linux.poll(call, entries, count, Limit::Millis(millis), 0);
+        ppoll(entries: Address, count: Uint, timeout: Address, mask: Address) EXACT =>
+            linux.poll(call, entries, count, Limit::Timespec(timeout), mask);
+        select(count: Int, reads: Address, writes: Address, exceptions: Address, timeout: Address) EXACT =>
+            linux.select(call, count, [reads, writes, exceptions], Limit::Timeval(timeout), 0);
+        pselect6(count: Int, reads: Address, writes: Address, exceptions: Address, timeout: Address, mask: Address) EXACT =>
+            linux.select(call, count, [reads, writes, exceptions], Limit::Timespec(timeout), mask);
+        pipe(ends: Address) PIPE_ROOM => linux.pipe(call, ends, 0);
+        pipe2(ends: Address, flags: Flags) PIPE_ROOM => linux.pipe(call, ends, flags);
+        epoll_pwait2() OLD_KERNEL;
+    }
+    "Names and metadata" {
+        open(path: Path, flags: Flags, mode: Flags) PERMISSIONS => linux.open(call, At::here(path), flags, mode);
+        creat(path: Path, mode: Flags) PERMISSIONS => linux.open(call, At::here(path), O_CREAT | O_WRONLY | O_TRUNC, mode);
+        openat(folder: Fd, path: Path, flags: Flags, mode: Flags) PERMISSIONS => linux.open(call, At::new(folder, path), flags, mode);
+        access(path: Path, wanted: Flags) PERMISSIONS => linux.access(call, At::here(path), wanted);
+        faccessat(folder: Fd, path: Path, wanted: Flags) PERMISSIONS => linux.access(call, At::new(folder, path), wanted);
+        faccessat2(folder: Fd, path: Path, wanted: Flags, flags: Flags) PERMISSIONS =>
+            linux.access(call, At::new(folder, path).with(flags), wanted);
+        chmod(path: Path, mode: Flags) PERMISSIONS => linux.chmod(call, At::here(path), mode);
+        fchmod(fd: Fd, mode: Flags) PERMISSIONS => linux.chmod(call, At::descriptor(fd), mode);
+        fchmodat(folder: Fd, path: Path, mode: Flags) PERMISSIONS => linux.chmod(call, At::new(folder, path), mode);
+        mkdir(path: Path, mode: Flags) PERMISSIONS => linux.mkdir(call, At::here(path), mode);
+        mkdirat(folder: Fd, path: Path, mode: Flags) PERMISSIONS => linux.mkdir(call, At::new(folder, path), mode);
+        mknod(path: Path, mode: Flags) PERMISSIONS => linux.mknod(call, At::here(path), mode);
+        mknodat(folder: Fd, path: Path, mode: Flags) PERMISSIONS => linux.mknod(call, At::new(folder, path), mode);
+        unlink(path: Path) PERMISSIONS => linux.unlink(call, At::here(path), 0);
+        rmdir(path: Path) PERMISSIONS => linux.unlink(call, At::here(path), AT_REMOVEDIR);
+        unlinkat(folder: Fd, path: Path, flags: Flags) PERMISSIONS => linux.unlink(call, At::new(folder, path), flags);
+        rename(from: Path, to: Path) PERMISSIONS => linux.rename(call, [At::here(from), At::here(to)], 0);
+        renameat(source: Fd, from: Path, target: Fd, to: Path) PERMISSIONS =>
+            linux.rename(call, [At::new(source, from), At::new(target, to)], 0);
+        renameat2(source: Fd, from: Path, target: Fd, to: Path, flags: Flags) PERMISSIONS =>
+            linux.rename(call, [At::new(source, from), At::new(target, to)], flags);
+        link(from: Path, to: Path) PERMISSIONS => linux.link(call, [At::here(from), At::here(to)], 0);
+        linkat(source: Fd, from: Path, target: Fd, to: Path, flags: Flags) PERMISSIONS =>
+            linux.link(call, [At::new(source, from), At::new(target, to)], flags);
+        symlink(text: Path, path: Path) PERMISSIONS => linux.symlink(call, text, At::here(path));
+        symlinkat(text: Path, folder: Fd, path: Path) PERMISSIONS => linux.symlink(call, text, At::new(folder, path));
+        chdir(path: Path) PERMISSIONS => linux.chdir(call, At::here(path));
+        fchdir(fd: Fd) PERMISSIONS => linux.chdir(call, At::descriptor(fd));
+        readlink(path: Path, buffer: Bytes, size: Int) EXACT => linux.readlink(call, At::here(path), buffer, size);
+        readlinkat(folder: Fd, path: Path, buffer: Bytes, size: Int) EXACT => linux.readlink(call, At::new(folder, path), buffer, size);
+        getcwd(buffer: Bytes, size: Size) EXACT => linux.getcwd(call, buffer, size);
+        umask(mask: Flags) EXACT => Ok(std::mem::replace(&mut linux.processes[call.process].umask, mask & 0o777).into());
+        memfd_create(name: Path, flags: Flags) EXACT => linux.memfd_create(call, name, flags);
+        getdents64(fd: Fd, buffer: Address, size: Uint)
+            approximate("Names come in sorted order, as they were at the first read.") => linux.getdents(call, fd, buffer, size);
+        stat(path: Path, status: Address) STATUS => linux.stat(call, At::here(path), status);
+        lstat(path: Path, status: Address) STATUS => linux.stat(call, At::here(path).with(AT_SYMLINK_NOFOLLOW), status);
+        fstat(fd: Fd, status: Address) STATUS => linux.stat(call, At::descriptor(fd), status);
+        newfstatat(folder: Fd, path: Path, status: Address, flags: Flags) STATUS =>
+            linux.stat(call, At::new(folder, path).with(flags), status);
+        statfs(path: Path, status: Address) FIXED_DISK => linux.statfs(call, At::here(path), status);
+        fstatfs(fd: Fd, status: Address) FIXED_DISK => linux.statfs(call, At::descriptor(fd), status);
+        chown(path: Path, user: Int, group: Int) ONE_USER => linux.chown(call, At::here(path), [user, group]);
+        lchown(path: Path, user: Int, group: Int) ONE_USER =>
+            linux.chown(call, At::here(path).with(AT_SYMLINK_NOFOLLOW), [user, group]);
+        fchown(fd: Fd, user: Int, group: Int) ONE_USER => linux.chown(call, At::descriptor(fd), [user, group]);
+        fchownat(folder: Fd, path: Path, user: Int, group: Int, flags: Flags) ONE_USER =>
+            linux.chown(call, At::new(folder, path).with(flags), [user, group]);
+        utimensat(folder: Fd, path: Path, times: Address, flags: Flags) ONE_TIME =>
+            linux.utimensat(call, if path == 0 { At::descriptor(folder) } else { At::new(folder, path).with(flags) }, times);
+        utime(path: Path, times: Address) ONE_TIME => linux.utimes(call, At::here(path), times, false);
+        utimes(path: Path, times: Address) ONE_TIME => linux.utimes(call, At::here(path), times, true);
+        statx() OLD_KERNEL;
+        openat2() OLD_KERNEL;
+        fchmodat2() OLD_KERNEL;
+        name_to_handle_at() NOT_BUILT_IN;
+        getxattr() NO_ATTRIBUTES;
+        lgetxattr() NO_ATTRIBUTES;
+        fgetxattr() NO_ATTRIBUTES;
+        setxattr() NO_ATTRIBUTES;
+        lsetxattr() NO_ATTRIBUTES;
+        fsetxattr() NO_ATTRIBUTES;
+        listxattr() NO_ATTRIBUTES;
+        llistxattr() NO_ATTRIBUTES;
+        flistxattr() NO_ATTRIBUTES;
+        removexattr() NO_ATTRIBUTES;
+        lremovexattr() NO_ATTRIBUTES;
+        fremovexattr() NO_ATTRIBUTES;
+    }
+    "Sockets" {
+        socket(family: Uint, kind: Flags, protocol: Uint) EXACT => linux.socket(call, family, kind, protocol);
+        socketpair(family: Uint, kind: Flags, _protocol: Uint, ends: Address) EXACT => linux.socketpair(call, family, kind, ends);
+        bind(fd: Fd, address: Address, length: Uint) EXACT => linux.bind(call, fd, address, length);
+        listen(fd: Fd, backlog: Uint) EXACT => linux.listen(call, fd, backlog);
+        accept(fd: Fd, peer: Address, length: Address) EXACT => linux.accept(call, fd, peer, length, 0);
+        accept4(fd: Fd, peer: Address, length: Address, flags: Flags) EXACT => linux.accept(call, fd, peer, length, flags);
+        connect(fd: Fd, address: Address, length: Uint) EXACT => linux.connect(call, fd, address, length);
+        shutdown(fd: Fd, how: Uint) EXACT => linux.shutdown(call, fd, how);
+        getsockname(fd: Fd, address: Address, length: Address) EXACT => linux.socket_name(call, fd, address, length, false);
+        getpeername(fd: Fd, address: Address, length: Address) EXACT => linux.socket_name(call, fd, address, length, true);
+        setsockopt(fd: Fd, level: Uint, name: Uint, value: Address, length: Uint) EXACT =>
+            linux.setsockopt(call, fd, (level, name), value, length);
+        getsockopt(fd: Fd, level: Uint, name: Uint, value: Address, length: Address) EXACT =>
+            linux.getsockopt(call, fd, (level, name), value, length);
+        sendto(fd: Fd, buffer: Bytes, length: Size, flags: Flags, to: Address, to_length: Uint) EXACT =>
+            linux.sendto(call, fd, (buffer, length), flags, (to, to_length));
+        recvfrom(fd: Fd, buffer: Bytes, length: Size, flags: Flags, from: Address, from_length: Address) EXACT =>
+            linux.recvfrom(call, fd, (buffer, length), flags, (from, from_length));
+        sendmsg(fd: Fd, message: Address, flags: Flags) EXACT => linux.sendmsg(call, fd, message, flags);
+        recvmsg(fd: Fd, message: Address, flags: Flags) EXACT => linux.recvmsg(call, fd, message, flags);
+        sendmmsg(fd: Fd, messages: Address, count: Uint, flags: Flags) FIRST_WAITS =>
+            linux.many_messages(call, fd, (messages, count), flags, Linux::sendmsg);
+        recvmmsg(fd: Fd, messages: Address, count: Uint, flags: Flags, _timeout: Address) FIRST_WAITS =>
+            linux.many_messages(call, fd, (messages, count), flags, Linux::recvmsg);
+    }
+    "Processes and threads" {
+        futex(address: Address, operation: Uint, value: Uint, timeout: Address, second: Address, third: Flags) EXACT =>
+            linux.futex(call, [address, second], operation, [value, third], timeout);
+        set_robust_list(head: Address, size: Size) EXACT => linux.set_robust_list(call, head, size);
+        get_robust_list(tid: Int, head: Address, size: Address) EXACT => linux.get_robust_list(call, tid, head, size);
+        clone(flags: Flags, stack: Address, parent_tid: Address, child_tid: Address, tls: Address) EXACT =>
+            linux.clone_task(call, NewTask { flags, stack, parent_tid, child_tid, tls });
+        fork() EXACT => linux.clone_task(call, NewTask { flags: SIGCHLD, ..NewTask::default() });
+        vfork() EXACT => linux.clone_task(call, NewTask { flags: SIGCHLD | CLONE_VM | CLONE_VFORK, ..NewTask::default() });
+        exit(code: Int) EXACT => linux.exit(call, code, false);
+        exit_group(code: Int) EXACT => linux.exit(call, code, true);
+        getpid() EXACT => Ok(linux.processes[call.process].pid as u64);
+        getppid() EXACT => Ok(linux.parent_pid(call.process) as u64);
+        gettid() EXACT => Ok(call.tid as u64);
+        set_tid_address(address: Address) EXACT => linux.set_tid_address(call, address);
+        getpgrp() EXACT => Ok(linux.processes[call.process].group as u64);
+        getpgid(pid: Int) EXACT => linux.group_of(call, pid, false);
+        getsid(pid: Int) EXACT => linux.group_of(call, pid, true);
+        setsid() EXACT => linux.setsid(call);
+        prctl(option: Uint, value: Address) EXACT => linux.prctl(call, option, value);
+        arch_prctl() EXACT;
+        sched_yield() EXACT => linux.wait(call, &[], Timeout::After(1), OnSignal::Defer).map(|()| 0);
+        sched_get_priority_min(policy: Uint) EXACT => scheduling::priorities(policy).map(|range| *range.start());
+        sched_get_priority_max(policy: Uint) EXACT => scheduling::priorities(policy).map(|range| *range.end());
+        execve(path: Path, arguments: Address, environment: Address)
+            approximate("It takes 1 ms, and ignores the set-user-ID bit. A running program's file can be overwritten.") =>
+            linux.execve(call, path, arguments, environment);
+        setpgid(pid: Int, group: Int) GROUPS => linux.setpgid(call, pid, group);
+        wait4(pid: Int, status: Address, options: Flags, usage: Address) NO_USAGE => linux.wait4(call, pid, status, options, usage);
+        waitid(kind: Uint, id: Int, info: Address, options: Flags, usage: Address) NO_USAGE =>
+            linux.waitid(call, (kind, id), info, options, usage);
+        sched_getaffinity(tid: Int, size: Uint, set: Address) PLACEMENT => linux.get_affinity(call, tid, size, set);
+        sched_setaffinity(tid: Int, size: Uint, set: Address) PLACEMENT => linux.set_affinity(call, tid, size, set);
+        sched_getscheduler(tid: Int) PLACEMENT => linux.get_policy(call, tid);
+        sched_setscheduler(tid: Int, policy: Uint, priority: Address) PLACEMENT => linux.set_policy(call, tid, Some(policy), priority);
+        sched_getparam(tid: Int, priority: Address) PLACEMENT => linux.get_priority(call, tid, priority);
+        sched_setparam(tid: Int, priority: Address) PLACEMENT => linux.set_policy(call, tid, None, priority);
+        getpriority(kind: Uint, id: Int) PLACEMENT => linux.get_nice(call, kind, id);
+        setpriority(kind: Uint, id: Int, nice: Int) PLACEMENT => linux.set_nice(call, kind, id, nice);
+        sched_rr_get_interval(tid: Int, interval: Address) approximate("Time slices are counted in calls, so the answer is zero.") =>
+            linux.time_slice(call, tid, interval);
+        ioprio_set() NO_PRIORITY => Ok(0);
+        ioprio_get() NO_PRIORITY => Ok(0);
+        membarrier() approximate("Every barrier holds, because no other thread runs. The query lists no command.") => Ok(0);
+        clone3() OLD_KERNEL;
+        rseq() OLD_KERNEL;
+        pidfd_open() OLD_KERNEL;
+        pidfd_send_signal() OLD_KERNEL;
+        futex_waitv() OLD_KERNEL;
+        sched_getattr() OLD_KERNEL;
+    }
+    "Signals" {
+        rt_sigaction(signal: Uint, new: Address, old: Address, size: Size) EXACT => linux.sigaction(call, signal, new, old, size);
+        rt_sigprocmask(how: Uint, new: Address, old: Address, size: Size) EXACT => linux.sigprocmask(call, how, new, old, size);
+        rt_sigreturn() EXACT => linux.sigreturn(call);
+        rt_sigpending(set: Address) EXACT => linux.sigpending(call, set);
+        rt_sigsuspend(mask: Address) EXACT => linux.sigsuspend(call, mask);
+        rt_sigtimedwait(set: Address, info: Address, timeout: Address) EXACT => linux.sigtimedwait(call, set, info, timeout);
+        pause() EXACT => Err(linux.wait_for(call, &[], OnSignal::Fail));
+        sigaltstack() EXACT;
+        signalfd(fd: Fd, mask: Address) EXACT => linux.signalfd(call, fd, mask, 0);
+        signalfd4(fd: Fd, mask: Address, _size: Size, flags: Flags) EXACT => linux.signalfd(call, fd, mask, flags);
+        kill(pid: Int, signal: Uint) AT_CALLS => linux.kill_processes(call, pid, signal);
+        tkill(tid: Int, signal: Uint) AT_CALLS => linux.kill_thread(call, None, tid, signal);
+        tgkill(pid: Int, tid: Int, signal: Uint) AT_CALLS => linux.kill_thread(call, Some(pid), tid, signal);
+        rt_sigqueueinfo(pid: Int, signal: Uint, info: Address) AT_CALLS => linux.sigqueue(call, pid, signal, info);
+    }
+    "Clocks and timers" {
+        gettimeofday(time: Address, zone: Address) EXACT => linux.gettimeofday(call, time, zone);
+        time(seconds: Address) EXACT => linux.time(call, seconds);
+        nanosleep(time: Address, left: Address) EXACT => linux.sleep(call, (CLOCK_MONOTONIC, 0), time, left);
+        clock_nanosleep(clock: Uint, flags: Flags, time: Address, left: Address) EXACT => linux.sleep(call, (clock, flags), time, left);
+        alarm(seconds: Uint) EXACT => linux.alarm(call, seconds);
+        setitimer(which: Uint, new: Address, old: Address) EXACT => linux.itimer(call, which, new, old);
+        getitimer(which: Uint, old: Address) EXACT => linux.itimer(call, which, 0, old);
+        timer_gettime(id: Int, old: Address) EXACT => linux.timer_settime(call, id, (0, 0), old);
+        timer_settime(id: Int, flags: Flags, new: Address, old: Address) EXACT => linux.timer_settime(call, id, (flags, new), old);
+        timer_delete(id: Int) EXACT => linux.timer_delete(call, id);
+        timerfd_create(clock: Uint, flags: Flags) EXACT => linux.timerfd_create(call, clock, flags);
+        timerfd_settime(fd: Fd, flags: Flags, new: Address, old: Address) EXACT => linux.timerfd_settime(call, fd, (flags, new), old);
+        timerfd_gettime(fd: Fd, old: Address) EXACT => linux.timerfd_settime(call, fd, (0, 0), old);
+        timer_create(clock: Uint, event: Address, id: Address) approximate("A signal does not count the expirations that it stands for.") =>
+            linux.timer_create(call, clock, event, id);
+        clock_gettime(clock: Uint, time: Address) CLOCKS => linux.clock_gettime(call, clock, time);
+        clock_getres(clock: Uint, resolution: Address) CLOCKS => linux.clock_getres(call, clock, resolution);
+        getrusage(who: Int, usage: Address) CPU_TIME => linux.getrusage(call, who, usage);
+        times(usage: Address) CPU_TIME => linux.times(call, usage);
+        settimeofday() ONLY_ROOT;
+        clock_settime() ONLY_ROOT;
+    }
+    "Memory" {
+        mmap(address: Address, length: Size, protection: Flags, flags: Flags, fd: Fd, offset: Size) EXACT =>
+            linux.mmap(call, Mapping { address, length, protection, flags, offset }, fd);
+        munmap() EXACT;
+        mremap(address: Address, old_length: Size, new_length: Size, flags: Flags, target: Address) EXACT =>
+            linux.mremap(call, address, [old_length, new_length], flags, target);
+        mprotect(address: Address, length: Size, protection: Flags) EXACT => linux.mprotect(call, address, length, protection);
+        msync(address: Address, length: Size, flags: Flags) EXACT => linux.msync(call, address, length, flags);
+        brk(end: Address) EXACT => linux.brk(call, end);
+        shmget(key: Int, size: Size, flags: Int) EXACT => linux.shmget(call, key, size, flags);
+        shmat(id: Int, address: Address, flags: Int) EXACT => linux.shmat(call, id, address, flags);
+        shmdt(address: Address) EXACT => linux.shmdt(call, address);
+        shmctl(id: Int, command: Int, status: Address) EXACT => linux.shmctl(call, id, command, status);
+        madvise() approximate("The host answers it, so a run does not record it. A power loss does not undo `MADV_REMOVE`.");
+        mincore(address: Address, length: Size, vector: Address) approximate("Every mapped page is in memory.") =>
+            linux.mincore(call, address, length, vector);
+        mlock() LOCKED => Ok(0);
+        mlock2() LOCKED => Ok(0);
+        munlock() LOCKED => Ok(0);
+        mlockall() LOCKED => Ok(0);
+        munlockall() LOCKED => Ok(0);
+        get_mempolicy() NOT_BUILT_IN;
+        set_mempolicy() NOT_BUILT_IN;
+        mbind() NOT_BUILT_IN;
+        pkey_alloc() NOT_BUILT_IN;
+    }
+    "The machine and its user" {
+        getrandom(buffer: Address, length: Size, flags: Flags) EXACT => linux.getrandom(call, buffer, length, flags);
+        uname(names: Address) EXACT => linux.uname(call, names);
+        getuid() EXACT => Ok(USER.into());
+        geteuid() EXACT => Ok(USER.into());
+        getgid() EXACT => Ok(USER.into());
+        getegid() EXACT => Ok(USER.into());
+        getresuid(real: Address, effective: Address, saved: Address) EXACT => system::fill_ints(call, &[real, effective, saved], USER);
+        getresgid(real: Address, effective: Address, saved: Address) EXACT => system::fill_ints(call, &[real, effective, saved], USER);
+        getgroups(size: Int) EXACT => if size < 0 { Err(Errno::INVAL.into()) } else { Ok(0) };
+        capget(header: Address, data: Address) EXACT => system::capget(call, header, data);
+        setuid(user: Int) ONE_USER => system::keep_user(&[user]);
+        setgid(group: Int) ONE_USER => system::keep_user(&[group]);
+        setreuid(real: Int, effective: Int) ONE_USER => system::keep_user(&[real, effective]);
+        setregid(real: Int, effective: Int) ONE_USER => system::keep_user(&[real, effective]);
+        setresuid(real: Int, effective: Int, saved: Int) ONE_USER => system::keep_user(&[real, effective, saved]);
+        setresgid(real: Int, effective: Int, saved: Int) ONE_USER => system::keep_user(&[real, effective, saved]);
+        getrlimit(resource: Uint, old: Address) LIMITS => linux.prlimit(call, (0, resource), 0, old);
+        setrlimit(resource: Uint, new: Address) LIMITS => linux.prlimit(call, (0, resource), new, 0);
+        prlimit64(pid: Int, resource: Uint, new: Address, old: Address) LIMITS => linux.prlimit(call, (pid, resource), new, old);
+        sysinfo(info: Address) approximate("The machine has 8 GiB, of which three quarters are free, and no load.") =>
+            linux.sysinfo(call, info);
+        getcpu(cpu: Address, node: Address) approximate("Every thread is on core 0.") => system::fill_ints(call, &[cpu, node], 0);
+        perf_event_open() NOT_BUILT_IN;
+        setgroups() ONLY_ROOT;
+        chroot() ONLY_ROOT;
+        mount() ONLY_ROOT;
+        umount2() ONLY_ROOT;
+        sethostname() ONLY_ROOT;
+        reboot() ONLY_ROOT;
+        syslog() ONLY_ROOT;
+        capset() FORBIDDEN;
+        unshare() FORBIDDEN;
+        setns() FORBIDDEN;
+        ptrace() FORBIDDEN;
+    }
+}

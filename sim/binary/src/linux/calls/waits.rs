@@ -1,0 +1,100 @@
+//! `wait4` and `waitid`, which tell a parent that a child has ended, stopped or continued.
+
+use super::{Call, Halt, Reply};
+use crate::linux::Linux;
+use crate::linux::job_control::CONTINUED;
+use crate::linux::processes::{Process, child_info};
+use crate::linux::waiting::{Channel, OnSignal};
+use linux_raw_sys::general::*;
+use rustix::io::Errno;
+
+const ANY_CHILD: u32 = __WNOTHREAD | __WALL | __WCLONE;
+
+/// The wait status that a call with these options would report for a child.
+fn news_of(child: &Process, options: u32) -> Option<i32> {
+    let (status, option) = match (child.status, child.unreported_change) {
+        (Some(status), _) => (status, WEXITED),
+        (None, Some(CONTINUED)) => (CONTINUED, WCONTINUED),
+        (None, stop) => (stop?, WSTOPPED),
+    };
+    (options & option != 0).then_some(status)
+}
+
+impl Linux {
+    /// Finds news of a child among those that are `wanted`, and returns its id and status. `None` if there is none, and the
+    /// caller does not want to wait.
+    fn changed_child(
+        &mut self,
+        call: &mut Call,
+        options: u32,
+        wanted: &dyn Fn(&Process) -> bool,
+    ) -> Result<Option<(i32, i32)>, Halt> {
+        let mut children = self.children_of(call.process);
+        let may_change = |child: &Process| child.status.is_none() || options & WEXITED != 0;
+        children.retain(|child| wanted(&self.processes[*child]) && may_change(&self.processes[*child]));
+        match children.iter().find_map(|child| Some((*child, news_of(&self.processes[*child], options)?))) {
+            Some((child, status)) => {
+                let process = &mut self.processes[child];
+                let pid = process.pid;
+                match process.status {
+                    _ if options & WNOWAIT != 0 => {}
+                    Some(_) => self.reap(child),
+                    None => process.unreported_change = None,
+                }
+                Ok(Some((pid, status)))
+            }
+            None if children.is_empty() => Err(Errno::CHILD.into()),
+            None if options & WNOHANG != 0 => Ok(None),
+            None => Err(self.wait_for(call, &[Channel::Children(call.process)], OnSignal::Restart)),
+        }
+    }
+
+    pub(super) fn wait4(
+        &mut self,
+        call: &mut Call,
+        target: i32,
+        status_at: u64,
+        options: u32,
+        usage: u64,
+    ) -> Reply {
+        if options & !(WNOHANG | WSTOPPED | WCONTINUED | ANY_CHILD) != 0 {
+            return Err(Errno::INVAL.into());
+        }
+        let own = self.processes[call.process].group;
+        let wanted = |child: &Process| match target {
+            1.. => child.pid == target,
+            0 => child.group == own,
+            -1 => true,
+            _ => child.group == target.wrapping_neg(),
+        };
+        let Some((pid, status)) = self.changed_child(call, options | WEXITED, &wanted)? else { return Ok(0) };
+        call.memory.write_optional(status_at, &status.to_le_bytes())?;
+        call.memory.write_optional(usage, &[0; size_of::<rusage>()])?;
+        Ok(pid as u64)
+    }
+
+    pub(super) fn waitid(
+        &mut self,
+        call: &mut Call,
+        (kind, target): (u32, i32),
+        info_at: u64,
+        options: u32,
+        usage: u64,
+    ) -> Reply {
+        const NEWS: u32 = WEXITED | WSTOPPED | WCONTINUED;
+        // Go finds out by this error that descriptors of processes do not exist here.
+        if kind > P_PGID || options & NEWS == 0 || options & !(NEWS | WNOHANG | WNOWAIT | ANY_CHILD) != 0 {
+            return Err(Errno::INVAL.into());
+        }
+        let own = self.processes[call.process].group;
+        let wanted = |child: &Process| match kind {
+            P_ALL => true,
+            P_PID => child.pid == target,
+            _ => child.group == if target == 0 { own } else { target },
+        };
+        let news = self.changed_child(call, options, &wanted)?;
+        let info = news.map_or(vec![0; 128], |(pid, status)| child_info(SIGCHLD, pid, status).to_bytes());
+        call.memory.write_optional(info_at, &info)?;
+        Ok(call.memory.write_optional(usage, &[0; size_of::<rusage>()]).map(|()| 0)?)
+    }
+}

@@ -1,0 +1,65 @@
+//! The situations in which a call differs from Linux although the call itself is simulated.
+
+use super::{MISSING, Row, approximate, refused};
+use rustix::io::Errno;
+
+macro_rules! cases {
+    ($($constant:ident $name:literal $support:expr;)*) => {
+        $(pub const $constant: Row = Row { name: $name, support: $support };)*
+        #[cfg(test)]
+        pub const ALL: &[Row] = &[$($constant),*];
+    };
+}
+
+cases! {
+    FAILED_SYNC "a failed sync" approximate(
+        "The file system never becomes read-only, and the pages that were not stored stay readable until the power fails."
+    ).can_affect_verdict();
+    READ_FROM_HARMED_DISK "a read from a stuck or failing disk" approximate(
+        "It succeeds at once, as if the whole file were in the page cache."
+    ).can_affect_verdict();
+    KILL_ON_STUCK_DISK "a kill of a process that waits for a stuck disk" approximate(
+        "The process ends at once. On Linux it keeps its ports and locks until the disk answers."
+    ).can_affect_verdict();
+    REMOVAL_ON_FULL_DISK "a removal of a file from a full disk" approximate("It frees no space.").can_affect_verdict();
+    MAPPING_ON_FULL_DISK "a writable mapping on a full disk" approximate(
+        "A store into a hole succeeds. On Linux it raises SIGBUS."
+    ).can_affect_verdict();
+    CPU_TIMER "a timer on a CPU clock" approximate(
+        "It never expires, because computing takes almost no virtual time."
+    ).can_affect_verdict();
+    UNENFORCED_LIMIT "a limit on memory, processes or CPU time" approximate(
+        "It is stored, and not enforced."
+    ).can_affect_verdict();
+    LOOPBACK "a connection or datagram over loopback" approximate(
+        "Packets take a few microseconds. On Linux they have usually arrived when the call returns."
+    );
+    WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
+    CONTROL_MESSAGE "a control message other than SCM_RIGHTS" approximate("The data is sent without it.");
+    UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
+    NETLINK_OPTION "an option of a netlink socket" approximate("It is stored, and has no effect.");
+    OTHER_FAMILY "a socket for IPv6 or another family" refused(
+        Errno::AFNOSUPPORT, "Machines have only IPv4, Unix sockets and netlink."
+    );
+    OTHER_PROTOCOL "a socket for another protocol" refused(
+        Errno::PROTONOSUPPORT, "Machines have only TCP, UDP and netlink's routing protocol."
+    );
+    OTHER_LEVEL "a socket option of another level, such as IPv6" refused(Errno::NOPROTOOPT, "Machines lack those protocols, and the options of UDP.");
+    OTHER_REQUEST "an ioctl for a terminal, a device or a file system" refused(
+        Errno::NOTTY, "No file is a terminal or a block device, or has attributes."
+    );
+    TEMPORARY_FILE "O_TMPFILE" refused(Errno::OPNOTSUPP, "Some file systems lack it.");
+    TRANSFER_WITHOUT_WAIT "RWF_NOWAIT and newer flags of a transfer" refused(Errno::OPNOTSUPP, "Some file systems lack them.");
+    SHIFTING_ALLOCATION "a fallocate that shifts bytes" refused(Errno::OPNOTSUPP, "Most file systems lack it.");
+    HUGE_PAGES "MAP_HUGETLB" refused(Errno::NOMEM, "Machines have no huge pages.");
+    OTHER_SENDFILE "a sendfile from a device, or to a pipe, a device or a socket other than TCP" refused(
+        Errno::INVAL, "Not all files support it."
+    );
+    SIGNAL_DRIVEN "signal-driven input and output (O_ASYNC)" MISSING;
+    URGENT_DATA "MSG_OOB or MSG_FASTOPEN" MISSING;
+    NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;
+    WHITEOUT "RENAME_WHITEOUT" MISSING;
+    DIRECTORY_IN_PROC "a working directory in /proc" MISSING;
+    COUNTER_OVERFLOW "an eventfd that overflows" MISSING;
+    PARTIAL_SHARING "a clone with namespaces, or one that is neither a thread, a fork nor a vfork" MISSING;
+}

@@ -1,0 +1,101 @@
+//! Says how faithfully each system call and option is simulated, and records which inexact ones a run has met.
+//!
+//! The rows are in `calls::table`, where they also dispatch the calls, and in `options` and `cases` here. The manual's page
+//! "System calls" is generated from them.
+
+pub mod cases;
+pub mod options;
+#[cfg(test)]
+mod page;
+
+use super::Linux;
+use super::calls::Halt;
+use crate::Deviation;
+use rustix::io::Errno;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum State {
+    Exact,
+    Approximate,
+    /// It fails as it does on some real machines, so programs expect that and the run still counts.
+    Refused(Errno),
+    /// It fails although Linux has it, which makes the run inconclusive.
+    Missing,
+}
+
+#[derive(Clone, Copy)]
+pub struct Support {
+    pub state: State,
+    /// How it differs from Linux, in complete sentences.
+    pub how: &'static str,
+    /// Whether the difference can change recovery times, lost writes or crashes. Reports list such differences.
+    pub can_affect_verdict: bool,
+}
+
+/// A call, an option or a situation.
+#[derive(Clone, Copy)]
+pub struct Row {
+    pub name: &'static str,
+    pub support: Support,
+}
+
+pub const EXACT: Support = Support { state: State::Exact, how: "", can_affect_verdict: false };
+pub const MISSING: Support = Support { state: State::Missing, how: "", can_affect_verdict: true };
+
+pub const fn approximate(how: &'static str) -> Support {
+    Support { state: State::Approximate, how, can_affect_verdict: false }
+}
+
+pub const fn refused(errno: Errno, how: &'static str) -> Support {
+    Support { state: State::Refused(errno), how, can_affect_verdict: false }
+}
+
+impl Support {
+    pub const fn can_affect_verdict(self) -> Support {
+        Support { can_affect_verdict: true, ..self }
+    }
+}
+
+impl Linux {
+    /// Records that the run has met a row, unless that is exact.
+    pub(super) fn meet(&mut self, row: Row) {
+        if row.support.state != State::Exact {
+            self.deviations.insert(row.name, row.support);
+        }
+    }
+
+    /// Records a row that is refused or missing, and returns how the call fails.
+    pub(super) fn refuse(&mut self, row: Row) -> Halt {
+        self.meet(row);
+        match row.support.state {
+            State::Refused(errno) => errno.into(),
+            _ => Halt::Unsupported(row.name.to_owned(), Errno::INVAL),
+        }
+    }
+
+    /// Fails unless the option with this number is simulated.
+    pub(super) fn admit(&mut self, options: &options::Options, number: u32) -> Result<(), Halt> {
+        let unsupported =
+            |name: String| Halt::Unsupported(format!("the option {name} of {}", options.of), options.errno);
+        let Some((_, row)) = options.rows.iter().find(|(known, _)| *known == number) else {
+            return Err(unsupported(number.to_string()));
+        };
+        self.meet(*row);
+        match row.support.state {
+            State::Exact | State::Approximate => Ok(()),
+            State::Refused(errno) => Err(errno.into()),
+            State::Missing => Err(unsupported(format!("`{}`", row.name))),
+        }
+    }
+
+    /// The approximations and refusals that the run has met, sorted by name.
+    pub fn deviations(&self) -> Vec<Deviation> {
+        let describe = |(name, support): (&&'static str, &Support)| Deviation {
+            name,
+            is_refusal: support.state != State::Approximate,
+            how: support.how,
+            can_affect_verdict: support.can_affect_verdict,
+        };
+        self.deviations.iter().map(describe).collect()
+    }
+}

@@ -1,0 +1,97 @@
+//! The options of the calls that do many things. An option without a row is missing too, and is reported by its number.
+
+use super::{EXACT, MISSING, Row, Support, approximate, refused};
+use linux_raw_sys::general::*;
+use linux_raw_sys::ioctl::{FICLONE, FIOASYNC, FIOCLEX, FIONBIO, FIONCLEX, FIONREAD, TIOCOUTQ};
+use linux_raw_sys::net::*;
+use linux_raw_sys::prctl::*;
+use nix::libc::{IPC_INFO, IPC_RMID, IPC_SET, IPC_STAT, SHM_LOCK, SHM_UNLOCK};
+use rustix::io::Errno;
+
+pub struct Options {
+    /// What they belong to, as messages name it.
+    pub of: &'static str,
+    /// How a missing one fails.
+    pub errno: Errno,
+    pub rows: &'static [(u32, Row)],
+}
+
+macro_rules! options {
+    ($($constant:ident $of:literal $errno:ident { $($($name:ident)+ => $support:expr;)* })*) => {
+        $(pub const $constant: Options = Options {
+            of: $of,
+            errno: Errno::$errno,
+            rows: &[$($(($name as u32, Row { name: stringify!($name), support: $support }),)+)*],
+        };)*
+        #[cfg(test)]
+        pub const ALL: &[Options] = &[$($constant),*];
+    };
+}
+
+const STORED: Support = approximate("It is stored, and has no effect.");
+const OPTIONAL: Support = refused(Errno::NOPROTOOPT, "Older kernels lack it, or only root may use it.");
+
+options! {
+    FUTEX "`futex`" INVAL {
+        FUTEX_WAIT FUTEX_WAKE FUTEX_WAIT_BITSET FUTEX_WAKE_BITSET FUTEX_REQUEUE FUTEX_CMP_REQUEUE => EXACT;
+        FUTEX_WAKE_OP FUTEX_LOCK_PI FUTEX_LOCK_PI2 FUTEX_TRYLOCK_PI FUTEX_UNLOCK_PI FUTEX_WAIT_REQUEUE_PI
+            FUTEX_CMP_REQUEUE_PI => MISSING;
+    }
+    FCNTL "`fcntl`" INVAL {
+        F_GETFL F_SETFL F_GETFD F_SETFD F_DUPFD F_DUPFD_CLOEXEC F_GETLK F_SETLK F_SETLKW F_OFD_GETLK F_OFD_SETLK
+            F_OFD_SETLKW F_GETPIPE_SZ F_ADD_SEALS F_GET_SEALS => EXACT;
+        F_SETPIPE_SZ => approximate("A size above 1 MiB or below the unread bytes is adjusted or accepted, and not refused.");
+        F_SETOWN F_GETOWN F_SET_RW_HINT => approximate("It succeeds, and stores nothing.");
+        F_SETSIG F_GETSIG F_SETOWN_EX F_GETOWN_EX F_SETLEASE F_GETLEASE F_NOTIFY F_GET_RW_HINT => MISSING;
+    }
+    IOCTL "`ioctl`" INVAL {
+        FIONBIO FIONREAD FIOCLEX FIONCLEX TIOCOUTQ => EXACT;
+        FICLONE => refused(Errno::OPNOTSUPP, "ext4 lacks it.");
+        FIOASYNC => MISSING;
+    }
+    PRCTL "`prctl`" INVAL {
+        PR_SET_PDEATHSIG => approximate("The signal comes when the parent's process ends, and not its thread.");
+        PR_GET_PDEATHSIG PR_GET_SECCOMP PR_GET_SECUREBITS => EXACT;
+        PR_SET_NAME PR_GET_NAME => approximate("All threads have the name of the first.");
+        PR_SET_DUMPABLE PR_SET_KEEPCAPS PR_SET_THP_DISABLE PR_SET_TIMERSLACK PR_SET_VMA PR_SET_NO_NEW_PRIVS
+            PR_SET_PTRACER => approximate("It succeeds, and stores nothing.");
+        PR_GET_DUMPABLE PR_GET_KEEPCAPS PR_GET_THP_DISABLE PR_GET_TIMERSLACK PR_GET_NO_NEW_PRIVS PR_CAPBSET_READ =>
+            approximate("The answer is always the same.");
+        PR_GET_AUXV PR_SET_MM PR_CAP_AMBIENT PR_GET_SPECULATION_CTRL =>
+            refused(Errno::INVAL, "Older kernels lack it, or only root may use it.");
+        PR_SET_CHILD_SUBREAPER PR_GET_CHILD_SUBREAPER PR_SET_SECCOMP PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
+            PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER PR_SET_MDWE => MISSING;
+    }
+    SHMCTL "`shmctl`" INVAL {
+        IPC_RMID => EXACT;
+        IPC_STAT IPC_SET => approximate("A segment has a size and attachments, but no times and no permissions of its own.");
+        IPC_INFO SHM_LOCK SHM_UNLOCK => MISSING;
+    }
+    SOCKET "the level `SOL_SOCKET`" NOPROTOOPT {
+        SO_ERROR SO_REUSEADDR SO_REUSEPORT SO_KEEPALIVE SO_LINGER SO_SNDBUF SO_RCVBUF SO_RCVTIMEO_OLD SO_SNDTIMEO_OLD
+            SO_TYPE SO_DOMAIN SO_PROTOCOL SO_ACCEPTCONN SO_PEERCRED => EXACT;
+        SO_BROADCAST SO_OOBINLINE SO_PRIORITY SO_DONTROUTE SO_DEBUG => STORED;
+        SO_ZEROCOPY SO_INCOMING_NAPI_ID SO_INCOMING_CPU SO_BUSY_POLL SO_PEERSEC SO_MARK SO_MEMINFO => OPTIONAL;
+        SO_RCVLOWAT SO_SNDLOWAT SO_PASSCRED SO_PASSSEC SO_BINDTODEVICE SO_ATTACH_FILTER SO_TIMESTAMP_OLD
+            SO_TIMESTAMPNS_OLD SO_TIMESTAMPING_OLD SO_SNDBUFFORCE SO_RCVBUFFORCE SO_PEEK_OFF SO_RXQ_OVFL SO_NO_CHECK
+            SO_MAX_PACING_RATE SO_ATTACH_REUSEPORT_CBPF SO_COOKIE SO_PEERGROUPS => MISSING;
+    }
+    TCP "the level `IPPROTO_TCP`" NOPROTOOPT {
+        TCP_NODELAY TCP_KEEPIDLE TCP_KEEPINTVL TCP_KEEPCNT TCP_USER_TIMEOUT TCP_CORK TCP_QUICKACK TCP_DEFER_ACCEPT
+            TCP_LINGER2 => EXACT;
+        TCP_MAXSEG => STORED;
+        TCP_NOTSENT_LOWAT => approximate("A writer can still fill the whole send buffer.").can_affect_verdict();
+        TCP_INFO => approximate("It only tells an established connection from a closed one. All other fields are zero.")
+            .can_affect_verdict();
+        TCP_CONGESTION => refused(Errno::NOPROTOOPT, "There is one algorithm for congestion control.").can_affect_verdict();
+        TCP_FASTOPEN TCP_FASTOPEN_CONNECT TCP_ULP TCP_INQ => OPTIONAL;
+        TCP_SYNCNT TCP_WINDOW_CLAMP TCP_MD5SIG TCP_THIN_LINEAR_TIMEOUTS TCP_REPAIR TCP_SAVE_SYN => MISSING;
+    }
+    IP "the level `IPPROTO_IP`" NOPROTOOPT {
+        IP_ADD_MEMBERSHIP IP_DROP_MEMBERSHIP => approximate("A socket joins the group on all interfaces.");
+        IP_TOS IP_TTL IP_RECVERR IP_PKTINFO IP_RECVTOS IP_RECVTTL IP_MTU_DISCOVER IP_BIND_ADDRESS_NO_PORT
+            IP_MULTICAST_TTL IP_MULTICAST_LOOP IP_MULTICAST_IF IP_MULTICAST_ALL => STORED;
+        IP_OPTIONS IP_FREEBIND IP_TRANSPARENT SO_ORIGINAL_DST => OPTIONAL;
+        IP_HDRINCL IP_MTU IP_RECVOPTS IP_RECVORIGDSTADDR IP_MINTTL IP_ADD_SOURCE_MEMBERSHIP MCAST_JOIN_GROUP => MISSING;
+    }
+}

@@ -1,0 +1,88 @@
+//! What a program notices of its machine, and what a run records about the simulation.
+
+use crate::stage::{Stage, compiled, program};
+use firedrill_binary::Deployment;
+use firedrill_checkers::record::NodeIndex;
+use firedrill_worlds::world::{Action, ClockFault, Data, HostIndex};
+use std::collections::BTreeSet;
+
+const HOST: HostIndex = HostIndex(0);
+
+fn stage(case: &str, deployment: Deployment) -> Stage {
+    let mut program = program(&compiled("machine", &[]), &[case]);
+    program.files.push(("/run/image/file".into(), Vec::new()));
+    Stage::with(vec![program], 1, deployment)
+}
+
+fn reboot(stage: &mut Stage) -> &mut Stage {
+    stage.act(1, Action::LoseHost(HOST)).act(1, Action::Start { node: NodeIndex(0), data: Data::Kept })
+}
+
+#[test]
+fn absolute_timers_follow_a_step_of_the_wall_clock_and_relative_ones_do_not() {
+    for (seconds, ends) in [(60, 2), (5, 15), (-10, 30)] {
+        let mut stage = stage("step", Deployment::default());
+        stage.until(2_000).act(1, Action::Clock(HOST, ClockFault::Jump(seconds * 1_000_000))).finish();
+        let when = ["file 0", "signal 0", "relative 0", "cancelled 125"].map(|line| stage.when(line) / 1_000);
+        assert_eq!(when, [ends, ends, 20, 2], "after a step of {seconds} s");
+    }
+}
+
+#[test]
+fn a_boot_restarts_the_monotonic_clock_empties_run_and_reuses_process_ids() {
+    let mut stage = stage("boot", Deployment::default());
+    for boot in 1..=12 {
+        reboot(stage.until(boot * 100_000));
+    }
+    let lines = stage.lines();
+    let boots: Vec<Vec<&str>> = lines.iter().step_by(2).map(|line| line.split(' ').collect()).collect();
+    let column = |at: usize| boots.iter().map(move |words| words[at].parse::<i64>().unwrap());
+    assert_eq!(boots.len(), 12);
+    assert!(column(0).chain(column(1)).all(|is_so| is_so == 1), "{lines:?}");
+    assert!(column(2).skip(1).all(|monotonic| monotonic <= 20), "{lines:?}");
+    assert!(column(3).zip(column(3).skip(1)).all(|(wall, next)| next - wall == 100), "{lines:?}");
+    assert!((2..8).contains(&column(4).collect::<BTreeSet<_>>().len()), "{lines:?}");
+    assert_eq!(boots.iter().map(|words| words[5]).collect::<BTreeSet<_>>().len(), 12);
+    assert!(stage.said.chunks(2).all(|boot| boot[1].0 / 100 - boot[0].0 / 100 == 10), "{:?}", stage.said);
+}
+
+#[test]
+fn every_host_shows_the_same_cpu_unless_more_features_are_asked_for() {
+    assert_eq!(stage("cpu", Deployment::default()).finish().lines(), ["306f2 20800", "0 0 8388608"]);
+    let more = Deployment { cpu_features: vec!["rdrand".into()], ..Deployment::default() };
+    assert_eq!(stage("cpu", more).finish().lines()[1], "0 1 8388608");
+}
+
+#[test]
+fn a_run_names_its_approximations_and_refusals_and_the_files_that_it_has_read() {
+    let report = stage("deviate", Deployment::default()).finish().world.report();
+    let found = |name: &str| {
+        report.deviations.iter().find(|it| it.name == name).map(|it| (it.is_refusal, it.can_affect_verdict))
+    };
+    assert_eq!(found("io_setup"), Some((true, true)));
+    assert_eq!(found("getxattr"), Some((true, false)));
+    assert_eq!(found("a timer on a CPU clock"), Some((false, true)));
+    assert_eq!((found("getpid"), found("a failed sync"), report.problems.len()), (None, None, 0));
+    assert!(report.read.contains(&std::fs::canonicalize("/etc/os-release").unwrap()), "{:?}", report.read);
+}
+
+fn make_random_calls(seeds: std::ops::RangeInclusive<u64>) {
+    for seed in seeds {
+        println!("seed {seed}");
+        let mut stage = Stage::new(vec![program(&compiled("random_calls", &[]), &[&seed.to_string()])], seed);
+        reboot(stage.until(12_000)).until(60_000);
+        // A process that has damaged itself, as by a bad mapping, may end the run with a message.
+        assert!(stage.lines() == ["done"] || !stage.problems().is_empty(), "{:?}", stage.lines());
+    }
+}
+
+#[test]
+fn random_calls_do_not_upset_the_supervisor() {
+    make_random_calls(1..=3);
+}
+
+#[test]
+#[ignore = "it takes a minute"]
+fn many_random_calls_do_not_upset_the_supervisor() {
+    make_random_calls(4..=200);
+}

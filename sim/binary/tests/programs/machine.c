@@ -1,0 +1,44 @@
+// Prints what a program notices of its machine: a boot, a step of the wall clock, and the CPU.
+#include "check.h"
+#include <cpuid.h>
+#include <sys/time.h>
+#include <sys/timerfd.h>
+
+static struct itimerspec due;
+
+static void *wait_for_timer(void *name) {
+    long count;
+    timer_t timer;
+    sigset_t alarms = {};
+    int file = timerfd_create(CLOCK_REALTIME, 0), signal;
+    errno = 0, sigaddset(&alarms, SIGALRM);
+    if (!strcmp(name, "file")) timerfd_settime(file, TFD_TIMER_ABSTIME, &due, 0);
+    if (!strcmp(name, "relative")) timerfd_settime(file, 0, &(struct itimerspec){{}, {20}}, 0);
+    if (!strcmp(name, "cancelled")) timerfd_settime(file, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &due, 0);
+    if (strcmp(name, "signal")) read(file, &count, 8);
+    else timer_create(CLOCK_REALTIME, 0, &timer), timer_settime(timer, TIMER_ABSTIME, &due, 0), sigwait(&alarms, &signal);
+    return dprintf(1, "%s %d\n", name, errno), NULL;
+}
+
+int main(int count, char **words) {
+    if (!strcmp(words[1], "step")) {
+        char *names[] = {"file", "relative", "cancelled", "signal"};
+        pthread_t threads[4];
+        sigblock(sigmask(SIGALRM)), clock_gettime(CLOCK_REALTIME, &due.it_value), due.it_value.tv_sec += 20;
+        for (int at = 0; at < 4; at++) pthread_create(threads + at, 0, wait_for_timer, names[at]);
+        for (int at = 0; at < 4; at++) pthread_join(threads[at], 0);
+    } else if (!strcmp(words[1], "boot")) {
+        int is_empty = !mkdir("/run/server", 0700), has_image = !access("/run/image/file", F_OK) && !access("/run/lock", F_OK);
+        fsync(creat("/run/server/pid", 0600)), sync(), read(open("/proc/sys/kernel/random/boot_id", O_RDONLY), buffer, 36);
+        dprintf(1, "%d %d %.0f %.0f %d %s\n", is_empty, has_image, seconds(CLOCK_MONOTONIC), seconds(CLOCK_REALTIME), getpid(), buffer);
+        sleep(1), dprintf(1, "slept\n"), pause();
+    } else if (!strcmp(words[1], "cpu")) {
+        unsigned a, b, c, d;
+        __cpuid(1, a, b, c, d);
+        dprintf(1, "%x %x\n", a, b);
+        dprintf(1, "%d %d %ld\n", !!__builtin_cpu_supports("avx512f"), !!(c & bit_RDRND), sysconf(_SC_LEVEL3_CACHE_SIZE));
+    } else {
+        syscall(SYS_io_setup, 1, buffer), getxattr(".", "user.x", 0, 0), getpid();
+        setitimer(ITIMER_PROF, &(struct itimerval){{}, {1}}, 0), open("/etc/os-release", O_RDONLY);
+    }
+}
