@@ -1,7 +1,7 @@
 //! Finds the instructions whose results come from the host and not from the seed: `rdrand`, `rdseed` and `cpuid`. Most hosts
 //! cannot trap them, so the supervisor replaces them.
 
-use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, Register};
+use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -118,7 +118,10 @@ fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
     let (before, after) = (&all[at.saturating_sub(BEFORE)..at], &all[at + 1..]);
     let chooses_leaf = |it: &Instruction| {
         matches!(it.op0_register(), Register::EAX | Register::RAX)
-            && matches!(it.mnemonic(), Mnemonic::Mov | Mnemonic::Xor | Mnemonic::Lea | Mnemonic::Xchg)
+            && matches!(
+                it.mnemonic(),
+                Mnemonic::Mov | Mnemonic::Xor | Mnemonic::Lea | Mnemonic::Xchg | Mnemonic::Test
+            )
     };
     let mut neighbours = before.iter().rev().take(NEIGHBOURS).chain(after.iter().take(NEIGHBOURS));
     let is_code = before.iter().any(chooses_leaf)
@@ -130,12 +133,12 @@ fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
 /// Data decodes mostly to arithmetic on bytes in memory, and to instructions that compilers never emit.
 fn is_ordinary(instruction: &Instruction) -> bool {
     use Mnemonic::*;
-    let is_byte =
-        instruction.op0_register() <= Register::R15L && instruction.op1_register() <= Register::R15L;
-    let has_byte_register = is_byte
-        && (instruction.op0_register(), instruction.op1_register()) != (Register::None, Register::None);
+    let is_byte = |register| (Register::AL..=Register::R15L).contains(&register);
+    let has_memory = [instruction.op0_kind(), instruction.op1_kind()].contains(&OpKind::Memory);
     match instruction.mnemonic() {
-        Add | Or | Adc | Sbb | Sub => !has_byte_register,
+        Add | Or | Adc | Sbb | Sub => {
+            !has_memory || !is_byte(instruction.op0_register()) && !is_byte(instruction.op1_register())
+        }
         INVALID | In | Out | Insb | Insd | Outsb | Outsd | Hlt | Cli | Sti | Cmc | Std | Int | Int1
         | Iretd | Retf | Enter | Xlatb | Sahf | Lahf | Wait | Loop | Loope | Loopne | Jrcxz | Lodsb
         | Lodsd | Scasb | Scasd | Cmpsb | Stosb | Movsb | Rcl | Rcr => false,
@@ -175,7 +178,8 @@ mod tests {
         assert_eq!(cpuid_at(&[0xb8, 0xa1, 0, 0, 0, 0, 0, 0x0f, 0xa2, 0, 0, 0, 0], 7), None);
     }
 
-    /// A disassembler that follows sections and symbols is the judge. A site that it lacks would be damaged data.
+    /// A disassembler that follows sections and symbols is the judge. A site that it lacks would be damaged data. Files in
+    /// which we find no site are left out, because it is slow.
     #[test]
     #[ignore = "it needs objdump, and takes minutes"]
     fn the_sites_in_installed_programs_are_those_that_objdump_finds() {
@@ -204,7 +208,8 @@ mod tests {
             if ours.is_empty() {
                 continue;
             }
-            let script = "objdump -d --no-show-raw-insn \"$0\" | grep -E '\\scpuid *$'";
+            // It also decodes the tables that assembly code has between its functions, where invalid instructions are frequent.
+            let script = r#"objdump -d --no-show-raw-insn "$0" | awk '/[(]bad[)]/ { bad = NR } /\tcpuid *$/ && (!bad || NR > bad + 20)'"#;
             let listing =
                 std::process::Command::new("sh").args(["-c", script]).arg(&path).output().unwrap().stdout;
             let address = |line: &str| u64::from_str_radix(line.split(':').next()?.trim(), 16).ok();

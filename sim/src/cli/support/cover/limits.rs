@@ -3,6 +3,7 @@
 use super::distinct;
 use crate::backends::Backend;
 use crate::campaign::Job;
+use crate::faults::{Direction, Fault};
 use crate::scenario::{Scenario, Span};
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::number;
@@ -39,7 +40,25 @@ pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
     } else {
         clients
     };
-    distinct(clients.into_iter().chain(hardware).chain([machines, end].map(str::to_owned)))
+    let network = match jobs.iter().any(needs_acknowledgements) {
+        true => {
+            "The models' streams go on under a one-way cut or heavy packet loss, where Linux stalls them. Confirm those results \
+             with --real."
+        }
+        false => "",
+    };
+    distinct(clients.into_iter().chain(hardware).chain([network, machines, end].map(str::to_owned)))
+}
+
+/// Whether a model meets a fault whose effect on Linux comes from lost acknowledgements.
+fn needs_acknowledgements(job: &Job) -> bool {
+    const HEAVY_LOSS_PPM: u32 = 200_000;
+    job.backend != Backend::Binary
+        && job.loaded.scenario.faults.iter().any(|fault| match fault {
+            Fault::Cut(cut) => cut.direction != Direction::Both,
+            Fault::Slow(slow) => slow.loss.ppm >= HEAVY_LOSS_PPM,
+            _ => false,
+        })
 }
 
 fn hardware(scenario: &Scenario) -> String {
