@@ -35,10 +35,10 @@ pub struct Programs {
     /// The names of the system calls, options and situations that the simulation has only approximated.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub approximated: BTreeSet<String>,
-    /// The names of those that it has refused.
+    /// The names of the system calls, options and situations that the simulation has refused.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub refused: BTreeSet<String>,
-    /// How those among both differ from Linux that can affect the verdict, by their names.
+    /// The approximations and refusals that can affect the verdict, each with its difference from Linux.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub caveats: BTreeMap<String, String>,
 }

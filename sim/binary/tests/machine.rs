@@ -66,6 +66,23 @@ fn a_run_names_its_approximations_and_refusals_and_the_files_that_it_has_read() 
     assert!(report.read.contains(&std::fs::canonicalize("/etc/os-release").unwrap()), "{:?}", report.read);
 }
 
+#[test]
+fn an_installation_at_a_second_path_is_the_same_folder_and_its_links_still_lead_out_of_it() {
+    let host = tempfile::tempdir().unwrap();
+    let root = host.path().join("app");
+    std::fs::create_dir(&root).unwrap();
+    std::fs::write(host.path().join("outside"), "linked\n").unwrap();
+    std::os::unix::fs::symlink("../outside", root.join("link")).unwrap();
+    let mut shell = program("/bin/true".as_ref(), &[]);
+    let script = format!("#!/bin/sh\ncd {}\npwd -P\ncat /opt/fixed/added /opt/fixed/link", root.display());
+    shell.files.extend([
+        ("/opt/test/program".into(), script.into()),
+        (format!("{}/added", root.display()), b"added\n".into()),
+    ]);
+    shell.mounts.extend([(root, "/opt/fixed".into()), (host.path().into(), host.path().into())]);
+    assert_eq!(Stage::new(vec![shell], 1).finish().lines(), ["/opt/fixed", "added", "linked"]);
+}
+
 fn make_random_calls(seeds: std::ops::RangeInclusive<u64>) {
     for seed in seeds {
         println!("seed {seed}");

@@ -2,8 +2,13 @@
 //! cannot trap them, so the supervisor replaces them.
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
+use object::LittleEndian as Le;
+use object::elf::{FileHeader64, SHF_EXECINSTR, SectionHeader64};
+use object::read::elf::{FileHeader, SectionHeader};
 use std::collections::btree_map::{BTreeMap, Entry};
+use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -57,7 +62,7 @@ pub fn host_instructions(
 }
 
 fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>> {
-    let (file, mut sites) = (std::fs::File::open(path)?, Vec::new());
+    let (file, mut sites) = (File::open(path)?, Vec::new());
     for start in (0..length).step_by(PIECE) {
         let (from, to) = (start.saturating_sub(CONTEXT), (start + PIECE + CONTEXT).min(length));
         let mut code = vec![0; to - from];
@@ -70,7 +75,24 @@ fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>>
         let found = random.chain(candidates(&[0x0f, 0xa2]).filter_map(|at| cpuid_at(&code, at)));
         sites.extend(found.map(|site| Site { offset: site.offset + from as u64, ..site }));
     }
+    // Older linkers put tables and constants into the segment of the code.
+    if let Some(sections) = (!sites.is_empty()).then(|| sections_of_code(&file)).flatten() {
+        sites.retain(|site| sections.iter().any(|section| section.contains(&(offset + site.offset))));
+    }
     Ok(sites)
+}
+
+/// The ranges of a file that hold instructions, unless it has no table of sections.
+fn sections_of_code(file: &File) -> Option<Vec<Range<u64>>> {
+    let mut start = [0; size_of::<FileHeader64<Le>>()];
+    file.read_exact_at(&mut start, 0).ok()?;
+    let header = FileHeader64::<Le>::parse(&start[..]).ok()?;
+    let mut table = vec![0; usize::from(header.e_shnum(Le)) * size_of::<SectionHeader64<Le>>()];
+    file.read_exact_at(&mut table, header.e_shoff(Le)).ok()?;
+    let sections: &[SectionHeader64<Le>] = object::pod::slice_from_all_bytes(&table).ok()?;
+    let code = sections.iter().filter(|it| it.sh_flags(Le) & SHF_EXECINSTR == SHF_EXECINSTR);
+    let ranges = code.map(|it| it.sh_offset(Le)..it.sh_offset(Le).saturating_add(it.sh_size(Le)));
+    (!sections.is_empty()).then(|| ranges.collect())
 }
 
 /// The instruction whose opcode is at this place. The same bytes also occur inside other instructions, and in tables.
@@ -127,7 +149,17 @@ fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
     let is_code = before.iter().any(chooses_leaf)
         && !before.iter().any(Instruction::is_invalid)
         && neighbours.all(is_ordinary);
-    is_code.then_some(Site { offset: opcode as u64, length: 2, effect: Effect::Cpuid })
+    // Data is very unlikely to name a leaf that exists as well.
+    let names_leaf = |it: &Instruction| match (it.mnemonic(), it.op0_register(), it.op1_kind()) {
+        (Mnemonic::Mov, Register::EAX, OpKind::Immediate32) => it.immediate32() & 0x3fff_ffc0 == 0,
+        (Mnemonic::Xor, Register::EAX, _) => it.op1_register() == Register::EAX,
+        _ => false,
+    };
+    (is_code || before.iter().rev().take(NEIGHBOURS).any(names_leaf)).then_some(Site {
+        offset: opcode as u64,
+        length: 2,
+        effect: Effect::Cpuid,
+    })
 }
 
 /// Data decodes mostly to arithmetic on bytes in memory, and to instructions that compilers never emit.
@@ -176,6 +208,8 @@ mod tests {
         assert_eq!(cpuid_at(&code, 7), Some(Site { offset: 7, length: 2, effect: Effect::Cpuid }));
         assert_eq!(cpuid_at(&[0x31, 0xc0, 0xe8, 0x0f, 0xa2, 0, 0, 0xc3], 3), None);
         assert_eq!(cpuid_at(&[0xb8, 0xa1, 0, 0, 0, 0, 0, 0x0f, 0xa2, 0, 0, 0, 0], 7), None);
+        // mov eax, 1; cpuid; or [rdi], cl
+        assert!(cpuid_at(&[0xb8, 1, 0, 0, 0, 0x0f, 0xa2, 0x08, 0x0f], 5).is_some());
     }
 
     /// A disassembler that follows sections and symbols is the judge. A site that it lacks would be damaged data. Files in

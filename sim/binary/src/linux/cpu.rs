@@ -39,6 +39,7 @@ const OPTIONAL: [Feature; 18] = [
 /// `xsave` stores the registers that the host has, whatever `cpuid` has said. This is their size with AVX-512.
 const SAVED_BYTES: u32 = 2_696;
 
+#[derive(Clone, Hash)]
 pub struct Cpu(Vec<Feature>);
 
 /// Linux does not list `osxsave`, and every CPU can execute what `erms` recommends.
@@ -56,6 +57,11 @@ impl Default for Cpu {
 }
 
 impl Cpu {
+    /// With every feature that a scenario could ask for on this host.
+    pub fn complete() -> Cpu {
+        Cpu(USUAL.into_iter().chain(OPTIONAL).filter(|(name, ..)| host_has(name)).collect())
+    }
+
     /// # Errors
     /// A feature is unknown, or the host lacks it.
     pub fn with(names: &[String]) -> Result<Cpu, String> {

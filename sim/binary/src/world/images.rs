@@ -2,6 +2,7 @@
 //! seeds, so each image is prepared once and cached in memory.
 
 use crate::activity::{self, Activity, Phase};
+use crate::linux::cpu::Cpu;
 use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, Linux, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, Program, Start};
@@ -31,10 +32,9 @@ pub(super) fn name_machine(tree: &mut Tree, host: &Host) {
 
 fn files_of(program: &Program) -> Tree {
     let mut tree = Tree::new(PathBuf::new());
-    // The real path of an installation has any number of folders, which must not change the numbers of other inodes.
     let (in_place, moved): (Vec<_>, Vec<_>) = program.mounts.iter().partition(|(from, at)| from == at);
-    moved.into_iter().for_each(|(from, at)| tree.mount(from, at));
-    in_place.into_iter().for_each(|(from, at)| tree.mount(from, at));
+    in_place.into_iter().chain(moved).for_each(|(from, at)| tree.mount(from, at));
+    // The real path of an installation has any number of folders, which must not change the numbers of later inodes.
     tree.round_inode_numbers();
     program.files.iter().for_each(|(path, bytes)| tree.put_file(path, bytes));
     tree
@@ -82,27 +82,36 @@ pub(crate) fn output_of(program: &Program) -> Result<String, String> {
         activity::enter(Phase::Command(without_passwords(shown)));
         let mut linux = alone(&files_of(program), "host", &host, StableHasher::digest(&"host"))
             .map_err(|error| format!("cannot run: {error}"))?;
+        // The answer is no part of a run, and the program may refuse to start without some feature.
+        linux.cpu = Cpu::complete();
         run(&mut linux, &command)
     };
     let key = StableHasher::digest(&(&program.files, &program.mounts, &command));
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_insert_with(ask).clone()
 }
 
-pub(super) fn of(program: &Program, node: &str, host: &Host) -> Result<Image, Error> {
+pub(super) fn of(program: &Program, node: &str, host: &Host, cpu: &Cpu) -> Result<Image, Error> {
     static PREPARED: Mutex<VecDeque<(u64, Image)>> = Mutex::new(VecDeque::new());
     let mut tree = files_of(program);
     if program.set_up.is_empty() {
         return Ok((Arc::new(tree), HostFiles::default()));
     }
     name_machine(&mut tree, host);
-    let key =
-        StableHasher::digest(&(&program.files, &program.mounts, &program.set_up, node, &host.name, host.ip));
+    let key = StableHasher::digest(&(
+        &program.files,
+        &program.mounts,
+        &program.set_up,
+        node,
+        &host.name,
+        host.ip,
+        cpu,
+    ));
     // Other worlds wait here for the image that they need too.
     let mut prepared = PREPARED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((_, image)) = prepared.iter().find(|(known, _)| *known == key) {
         return Ok(image.clone());
     }
-    let image = set_up(&tree, &program.set_up, node, host)?;
+    let image = set_up(&tree, &program.set_up, node, host, cpu)?;
     prepared.push_front((key, image.clone()));
     let mut unused = 0;
     prepared.retain(|(_, (tree, _))| {
@@ -135,9 +144,10 @@ fn alone(tree: &Tree, node: &str, host: &Host, seed: u64) -> io::Result<Linux> {
     Ok(linux)
 }
 
-fn set_up(tree: &Tree, commands: &[Command], node: &str, host: &Host) -> Result<Image, Error> {
+fn set_up(tree: &Tree, commands: &[Command], node: &str, host: &Host, cpu: &Cpu) -> Result<Image, Error> {
     // Identifiers that the commands draw must differ between nodes, as they would on real machines.
     let mut linux = alone(tree, node, host, StableHasher::digest(&node))?;
+    linux.cpu = cpu.clone();
     for command in commands {
         activity::enter(Phase::SetUp { node: node.to_owned(), command: without_passwords(command.shown()) });
         let failed =
@@ -201,8 +211,9 @@ mod tests {
         let host =
             Host { name: "host".into(), zone: "z".into(), region: "r".into(), ip: [10, 1, 0, 0].into() };
         let world = || {
-            let images: Vec<Image> =
-                (0..=IMAGES_KEPT).map(|at| of(&program, &format!("node-{at}"), &host).unwrap()).collect();
+            let images: Vec<Image> = (0..=IMAGES_KEPT)
+                .map(|at| of(&program, &format!("node-{at}"), &host, &Cpu::default()).unwrap())
+                .collect();
             images.iter().map(|(tree, _)| Arc::downgrade(tree)).collect::<Vec<_>>()
         };
         let (first, second) = (world(), world());

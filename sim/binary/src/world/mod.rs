@@ -202,7 +202,7 @@ impl BinaryWorld {
         let mut programs = BTreeMap::new();
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];
-            let (image, loaded) = images::of(&program, &members[at].name, host)?;
+            let (image, loaded) = images::of(&program, &members[at].name, host, &linux.cpu)?;
             linux.replace_tree(at, &image);
             linux.note_host_files(loaded);
             programs.insert(at, RealNode::new(program, image));

@@ -28,7 +28,7 @@ int main(int count, char **words) {
         for (int at = 0; at < 4; at++) pthread_create(threads + at, 0, wait_for_timer, names[at]);
         for (int at = 0; at < 4; at++) pthread_join(threads[at], 0);
     } else if (!strcmp(words[1], "boot")) {
-        int is_empty = !mkdir("/run/server", 0700), has_image = !access("/run/image/file", F_OK) && !access("/run/lock", F_OK);
+        int is_empty = !mkdir("/run/server", 0700), has_image = !unlink("/run/image/file") && !access("/run/lock", F_OK);
         fsync(creat("/run/server/pid", 0600)), sync(), read(open("/proc/sys/kernel/random/boot_id", O_RDONLY), buffer, 36);
         dprintf(1, "%d %d %.0f %.0f %d %s\n", is_empty, has_image, seconds(CLOCK_MONOTONIC), seconds(CLOCK_REALTIME), getpid(), buffer);
         sleep(1), dprintf(1, "slept\n"), pause();

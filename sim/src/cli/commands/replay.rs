@@ -339,7 +339,6 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
     if line.failed() { broken(result.summary.exit) } else { broken(if is_open { 6 } else { 0 }) }
 }
 
-/// Replay a capsule: the same engine must meet the same digest; another one judges by the violation.
 /// What differs in the surroundings of a capsule's run. Files such as the loader's cache differ between most machines, so they
 /// are named only if the run differs too.
 fn changes_since(earlier: &Fingerprints, now: &Fingerprints, is_same_run: bool) -> Vec<String> {
@@ -352,6 +351,7 @@ fn changes_since(earlier: &Fingerprints, now: &Fingerprints, is_same_run: bool) 
     [now.differences(earlier), read].concat()
 }
 
+/// Replay a capsule: the same engine must meet the same digest; another one judges by the violation.
 fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> {
     let capsule = Capsule::read(path)?;
     let ((loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);

@@ -171,27 +171,12 @@ impl Tree {
             self.release_entries(undo);
         }
         self.release_stored_names();
-        self.empty_volatile_folders();
+        self.renew_memory();
         for inode in self.inodes.values_mut() {
             if let Body::File(content) = &mut inode.body {
                 content.close();
             }
         }
         Ok(())
-    }
-
-    /// What the image has in these folders stays, as if `systemd-tmpfiles` had made it again.
-    fn empty_volatile_folders(&mut self) {
-        let mut lost = Vec::new();
-        for (id, inode) in self.inodes.iter().filter(|(_, inode)| inode.is_volatile) {
-            let Body::Directory(directory) = &inode.body else { continue };
-            let newer = directory.entries.iter().filter(|(_, inode)| **inode > Some(self.last_of_image));
-            lost.extend(newer.map(|(name, _)| (*id, name.clone())));
-        }
-        // All entries go first, because a folder that is released can no longer be emptied.
-        let removed: Vec<InodeId> =
-            lost.iter().filter_map(|(folder, name)| self.set_entry(*folder, name, None)).collect();
-        removed.iter().for_each(|id| self.hold(*id));
-        removed.into_iter().for_each(|id| self.release(id));
     }
 }

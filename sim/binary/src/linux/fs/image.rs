@@ -3,7 +3,8 @@
 use super::{Body, Device, InodeId, Tree};
 use crate::linux::{CPUS, HOME, USER};
 use firedrill_worlds::kernel::clock::EPOCH_MICROS;
-use std::os::unix::ffi::OsStrExt;
+use std::ffi::OsString;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
 /// The host's contents of these folders depend on what else runs there, so nodes get empty ones.
@@ -96,9 +97,9 @@ impl Tree {
         (directory, path.file_name().unwrap_or_default().as_bytes().to_owned())
     }
 
-    fn put(&mut self, path: &str, body: Body, permissions: u32) -> InodeId {
+    fn put(&mut self, path: impl AsRef<Path>, body: Body, permissions: u32) -> InodeId {
         let inode = self.create(body, permissions, CREATED);
-        let (parent, name) = self.place(Path::new(path));
+        let (parent, name) = self.place(path.as_ref());
         self.inode_mut(inode).is_volatile = self.inode(parent).is_volatile;
         self.set_entry(parent, &name, Some(inode));
         inode
@@ -120,13 +121,61 @@ impl Tree {
         self.content(inode)?.read(0, usize::MAX).ok()
     }
 
-    /// Shows a file or folder of the host at an absolute path. Nothing changes if the node has something there already.
+    /// Shows a file or folder of the host at an absolute path. Nothing changes if the node has something there already. A folder
+    /// that the node also sees at its real path is the same folder at both, and `..` leads out of it as on the host.
     pub fn mount(&mut self, host: &Path, at: &Path) {
-        if self.find(at).is_none()
-            && let Some(inode) = self.import(host)
-        {
-            let (parent, name) = self.place(at);
-            self.set_entry(parent, &name, Some(inode));
+        if self.find(at).is_some() {
+            return;
         }
+        let known = self.find(host).filter(|id| self.inode(*id).is_host && self.directory(*id).is_some());
+        let Some(inode) = known.or_else(|| self.import(host)) else { return };
+        let real_parent = known.and(host.parent()).and_then(|parent| self.find(parent));
+        let (parent, name) = self.place(at);
+        self.set_entry(parent, &name, Some(inode));
+        self.directory_mut(inode).into_iter().for_each(|directory| directory.real_parent = real_parent);
+    }
+
+    /// The entries of the folders in memory. Mounts of the host are left out.
+    fn entries_in_memory(&self) -> Vec<(InodeId, Vec<u8>, InodeId)> {
+        let folders = self.inodes.iter().filter(|(_, inode)| inode.is_volatile && inode.links > 0);
+        let entries =
+            folders.filter_map(|(id, _)| Some((*id, self.directory(*id)?))).flat_map(|(id, folder)| {
+                folder.entries.iter().filter_map(move |(name, inode)| Some((id, name.clone(), (*inode)?)))
+            });
+        entries.filter(|(.., inode)| !self.inode(*inode).is_host).collect()
+    }
+
+    /// What a boot puts into the folders in memory: all that an image has there.
+    pub(super) fn files_at_boot(&self) -> Vec<(PathBuf, Body, u32)> {
+        let copy = |(folder, name, id): (InodeId, Vec<u8>, InodeId)| {
+            let (path, inode) =
+                (PathBuf::from(OsString::from_vec(self.path_in(folder, &name))), self.inode(id));
+            let body = if self.directory(id).is_some() {
+                Body::empty_directory()
+            } else {
+                inode.body.share(PathBuf::new())
+            };
+            (path, body, inode.permissions)
+        };
+        self.entries_in_memory().into_iter().map(copy).collect()
+    }
+
+    /// Empties the folders in memory, and fills them as the image has them, as `systemd-tmpfiles` would.
+    pub(super) fn renew_memory(&mut self) {
+        let is_lost = |id: InodeId| self.directory(id).is_none() || id > self.last_of_image;
+        let lost: Vec<_> = self.entries_in_memory().into_iter().filter(|(.., id)| is_lost(*id)).collect();
+        // All entries go first, because a folder that is released can no longer be emptied.
+        for (folder, name, id) in &lost {
+            self.hold(*id);
+            self.set_entry(*folder, name, None);
+        }
+        lost.into_iter().for_each(|(.., id)| self.release(id));
+        let files = std::mem::take(&mut self.at_boot);
+        for (path, body, permissions) in &files {
+            if self.find(path).is_none() {
+                self.put(path, body.share(self.next_path()), *permissions);
+            }
+        }
+        self.at_boot = files;
     }
 }

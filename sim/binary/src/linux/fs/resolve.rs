@@ -99,7 +99,8 @@ impl Linux {
             (_, b".") => unnamed(directory.clone()),
             (Target::Inode(id), b"..") => {
                 // The parent of a removed directory may have been removed too.
-                let parent = tree.directory(*id).map(|directory| directory.parent);
+                let parent =
+                    tree.directory(*id).map(|directory| directory.real_parent.unwrap_or(directory.parent));
                 unnamed(Target::Inode(
                     parent.filter(|parent| tree.directory(*parent).is_some()).ok_or(Errno::NOENT)?,
                 ))

@@ -58,6 +58,8 @@ pub struct Directory {
     /// The host's folder that shows through.
     host: Option<PathBuf>,
     pub parent: InodeId,
+    /// Where `..` leads instead, if this is an installation that is shown at a second path.
+    pub(super) real_parent: Option<InodeId>,
     name: Vec<u8>,
 }
 
@@ -69,6 +71,8 @@ pub struct Tree {
     last_inode: u64,
     /// The inodes up to this one came with the image.
     pub(super) last_of_image: InodeId,
+    /// The path, body and permissions of all that the image has in folders in memory.
+    pub(super) at_boot: Vec<(PathBuf, Body, u32)>,
     folder: PathBuf,
     pub volume: Volume,
     /// For each change of names that is not durable, the entries as they were before it.
@@ -90,8 +94,22 @@ impl Body {
             entries: BTreeMap::new(),
             host: None,
             parent: Tree::ROOT,
+            real_parent: None,
             name: Vec::new(),
         })
+    }
+
+    /// A copy of a body of a new tree or of a snapshot. A regular file is stored at `own_path` once it changes.
+    pub(super) fn share(&self, own_path: PathBuf) -> Body {
+        match self {
+            Body::File(content) => Body::File(content.share(own_path)),
+            Body::Directory(directory) => Body::Directory(directory.clone()),
+            Body::Symlink(target) => Body::Symlink(target.clone()),
+            Body::Device(device) => Body::Device(*device),
+            Body::Socket => Body::Socket,
+            Body::Fifo => Body::Fifo,
+            Body::Proc => Body::Proc,
+        }
     }
 
     /// The `S_IF...` bits of `st_mode`.
@@ -113,8 +131,16 @@ impl Tree {
     /// A tree that shows all of the host, and stores its own files in `folder`.
     pub(super) fn of_host(folder: PathBuf) -> Tree {
         let (inodes, volume, replaced, watched) = Default::default();
-        let mut tree =
-            Tree { inodes, last_inode: 0, last_of_image: InodeId(0), folder, volume, replaced, watched };
+        let mut tree = Tree {
+            inodes,
+            last_inode: 0,
+            last_of_image: InodeId(0),
+            at_boot: Vec::new(),
+            folder,
+            volume,
+            replaced,
+            watched,
+        };
         let root = tree.import(Path::new("/")).expect("the host has a root folder");
         tree.inode_mut(root).links = 1;
         tree
@@ -130,21 +156,21 @@ impl Tree {
     /// A copy of a new tree or of a snapshot, which stores its own files in `folder`.
     pub fn share(&self, folder: PathBuf, mode: DiskMode) -> Tree {
         let copy = |(id, inode): (&InodeId, &Inode)| {
-            let body = match &inode.body {
-                Body::File(content) => Body::File(content.share(folder.join(id.0.to_string()))),
-                Body::Directory(directory) => Body::Directory(directory.clone()),
-                Body::Symlink(target) => Body::Symlink(target.clone()),
-                Body::Device(device) => Body::Device(*device),
-                Body::Socket => Body::Socket,
-                Body::Fifo => Body::Fifo,
-                Body::Proc => Body::Proc,
-            };
-            (*id, Inode { body, users: 0, ..*inode })
+            (*id, Inode { body: inode.body.share(folder.join(id.0.to_string())), users: 0, ..*inode })
         };
         let inodes = self.inodes.iter().map(copy).collect();
         let (replaced, watched) = Default::default();
         let (last_inode, last_of_image) = (self.last_inode, InodeId(self.last_inode));
-        Tree { inodes, last_inode, last_of_image, folder, volume: Volume::new(mode), replaced, watched }
+        Tree {
+            inodes,
+            last_inode,
+            last_of_image,
+            at_boot: self.files_at_boot(),
+            folder,
+            volume: Volume::new(mode),
+            replaced,
+            watched,
+        }
     }
 
     pub fn inode(&self, id: InodeId) -> &Inode {
@@ -163,7 +189,7 @@ impl Tree {
         if let Body::Directory(directory) = &self.inodes.get(&id)?.body { Some(directory) } else { None }
     }
 
-    fn directory_mut(&mut self, id: InodeId) -> Option<&mut Directory> {
+    pub(super) fn directory_mut(&mut self, id: InodeId) -> Option<&mut Directory> {
         if let Body::Directory(directory) = &mut self.inodes.get_mut(&id)?.body {
             Some(directory)
         } else {
@@ -176,7 +202,7 @@ impl Tree {
         self.last_inode = self.last_inode.next_multiple_of(1_000);
     }
 
-    fn next_path(&self) -> PathBuf {
+    pub(super) fn next_path(&self) -> PathBuf {
         self.folder.join((self.last_inode + 1).to_string())
     }
 
@@ -207,7 +233,13 @@ impl Tree {
         let metadata = std::fs::symlink_metadata(path).ok()?;
         let body = if metadata.is_dir() {
             let (entries, name) = Default::default();
-            Body::Directory(Directory { entries, host: Some(path.to_owned()), parent: Tree::ROOT, name })
+            Body::Directory(Directory {
+                entries,
+                host: Some(path.to_owned()),
+                parent: Tree::ROOT,
+                real_parent: None,
+                name,
+            })
         } else if metadata.is_symlink() {
             Body::Symlink(std::fs::read_link(path).ok()?.into_os_string().into_vec())
         } else if metadata.is_file() {
