@@ -58,8 +58,9 @@ impl Net {
         }
         let from = self.source_address(id, to)?;
         let socket = &mut self.sockets[id];
-        (socket.local, socket.remote, socket.error) = (Some(from), Some(to), None);
+        (socket.local, socket.remote) = (Some(from), Some(to));
         if matches!(socket.state, State::Unconnected) {
+            socket.error = None;
             socket.state = State::Stream(Box::new(Stream::connecting(self.now)));
             self.send_syn(id, 0);
         }

@@ -11,6 +11,7 @@ use super::{Delivery, Event, HEADER_BYTES, Net, SocketId};
 use crate::world::Pair;
 use bytes::Bytes;
 use firedrill_protocols::contract::Random;
+use std::io::ErrorKind;
 
 /// The most that Linux hands to a network card at once. A healthy link carries that much in one event.
 const SEGMENT_MAX: usize = 64 << 10;
@@ -137,6 +138,11 @@ impl Net {
             Content::Probe => stream.receiver.acknowledge_at = Some(now),
             Content::Bytes(payload) if stream.closed && stream.receiver.is_new(&payload) => {
                 return self.abort(to);
+            }
+            // A socket that has shut down both directions answers new bytes as a closed one does.
+            Content::Bytes(payload) if stream.refuses_bytes() && stream.receiver.is_new(&payload) => {
+                self.reset_peer(to);
+                return self.fail(to, ErrorKind::ConnectionReset);
             }
             Content::Bytes(payload) => self.deliver(owner, to, payload),
         }

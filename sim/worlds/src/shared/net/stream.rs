@@ -81,6 +81,10 @@ impl Stream {
         self.sender.is_done() && self.receiver.has_ended
     }
 
+    pub(super) fn refuses_bytes(&self) -> bool {
+        self.read_shut && self.sender.has_ended && !self.is_unix
+    }
+
     fn has_read_closed(&self) -> bool {
         self.read_shut || self.receiver.has_ended
     }
@@ -144,6 +148,11 @@ impl Net {
         self.stream(id).is_none_or(|stream| stream.has_read_closed() || stream.broken)
     }
 
+    /// Whether both directions of a connection have ended in order. Linux then treats the socket as not connected.
+    pub fn has_finished(&self, id: SocketId) -> bool {
+        self.stream(id).is_some_and(Stream::is_finished)
+    }
+
     /// The bytes that a read returns now, which are none at the end of the stream. [`Net::consume`] removes them.
     ///
     /// # Errors
@@ -151,12 +160,12 @@ impl Net {
     pub fn receive(&mut self, id: SocketId) -> Result<&[u8]> {
         let socket = self.socket(id)?;
         let State::Stream(stream) = &socket.state else { return Err(ErrorKind::NotConnected) };
-        if !stream.receiver.unread.is_empty() || stream.has_read_closed() {
+        if !stream.receiver.unread.is_empty() || stream.receiver.has_ended {
             return Ok(&stream.receiver.unread);
         }
         match socket.error.take() {
             Some(error) => Err(error),
-            None if stream.broken => Ok(&[]),
+            None if stream.broken || stream.read_shut => Ok(&[]),
             None => Err(ErrorKind::WouldBlock),
         }
     }
