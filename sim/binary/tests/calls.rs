@@ -46,6 +46,7 @@ programs! {
     descriptors_pipes_and_polling_behave_as_on_linux: "descriptors",
     tcp_and_udp_behave_as_on_linux: "inet",
     unix_sockets_behave_as_on_linux: "unix",
+    waits_end_as_on_linux: "wakes",
     processes_behave_as_on_linux: "processes",
     threads_and_futexes_behave_as_on_linux: "threads",
     signals_behave_as_on_linux: "signals",

@@ -106,6 +106,7 @@ impl Linux {
             threads: Default::default(),
             files: Default::default(),
             pipes: Default::default(),
+            discarded: Default::default(),
             jobs: BTreeMap::new(),
             last_job: 0,
             runnable: Default::default(),

@@ -4,8 +4,11 @@
 use super::files::Kind;
 use super::waiting::Channel;
 use super::{FileId, Linux, ProcessId};
-use linux_raw_sys::general::{EPOLLERR, EPOLLET, EPOLLHUP, EPOLLONESHOT};
-use std::collections::{BTreeMap, VecDeque};
+use linux_raw_sys::general::{EPOLLERR, EPOLLET, EPOLLEXCLUSIVE, EPOLLHUP, EPOLLONESHOT, EPOLLOUT};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// So many instances may watch each other in a row.
+const CHAIN_MAX: usize = 5;
 
 /// An interest belongs to a descriptor number together with the open file that it stood for.
 pub type Key = (i32, FileId);
@@ -24,6 +27,12 @@ struct Interest {
     channels: Vec<Channel>,
 }
 
+/// A file, its neighbours, their neighbours and so on, in a graph without loops.
+fn levels(start: FileId, neighbours: impl Fn(&FileId) -> Vec<FileId>) -> Vec<BTreeSet<FileId>> {
+    let next = |level: &BTreeSet<FileId>| Some(level.iter().flat_map(&neighbours).collect());
+    std::iter::successors(Some([start].into()), next).take_while(|level| !level.is_empty()).collect()
+}
+
 impl Linux {
     fn epoll(&mut self, id: FileId) -> &mut Epoll {
         let Kind::Epoll(epoll) = &mut self.files[id].kind else { unreachable!("callers check the kind") };
@@ -34,9 +43,24 @@ impl Linux {
         self.epoll(epoll).interests.contains_key(&key)
     }
 
-    /// Whether `outer` watches `inner`, directly or through other instances.
-    pub(super) fn watches(&self, outer: FileId, inner: FileId) -> bool {
-        outer == inner || self.files[inner].watched_by.iter().any(|(epoll, _)| self.watches(outer, *epoll))
+    pub(super) fn is_exclusive(&mut self, epoll: FileId, key: Key) -> bool {
+        self.epoll(epoll).interests.get(&key).is_some_and(|interest| interest.events & EPOLLEXCLUSIVE != 0)
+    }
+
+    /// Whether an instance may watch a file. Instances must form neither a loop nor a long chain.
+    pub(super) fn may_watch(&self, epoll: FileId, file: FileId) -> bool {
+        let is_instance = |id: &FileId| matches!(self.files[*id].kind, Kind::Epoll(_));
+        let watchers = |id: &FileId| self.files[*id].watched_by.iter().map(|(epoll, _)| *epoll).collect();
+        let watched = |id: &FileId| match &self.files[*id].kind {
+            Kind::Epoll(epoll) => epoll.interests.keys().map(|key| key.1).filter(is_instance).collect(),
+            _ => Vec::new(),
+        };
+        if !is_instance(&file) {
+            return true;
+        }
+        let above = levels(epoll, watchers);
+        !above.iter().any(|level| level.contains(&file))
+            && above.len() + levels(file, watched).len() <= CHAIN_MAX
     }
 
     pub(super) fn set_interest(
@@ -47,7 +71,9 @@ impl Linux {
         process: ProcessId,
     ) {
         self.remove_interest(epoll, key);
-        let channels = self.channels_of(key.1, process);
+        let mut channels = self.channels_of(key.1, process);
+        // A read of an eventfd is no edge for an interest in its input.
+        channels.retain(|channel| events & EPOLLOUT != 0 || !matches!(channel, Channel::CounterRoom(_)));
         channels.iter().for_each(|channel| self.watchers.entry(*channel).or_default().push((epoll, key)));
         self.files[key.1].watched_by.push((epoll, key));
         let events = events | EPOLLERR | EPOLLHUP;
@@ -62,6 +88,8 @@ impl Linux {
         for (epoll, key) in self.files[file].watched_by.clone() {
             let Interest { events, data, .. } = self.epoll(epoll).interests[&key];
             self.set_interest(epoll, key, (events, data), process);
+            // An interest that has had its one shot stays off.
+            self.epoll(epoll).interests.entry(key).and_modify(|interest| interest.events = events);
         }
     }
 

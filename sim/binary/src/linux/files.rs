@@ -3,12 +3,13 @@
 use super::clocks::Interval;
 use super::epoll::Epoll;
 use super::fs::{Device, InodeId, LockOwner, Target};
+use super::pipes::Pipe;
 use super::waiting::Channel;
 use super::{FileId, JobId, Linux, PipeId, ProcessId};
 use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::general::{
-    O_ACCMODE, O_NONBLOCK, O_RDONLY, O_WRONLY, POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP, POLLRDNORM,
-    POLLWRNORM, RLIMIT_NOFILE,
+    O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY, POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP,
+    POLLRDNORM, POLLWRNORM, RLIMIT_NOFILE,
 };
 use linux_raw_sys::net::SOCK_DGRAM;
 use rustix::io::{Errno, Result};
@@ -16,6 +17,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 pub const READABLE: u32 = POLLIN | POLLRDNORM;
 pub const WRITABLE: u32 = POLLOUT | POLLWRNORM;
+/// The highest value of an eventfd.
+pub const COUNTER_MAX: u64 = u64::MAX - 1;
 
 pub struct OpenFile {
     pub kind: Kind,
@@ -23,6 +26,8 @@ pub struct OpenFile {
     pub flags: u32,
     pub node: usize,
     pub socket: SocketOptions,
+    /// If it reads a named pipe that had no writer when it was opened: how many that had had. It reports no hang-up until one more.
+    pub writers_before: Option<u32>,
     references: u32,
     /// The epoll instances that have this file in their interest list.
     pub watched_by: Vec<(FileId, super::epoll::Key)>,
@@ -121,6 +126,9 @@ pub struct SocketOptions {
     pub send_timeout: u64,
     /// `connect` was called, and has not yet reported its result.
     pub is_connecting: bool,
+    /// The directions that `shutdown` has ended, unless it is a TCP socket.
+    pub read_shut: bool,
+    pub write_shut: bool,
     /// Options that change nothing here and are only read back, by level and name.
     pub stored: BTreeMap<(u32, u32), Vec<u8>>,
 }
@@ -131,11 +139,11 @@ impl OpenFile {
     }
 
     pub fn can_read(&self) -> bool {
-        self.flags & O_ACCMODE != O_WRONLY && !matches!(self.kind, Kind::Path(_))
+        matches!(self.flags & O_ACCMODE, O_RDONLY | O_RDWR)
     }
 
     pub fn can_write(&self) -> bool {
-        self.flags & O_ACCMODE != O_RDONLY
+        matches!(self.flags & O_ACCMODE, O_WRONLY | O_RDWR)
     }
 
     /// Whether it stays open when one of its descriptors is closed.
@@ -204,6 +212,7 @@ impl Linux {
             flags,
             node,
             socket: SocketOptions::default(),
+            writers_before: None,
             references: 1,
             watched_by: Vec::new(),
         };
@@ -261,16 +270,18 @@ impl Linux {
         }
     }
 
+    /// The lowest free descriptor from `lowest` on. Calls that would lose something without one ask first.
+    pub(super) fn free_descriptor(&self, id: ProcessId, lowest: usize) -> Result<usize> {
+        let process = &self.processes[id];
+        let limit = process.limits[RLIMIT_NOFILE as usize].0 as usize;
+        (lowest..limit)
+            .find(|number| process.descriptors.0.get(*number).is_none_or(Option::is_none))
+            .ok_or(Errno::MFILE)
+    }
+
     /// Gives the caller's reference to a file to the lowest free descriptor from `lowest` on.
     pub(super) fn install(&mut self, id: ProcessId, descriptor: Descriptor, lowest: usize) -> Result<u64> {
-        let process = &self.processes[id];
-        let table = &process.descriptors.0;
-        let number =
-            (lowest..).find(|number| table.get(*number).is_none_or(Option::is_none)).expect("the table ends");
-        if number as u64 >= process.limits[RLIMIT_NOFILE as usize].0 {
-            self.release_file(descriptor.file);
-            return Err(Errno::MFILE);
-        }
+        let number = self.free_descriptor(id, lowest).inspect_err(|_| self.release_file(descriptor.file))?;
         self.replace_descriptor(id, number, Some(descriptor));
         Ok(number as u64)
     }
@@ -290,8 +301,9 @@ impl Linux {
         else {
             return false;
         };
-        // POSIX locks end with any descriptor of their file.
-        if let Some(inode) = self.files[closed.file].inode() {
+        // POSIX locks end with any descriptor of their file, except one of `O_PATH`.
+        let file = &self.files[closed.file];
+        if let Some(inode) = file.inode().filter(|_| !matches!(file.kind, Kind::Path(_))) {
             self.release_locks(self.processes[id].node, inode, &[LockOwner::Process(id)]);
         }
         self.release_file(closed.file);
@@ -306,10 +318,26 @@ impl Linux {
         }
     }
 
+    /// Whether a Unix or UDP socket receives no more, and whether it sends no more. Only connections follow their peers in that.
+    pub(super) fn ended_directions(&self, id: FileId) -> (bool, bool) {
+        let file = &self.files[id];
+        let Ends { input, output } = match &file.kind {
+            Kind::Unix(socket) if socket.socket_type != SOCK_DGRAM => socket.ends,
+            _ => Ends::default(),
+        };
+        (
+            file.socket.read_shut || input.is_some_and(|pipe| self.pipes[pipe].has_ended()),
+            file.socket.write_shut || output.is_some_and(|pipe| self.pipes[pipe].is_broken()),
+        )
+    }
+
     /// The events that `poll` reports for a file now.
     pub(super) fn events_of(&mut self, id: FileId, process: ProcessId) -> u32 {
         let when = |condition: bool, events: u32| if condition { events } else { 0 };
-        match &self.files[id].kind {
+        let of_shutdown =
+            |(reads, writes)| when(reads, READABLE | POLLRDHUP) | when(reads && writes, POLLHUP);
+        let file = &self.files[id];
+        match &file.kind {
             Kind::Tcp(socket) | Kind::Udp(socket) => {
                 let ready = self.net.readiness(*socket);
                 when(ready.readable, READABLE)
@@ -317,28 +345,31 @@ impl Linux {
                     | when(ready.read_closed, POLLRDHUP)
                     | when(ready.hung_up, POLLHUP)
                     | when(ready.error, POLLERR)
+                    | of_shutdown(self.ended_directions(id))
             }
             Kind::Pipe(ends) => {
                 let (input, output) =
                     (ends.input.map(|id| &self.pipes[id]), ends.output.map(|id| &self.pipes[id]));
-                input.map_or(0, |pipe| when(!pipe.is_empty(), READABLE) | when(pipe.has_ended(), POLLHUP))
+                let has_hung_up =
+                    |pipe: &Pipe| pipe.has_ended() && file.writers_before != Some(pipe.writers_ever);
+                input.map_or(0, |pipe| when(!pipe.is_empty(), READABLE) | when(has_hung_up(pipe), POLLHUP))
                     | output
                         .map_or(0, |pipe| when(pipe.has_room(), WRITABLE) | when(pipe.is_broken(), POLLERR))
             }
-            Kind::Unix(UnixSocket { backlog: Some(waiting), .. }) => when(!waiting.is_empty(), READABLE),
-            Kind::Unix(UnixSocket { ends, is_connected, .. }) => {
+            Kind::Unix(UnixSocket { backlog: Some(waiting), .. }) => {
+                when(!waiting.is_empty(), READABLE) | of_shutdown(self.ended_directions(id))
+            }
+            Kind::Unix(UnixSocket { ends, is_connected, socket_type, .. }) => {
                 let (input, output) =
                     (ends.input.map(|id| &self.pipes[id]), ends.output.map(|id| &self.pipes[id]));
-                let (ended, broken) =
-                    (input.is_none_or(|it| it.has_ended()), output.is_none_or(|it| it.is_broken()));
-                when(*is_connected && ended, READABLE | POLLRDHUP)
+                of_shutdown(self.ended_directions(id))
                     | when(input.is_some_and(|pipe| !pipe.is_empty()), READABLE)
-                    | when(broken || output.is_some_and(|pipe| pipe.has_room()), WRITABLE)
-                    | when(ended && broken, POLLHUP)
+                    | when(output.is_none_or(|pipe| pipe.is_broken() || pipe.has_room()), WRITABLE)
+                    | when(!is_connected && *socket_type != SOCK_DGRAM, POLLHUP)
                     | when(input.is_some_and(|pipe| pipe.was_reset), POLLERR)
             }
             Kind::Netlink(replies) => WRITABLE | when(!replies.is_empty(), READABLE),
-            Kind::Counter { value, .. } => WRITABLE | when(*value > 0, READABLE),
+            Kind::Counter { value, .. } => when(*value < COUNTER_MAX, WRITABLE) | when(*value > 0, READABLE),
             Kind::Timer(timer) => when(timer.expirations > 0 || timer.is_cancelled, READABLE),
             Kind::Signals { mask } => when(self.pending_in_process(process) & mask != 0, READABLE),
             Kind::Output { .. } => WRITABLE,
@@ -352,6 +383,7 @@ impl Linux {
         let file = &self.files[id];
         match (&file.kind, file.ends()) {
             (Kind::Tcp(socket) | Kind::Udp(socket), _) => vec![Channel::Socket(*socket)],
+            (Kind::Counter { .. }, _) => vec![Channel::File(id), Channel::CounterRoom(id)],
             (Kind::Signals { .. }, _) => vec![Channel::Signals(process)],
             (_, Some(Ends { input, output })) => {
                 let pipes = input.map(Channel::PipeData).into_iter().chain(output.map(Channel::PipeRoom));

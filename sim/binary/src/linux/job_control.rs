@@ -1,7 +1,7 @@
 //! Stops and continues processes, and tells their parents.
 
 use super::processes::child_info;
-use super::signals::{DEFAULT, bit};
+use super::signals::{DEFAULT, IGNORE, bit};
 use super::waiting::Channel;
 use super::{Linux, ProcessId};
 use firedrill_worlds::kernel::lateness::Wake;
@@ -65,7 +65,8 @@ impl Linux {
         process.unreported_change = Some(status);
         let (pid, Some(parent)) = (process.pid, process.parent) else { return };
         self.notify(Channel::Children(parent));
-        if self.processes[parent].actions[SIGCHLD as usize].flags & u64::from(SA_NOCLDSTOP) == 0 {
+        let action = self.processes[parent].actions[SIGCHLD as usize];
+        if action.handler != IGNORE && action.flags & u64::from(SA_NOCLDSTOP) == 0 {
             self.send_signal(parent, None, child_info(SIGCHLD, pid, status));
         }
     }

@@ -95,6 +95,8 @@ pub struct Linux {
     threads: SlotMap<ThreadId, Thread>,
     files: SlotMap<FileId, OpenFile>,
     pipes: SlotMap<PipeId, Pipe>,
+    /// The files of discarded messages that are being released.
+    discarded: VecDeque<FileId>,
     jobs: BTreeMap<JobId, control::Job>,
     last_job: u64,
     runnable: VecDeque<ThreadId>,

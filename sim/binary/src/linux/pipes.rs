@@ -11,20 +11,23 @@ pub const PIPE_CAPACITY: usize = 64 << 10;
 pub const SOCKET_CAPACITY: usize = 208 << 10;
 /// A write of up to this many bytes is never split.
 pub const ATOMIC_WRITE: usize = 4_096;
+/// Linux charges at least this much of a socket's buffer for a message, even for an empty one.
+const MESSAGE_MIN: usize = 768;
 
 pub struct Pipe {
     bytes: BytesMut,
     pub capacity: usize,
     /// Each write is a message, and a read returns one message.
     pub keeps_boundaries: bool,
-    /// The writes that a read must not run across: messages, and bytes that carry files.
+    /// The writes at whose end a read stops: messages, and bytes that carry files.
     marks: VecDeque<Mark>,
     /// The offset in the stream of the first unread byte.
     consumed: u64,
     pub readers: u32,
     pub writers: u32,
-    /// Whether it ever had both ends. Until then a named pipe is neither at its end nor broken.
-    pub was_joined: bool,
+    /// How often each end of a named pipe has been opened.
+    readers_ever: u32,
+    pub writers_ever: u32,
     /// `shutdown` has ended it.
     pub is_shut: bool,
     /// The Unix socket that wrote to it was closed with unread bytes, which its reader has not been told yet.
@@ -48,7 +51,8 @@ impl Pipe {
             consumed: 0,
             readers: 1,
             writers: 1,
-            was_joined: true,
+            readers_ever: 0,
+            writers_ever: 0,
             is_shut: false,
             was_reset: false,
         }
@@ -56,7 +60,19 @@ impl Pipe {
 
     /// A named pipe that no process has opened yet.
     pub fn named(capacity: usize) -> Pipe {
-        Pipe { readers: 0, writers: 0, was_joined: false, ..Pipe::new(capacity, false) }
+        Pipe { readers: 0, writers: 0, ..Pipe::new(capacity, false) }
+    }
+
+    pub fn open_ends(&mut self, reads: bool, writes: bool) {
+        self.readers += u32::from(reads);
+        self.writers += u32::from(writes);
+        self.readers_ever = self.readers_ever.wrapping_add(reads.into());
+        self.writers_ever = self.writers_ever.wrapping_add(writes.into());
+    }
+
+    /// How often the end opposite to a reader, or to a writer, has been opened.
+    pub fn partners_ever(&self, of_reader: bool) -> u32 {
+        if of_reader { self.writers_ever } else { self.readers_ever }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -68,7 +84,7 @@ impl Pipe {
     }
 
     pub fn room(&self) -> usize {
-        self.capacity.saturating_sub(self.bytes.len())
+        self.capacity.saturating_sub(self.bytes.len().max(self.marks.len() * MESSAGE_MIN))
     }
 
     pub fn has_room(&self) -> bool {
@@ -77,7 +93,7 @@ impl Pipe {
 
     /// No more bytes will be written.
     pub fn has_ended(&self) -> bool {
-        self.is_shut || self.writers == 0 && self.was_joined
+        self.is_shut || self.writers == 0
     }
 
     /// No more bytes will be read.
@@ -87,11 +103,14 @@ impl Pipe {
 
     /// The most that one read returns.
     pub fn next(&self) -> &[u8] {
-        let limit = self.marks.front().map_or(self.bytes.len(), |mark| match mark.start - self.consumed {
-            0 => mark.length,
-            before => before as usize,
-        });
+        let end = |mark: &Mark| (mark.start - self.consumed) as usize + mark.length;
+        let limit = self.marks.front().map_or(self.bytes.len(), end);
         &self.bytes[..limit]
+    }
+
+    /// The files that a peek returns. Linux looks for them even beyond the bytes that it returns.
+    pub fn next_files(&self) -> Vec<FileId> {
+        self.marks.front().map(|mark| mark.files.clone()).unwrap_or_default()
     }
 }
 
@@ -114,11 +133,12 @@ impl Linux {
     pub(super) fn take_from_pipe(&mut self, id: PipeId, read: usize) -> Vec<FileId> {
         let pipe = &mut self.pipes[id];
         let length = if pipe.keeps_boundaries { pipe.next().len() } else { read };
-        let is_marked = pipe.marks.front().is_some_and(|mark| mark.start == pipe.consumed);
-        let files =
-            is_marked.then(|| pipe.marks.pop_front()).flatten().map(|mark| mark.files).unwrap_or_default();
         // A writer of messages may wait for more room than `has_room` asks for.
         let may_wake_writer = !pipe.has_room() || pipe.keeps_boundaries;
+        let is_marked =
+            pipe.marks.front().is_some_and(|mark| mark.start - pipe.consumed < read.max(1) as u64);
+        let files =
+            is_marked.then(|| pipe.marks.pop_front()).flatten().map(|mark| mark.files).unwrap_or_default();
         pipe.bytes.advance(length);
         pipe.consumed += length as u64;
         if may_wake_writer {
@@ -127,15 +147,28 @@ impl Linux {
         files
     }
 
+    /// Releases the files of messages that nobody will read. Those can be sockets with such messages, nested to any depth, so
+    /// only the outermost call does the work.
+    fn discard(&mut self, files: impl Iterator<Item = FileId>) {
+        let is_outermost = self.discarded.is_empty();
+        self.discarded.extend(files);
+        while is_outermost && let Some(file) = self.discarded.front().copied() {
+            self.release_file(file);
+            self.discarded.pop_front();
+        }
+    }
+
     pub(super) fn close_ends(&mut self, Ends { input, output }: Ends) {
         input.into_iter().for_each(|id| self.pipes[id].readers -= 1);
         output.into_iter().for_each(|id| self.pipes[id].writers -= 1);
         for id in input.into_iter().chain(output) {
-            let Some(pipe) = self.pipes.get(id) else { continue };
+            let Some(pipe) = self.pipes.get_mut(id) else { continue };
+            // Only a named pipe can get a new reader, and that has no marks.
+            let marks = if pipe.readers == 0 { std::mem::take(&mut pipe.marks) } else { VecDeque::new() };
             if pipe.readers + pipe.writers == 0 {
-                let marks = self.pipes.remove(id).expect("it exists").marks;
-                marks.into_iter().flat_map(|mark| mark.files).for_each(|file| self.release_file(file));
+                self.pipes.remove(id);
             }
+            self.discard(marks.into_iter().flat_map(|mark| mark.files));
             self.notify(Channel::PipeData(id));
             self.notify(Channel::PipeRoom(id));
         }

@@ -324,7 +324,7 @@ impl Linux {
             self.reap(id);
         }
         self.notify(Channel::Children(parent));
-        if exit_signal != 0 {
+        if exit_signal != 0 && (exit_signal != SIGCHLD || action.handler != IGNORE) {
             self.send_signal(parent, None, child_info(exit_signal, pid, status));
         }
     }

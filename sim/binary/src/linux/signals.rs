@@ -6,8 +6,9 @@ use super::{Linux, ProcessId, ThreadId, USER};
 use crate::guest::Fault;
 use firedrill_worlds::kernel::lateness::Wake;
 use linux_raw_sys::general::{
-    SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SI_KERNEL, SI_TIMER, SIGALRM, SIGCHLD, SIGCONT,
-    SIGKILL, SIGRTMIN, SIGSEGV, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG, SIGWINCH,
+    SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SI_KERNEL, SI_TIMER, SIGALRM, SIGBUS, SIGCHLD, SIGCONT,
+    SIGFPE, SIGILL, SIGKILL, SIGRTMIN, SIGSEGV, SIGSTOP, SIGSYS, SIGTRAP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG,
+    SIGWINCH,
 };
 use std::io;
 
@@ -20,6 +21,7 @@ pub const MASK_IN_CONTEXT: u64 = 296;
 /// The stop signals among these do nothing unless `Linux::stop_by` has acted on them.
 const IGNORED_BY_DEFAULT: u64 =
     bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit(SIGCONT) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
+const OF_FAULTS: u64 = bit(SIGILL) | bit(SIGTRAP) | bit(SIGBUS) | bit(SIGFPE) | bit(SIGSEGV) | bit(SIGSYS);
 const QUEUE_MAX: usize = 1_024;
 
 pub const fn bit(signal: u32) -> u64 {
@@ -136,10 +138,18 @@ impl Linux {
         self.processes[id].threads.iter().fold(0, |mask, thread| mask | self.pending_for(*thread))
     }
 
-    /// Removes the lowest signal of a set that waits for a thread.
+    /// The signal of a set that a thread takes next. Those for the thread come before those for its process, and among each
+    /// the signals of faults come before the lowest number.
+    fn next_signal(&self, id: ThreadId, set: u64) -> Option<u32> {
+        let thread = &self.threads[id];
+        let queues = [&thread.signals, &self.processes[thread.process].signals];
+        let pending = queues.into_iter().map(|queue| mask_of(queue) & set).find(|pending| *pending != 0)?;
+        Some(if pending & OF_FAULTS == 0 { pending } else { pending & OF_FAULTS }.trailing_zeros() + 1)
+    }
+
+    /// Removes the next signal of a set that waits for a thread.
     pub(super) fn take_signal(&mut self, id: ThreadId, set: u64) -> Option<SignalInfo> {
-        let pending = self.pending_for(id) & set;
-        let signal = (pending != 0).then(|| pending.trailing_zeros() + 1)?;
+        let signal = self.next_signal(id, set)?;
         let thread = &mut self.threads[id];
         [&mut thread.signals, &mut self.processes[thread.process].signals]
             .into_iter()
@@ -149,8 +159,7 @@ impl Linux {
     /// Whether a signal interrupts this thread's wait, and if so whether its handler restarts calls.
     pub(super) fn interruption(&mut self, id: ThreadId) -> Option<bool> {
         loop {
-            let pending = self.pending_for(id) & !self.threads[id].mask;
-            let signal = (pending != 0).then(|| pending.trailing_zeros() + 1)?;
+            let signal = self.next_signal(id, !self.threads[id].mask)?;
             let action = self.processes[self.threads[id].process].actions[signal as usize];
             if !action.ignores(signal) {
                 return Some(action.has(SA_RESTART));
@@ -224,7 +233,7 @@ impl Linux {
         thread.mask |= (action.mask | if action.has(SA_NODEFER) { 0 } else { bit(signal) }) & !UNBLOCKABLE;
         process.signal_frames += 1;
         if action.has(SA_RESETHAND) {
-            process.actions[signal as usize] = Action::default();
+            process.actions[signal as usize].handler = DEFAULT;
         }
         Ok(())
     }

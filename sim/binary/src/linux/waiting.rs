@@ -20,6 +20,8 @@ pub enum Channel {
     PipeData(PipeId),
     PipeRoom(PipeId),
     File(FileId),
+    /// An eventfd has been read.
+    CounterRoom(FileId),
     Futex(FutexKey),
     /// A child of this process has ended, or has stopped sharing its memory.
     Children(ProcessId),

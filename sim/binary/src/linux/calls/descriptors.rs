@@ -7,6 +7,7 @@ use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::*;
 use linux_raw_sys::ioctl::{FICLONE, FIOASYNC, FIOCLEX, FIONBIO, FIONCLEX, FIONREAD, TIOCOUTQ};
+use linux_raw_sys::net::SOCK_DGRAM;
 use rustix::io::Errno;
 use std::ops::RangeInclusive;
 
@@ -43,7 +44,7 @@ impl Linux {
             return Err(Errno::INVAL.into());
         }
         let pipe = Some(self.pipes.insert(Pipe::new(PIPE_CAPACITY, flags & O_DIRECT != 0)));
-        let reader = (Kind::Pipe(Ends { input: pipe, output: None }), flags | O_RDONLY);
+        let reader = (Kind::Pipe(Ends { input: pipe, output: None }), flags & !O_DIRECT | O_RDONLY);
         let writer = (Kind::Pipe(Ends { input: None, output: pipe }), flags | O_WRONLY);
         self.new_pair(call, [reader, writer], address)
     }
@@ -97,7 +98,7 @@ impl Linux {
         lowest: u32,
         closes_on_exec: bool,
     ) -> Reply {
-        let file = self.file(call, descriptor)?;
+        let file = self.file_or_path(call, descriptor)?;
         if u64::from(lowest) >= self.descriptor_limit(call) {
             return Err(Errno::INVAL.into());
         }
@@ -117,7 +118,7 @@ impl Linux {
         if flags.is_some_and(|flags| is_same || flags & !O_CLOEXEC != 0) {
             return Err(Errno::INVAL.into());
         }
-        let file = self.file(call, descriptor)?;
+        let file = self.file_or_path(call, descriptor)?;
         if target >= self.descriptor_limit(call) {
             return Err(Errno::BADF.into());
         }
@@ -133,6 +134,9 @@ impl Linux {
         let value = argument as u32;
         let Descriptor { file: id, closes_on_exec } =
             self.processes[call.process].descriptors.get(number).ok_or(Errno::BADF)?;
+        if ![F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD, F_SETFD, F_GETFL].contains(&command) {
+            self.file(call, number)?;
+        }
         self.admit(&options::FCNTL, command)?;
         match command {
             F_ADD_SEALS | F_GET_SEALS => self.seals(call, id, command, value),
@@ -178,6 +182,7 @@ impl Linux {
                 answer(if let Kind::Tcp(socket) = self.files[id].kind {
                     self.net.undelivered(socket)
                 } else {
+                    self.meet(cases::UNSENT_BYTES);
                     0
                 })
             }
@@ -192,14 +197,20 @@ impl Linux {
     fn readable_bytes(&mut self, id: FileId) -> Result<usize, Halt> {
         let file = &self.files[id];
         Ok(match (&file.kind, file.ends()) {
+            (Kind::Tcp(socket), _) if self.net.is_listening(*socket) => return Err(Errno::INVAL.into()),
+            (Kind::Unix(socket), _) if socket.backlog.is_some() => return Err(Errno::INVAL.into()),
+            (Kind::Unix(socket), _) if socket.socket_type == SOCK_DGRAM => {
+                socket.ends.input.map_or(0, |pipe| self.pipes[pipe].next().len())
+            }
             (Kind::Tcp(socket), _) => self.net.unread(*socket).len(),
             (Kind::Udp(socket), _) => {
                 self.net.receive_datagram(*socket, true).map_or(0, |(bytes, _)| bytes.len())
             }
+            // The answer is negative behind the end of the file.
             (Kind::Regular { inode, offset, .. }, _) => self.nodes[file.node]
                 .tree
                 .content(*inode)
-                .map_or(0, |content| content.len().saturating_sub(*offset) as usize),
+                .map_or(0, |content| content.len().wrapping_sub(*offset) as usize),
             (_, Some(Ends { input, output })) => input.or(output).map_or(0, |pipe| self.pipes[pipe].len()),
             _ => return Err(Errno::NOTTY.into()),
         })

@@ -3,7 +3,7 @@
 use super::sync::Request;
 use super::{Call, Halt, Reply};
 use crate::linux::abi::Buffers;
-use crate::linux::files::{Kind, TimerFile};
+use crate::linux::files::{COUNTER_MAX, Kind, TimerFile};
 use crate::linux::fs::{Device, InodeId};
 use crate::linux::pipes::ATOMIC_WRITE;
 use crate::linux::signals::SignalInfo;
@@ -85,6 +85,9 @@ impl Linux {
             true => Buffers::vector(call.memory, address, length)?,
             false => Buffers::single(call.memory, address, length),
         };
+        if offset.is_some_and(|offset| (offset as i64).checked_add(buffers.len() as i64).is_none()) {
+            return Err(Errno::INVAL.into());
+        }
         Ok((file, buffers, offset))
     }
 
@@ -92,6 +95,9 @@ impl Linux {
         let (id, buffers, at) = self.transfer(call, transfer)?;
         if !self.files[id].can_read() {
             return Err(Errno::BADF.into());
+        }
+        if transfer.is_vector && buffers.len() == 0 {
+            return Ok(0);
         }
         if let Kind::Regular { inode, offset, .. } = self.files[id].kind
             && self.files[id].flags & O_DIRECT != 0
@@ -107,6 +113,12 @@ impl Linux {
         let file = &mut self.files[id];
         let length = match &mut file.kind {
             Kind::Directory { .. } => return Err(Errno::ISDIR.into()),
+            Kind::Counter { .. } | Kind::Timer(_) => self.read_count(call, id, &buffers)?,
+            Kind::Signals { mask } => {
+                let mask = *mask;
+                self.read_signals(call, id, mask, &buffers)?
+            }
+            Kind::Epoll(_) | Kind::Path(_) | Kind::Output { .. } => return Err(Errno::INVAL.into()),
             _ if buffers.len() == 0 => 0,
             Kind::Regular { inode, offset, .. } => {
                 let (inode, start) = (*inode, at.unwrap_or(*offset));
@@ -130,15 +142,9 @@ impl Linux {
                 let pipe = ends.input.ok_or(Errno::BADF)?;
                 self.read_pipe(call, (id, pipe), &buffers, 0)?.0
             }
-            Kind::Counter { .. } | Kind::Timer(_) => self.read_count(call, id, &buffers)?,
-            Kind::Signals { mask } => {
-                let mask = *mask;
-                self.read_signals(call, id, mask, &buffers)?
-            }
             Kind::Tcp(_) | Kind::Udp(_) | Kind::Unix(_) | Kind::Netlink(_) => {
                 self.receive(call, id, &buffers, 0)?.length
             }
-            Kind::Epoll(_) | Kind::Path(_) | Kind::Output { .. } => return Err(Errno::INVAL.into()),
         };
         Ok(length as u64)
     }
@@ -153,6 +159,8 @@ impl Linux {
             return Err(Errno::BADF.into());
         }
         let length = match file.kind {
+            Kind::Epoll(_) | Kind::Timer(_) | Kind::Signals { .. } => return Err(Errno::INVAL.into()),
+            _ if transfer.is_vector && buffers.len() == 0 => 0,
             Kind::Regular { inode, .. } => {
                 let added = TRANSFER_FLAGS.iter().filter(|(flag, _)| transfer.flags & flag != 0);
                 let flags = added.fold(file.flags, |flags, (_, flag)| flags | flag);
@@ -183,10 +191,9 @@ impl Linux {
                 if added == u64::MAX {
                     return Err(Errno::INVAL.into());
                 }
-                let value = value
-                    .checked_add(added)
-                    .filter(|sum| *sum < u64::MAX)
-                    .ok_or_else(|| self.refuse(cases::COUNTER_OVERFLOW))?;
+                let Some(value) = value.checked_add(added).filter(|sum| *sum <= COUNTER_MAX) else {
+                    return Err(self.would_block(call, id, 0, true));
+                };
                 self.files[id].kind = Kind::Counter { value, is_semaphore };
                 self.notify(Channel::File(id));
                 8
@@ -224,6 +231,8 @@ impl Linux {
             return Ok(0);
         }
         self.wait_for_journal(call, inode)?;
+        // The call may have waited for a pipe or a socket that another thread has since replaced by this file.
+        call.progress = 0;
         let Kind::Regular { offset, .. } = self.files[id].kind else {
             unreachable!("the caller has checked")
         };
@@ -297,7 +306,6 @@ impl Linux {
     /// `fadvise64` and `readahead`, of which only the arguments are checked.
     pub(super) fn advise(&mut self, call: &Call, descriptor: i32, length: u64, advice: u32) -> Reply {
         match self.files[self.file(call, descriptor)?].kind {
-            Kind::Path(_) => Err(Errno::BADF.into()),
             Kind::Pipe(_) | Kind::Output { .. } => Err(Errno::SPIPE.into()),
             _ if (length as i64) < 0 || advice > POSIX_FADV_NOREUSE => Err(Errno::INVAL.into()),
             _ => Ok(0),
@@ -365,7 +373,7 @@ impl Linux {
     ) -> Result<(usize, usize, Vec<FileId>), Halt> {
         let source = &self.pipes[pipe];
         if source.is_empty() {
-            return if source.writers == 0 || source.is_shut {
+            return if source.has_ended() {
                 Ok((0, 0, Vec::new()))
             } else {
                 Err(self.would_block(call, id, flags, false))
@@ -373,11 +381,10 @@ impl Linux {
         }
         let length = buffers.fill(source.next())?;
         let whole = if source.keeps_boundaries { source.next().len() } else { length };
-        Ok((
-            length,
-            whole,
-            if flags & MSG_PEEK == 0 { self.take_from_pipe(pipe, length) } else { Vec::new() },
-        ))
+        if flags & MSG_PEEK == 0 {
+            return Ok((length, whole, self.take_from_pipe(pipe, length)));
+        }
+        Ok((length, whole, source.next_files().into_iter().map(|file| self.retain_file(file)).collect()))
     }
 
     pub(super) fn write_pipe(
@@ -389,25 +396,28 @@ impl Linux {
         files: &[FileId],
     ) -> Result<usize, Halt> {
         let (target, total) = (&self.pipes[pipe], buffers.len());
-        if total == 0 && !target.keeps_boundaries {
+        let is_message = target.keeps_boundaries && self.files[id].is_socket();
+        if total == 0 && !is_message {
             return Ok(0);
         }
         if target.is_broken() {
             return self.broken_pipe(call, flags);
         }
-        if target.keeps_boundaries && total > target.capacity {
+        if is_message && total > target.capacity {
             return Err(Errno::MSGSIZE.into());
         }
-        let is_atomic = target.keeps_boundaries || total <= ATOMIC_WRITE;
-        if target.room() >= if is_atomic { total } else { ATOMIC_WRITE } {
-            let bytes = buffers.skip(call.progress).read(target.room())?;
+        // A pipe with `O_DIRECT` splits a long write into packets.
+        let piece = if target.keeps_boundaries && !is_message { ATOMIC_WRITE } else { usize::MAX };
+        let needed = if is_message { total.max(1) } else { total.min(ATOMIC_WRITE) };
+        while self.pipes[pipe].room() >= needed {
+            let bytes = buffers.skip(call.progress).read(self.pipes[pipe].room().min(piece))?;
             let files = if call.progress == 0 { files } else { &[] };
             let files = files.iter().map(|file| self.retain_file(*file)).collect();
             call.note_written(&bytes);
             call.progress += bytes.len();
             self.push_to_pipe(pipe, &bytes, files);
-            if call.progress == total {
-                return Ok(total);
+            if call.progress >= total {
+                return Ok(call.progress);
             }
         }
         self.wait_for_rest(call, id, flags, true)
@@ -431,24 +441,30 @@ impl Linux {
         let taken = if one_at_a_time { 1 } else { *count };
         let length = buffers.fill(&taken.to_le_bytes())?;
         *count -= taken;
+        self.notify(Channel::CounterRoom(id));
         Ok(length)
     }
 
     pub(super) fn lseek(&mut self, call: &Call, descriptor: i32, distance: i64, whence: u32) -> Reply {
         let id = self.file(call, descriptor)?;
         let (offset, length) = match &mut self.files[id].kind {
+            _ if whence > SEEK_HOLE => return Err(Errno::INVAL.into()),
             Kind::Regular { inode, offset, .. } => {
                 (offset, self.nodes[call.node].tree.content(*inode).map_or(0, |it| it.len()))
             }
             Kind::Text { offset, .. } => (offset, 0),
             Kind::Directory { entries, position, .. } => {
-                if whence == SEEK_SET {
-                    *position = usize::try_from(distance).map_err(|_| Errno::INVAL)?;
-                    entries.take_if(|_| distance == 0);
-                }
+                let base = if whence == SEEK_CUR { *position as i64 } else { 0 };
+                let target = base.checked_add(distance).filter(|target| *target >= 0 && whence <= SEEK_CUR);
+                *position = target.ok_or(Errno::INVAL)? as usize;
+                entries.take_if(|_| whence == SEEK_SET && distance == 0);
                 return Ok(*position as u64);
             }
-            Kind::Device(..) => return Ok(0),
+            Kind::Device(..)
+            | Kind::Counter { .. }
+            | Kind::Timer(_)
+            | Kind::Signals { .. }
+            | Kind::Epoll(_) => return Ok(0),
             _ => return Err(Errno::SPIPE.into()),
         };
         let target = match whence {

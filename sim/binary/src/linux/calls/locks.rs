@@ -4,10 +4,14 @@ use super::{Call, Reply};
 use crate::linux::abi::{decode, encode};
 use crate::linux::files::Kind;
 use crate::linux::fs::{Lock, LockOwner};
+use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
+
+/// The first offset that no file can have.
+const END: u64 = 1 << 63;
 
 impl Linux {
     pub(super) fn flock(&mut self, call: &mut Call, descriptor: i32, operation: u32) -> Reply {
@@ -18,7 +22,10 @@ impl Linux {
             LOCK_UN => F_UNLCK,
             _ => return Err(Errno::INVAL.into()),
         };
-        let Some(inode) = self.files[id].inode() else { return Ok(0) };
+        let Some(inode) = self.files[id].inode() else {
+            self.meet(cases::LOCK_WITHOUT_NAME);
+            return Ok(0);
+        };
         let lock = Lock {
             inode,
             owner: LockOwner::Whole(id),
@@ -26,13 +33,20 @@ impl Linux {
             end: u64::MAX,
             is_exclusive: kind == F_WRLCK,
         };
+        // Linux gives up the old lock first, so a conversion that fails or waits leaves none.
+        if self.nodes[call.node].locks.conflict(&lock).is_some()
+            && self.nodes[call.node].locks.release(inode, lock.owner)
+        {
+            self.notify(Channel::Locks(call.node));
+        }
         self.change_lock(call, lock, kind, operation & LOCK_NB == 0)
     }
 
     pub(super) fn record_lock(&mut self, call: &mut Call, id: FileId, command: u32, address: u64) -> Reply {
         let file = &self.files[id];
         let request = call.memory.read(address, size_of::<flock>())?;
-        let Kind::Regular { inode, offset, .. } = file.kind else { return Err(Errno::BADF.into()) };
+        let Some(inode) = file.inode() else { return Err(self.refuse(cases::RECORD_LOCK_WITHOUT_NAME)) };
+        let offset = if let Kind::Regular { offset, .. } = file.kind { offset } else { 0 };
         let kind = decode!(request, flock, l_type) as u32;
         let base = match decode!(request, flock, l_whence) as u32 {
             SEEK_SET => 0,
@@ -40,17 +54,24 @@ impl Linux {
             SEEK_END => self.nodes[call.node].tree.content(inode).map_or(0, |content| content.len()),
             _ => return Err(Errno::INVAL.into()),
         };
-        let from = base.checked_add_signed(decode!(request, flock, l_start) as i64).ok_or(Errno::INVAL)?;
+        let from =
+            (base as i64).checked_add(decode!(request, flock, l_start) as i64).ok_or(Errno::OVERFLOW)?;
+        let from = u64::try_from(from).map_err(|_| Errno::INVAL)?;
         let to = match decode!(request, flock, l_len) as i64 {
             0 => u64::MAX,
-            length => from.checked_add_signed(length).ok_or(Errno::INVAL)?,
+            length => match from.checked_add_signed(length).ok_or(Errno::INVAL)? {
+                END => u64::MAX,
+                end if end > END => return Err(Errno::OVERFLOW.into()),
+                end => end,
+            },
         };
         let owner =
             if command >= F_OFD_GETLK { LockOwner::File(id) } else { LockOwner::Process(call.process) };
         let lock =
             Lock { inode, owner, start: from.min(to), end: from.max(to), is_exclusive: kind == F_WRLCK };
         match (command, kind) {
-            (_, 3..) => Err(Errno::INVAL.into()),
+            (_, 3..) | (F_GETLK | F_OFD_GETLK, F_UNLCK) => Err(Errno::INVAL.into()),
+            (F_OFD_GETLK.., _) if decode!(request, flock, l_pid) != 0 => Err(Errno::INVAL.into()),
             (F_GETLK | F_OFD_GETLK, _) => {
                 Ok(call.memory.write(address, &self.describe_conflict(call, &lock, request)).map(|()| 0)?)
             }

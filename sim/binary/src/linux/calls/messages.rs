@@ -14,6 +14,8 @@ use std::mem::offset_of;
 
 const DATAGRAM_MAX: usize = 65_507;
 const CONTROL_MAX: usize = 20 << 10;
+/// Linux's `SCM_MAX_FD`.
+const FILES_MAX: usize = 253;
 const CONTROL_HEADER: usize = size_of::<cmsghdr>();
 
 pub(super) struct Received {
@@ -66,10 +68,15 @@ impl Linux {
                     .receive_stream(call, (id, socket), buffers, flags)
                     .map(|length| Received::bytes(length, length, Address::Unspecified));
             }
-            Kind::Unix(socket) => {
-                let pipe = socket.ends.input.ok_or(Errno::INVAL)?;
-                return self.receive_unix(call, (id, pipe), buffers, flags);
-            }
+            Kind::Unix(socket) => match (socket.socket_type, socket.ends.input) {
+                (SOCK_DGRAM, input) if input.is_none_or(|pipe| self.pipes[pipe].is_empty()) => None,
+                (_, Some(pipe)) => {
+                    let peer = Some(socket.peer_path.clone()).filter(|path| !path.is_empty());
+                    return self.receive_unix(call, (id, pipe), peer, buffers, flags);
+                }
+                (SOCK_STREAM, None) => return Err(Errno::INVAL.into()),
+                (_, None) => return Err(Errno::NOTCONN.into()),
+            },
             Kind::Udp(socket) => {
                 if let Some(error) = self.net.take_error(*socket) {
                     return Err(errno_of(error).into());
@@ -81,7 +88,14 @@ impl Linux {
                 .map(|bytes| (bytes, Address::Netlink(0))),
             _ => return Err(Errno::NOTSOCK.into()),
         };
-        let Some((bytes, from)) = message else { return Err(self.would_block(call, id, flags, false)) };
+        let Some((bytes, from)) = message else {
+            // After `shutdown`, only a call that would wait for a datagram reports the end.
+            let file = &self.files[id];
+            if file.socket.read_shut && !file.is_nonblocking() && flags & MSG_DONTWAIT == 0 {
+                return Ok(Received::bytes(0, 0, Address::Unspecified));
+            }
+            return Err(self.would_block(call, id, flags, false));
+        };
         Ok(Received::bytes(buffers.fill(&bytes)?, bytes.len(), from))
     }
 
@@ -89,6 +103,7 @@ impl Linux {
         &mut self,
         call: &mut Call,
         (id, pipe): (FileId, PipeId),
+        peer: Option<Vec<u8>>,
         buffers: &Buffers,
         flags: u32,
     ) -> Result<Received, Halt> {
@@ -96,11 +111,16 @@ impl Linux {
         let waits_for_all = is_stream && flags & (MSG_WAITALL | MSG_PEEK) == MSG_WAITALL;
         loop {
             // A stream returns its remaining bytes before the error.
-            if (!is_stream || self.pipes[pipe].is_empty())
+            let is_empty = self.pipes[pipe].is_empty();
+            if (!is_stream || is_empty)
                 && let Some(errno) = self.take_socket_error(id)
                 && call.progress == 0
             {
                 return Err(errno.into());
+            }
+            // A socket can be shut down before it is connected, which its pipe does not know.
+            if is_empty && call.progress == 0 && self.files[id].socket.read_shut {
+                return Ok(Received::bytes(0, 0, Address::Unspecified));
             }
             let (length, whole, files) =
                 match self.read_pipe(call, (id, pipe), &buffers.skip(call.progress), flags) {
@@ -113,7 +133,9 @@ impl Linux {
                 return Ok(Received {
                     length: earlier + length,
                     whole: earlier + whole,
-                    from: Address::Unspecified,
+                    from: peer
+                        .filter(|_| !is_empty || earlier > 0)
+                        .map_or(Address::Unspecified, Address::Unix),
                     files,
                 });
             }
@@ -129,6 +151,10 @@ impl Linux {
     ) -> Result<usize, Halt> {
         loop {
             let rest = buffers.skip(call.progress);
+            // An error must wait for the next call once this one has bytes to return.
+            if call.progress > 0 && self.net.unread(socket).is_empty() && self.net.has_read_closed(socket) {
+                return Ok(call.progress);
+            }
             let length = match self.net.receive(socket) {
                 // With MSG_TRUNC, TCP drops the bytes.
                 Ok(bytes) if flags & MSG_TRUNC != 0 => bytes.len().min(rest.len()),
@@ -136,10 +162,8 @@ impl Linux {
                 Err(ErrorKind::WouldBlock) if rest.len() > 0 => {
                     return self.wait_for_rest(call, id, flags, false);
                 }
-                Err(error) if call.progress == 0 && error != ErrorKind::WouldBlock => {
-                    return Err(errno_of(error).into());
-                }
-                Err(_) => 0,
+                Err(ErrorKind::WouldBlock) => 0,
+                Err(error) => return Err(errno_of(error).into()),
             };
             if flags & MSG_PEEK != 0 {
                 return Ok(length);
@@ -178,17 +202,14 @@ impl Linux {
                 if let Some(error) = self.net.take_error(*socket) {
                     return Err(errno_of(error).into());
                 }
+                if self.files[id].socket.write_shut {
+                    return Err(Errno::PIPE.into());
+                }
                 call.note_written(&bytes);
                 self.net.send_datagram(*socket, to, &bytes, true).map_err(errno_of)?;
                 Ok(bytes.len())
             }
-            // No datagram socket has a name, so a message for syslog or systemd finds none, as on a machine without them.
-            (Kind::Unix(socket), Some(Address::Unix(path))) if !socket.is_connected => {
-                Err(self.named_socket(call, &path).err().unwrap_or(Errno::PROTOTYPE).into())
-            }
-            (Kind::Unix(socket), _) => {
-                self.write_pipe(call, (id, socket.ends.output.ok_or(Errno::NOTCONN)?), buffers, flags, files)
-            }
+            (Kind::Unix(_), to) => self.send_unix(call, id, buffers, flags, to, files),
             _ => self.answer_netlink(call, id, &buffers.read(CONTROL_MAX)?).map(|()| buffers.len()),
         }
     }
@@ -272,8 +293,13 @@ impl Linux {
             if [decode!(control, cmsghdr, cmsg_level), decode!(control, cmsghdr, cmsg_type)]
                 == [SOL_SOCKET, SCM_RIGHTS].map(u64::from)
             {
+                if files.len() + data.len() / 4 > FILES_MAX {
+                    return Err(Errno::INVAL);
+                }
                 for number in data.chunks_exact(4) {
-                    files.push(self.file(call, i32::from_le_bytes(number.try_into().expect("four bytes")))?);
+                    files.push(
+                        self.file_or_path(call, i32::from_le_bytes(number.try_into().expect("four bytes")))?,
+                    );
                 }
             } else {
                 self.meet(cases::CONTROL_MESSAGE);
@@ -291,7 +317,10 @@ impl Linux {
         let mut reported = if received.whole > received.length { MSG_TRUNC } else { 0 };
         let mut numbers = Vec::new();
         for file in received.files.iter().copied() {
-            if (CONTROL_HEADER + numbers.len() + 4) as u64 > control_room {
+            if control == 0
+                || (CONTROL_HEADER + numbers.len() + 4) as u64 > control_room
+                || self.free_descriptor(call.process, 0).is_err()
+            {
                 self.release_file(file);
                 reported |= MSG_CTRUNC;
             } else if let Ok(number) = self.install(

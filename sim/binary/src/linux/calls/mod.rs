@@ -35,7 +35,9 @@ pub use mappings::SharedMapping;
 pub use memory::Segment;
 pub use scheduling::Scheduling;
 
+use super::files::Kind;
 use super::processes::Thread;
+use super::table::cases;
 use super::waiting::{OnSignal, Timeout};
 use super::{FileId, Linux, ProcessId, ThreadId};
 use crate::guest::Memory;
@@ -54,7 +56,8 @@ pub struct Call {
     pub arguments: [u64; 6],
     /// When it gives up waiting. It is set by the first wait.
     pub timeout: Option<Timeout>,
-    /// The bytes that it has transferred before it had to wait, or the id of the child that it has started.
+    /// The bytes that it has transferred before it had to wait, the id of the child that it has started, or how often the
+    /// other end of its named pipe had been opened.
     progress: usize,
     /// A digest of the bytes that it has written.
     pub written: u64,
@@ -139,8 +142,13 @@ impl Call {
 }
 
 impl Linux {
-    /// The open file behind one of the caller's descriptors.
+    /// The open file behind one of the caller's descriptors. Most calls treat one of `O_PATH` as closed.
     fn file(&self, call: &Call, descriptor: i32) -> Result<FileId, Errno> {
+        let id = self.file_or_path(call, descriptor)?;
+        if matches!(self.files[id].kind, Kind::Path(_)) { Err(Errno::BADF) } else { Ok(id) }
+    }
+
+    fn file_or_path(&self, call: &Call, descriptor: i32) -> Result<FileId, Errno> {
         self.processes[call.process].descriptors.get(descriptor).map(|found| found.file).ok_or(Errno::BADF)
     }
 
@@ -156,7 +164,11 @@ impl Linux {
         if call.was_stopped {
             return if call.progress > 0 { Ok(call.progress as u64) } else { Err(Errno::INTR.into()) };
         }
+        let has_waited = call.timeout.is_some();
         let reply = self.handle(call);
+        if has_waited && matches!(reply, Err(Halt::Errno(Errno::BADF))) {
+            self.meet(cases::CLOSED_WHILE_WAITING);
+        }
         if matches!(reply, Err(Halt::Block)) {
             self.storage(call.node);
         }

@@ -16,6 +16,8 @@ use std::path::Path;
 
 /// The flags of `open` that `F_GETFL` does not return.
 const CREATION_FLAGS: u32 = O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC;
+/// The flags of `open` that count together with `O_PATH`.
+const PATH_FLAGS: u32 = O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 
 /// A path as the calls that end in `at` take it.
 #[derive(Clone, Copy)]
@@ -47,38 +49,70 @@ impl At {
     pub(super) fn with(self, flags: u32) -> At {
         At { flags, ..self }
     }
+
+    /// As [`At::with`] for a caller's flags, among which the call knows those two and `others`.
+    pub(super) fn checked(self, flags: u32, others: u32) -> Result<At, Errno> {
+        let known = AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH | others;
+        if flags & !known == 0 { Ok(self.with(flags)) } else { Err(Errno::INVAL) }
+    }
+}
+
+/// The last name of a path that a call creates, removes or renames.
+struct Name {
+    /// It is `None` for `.`, `..`, `/` and the entries of `/proc`.
+    place: Option<(InodeId, Vec<u8>)>,
+    target: Option<Target>,
+    /// The last component as it was written.
+    text: Vec<u8>,
+    ends_with_slash: bool,
+}
+
+impl Name {
+    /// Its folder, its text and what it stands for, if a call can change that.
+    fn entry(&self) -> Option<(InodeId, Vec<u8>, Option<InodeId>)> {
+        let (directory, name) = self.place.clone()?;
+        match self.target {
+            None => Some((directory, name, None)),
+            Some(Target::Inode(inode)) => Some((directory, name, Some(inode))),
+            Some(_) => None,
+        }
+    }
 }
 
 impl Linux {
-    fn locate(&mut self, call: &Call, at: At) -> Result<Resolved, Errno> {
+    fn locate(&mut self, call: &Call, at: At, follow: Follow) -> Result<Resolved, Errno> {
         let path = at.text(call)?;
         let start = match at.directory {
+            _ if path.is_empty() && at.flags & AT_EMPTY_PATH == 0 => return Err(Errno::NOENT),
             _ if path.starts_with(b"/") => Target::Inode(Tree::ROOT),
             AT_FDCWD if at.path.is_some() => Target::Inode(self.processes[call.process].directory),
-            descriptor => self.target_of(self.file(call, descriptor)?),
+            descriptor => self.target_of(self.file_or_path(call, descriptor)?),
         };
-        if path.is_empty() && at.flags & AT_EMPTY_PATH != 0 {
+        if path.is_empty() {
             return Ok(Resolved { place: None, target: Some(start) });
         }
-        self.resolve(
-            call.process,
-            start,
-            &path,
-            if at.flags & AT_SYMLINK_NOFOLLOW == 0 { Follow::Yes } else { Follow::No },
-        )
+        self.resolve(call.process, start, &path, follow)
     }
 
     /// What a path stands for, which must exist.
     pub(super) fn existing(&mut self, call: &Call, at: At) -> Result<Target, Errno> {
-        self.locate(call, at)?.target.ok_or(Errno::NOENT)
+        let follow = if at.flags & AT_SYMLINK_NOFOLLOW == 0 { Follow::Yes } else { Follow::No };
+        self.locate(call, at, follow)?.target.ok_or(Errno::NOENT)
     }
 
-    /// The place of a new name.
-    fn vacancy(&mut self, call: &Call, at: At) -> Result<(InodeId, Vec<u8>), Errno> {
-        match self.locate(call, at.with(AT_SYMLINK_NOFOLLOW))? {
-            Resolved { place: Some(place), target: None } => Ok(place),
-            _ => Err(Errno::EXIST),
-        }
+    fn last_name(&mut self, call: &Call, at: At) -> Result<Name, Errno> {
+        let (Resolved { place, target }, path) = (self.locate(call, at, Follow::Never)?, at.text(call)?);
+        let text =
+            path.rsplit(|byte| *byte == b'/').find(|name| !name.is_empty()).unwrap_or_default().to_vec();
+        Ok(Name { place, target, text, ends_with_slash: path.ends_with(b"/") })
+    }
+
+    /// The place of a new name. Only that of a new folder may end with a slash.
+    fn vacancy(&mut self, call: &Call, at: At, is_directory: bool) -> Result<(InodeId, Vec<u8>), Errno> {
+        let name = self.last_name(call, at)?;
+        let place = name.place.filter(|_| name.target.is_none()).ok_or(Errno::EXIST)?;
+        let is_removed = self.nodes[call.node].tree.inode(place.0).links == 0;
+        if is_removed || name.ends_with_slash && !is_directory { Err(Errno::NOENT) } else { Ok(place) }
     }
 
     /// Creates an inode under a name.
@@ -127,17 +161,29 @@ impl Linux {
         if flags & MFD_ALLOW_SEALING != 0 {
             self.nodes[call.node].tree.inode_mut(inode).seals = 0;
         }
-        let flags = O_RDWR | if flags & MFD_CLOEXEC != 0 { O_CLOEXEC } else { 0 };
+        let flags = O_RDWR | O_LARGEFILE | if flags & MFD_CLOEXEC != 0 { O_CLOEXEC } else { 0 };
         self.new_descriptor(call, Kind::Regular { inode, offset: 0, path }, flags)
     }
 
     pub(super) fn open(&mut self, call: &mut Call, at: At, flags: u32, mode: u32) -> Reply {
+        let flags = if flags & O_PATH == 0 { flags | O_LARGEFILE } else { flags & PATH_FLAGS };
+        // The path may stand for something else by the time that the other end of a named pipe is opened.
+        if let Some(ends) = call.held {
+            let kind = self.await_other_end(call, ends)?;
+            return self.new_descriptor(call, kind, flags & !CREATION_FLAGS | flags & O_CLOEXEC);
+        }
         if flags & __O_TMPFILE != 0 {
             return Err(self.refuse(cases::TEMPORARY_FILE));
         }
+        self.free_descriptor(call.process, 0)?;
         let must_be_new = flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL;
-        let at = at.with(if must_be_new || flags & O_NOFOLLOW != 0 { AT_SYMLINK_NOFOLLOW } else { 0 });
-        let Resolved { place, target } = self.locate(call, at)?;
+        let follows = !must_be_new && flags & O_NOFOLLOW == 0;
+        let follow = match flags & O_CREAT != 0 {
+            true if follows || at.text(call)?.ends_with(b"/") => Follow::ToCreate,
+            _ if follows => Follow::Yes,
+            _ => Follow::No,
+        };
+        let Resolved { place, target } = self.locate(call, at, follow)?;
         let path = place
             .as_ref()
             .map(|(directory, name)| self.nodes[call.node].tree.path_in(*directory, name))
@@ -147,9 +193,6 @@ impl Linux {
             (Some(_), _) if must_be_new => return Err(Errno::EXIST.into()),
             (Some(target), _) => target,
             (None, Some(place)) if flags & O_CREAT != 0 => {
-                if at.text(call)?.ends_with(b"/") {
-                    return Err(Errno::ISDIR.into());
-                }
                 let body = self.nodes[call.node].tree.file_with(&[]);
                 Target::Inode(self.create(call, place, body, mode)?)
             }
@@ -159,7 +202,9 @@ impl Linux {
         let kind = match target {
             _ if flags & O_DIRECTORY != 0 && !is_directory => return Err(Errno::NOTDIR.into()),
             _ if flags & O_PATH != 0 => Kind::Path(target),
-            _ if is_directory && flags & (O_ACCMODE | O_CREAT) != O_RDONLY => return Err(Errno::ISDIR.into()),
+            _ if is_directory && flags & (O_ACCMODE | O_CREAT | O_TRUNC) != O_RDONLY => {
+                return Err(Errno::ISDIR.into());
+            }
             _ if is_directory => Kind::Directory { target, entries: None, position: 0 },
             _ if self.link_of(call.process, &target).is_some() => return Err(Errno::LOOP.into()),
             // The permissions of a new file, and `O_TRUNC`, do not apply to the call that creates it.
@@ -173,14 +218,19 @@ impl Linux {
             }
             Target::Open(file, _) if !self.files.contains_key(file) => return Err(Errno::NXIO.into()),
             Target::Open(file, _) => {
+                self.meet(cases::REOPENING);
                 let descriptor =
                     Descriptor { file: self.retain_file(file), closes_on_exec: flags & O_CLOEXEC != 0 };
                 return Ok(self.install(call.process, descriptor, 0)?);
             }
         };
-        let descriptor =
-            self.new_descriptor(call, kind, flags & !CREATION_FLAGS | flags & O_CLOEXEC | O_LARGEFILE)?;
-        let file = self.file(call, descriptor as i32)?;
+        let descriptor = self.new_descriptor(call, kind, flags & !CREATION_FLAGS | flags & O_CLOEXEC)?;
+        let file = self.file_or_path(call, descriptor as i32)?;
+        if let Kind::Pipe(Ends { input: Some(pipe), .. }) = self.files[file].kind
+            && self.pipes[pipe].writers == 0
+        {
+            self.files[file].writers_before = Some(self.pipes[pipe].writers_ever);
+        }
         if let Some(inode) = self.files[file].inode() {
             self.nodes[call.node].tree.volume.open(inode.0, opener(file));
         }
@@ -228,14 +278,21 @@ impl Linux {
         self.nodes[call.node].fifos.insert(inode, id);
         let ends = Ends { input: reads.then_some(id), output: writes.then_some(id) };
         let pipe = &mut self.pipes[id];
-        if call.held.is_none() {
-            pipe.readers += u32::from(reads);
-            pipe.writers += u32::from(writes);
-            pipe.was_joined = pipe.readers > 0 && pipe.writers > 0;
-            call.held = Some(ends);
-            self.notify(Channel::PipeData(id));
+        let has_partner = (reads || pipe.readers > 0) && (writes || pipe.writers > 0);
+        pipe.open_ends(reads, writes);
+        call.progress = pipe.partners_ever(reads) as usize;
+        self.notify(Channel::PipeData(id));
+        if has_partner || flags & O_NONBLOCK != 0 {
+            return Ok(Kind::Pipe(ends));
         }
-        if !self.pipes[id].was_joined && flags & O_NONBLOCK == 0 {
+        call.held = Some(ends);
+        self.await_other_end(call, ends)
+    }
+
+    /// The wait is over even if the other end has been closed again since it was opened.
+    fn await_other_end(&mut self, call: &mut Call, ends: Ends) -> Result<Kind, Halt> {
+        let id = ends.input.or(ends.output).expect("the call has opened one end");
+        if self.pipes[id].partners_ever(ends.input.is_some()) as usize == call.progress {
             return Err(self.wait_for(call, &[Channel::PipeData(id)], OnSignal::Restart));
         }
         call.held = None;
@@ -243,12 +300,12 @@ impl Linux {
     }
 
     pub(super) fn mkdir(&mut self, call: &Call, at: At, mode: u32) -> Reply {
-        let place = self.vacancy(call, at)?;
+        let place = self.vacancy(call, at, true)?;
         Ok(self.create(call, place, Body::empty_directory(), mode).map(|_| 0)?)
     }
 
     pub(super) fn mknod(&mut self, call: &Call, at: At, mode: u32) -> Reply {
-        let place = self.vacancy(call, at)?;
+        let place = self.vacancy(call, at, false)?;
         let body = match mode & S_IFMT {
             0 | S_IFREG => self.nodes[call.node].tree.file_with(&[]),
             S_IFIFO => Body::Fifo,
@@ -263,17 +320,23 @@ impl Linux {
         if target.is_empty() {
             return Err(Errno::NOENT.into());
         }
-        let place = self.vacancy(call, at)?;
+        let place = self.vacancy(call, at, false)?;
         Ok(self.create(call, place, Body::Symlink(target), 0).map(|_| 0)?)
     }
 
     pub(super) fn link(&mut self, call: &Call, [from, to]: [At; 2], flags: u32) -> Reply {
+        if flags & !(AT_SYMLINK_FOLLOW | AT_EMPTY_PATH) != 0 {
+            return Err(Errno::INVAL.into());
+        }
         let follow = if flags & AT_SYMLINK_FOLLOW == 0 { AT_SYMLINK_NOFOLLOW } else { 0 };
         let target = self.existing(call, from.with(follow | flags & AT_EMPTY_PATH))?;
-        let (directory, name) = self.vacancy(call, to)?;
+        let (directory, name) = self.vacancy(call, to, false)?;
         match target {
             _ if self.is_directory(call.process, &target) => Err(Errno::PERM.into()),
             Target::Inode(inode) if self.is_on_one_device(call, inode, directory) => {
+                if self.nodes[call.node].tree.inode(inode).links == 0 {
+                    return Err(Errno::NOENT.into());
+                }
                 self.change_names(call, vec![(directory, name, Some(inode))])
             }
             _ => Err(Errno::XDEV.into()),
@@ -301,17 +364,6 @@ impl Linux {
         tree.inode(one).is_volatile == tree.inode(other).is_volatile
     }
 
-    /// The place of a name that can be changed, and what it stands for.
-    fn changeable(&mut self, call: &Call, at: At) -> Result<(InodeId, Vec<u8>, Option<InodeId>), Errno> {
-        match self.locate(call, at.with(AT_SYMLINK_NOFOLLOW))? {
-            Resolved { place: Some((directory, name)), target: None } => Ok((directory, name, None)),
-            Resolved { place: Some((directory, name)), target: Some(Target::Inode(inode)) } => {
-                Ok((directory, name, Some(inode)))
-            }
-            _ => Err(Errno::BUSY),
-        }
-    }
-
     /// Fails unless an inode may be removed, or replaced, by a call that is about a directory or about a file.
     fn check_removal(&mut self, call: &Call, inode: InodeId, as_directory: bool) -> Result<(), Errno> {
         let tree = &mut self.nodes[call.node].tree;
@@ -324,8 +376,20 @@ impl Linux {
     }
 
     pub(super) fn unlink(&mut self, call: &Call, at: At, flags: u32) -> Reply {
-        let (directory, name, inode) = self.changeable(call, at)?;
-        self.check_removal(call, inode.ok_or(Errno::NOENT)?, flags & AT_REMOVEDIR != 0)?;
+        if flags & !AT_REMOVEDIR != 0 {
+            return Err(Errno::INVAL.into());
+        }
+        let (last, as_directory) = (self.last_name(call, at)?, flags != 0);
+        let (directory, name, inode) = last.entry().ok_or(match &last.text[..] {
+            b"" | b"." | b".." if !as_directory => Errno::ISDIR,
+            b"." => Errno::INVAL,
+            b".." => Errno::NOTEMPTY,
+            _ => Errno::BUSY,
+        })?;
+        self.check_removal(call, inode.ok_or(Errno::NOENT)?, as_directory)?;
+        if last.ends_with_slash && !as_directory {
+            return Err(Errno::NOTDIR.into());
+        }
         if self.nodes[call.node].disk.faults.is_full()
             && !self.nodes[call.node].tree.inode(directory).is_volatile
         {
@@ -340,32 +404,40 @@ impl Linux {
             _ if flags & !RENAME_NOREPLACE == RENAME_WHITEOUT => return Err(self.refuse(cases::WHITEOUT)),
             _ => return Err(Errno::INVAL.into()),
         }
-        let (source, source_name, moved) = self.changeable(call, from)?;
-        let (target, target_name, replaced) = self.changeable(call, to)?;
+        let (from, to) = (self.last_name(call, from)?, self.last_name(call, to)?);
+        let (keeps, swaps) = (flags == RENAME_NOREPLACE, flags == RENAME_EXCHANGE);
+        let (source, source_name, moved) = from.entry().ok_or(Errno::BUSY)?;
+        let (target, target_name, replaced) =
+            to.entry().ok_or(if keeps { Errno::EXIST } else { Errno::BUSY })?;
         if !self.is_on_one_device(call, source, target) {
             return Err(Errno::XDEV.into());
         }
         let (moved, tree) = (moved.ok_or(Errno::NOENT)?, &self.nodes[call.node].tree);
         let is_directory = tree.directory(moved).is_some();
-        let swaps_with_ancestor =
-            flags & RENAME_EXCHANGE != 0 && replaced.is_some_and(|it| tree.contains(it, source));
-        if is_directory && tree.contains(moved, target) || swaps_with_ancestor {
-            return Err(Errno::INVAL.into());
-        }
+        // A slash asks for a folder: under the new name, the one that a swap takes from there, or else the one that moves.
+        let target_is_directory =
+            replaced.filter(|_| swaps).map_or(is_directory, |it| tree.directory(it).is_some());
         let left = match replaced {
-            Some(_) if flags & RENAME_NOREPLACE != 0 => return Err(Errno::EXIST.into()),
+            None if swaps || tree.inode(target).links == 0 => Err(Errno::NOENT),
+            Some(_) if keeps => Err(Errno::EXIST),
+            _ if from.ends_with_slash && !is_directory || to.ends_with_slash && !target_is_directory => {
+                Err(Errno::NOTDIR)
+            }
+            _ if tree.contains(moved, target) => Err(Errno::INVAL),
+            Some(it) if tree.contains(it, source) => Err(if swaps { Errno::INVAL } else { Errno::NOTEMPTY }),
             Some(replaced) if replaced == moved => return Ok(0),
-            _ if flags & RENAME_EXCHANGE != 0 => Some(replaced.ok_or(Errno::NOENT)?),
-            Some(replaced) => self.check_removal(call, replaced, is_directory).map(|()| None)?,
-            None => None,
-        };
+            Some(replaced) if !swaps => self.check_removal(call, replaced, is_directory).map(|()| None),
+            other => Ok(other),
+        }?;
         self.change_names(call, vec![(source, source_name, left), (target, target_name, Some(moved))])
     }
 
     pub(super) fn readlink(&mut self, call: &Call, at: At, address: u64, size: i32) -> Reply {
         let limit = usize::try_from(size).ok().filter(|limit| *limit > 0).ok_or(Errno::INVAL)?;
-        let target = self.existing(call, at.with(AT_SYMLINK_NOFOLLOW))?;
-        let mut link = self.link_of(call.process, &target).ok_or(Errno::INVAL)?;
+        let target = self.existing(call, at.with(AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH))?;
+        let Some(mut link) = self.link_of(call.process, &target) else {
+            return Err(if at.text(call)?.is_empty() { Errno::NOENT } else { Errno::INVAL }.into());
+        };
         link.truncate(limit);
         call.memory.write(address, &link)?;
         Ok(link.len() as u64)

@@ -10,6 +10,8 @@ use rustix::io::Errno;
 
 /// More events than this wait for the next call.
 const EVENTS_MAX: usize = 1_024;
+/// The bits of an interest that go together with `EPOLLEXCLUSIVE`.
+const WITH_EXCLUSIVE: u32 = EPOLLEXCLUSIVE | EPOLLIN | EPOLLOUT | EPOLLERR | EPOLLHUP | EPOLLWAKEUP | EPOLLET;
 
 /// A timeout as a call passes it: a number, which is negative for none, or an address, which is null for none.
 #[derive(Clone, Copy)]
@@ -41,6 +43,18 @@ impl Linux {
     ) -> Result<(), Halt> {
         self.use_mask_while_waiting(call, mask)?;
         self.wait(call, channels, timeout, OnSignal::Fail)
+    }
+
+    /// Unlike `epoll_pwait`, `ppoll` and `pselect` let a signal through even if they have no time to wait.
+    fn wait_or_take_signal(
+        &mut self,
+        call: &mut Call,
+        channels: &[Channel],
+        timeout: Timeout,
+        mask: u64,
+    ) -> Result<(), Halt> {
+        self.wait_with_mask(call, channels, timeout, mask)?;
+        if mask != 0 && self.interruption(call.thread).is_some() { Err(Errno::INTR.into()) } else { Ok(()) }
     }
 
     /// Tells the caller how much of its time is left. Linux ignores an address that it cannot write to.
@@ -82,7 +96,8 @@ impl Linux {
             entry.copy_from_slice(&encode!(pollfd { fd: descriptor, events: wanted, revents: events }));
             ready += u64::from(events != 0);
         }
-        let waited = if ready == 0 { self.wait_with_mask(call, &channels, timeout, mask) } else { Ok(()) };
+        let waited =
+            if ready == 0 { self.wait_or_take_signal(call, &channels, timeout, mask) } else { Ok(()) };
         if !matches!(waited, Err(Halt::Block)) {
             self.report_time_left(call, limit);
         }
@@ -118,7 +133,8 @@ impl Linux {
             sets.push((address, found));
         }
         let mask = if mask != 0 && ready == 0 { call.memory.read_words::<1>(mask)?[0] } else { 0 };
-        let waited = if ready == 0 { self.wait_with_mask(call, &channels, timeout, mask) } else { Ok(()) };
+        let waited =
+            if ready == 0 { self.wait_or_take_signal(call, &channels, timeout, mask) } else { Ok(()) };
         if !matches!(waited, Err(Halt::Block)) {
             self.report_time_left(call, limit);
         }
@@ -160,9 +176,16 @@ impl Linux {
         }
         let key = (descriptor, file);
         let interest = (decode!(event, epoll_event, events) as u32, decode!(event, epoll_event, data));
+        let is_exclusive = interest.0 & EPOLLEXCLUSIVE != 0;
+        let may_be_exclusive =
+            interest.0 & !WITH_EXCLUSIVE == 0 && !matches!(self.files[file].kind, Kind::Epoll(_));
         match (operation, self.has_interest(epoll, key)) {
+            (EPOLL_CTL_ADD, _) if is_exclusive && !may_be_exclusive => return Err(Errno::INVAL.into()),
+            (EPOLL_CTL_MOD, _) if is_exclusive || self.is_exclusive(epoll, key) => {
+                return Err(Errno::INVAL.into());
+            }
             (EPOLL_CTL_ADD, true) => return Err(Errno::EXIST.into()),
-            (EPOLL_CTL_ADD, false) if self.watches(file, epoll) => return Err(Errno::LOOP.into()),
+            (EPOLL_CTL_ADD, false) if !self.may_watch(epoll, file) => return Err(Errno::LOOP.into()),
             (EPOLL_CTL_MOD | EPOLL_CTL_DEL, false) => return Err(Errno::NOENT.into()),
             (EPOLL_CTL_ADD | EPOLL_CTL_MOD, _) => self.set_interest(epoll, key, interest, call.process),
             (EPOLL_CTL_DEL, _) => self.remove_interest(epoll, key),

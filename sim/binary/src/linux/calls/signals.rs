@@ -145,6 +145,10 @@ impl Linux {
 
     pub(super) fn sigqueue(&mut self, call: &Call, pid: i32, signal: u32, info: u64) -> Reply {
         let (signal, [_, code, sender, value]) = (valid(signal)?, call.memory.read_words(info)?);
+        // A program must not pose as the kernel or as `kill` to another.
+        if (code as i32 >= 0 || code as i32 == SI_TKILL) && pid != call.tid {
+            return Err(Errno::PERM.into());
+        }
         let process = self.process_numbered(call.node, pid).ok_or(Errno::SRCH)?;
         if signal != 0 {
             self.send_signal(
@@ -156,8 +160,14 @@ impl Linux {
         Ok(0)
     }
 
-    pub(super) fn signalfd(&mut self, call: &Call, descriptor: i32, mask: u64, flags: u32) -> Reply {
-        if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 {
+    pub(super) fn signalfd(
+        &mut self,
+        call: &Call,
+        descriptor: i32,
+        (mask, size): (u64, u64),
+        flags: u32,
+    ) -> Reply {
+        if size != 8 || flags & !(O_CLOEXEC | O_NONBLOCK) != 0 {
             return Err(Errno::INVAL.into());
         }
         let kind = Kind::Signals { mask: read_mask(call, mask)? };
@@ -186,21 +196,12 @@ impl Linux {
             && let Some(SignalInfo { signal, code, details: [sender, value] }) =
                 self.take_signal(call.thread, mask)
         {
-            // The signal, errno, code, pid, uid, five fields of other signals, the status and the value.
-            let fields = [
-                signal,
-                0,
-                code as u32,
-                sender as u32,
-                (sender >> 32) as u32,
-                0,
-                0,
-                0,
-                0,
-                0,
-                value as u32,
-                value as u32,
-            ];
+            let is_child = signal == SIGCHLD && code > 0;
+            let (status, value) = if is_child { (value as u32, 0) } else { (0, value) };
+            let (pid, timer) = if code == SI_TIMER { (0, sender as u32) } else { (sender as u32, 0) };
+            // The zeros are the errno, and the descriptor, band, overrun and trap of other signals.
+            let fields =
+                [signal, 0, code as u32, pid, (sender >> 32) as u32, 0, timer, 0, 0, 0, status, value as u32];
             records.extend(fields.into_iter().flat_map(u32::to_le_bytes).chain(value.to_le_bytes()));
             records.resize(records.len().next_multiple_of(RECORD), 0);
         }

@@ -185,6 +185,8 @@ impl Linux {
             return Err(Errno::INVAL.into());
         }
         let id = self.socket_file(call, descriptor)?;
+        // The connection stays in the queue if the process has too many files.
+        self.free_descriptor(call.process, 0)?;
         let (number, peer) = match self.files[id].kind {
             Kind::Tcp(listener) => match self.net.accept(listener) {
                 Ok(socket) => {
@@ -252,11 +254,24 @@ impl Linux {
         let (reads, writes) = (how != SHUT_WR, how != SHUT_RD);
         match self.files[id].kind {
             _ if how > SHUT_RDWR => return Err(Errno::INVAL.into()),
-            Kind::Tcp(socket) => self.net.shutdown(socket, reads, writes).map_err(errno_of)?,
-            Kind::Udp(socket) if self.net.peer_address(socket).is_some() => {}
-            Kind::Unix(_) => self.shutdown_unix(id, reads, writes),
-            _ => return Err(Errno::NOTCONN.into()),
+            Kind::Tcp(socket) if self.net.has_finished(socket) => return Err(Errno::NOTCONN.into()),
+            Kind::Tcp(socket) => {
+                if self.net.endpoints(socket).is_none() && !self.net.is_listening(socket) {
+                    self.meet(cases::EARLY_SHUTDOWN);
+                }
+                return Ok(self.net.shutdown(socket, reads, writes).map(|()| 0).map_err(errno_of)?);
+            }
+            Kind::Netlink(_) => return Err(Errno::OPNOTSUPP.into()),
+            _ => {}
         }
+        let own = &mut self.files[id].socket;
+        (own.read_shut, own.write_shut) = (own.read_shut || reads, own.write_shut || writes);
+        // Programs wake a reader of a UDP socket in this way, although the call fails if the socket has no peer.
+        if let Kind::Udp(socket) = self.files[id].kind {
+            self.notify(Channel::Socket(socket));
+            return Ok(self.net.peer_address(socket).map(|_| 0).ok_or(Errno::NOTCONN)?);
+        }
+        self.shutdown_unix(id, reads, writes);
         Ok(0)
     }
 
@@ -269,6 +284,9 @@ impl Linux {
         of_peer: bool,
     ) -> Reply {
         let address = match &self.files[self.socket_file(call, descriptor)?].kind {
+            Kind::Tcp(socket) if of_peer && self.net.has_finished(*socket) => {
+                return Err(Errno::NOTCONN.into());
+            }
             Kind::Tcp(socket) | Kind::Udp(socket) if of_peer => {
                 Address::Inet(self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?)
             }

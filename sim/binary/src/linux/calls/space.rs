@@ -55,6 +55,9 @@ impl Linux {
     }
 
     pub(super) fn truncate(&mut self, call: &Call, at: At, length: u64) -> Reply {
+        if (length as i64) < 0 {
+            return Err(Errno::INVAL.into());
+        }
         match self.existing(call, at)? {
             target if self.is_directory(call.process, &target) => Err(Errno::ISDIR.into()),
             Target::Inode(inode) if self.nodes[call.node].tree.inode(inode).is_read_only() => {
@@ -65,25 +68,20 @@ impl Linux {
         }
     }
 
-    fn writable_inode(&self, call: &Call, descriptor: i32, otherwise: Errno) -> Result<InodeId, Errno> {
-        let file = &self.files[self.file(call, descriptor)?];
-        if let (Kind::Regular { inode, .. }, true) = (&file.kind, file.can_write()) {
-            Ok(*inode)
-        } else {
-            Err(otherwise)
-        }
-    }
-
     pub(super) fn ftruncate(&mut self, call: &Call, descriptor: i32, length: u64) -> Reply {
-        self.set_length(call, self.writable_inode(call, descriptor, Errno::INVAL)?, length)
+        if (length as i64) < 0 {
+            return Err(Errno::INVAL.into());
+        }
+        let file = &self.files[self.file(call, descriptor)?];
+        match file.kind {
+            Kind::Regular { inode, .. } if file.can_write() => self.set_length(call, inode, length),
+            _ => Err(Errno::INVAL.into()),
+        }
     }
 
     /// A longer file only gets a hole, which needs no space.
     pub(super) fn set_length(&mut self, call: &Call, inode: InodeId, length: u64) -> Reply {
         let present = self.nodes[call.node].tree.content(inode).ok_or(Errno::INVAL)?.len();
-        if (length as i64) < 0 {
-            return Err(Errno::INVAL.into());
-        }
         if length > present {
             self.check_length(call, length)?;
         }
@@ -105,10 +103,15 @@ impl Linux {
         offset: u64,
         length: u64,
     ) -> Reply {
-        let inode = self.writable_inode(call, descriptor, Errno::BADF)?;
-        if (offset as i64) < 0 || length as i64 <= 0 {
-            return Err(Errno::INVAL.into());
-        }
+        let file = &self.files[self.file(call, descriptor)?];
+        let inode = match file.kind {
+            _ if (offset as i64) < 0 || length as i64 <= 0 => Err(Errno::INVAL),
+            _ if !file.can_write() => Err(Errno::BADF),
+            Kind::Regular { .. } if ((offset + length) as i64) < 0 => Err(Errno::FBIG),
+            Kind::Regular { inode, .. } => Ok(inode),
+            Kind::Pipe(_) | Kind::Output { .. } => Err(Errno::SPIPE),
+            _ => Err(Errno::NODEV),
+        }?;
         let (range, keeps_size) = (offset..offset + length, mode & FALLOC_FL_KEEP_SIZE != 0);
         let (clears, allocates) = match mode & !FALLOC_FL_KEEP_SIZE {
             0 => (false, true),

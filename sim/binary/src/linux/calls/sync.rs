@@ -48,7 +48,6 @@ impl Linux {
                 (Kind::Regular { .. }, Some(inode)) if with_inode => (Scope::File(inode.0, WHOLE), inode),
                 (Kind::Regular { .. }, Some(inode)) => (Scope::Data(inode.0, WHOLE), inode),
                 (Kind::Directory { .. }, Some(inode)) => (Scope::Folder(inode.0), inode),
-                (Kind::Path(_), _) => return Err(Errno::BADF.into()),
                 _ => return Err(Errno::INVAL.into()),
             };
             if self.nodes[call.node].tree.inode(inode).is_volatile {
@@ -100,7 +99,6 @@ impl Linux {
         let id = self.file(call, descriptor)?;
         let is_valid = (offset as i64) >= 0 && (offset as i64).checked_add_unsigned(length).is_some();
         let inode = match self.files[id].kind {
-            Kind::Path(_) => return Err(Errno::BADF.into()),
             _ if !is_valid || flags & !(RANGE_WAIT_BEFORE | RANGE_WRITE | RANGE_WAIT_AFTER) != 0 => {
                 return Err(Errno::INVAL.into());
             }

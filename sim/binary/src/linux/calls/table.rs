@@ -12,8 +12,8 @@ use crate::linux::table::{EXACT, MISSING, Row, Support, approximate, refused};
 use crate::linux::waiting::{OnSignal, Timeout};
 use crate::linux::{Linux, USER};
 use linux_raw_sys::general::{
-    AT_REMOVEDIR, AT_SYMLINK_NOFOLLOW, CLOCK_MONOTONIC, CLONE_VFORK, CLONE_VM, O_CREAT, O_TRUNC, O_WRONLY,
-    SIGCHLD,
+    AT_EACCESS, AT_NO_AUTOMOUNT, AT_REMOVEDIR, AT_STATX_SYNC_TYPE, AT_SYMLINK_NOFOLLOW, CLOCK_MONOTONIC,
+    CLONE_VFORK, CLONE_VM, O_CREAT, O_TRUNC, O_WRONLY, SIGCHLD,
 };
 use rustix::io::Errno;
 use syscalls::Sysno;
@@ -57,6 +57,17 @@ const NO_SPLICE: Support =
     refused(Errno::INVAL, "Not all files support it, so programs fall back to copying.");
 const NO_ATTRIBUTES: Support = refused(Errno::OPNOTSUPP, "Some file systems have no extended attributes.");
 const PIPE_ROOM: Support = approximate("A pipe counts its room in bytes, where Linux counts pages.");
+const EDGES: Support = approximate(
+    "An edge-triggered interest can report a state again when another state of its file changes. `EPOLLEXCLUSIVE` wakes every \
+     instance.",
+);
+const EMPTY_RECEIVE: Support = approximate(
+    "On a TCP socket, a call without room for a byte never waits. `MSG_PEEK` ignores `MSG_WAITALL`.",
+);
+const SOCKET_ROOM: Support =
+    approximate("Like every Unix socket, a pair counts its room in bytes, where Linux counts memory.");
+const CYCLES: Support =
+    approximate("Unix sockets that only each other's unread messages refer to are never closed.");
 const FIRST_WAITS: Support = approximate("Only the first message may wait.");
 const NO_PRIORITY: Support = approximate("Disks know no priorities, so nothing is stored.");
 const CLOCKS: Support = approximate(
@@ -118,9 +129,9 @@ calls! { linux, call;
         epoll_create(size: Int) EXACT => if size > 0 { linux.epoll_create(call, 0) } else { Err(Errno::INVAL.into()) };
         epoll_create1(flags: Flags) EXACT => linux.epoll_create(call, flags);
         epoll_ctl(epoll: Fd, operation: Uint, fd: Fd, event: Address) EXACT => linux.epoll_ctl(call, epoll, operation, fd, event);
-        epoll_wait(epoll: Fd, events: Address, count: Int, millis: Int) EXACT =>
+        epoll_wait(epoll: Fd, events: Address, count: Int, millis: Int) EDGES =>
             linux.epoll_wait(call, epoll, (events, count), millis, 0);
-        epoll_pwait(epoll: Fd, events: Address, count: Int, millis: Int, mask: Address) EXACT =>
+        epoll_pwait(epoll: Fd, events: Address, count: Int, millis: Int, mask: Address) EDGES =>
             linux.epoll_wait(call, epoll, (events, count), millis, mask);
         poll(entries: Address, count: Uint, millis: Int) EXACT => linux.poll(call, entries, count, Limit::Millis(millis), 0);
         ppoll(entries: Address, count: Uint, timeout: Address, mask: Address) EXACT =>
@@ -140,7 +151,7 @@ calls! { linux, call;
         access(path: Path, wanted: Flags) PERMISSIONS => linux.access(call, At::here(path), wanted);
         faccessat(folder: Fd, path: Path, wanted: Flags) PERMISSIONS => linux.access(call, At::new(folder, path), wanted);
         faccessat2(folder: Fd, path: Path, wanted: Flags, flags: Flags) PERMISSIONS =>
-            linux.access(call, At::new(folder, path).with(flags), wanted);
+            linux.access(call, At::new(folder, path).checked(flags, AT_EACCESS)?, wanted);
         chmod(path: Path, mode: Flags) PERMISSIONS => linux.chmod(call, At::here(path), mode);
         fchmod(fd: Fd, mode: Flags) PERMISSIONS => linux.chmod(call, At::descriptor(fd), mode);
         fchmodat(folder: Fd, path: Path, mode: Flags) PERMISSIONS => linux.chmod(call, At::new(folder, path), mode);
@@ -174,7 +185,7 @@ calls! { linux, call;
         lstat(path: Path, status: Address) STATUS => linux.stat(call, At::here(path).with(AT_SYMLINK_NOFOLLOW), status);
         fstat(fd: Fd, status: Address) STATUS => linux.stat(call, At::descriptor(fd), status);
         newfstatat(folder: Fd, path: Path, status: Address, flags: Flags) STATUS =>
-            linux.stat(call, At::new(folder, path).with(flags), status);
+            linux.stat(call, At::new(folder, path).checked(flags, AT_NO_AUTOMOUNT | AT_STATX_SYNC_TYPE)?, status);
         statfs(path: Path, status: Address) FIXED_DISK => linux.statfs(call, At::here(path), status);
         fstatfs(fd: Fd, status: Address) FIXED_DISK => linux.statfs(call, At::descriptor(fd), status);
         chown(path: Path, user: Int, group: Int) ONE_USER => linux.chown(call, At::here(path), [user, group]);
@@ -182,9 +193,9 @@ calls! { linux, call;
             linux.chown(call, At::here(path).with(AT_SYMLINK_NOFOLLOW), [user, group]);
         fchown(fd: Fd, user: Int, group: Int) ONE_USER => linux.chown(call, At::descriptor(fd), [user, group]);
         fchownat(folder: Fd, path: Path, user: Int, group: Int, flags: Flags) ONE_USER =>
-            linux.chown(call, At::new(folder, path).with(flags), [user, group]);
+            linux.chown(call, At::new(folder, path).checked(flags, 0)?, [user, group]);
         utimensat(folder: Fd, path: Path, times: Address, flags: Flags) ONE_TIME =>
-            linux.utimensat(call, if path == 0 { At::descriptor(folder) } else { At::new(folder, path).with(flags) }, times);
+            linux.utimensat(call, if path == 0 { At::descriptor(folder) } else { At::new(folder, path).checked(flags, 0)? }, times);
         utime(path: Path, times: Address) ONE_TIME => linux.utimes(call, At::here(path), times, false);
         utimes(path: Path, times: Address) ONE_TIME => linux.utimes(call, At::here(path), times, true);
         statx() OLD_KERNEL;
@@ -206,7 +217,7 @@ calls! { linux, call;
     }
     "Sockets" {
         socket(family: Uint, kind: Flags, protocol: Uint) EXACT => linux.socket(call, family, kind, protocol);
-        socketpair(family: Uint, kind: Flags, _protocol: Uint, ends: Address) EXACT => linux.socketpair(call, family, kind, ends);
+        socketpair(family: Uint, kind: Flags, _protocol: Uint, ends: Address) SOCKET_ROOM => linux.socketpair(call, family, kind, ends);
         bind(fd: Fd, address: Address, length: Uint) EXACT => linux.bind(call, fd, address, length);
         listen(fd: Fd, backlog: Uint) EXACT => linux.listen(call, fd, backlog);
         accept(fd: Fd, peer: Address, length: Address) EXACT => linux.accept(call, fd, peer, length, 0);
@@ -221,10 +232,10 @@ calls! { linux, call;
             linux.getsockopt(call, fd, (level, name), value, length);
         sendto(fd: Fd, buffer: Bytes, length: Size, flags: Flags, to: Address, to_length: Uint) EXACT =>
             linux.sendto(call, fd, (buffer, length), flags, (to, to_length));
-        recvfrom(fd: Fd, buffer: Bytes, length: Size, flags: Flags, from: Address, from_length: Address) EXACT =>
+        recvfrom(fd: Fd, buffer: Bytes, length: Size, flags: Flags, from: Address, from_length: Address) EMPTY_RECEIVE =>
             linux.recvfrom(call, fd, (buffer, length), flags, (from, from_length));
-        sendmsg(fd: Fd, message: Address, flags: Flags) EXACT => linux.sendmsg(call, fd, message, flags);
-        recvmsg(fd: Fd, message: Address, flags: Flags) EXACT => linux.recvmsg(call, fd, message, flags);
+        sendmsg(fd: Fd, message: Address, flags: Flags) CYCLES => linux.sendmsg(call, fd, message, flags);
+        recvmsg(fd: Fd, message: Address, flags: Flags) EMPTY_RECEIVE => linux.recvmsg(call, fd, message, flags);
         sendmmsg(fd: Fd, messages: Address, count: Uint, flags: Flags) FIRST_WAITS =>
             linux.many_messages(call, fd, (messages, count), flags, Linux::sendmsg);
         recvmmsg(fd: Fd, messages: Address, count: Uint, flags: Flags, _timeout: Address) FIRST_WAITS =>
@@ -290,8 +301,8 @@ calls! { linux, call;
         rt_sigtimedwait(set: Address, info: Address, timeout: Address) EXACT => linux.sigtimedwait(call, set, info, timeout);
         pause() EXACT => Err(linux.wait_for(call, &[], OnSignal::Fail));
         sigaltstack() EXACT;
-        signalfd(fd: Fd, mask: Address) EXACT => linux.signalfd(call, fd, mask, 0);
-        signalfd4(fd: Fd, mask: Address, _size: Size, flags: Flags) EXACT => linux.signalfd(call, fd, mask, flags);
+        signalfd(fd: Fd, mask: Address, size: Size) EXACT => linux.signalfd(call, fd, (mask, size), 0);
+        signalfd4(fd: Fd, mask: Address, size: Size, flags: Flags) EXACT => linux.signalfd(call, fd, (mask, size), flags);
         kill(pid: Int, signal: Uint) AT_CALLS => linux.kill_processes(call, pid, signal);
         tkill(tid: Int, signal: Uint) AT_CALLS => linux.kill_thread(call, None, tid, signal);
         tgkill(pid: Int, tid: Int, signal: Uint) AT_CALLS => linux.kill_thread(call, Some(pid), tid, signal);

@@ -2,6 +2,7 @@
 
 use super::sockets::{Address, type_and_flags};
 use super::{Call, Halt, Reply};
+use crate::linux::abi::Buffers;
 use crate::linux::files::{Descriptor, Ends, Kind, UnixName, UnixSocket};
 use crate::linux::fs::{Body, Follow, Resolved, Target};
 use crate::linux::pipes::{Pipe, SOCKET_CAPACITY};
@@ -9,7 +10,7 @@ use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
-use linux_raw_sys::net::{AF_UNIX, SOCK_DGRAM, SOCK_SEQPACKET, SOCK_STREAM};
+use linux_raw_sys::net::{AF_UNIX, MSG_NOSIGNAL, SOCK_DGRAM, SOCK_SEQPACKET, SOCK_STREAM};
 use rustix::io::Errno;
 
 /// Linux's default `somaxconn`.
@@ -48,15 +49,24 @@ impl Linux {
         self.resolve(call.process, Target::Inode(self.processes[call.process].directory), path, follow)
     }
 
+    /// The abstract name that a socket gets if it is bound without one.
+    fn unused_name(&self, node: usize) -> Vec<u8> {
+        let is_free =
+            |name: &Vec<u8>| !self.nodes[node].unix_listeners.contains_key(&UnixName::Abstract(name.clone()));
+        (0_u32..).map(|number| format!("\0{number:05x}").into_bytes()).find(is_free).expect("a name is free")
+    }
+
     pub(super) fn bind_unix(&mut self, call: &Call, id: FileId, path: Vec<u8>) -> Result<(), Halt> {
         if self.unix_socket(id).socket_type == SOCK_DGRAM {
             // Without a path Linux chooses a name, which nobody knows to send to. Loggers do so before they look for journald.
             return if path.is_empty() { Ok(()) } else { Err(self.refuse(cases::NAMED_DATAGRAMS)) };
         }
+        let path = if path.is_empty() { self.unused_name(call.node) } else { path };
         let name = match path.first() {
             _ if self.unix_socket(id).name.is_some() => return Err(Errno::INVAL.into()),
             None | Some(0) => UnixName::Abstract(path.clone()),
-            Some(_) => match self.resolve_socket(call, &path, Follow::No)? {
+            Some(_) => match self.resolve_socket(call, &path, Follow::Never)? {
+                Resolved { target: None, .. } if path.ends_with(b"/") => return Err(Errno::NOENT.into()),
                 Resolved { place: Some(place), target: None } => {
                     UnixName::File(self.create(call, place, Body::Socket, 0o777)?)
                 }
@@ -75,6 +85,9 @@ impl Linux {
     pub(super) fn listen_unix(&mut self, call: &Call, id: FileId, backlog: u32) -> Result<(), Errno> {
         let pid = self.processes[call.process].pid;
         let socket = self.unix_socket(id);
+        if socket.socket_type == SOCK_DGRAM {
+            return Err(Errno::OPNOTSUPP);
+        }
         if socket.name.is_none() || socket.is_connected {
             return Err(Errno::INVAL);
         }
@@ -97,11 +110,13 @@ impl Linux {
 
     pub(super) fn connect_unix(&mut self, call: &mut Call, id: FileId, path: Vec<u8>) -> Result<(), Halt> {
         let listener = self.named_socket(call, &path)?;
+        let is_shut = self.files[listener].socket.read_shut;
         let (own, theirs) = (self.unix_socket(id).clone(), self.unix_socket(listener));
         let (listener_pid, listener_path) = (theirs.peer_pid, theirs.path.clone());
         match &theirs.backlog {
             _ if theirs.socket_type != own.socket_type => return Err(Errno::PROTOTYPE.into()),
             None => return Err(Errno::CONNREFUSED.into()),
+            Some(_) if is_shut => return Err(Errno::CONNREFUSED.into()),
             Some(waiting) if waiting.len() > theirs.backlog_limit => {
                 return Err(self.wait_for_backlog(call, id, listener));
             }
@@ -141,8 +156,12 @@ impl Linux {
         id: FileId,
         flags: u32,
     ) -> Result<(u64, Address), Halt> {
+        if self.unix_socket(id).socket_type == SOCK_DGRAM {
+            return Err(Errno::OPNOTSUPP.into());
+        }
         let Some(file) = self.unix_socket(id).backlog.as_mut().ok_or(Errno::INVAL)?.pop_front() else {
-            return Err(self.would_block(call, id, 0, false));
+            let has_ended = self.files[id].socket.read_shut && !self.files[id].is_nonblocking();
+            return Err(if has_ended { Errno::INVAL.into() } else { self.would_block(call, id, 0, false) });
         };
         let listener = self.unix_socket(id);
         if listener.backlog.as_ref().is_some_and(|waiting| waiting.len() == listener.backlog_limit) {
@@ -157,11 +176,53 @@ impl Linux {
     }
 
     pub(super) fn shutdown_unix(&mut self, id: FileId, reads: bool, writes: bool) {
-        let Ends { input, output } = self.unix_socket(id).ends;
-        for pipe in input.filter(|_| reads).into_iter().chain(output.filter(|_| writes)) {
+        let UnixSocket { ends: Ends { input, output }, socket_type, .. } = *self.unix_socket(id);
+        // The peer of a datagram socket is not told that no more will come.
+        let output = output.filter(|_| writes && socket_type != SOCK_DGRAM);
+        for pipe in input.filter(|_| reads).into_iter().chain(output) {
             self.pipes[pipe].is_shut = true;
             self.notify(Channel::PipeData(pipe));
             self.notify(Channel::PipeRoom(pipe));
         }
+        self.notify(Channel::File(id));
+    }
+
+    pub(super) fn send_unix(
+        &mut self,
+        call: &mut Call,
+        id: FileId,
+        buffers: &Buffers,
+        flags: u32,
+        to: Option<Address>,
+        files: &[FileId],
+    ) -> Result<usize, Halt> {
+        let UnixSocket { socket_type, is_connected, ends, .. } = *self.unix_socket(id);
+        let (is_stream, (_, has_ended)) = (socket_type == SOCK_STREAM, self.ended_directions(id));
+        match to {
+            Some(_) if is_stream => {
+                return Err(if is_connected { Errno::ISCONN } else { Errno::OPNOTSUPP }.into());
+            }
+            // No datagram socket has a name, so a message for syslog or systemd finds none, as on a machine without them.
+            Some(Address::Unix(path)) if socket_type == SOCK_DGRAM => {
+                return Err(self.named_socket(call, &path).err().unwrap_or(Errno::PROTOTYPE).into());
+            }
+            _ => {}
+        }
+        if !is_stream && let Some(errno) = self.take_socket_error(id) {
+            return Err(errno.into());
+        }
+        let pipe = ends.output.ok_or(Errno::NOTCONN)?;
+        let flags = if is_stream { flags } else { flags | MSG_NOSIGNAL };
+        if has_ended {
+            return self.broken_pipe(call, flags);
+        }
+        if socket_type == SOCK_DGRAM && self.pipes[pipe].readers == 0 {
+            // Linux forgets a peer that was closed, and what that has sent.
+            let socket = self.unix_socket(id);
+            (socket.is_connected, socket.ends) = (false, Ends::default());
+            self.close_ends(ends);
+            return Err(Errno::CONNREFUSED.into());
+        }
+        self.write_pipe(call, (id, pipe), buffers, flags, files)
     }
 }

@@ -44,18 +44,32 @@ impl Locks {
     }
 
     pub fn lock(&mut self, wanted: Lock) {
-        self.unlock(&wanted);
-        self.0.push(wanted);
+        self.replace(&wanted, Some(wanted));
     }
 
     /// Removes a range from its owner's locks.
     pub fn unlock(&mut self, range: &Lock) {
-        let touched: Vec<Lock> =
-            self.0.extract_if(.., |held| held.owner == range.owner && held.overlaps(range)).collect();
-        let rests = touched
-            .into_iter()
-            .flat_map(|held| [Lock { end: range.start, ..held }, Lock { start: range.end, ..held }]);
-        self.0.extend(rests.filter(|rest| rest.start < rest.end));
+        self.replace(range, None);
+    }
+
+    /// As on Linux, an owner's locks on a file stay together, sorted and merged. That decides which of them a query reports.
+    fn replace(&mut self, range: &Lock, new: Option<Lock>) {
+        let is_own = |held: &Lock| held.owner == range.owner && held.inode == range.inode;
+        let place = self.0.iter().position(is_own).unwrap_or(self.0.len());
+        let rests = self.0.extract_if(.., |held| is_own(held)).flat_map(|held| {
+            [
+                Lock { end: held.end.min(range.start), ..held },
+                Lock { start: held.start.max(range.end), ..held },
+            ]
+        });
+        let mut own: Vec<Lock> = rests.filter(|rest| rest.start < rest.end).chain(new).collect();
+        own.sort_by_key(|lock| lock.start);
+        own.dedup_by(|next, lock| {
+            let continues = lock.end == next.start && lock.is_exclusive == next.is_exclusive;
+            lock.end = if continues { next.end } else { lock.end };
+            continues
+        });
+        self.0.splice(place..place, own);
     }
 
     /// Removes an owner's locks on a file, and returns whether it had any.

@@ -24,7 +24,12 @@ pub enum Target {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Follow {
     Yes,
+    /// Only a slash at the end of the path makes the call follow it.
     No,
+    /// The call creates, removes or renames the last name itself, and judges a slash behind it by its own rules.
+    Never,
+    /// As `Yes` for a call that may create a regular file, whose name must not end with a slash.
+    ToCreate,
 }
 
 pub struct Resolved {
@@ -51,7 +56,7 @@ impl Linux {
         if path.is_empty() {
             return Err(Errno::NOENT);
         }
-        let wants_directory = path.ends_with(b"/");
+        let mut wants_directory = path.ends_with(b"/") && follow != Follow::Never;
         let start = if path.starts_with(b"/") { Target::Inode(Tree::ROOT) } else { start };
         let mut found = Resolved { place: None, target: Some(start) };
         let mut rest: Vec<Vec<u8>> = components(path).collect();
@@ -59,13 +64,12 @@ impl Linux {
         while let Some(name) = rest.pop() {
             let directory = found.target.ok_or(Errno::NOENT)?;
             found = self.step(process, &directory, name)?;
-            let Some(target) = found
-                .target
-                .as_ref()
-                .filter(|_| !rest.is_empty() || wants_directory || follow == Follow::Yes)
-            else {
-                continue;
-            };
+            let is_last = rest.is_empty();
+            if is_last && wants_directory && follow == Follow::ToCreate && found.place.is_some() {
+                return Err(Errno::ISDIR);
+            }
+            let follows = !is_last || wants_directory || matches!(follow, Follow::Yes | Follow::ToCreate);
+            let Some(target) = found.target.as_ref().filter(|_| follows) else { continue };
             if let Target::Proc(path) = target
                 && let Some(ProcEntry::Descriptor(file)) = self.proc_entry(process, path)
             {
@@ -75,6 +79,7 @@ impl Linux {
                 if links > LINKS_MAX {
                     return Err(Errno::LOOP);
                 }
+                wants_directory |= is_last && link.ends_with(b"/");
                 rest.extend(components(&link));
                 let start = if link.starts_with(b"/") { Target::Inode(Tree::ROOT) } else { directory };
                 found = Resolved { place: None, target: Some(start) };

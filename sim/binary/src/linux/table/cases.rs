@@ -37,6 +37,15 @@ cases! {
     WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
     CONTROL_MESSAGE "a control message other than SCM_RIGHTS" approximate("The data is sent without it.");
     UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
+    UNSENT_BYTES "TIOCOUTQ of a socket other than TCP" approximate("The answer is always zero.");
+    EARLY_SHUTDOWN "a shutdown of a TCP socket without a connection" approximate(
+        "It fails, and changes nothing. On Linux it fails too, but still ends those directions."
+    );
+    LOCK_WITHOUT_NAME "flock on a pipe, a socket or a file in /proc" approximate("It succeeds, and locks nothing.");
+    CLOSED_WHILE_WAITING "a close of a descriptor for which another thread waits" approximate(
+        "The file is closed at once, and the waiting call can fail with `EBADF`. On Linux that call keeps the file open."
+    );
+    REOPENING "an open of a pipe or a socket through /proc" approximate("It acts like `dup`.");
     NETLINK_OPTION "an option of a netlink socket" approximate("It is stored, and has no effect.");
     OTHER_FAMILY "a socket for IPv6 or another family" refused(
         Errno::AFNOSUPPORT, "Machines have only IPv4, Unix sockets and netlink."
@@ -60,6 +69,6 @@ cases! {
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;
     WHITEOUT "RENAME_WHITEOUT" MISSING;
     DIRECTORY_IN_PROC "a working directory in /proc" MISSING;
-    COUNTER_OVERFLOW "an eventfd that overflows" MISSING;
+    RECORD_LOCK_WITHOUT_NAME "a record lock on a pipe, a socket or a file in /proc" MISSING;
     PARTIAL_SHARING "a clone with namespaces, or one that is neither a thread, a fork nor a vfork" MISSING;
 }
