@@ -1,5 +1,6 @@
 //! What a program notices of its machine, and what a run records about the simulation.
 
+use crate::generated::many_seeds;
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Deployment;
 use firedrill_checkers::record::NodeIndex;
@@ -83,23 +84,40 @@ fn an_installation_at_a_second_path_is_the_same_folder_and_its_links_still_lead_
     assert_eq!(Stage::new(vec![shell], 1).finish().lines(), ["/opt/fixed", "added", "linked"]);
 }
 
+#[test]
+fn a_long_chain_of_sockets_in_flight_is_released() {
+    assert_eq!(stage("chain", Deployment::default()).finish().lines(), ["before -1", "after 0"]);
+}
+
 fn make_random_calls(seeds: std::ops::RangeInclusive<u64>) {
     for seed in seeds {
         println!("seed {seed}");
         let mut stage = Stage::new(vec![program(&compiled("random_calls", &[]), &[&seed.to_string()])], seed);
-        reboot(stage.until(12_000)).until(60_000);
-        // A process that has damaged itself, as by a bad mapping, may end the run with a message.
-        assert!(stage.lines() == ["done"] || !stage.problems().is_empty(), "{:?}", stage.lines());
+        // The power fails among the calls, and the program then begins again on what its disk has kept.
+        let earlier = reboot(stage.until(200 + seed % 10 * 100)).said.len();
+        let lines = stage.until(120_000).lines().split_off(earlier);
+        // Options that are not simulated are reported, and the calls go on.
+        let problems = stage.problems();
+        assert!(problems.lines().all(|problem| problem.ends_with("which is not simulated")), "{problems}");
+        assert_eq!((lines.len(), lines.last().map(String::as_str)), (5, Some("done")), "{lines:?}");
+        for round in &lines[..4] {
+            let succeeded = round.strip_prefix("0 2000 ").and_then(|count| count.parse::<u32>().ok());
+            assert!(
+                succeeded.is_some_and(|count| count > 100),
+                "a round has ended early or done little: {lines:?}"
+            );
+        }
     }
 }
 
 #[test]
 fn random_calls_do_not_upset_the_supervisor() {
-    make_random_calls(1..=3);
+    make_random_calls(1..=2);
 }
 
 #[test]
-#[ignore = "it takes a minute"]
+#[ignore = "it takes minutes"]
 fn many_random_calls_do_not_upset_the_supervisor() {
-    make_random_calls(4..=200);
+    let (first, last) = many_seeds((3, 200));
+    make_random_calls(first..=last);
 }

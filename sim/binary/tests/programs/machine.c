@@ -32,6 +32,17 @@ int main(int count, char **words) {
         fsync(creat("/run/server/pid", 0600)), sync(), read(open("/proc/sys/kernel/random/boot_id", O_RDONLY), buffer, 36);
         dprintf(1, "%d %d %.0f %.0f %d %s\n", is_empty, has_image, seconds(CLOCK_MONOTONIC), seconds(CLOCK_REALTIME), getpid(), buffer);
         sleep(1), dprintf(1, "slept\n"), pause();
+    } else if (!strcmp(words[1], "chain")) {
+        // Each socket holds the one before it in an unread message, and the first holds the write end of a pipe.
+        int witness[2], ends[2];
+        pipe2(witness, O_NONBLOCK);
+        struct { struct cmsghdr header; int file; } control = {{CMSG_LEN(4), SOL_SOCKET, SCM_RIGHTS}, witness[1]};
+        for (int link = 0; link < 8000; link++) {
+            socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
+            sendmsg(ends[0], &(struct msghdr){0, 0, &(struct iovec){"x", 1}, 1, &control, sizeof control}, 0);
+            close(ends[0]), close(control.file), control.file = ends[1];
+        }
+        dprintf(1, "before %ld\n", read(witness[0], buffer, 1)), close(control.file), dprintf(1, "after %ld\n", read(witness[0], buffer, 1));
     } else if (!strcmp(words[1], "cpu")) {
         unsigned a, b, c, d;
         __cpuid(1, a, b, c, d);
