@@ -13,7 +13,10 @@ int main(void) {
     int file = new("file", 0), ends[2];
     pipe(ends);
     T(pwritev2(file, &(struct iovec){"abc", 3}, 1, 0, RWF_DSYNC));
-    T(pwritev2(file, &(struct iovec){"defg", 4}, 1, 0, RWF_SYNC | RWF_APPEND));
+    T(pwritev2(file, &(struct iovec){"defg", 4}, 1, 3, RWF_SYNC));
+    // A file in memory is used, because overlayfs has long ignored `RWF_APPEND`.
+    int appended = memfd_create("appended", 0);
+    write(appended, "abc", 3), T(pwritev2(appended, &(struct iovec){"defg", 4}, 1, 0, RWF_APPEND) + size(appended)), close(appended);
     T(pwritev2(file, &(struct iovec){"x", 1}, 1, 0, 1 << 30));
     T(fallocate(file, FALLOC_FL_PUNCH_HOLE, 1, 2));
     T(fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 1, 2));
