@@ -128,7 +128,9 @@ static void *interrupt(void *threads) {
 
 static void run_round(long seed) {
     static pthread_t threads[THREADS + 1];
-    sigaction(SIGALRM, &(struct sigaction){nothing}, 0), signal(SIGPIPE, SIG_IGN), signal(SIGXFSZ, SIG_IGN);
+    // A timer may send any signal. A fault still ends the process.
+    for (int number = 1; number < NSIG; number++) signal(number, SIG_IGN);
+    sigaction(SIGALRM, &(struct sigaction){nothing}, 0);
     dup2(open("/dev/null", O_WRONLY), 1), dup2(1, 2);
     for (long at = 0; at < THREADS; at++) {
         char *start = mmap(0, 18 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
