@@ -207,16 +207,17 @@ impl History {
         range: Range<u64>,
     ) -> io::Result<Vec<Range<u64>>> {
         let (existing, mut parts) = (range.start..range.end.min(self.length), Vec::new());
+        let whole = range.start.div_ceil(PAGE)..range.end / PAGE;
         for page in self.allocated.within(pages_of(&existing)).filter(|_| !existing.is_empty()) {
             let part = clip(&existing, page);
             let before = cache.read(part.start, (part.end - part.start) as usize)?;
-            let change = Change::new(stamp, &part, &before, true, State::Sent(stamp));
+            // A block that the file keeps is cleared in place, which can reach the device before the journal does.
+            let change = Change::new(stamp, &part, &before, whole.contains(&page), State::Sent(stamp));
             if !change.before.is_empty() || self.pages.contains_key(&page) {
                 self.pages.entry(page).or_default().push(change);
                 parts.push(part);
             }
         }
-        let whole = range.start.div_ceil(PAGE)..range.end / PAGE;
         self.allocated.remove(whole.clone());
         self.written.remove(whole);
         self.layout_changed = stamp;
@@ -401,10 +402,11 @@ impl History {
             return (self.stored_length, 0);
         };
         // Linux copies a write page by page, and may write back between two pages.
-        let (from, step) = (from.max(self.stored_length), if journal.is_some() { PAGE } else { 1 });
-        match luck == Luck::Some && random.chance(1, 2) {
-            true => (random.between(from + 1, length).next_multiple_of(step).min(length), stamp),
-            false => (length, stamp),
+        if luck != Luck::Some || !random.chance(1, 2) {
+            return (length, stamp);
         }
+        // The mode `strict` allows any byte, but a draw among all of them would almost never give what ext4 gives.
+        let step = if journal.is_some() || random.chance(1, 2) { PAGE } else { 1 };
+        (random.between(from.max(self.stored_length) + 1, length).next_multiple_of(step).min(length), stamp)
     }
 }

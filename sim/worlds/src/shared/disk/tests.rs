@@ -158,6 +158,19 @@ fn a_long_append_is_cut_at_a_page_and_has_no_gap_on_ext4() {
 }
 
 #[test]
+fn the_strict_mode_cuts_an_append_at_a_page_too() {
+    let append = |it: &mut Machine| it.write(DATA, PAGE, &[b'N'; 2 * PAGE as usize]);
+    let found = outcomes(DiskMode::Strict, &append, &|it| it.data(&[2 * PAGE - 1, 2 * PAGE]));
+    assert!(found.contains(&"N-".to_owned()), "{found:?}");
+}
+
+#[test]
+fn a_truncation_can_clear_the_rest_of_its_last_block_and_leave_the_old_length() {
+    assert_eq!(logs(DiskMode::Ext4, &|it| it.resize(LOG, 4)), ["sync", "sync__", "synced"]);
+    assert_eq!(logs(DiskMode::Ext4, &|it| it.resize(LOG, 0)), ["", "synced"]);
+}
+
+#[test]
 fn overwritten_pages_survive_independently_and_tear_only_at_sectors() {
     let overwrite = |it: &mut Machine| {
         it.write(DATA, PAGE, &[b'o'; PAGE as usize]);
