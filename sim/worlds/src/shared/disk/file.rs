@@ -47,6 +47,12 @@ enum Cause {
     Append { from: u64, is_journaled: bool },
 }
 
+impl Cause {
+    fn is_journaled(self) -> bool {
+        !matches!(self, Cause::Append { is_journaled: false, .. })
+    }
+}
+
 #[derive(Default)]
 pub(super) struct History {
     length: u64,
@@ -287,7 +293,7 @@ impl History {
             changes.drain(..count_through(changes, |change| change.is_sent_by(until)));
             !changes.is_empty()
         });
-        self.store_lengths(until, |cause| !matches!(cause, Cause::Append { is_journaled: false, .. }));
+        self.store_lengths(until, Cause::is_journaled);
     }
 
     /// Makes those changes of the length durable that have one of some causes. Truncations always count.
@@ -392,8 +398,13 @@ impl History {
     fn choose_length(&mut self, journal: Option<Stamp>, luck: Luck, random: &mut ChaCha8Rng) -> (u64, Stamp) {
         let cut = journal
             .unwrap_or_else(|| choose_cut(self.resizes.iter().map(|it| it.stamp).collect(), 0, random));
-        // An append within a block is left to chance together with its data. Only a commit that is known to have happened
-        // stores its length alone, because zeros at the end of a log would otherwise be far more common than on Linux.
+        // A commit stores the length of an append within a block without its data. One that is not known to have happened
+        // does so only now and then, because zeros at the end of a log would otherwise be far more common than on Linux.
+        let is_at_risk =
+            |it: &Resize| it.stamp <= cut && matches!(it.cause, Cause::Append { is_journaled: true, .. });
+        if self.resizes.iter().any(is_at_risk) && random.chance(1, 8) {
+            self.store_lengths(cut, Cause::is_journaled);
+        }
         self.store_lengths(cut, |cause| !matches!(cause, Cause::Append { .. }));
         let possible = self.resizes.partition_point(|resize| resize.stamp <= cut);
         let Some(&Resize { stamp, length, cause: Cause::Append { from, .. } }) =

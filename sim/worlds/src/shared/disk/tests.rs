@@ -132,7 +132,10 @@ fn appends_survive_in_order_on_ext4_and_in_any_part_in_the_strict_mode() {
         it.write(LOG, 6, b"ab");
         it.write(LOG, 8, b"c");
     };
-    assert_eq!(logs(DiskMode::Ext4, &append), ["synced", "syncedab", "syncedabc"]);
+    assert_eq!(
+        logs(DiskMode::Ext4, &append),
+        ["synced", "synced__", "synced___", "syncedab", "syncedab_", "syncedabc"]
+    );
     let strict = logs(DiskMode::Strict, &append);
     assert!(
         ["synceda", "synced___", "syncedab_"].iter().all(|log| strict.iter().any(|it| it == log)),
