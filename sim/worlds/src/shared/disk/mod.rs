@@ -120,7 +120,8 @@ pub enum Scope {
 pub struct Pending {
     scope: Scope,
     stamp: Stamp,
-    commits: bool,
+    /// It waits until the journal has stored the changes up to this one.
+    commits: Stamp,
     fails: bool,
 }
 
@@ -299,26 +300,25 @@ impl Volume {
             Scope::File(file, range) | Scope::Data(file, range) => {
                 self.send(*file, range.clone(), stamp, fails);
                 let with_inode = matches!(scope, Scope::File(..));
-                self.files
-                    .get(file)
-                    .is_some_and(|history| history.last_journaled(with_inode) > self.committed)
+                // A commit may have followed the file's last change already, so later changes of others are not safe.
+                self.files.get(file).map_or(0, |history| history.last_journaled(with_inode))
             }
-            Scope::Folder(_) => true,
+            Scope::Folder(_) => stamp,
             Scope::Everything => {
                 let files: Vec<u64> = self.files.keys().copied().collect();
                 files.into_iter().for_each(|file| self.send(file, WHOLE, stamp, fails));
-                true
+                stamp
             }
         };
-        Pending { scope, stamp, commits: commits && self.mode == DiskMode::Ext4, fails }
+        Pending { scope, stamp, commits, fails }
     }
 
     pub fn end_sync(&mut self, Pending { scope, stamp, commits, fails }: Pending) {
         if fails {
             return;
         }
-        if commits {
-            self.commit(stamp);
+        if self.mode == DiskMode::Ext4 {
+            self.commit(commits);
         }
         match scope {
             Scope::File(file, _) | Scope::Data(file, _) => {

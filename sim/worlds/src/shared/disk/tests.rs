@@ -281,6 +281,17 @@ fn only_a_sync_that_needs_the_journal_stores_other_names_and_only_on_ext4() {
 }
 
 #[test]
+fn a_sync_does_not_promise_names_that_changed_after_its_file() {
+    let act = |it: &mut Machine| {
+        it.change(&[((0, b'a'), Some(OTHER))]);
+        it.write(DATA, 0, b"N");
+        it.change(&[((0, b'b'), Some(LOG))]);
+        it.sync(Scope::File(DATA, WHOLE));
+    };
+    assert_eq!(outcomes(DiskMode::Ext4, &act, &Machine::letters), ["a", "ab"]);
+}
+
+#[test]
 fn names_survive_in_order_only_on_ext4() {
     let create = |it: &mut Machine| b"ab".iter().for_each(|name| it.change(&[((0, *name), Some(DATA))]));
     assert_eq!(outcomes(DiskMode::Ext4, &create, &Machine::letters), ["", "a", "ab"]);
