@@ -50,6 +50,17 @@ pub fn natively(file: &Path) -> Vec<String> {
     String::from_utf8_lossy(&output.stdout).lines().map(|line| without_passwords(line.trim_end())).collect()
 }
 
+/// What `programs/NAME.sh` prints when it runs in the new namespaces that these options of `unshare` make.
+pub fn script_output(name: &str, namespaces: &[&str], arguments: &[String], needs: &str) -> String {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/programs/{name}.sh"));
+    let mut unshare = std::process::Command::new("unshare");
+    unshare.args(namespaces).arg("sh").arg(script).args(arguments).stdin(std::process::Stdio::null());
+    let output = unshare.output().expect("this test needs `unshare`, from the package util-linux");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{name}.sh needs {needs}. It failed with {arguments:?}:\n{errors}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
 /// A world in which each program has a machine of its own, `node-0` at 10.1.0.0 and so on, 1 ms from the others.
 pub struct Stage {
     pub world: Box<dyn ProgramWorld>,
@@ -64,6 +75,16 @@ impl Stage {
     }
 
     pub fn with(programs: Vec<Program>, seed: u64, deployment: Deployment) -> Stage {
+        Stage::tuned(programs, seed, deployment, |_| {})
+    }
+
+    /// As [`Stage::with`], after `tune` has changed the settings.
+    pub fn tuned(
+        programs: Vec<Program>,
+        seed: u64,
+        deployment: Deployment,
+        tune: impl FnOnce(&mut Settings),
+    ) -> Stage {
         let host = |at: usize| Host {
             name: format!("node-{at}"),
             zone: "z".into(),
@@ -89,7 +110,7 @@ impl Stage {
             keyless: Default::default(),
         };
         let latency = |micros| Latency::constant(Duration::from_micros(micros));
-        let settings = Settings {
+        let mut settings = Settings {
             seed,
             latencies: vec![latency(1_000)],
             links: Vec::new(),
@@ -102,6 +123,7 @@ impl Stage {
             record_messages: false,
             notes: true,
         };
+        tune(&mut settings);
         let deployment = Deployment { programs: programs.into_iter().enumerate().collect(), ..deployment };
         Stage {
             world: firedrill_binary::start(layout, &settings, None, deployment).unwrap(),
