@@ -16,8 +16,8 @@ use std::sync::Mutex;
 
 /// So many power losses are checked against the promises of ext4, even if all its states have been found.
 const LOSSES_AT_LEAST: usize = 50;
-/// A state counts as impossible if so many power losses do not leave it.
-const LOSSES_AT_MOST: usize = 50_000;
+/// A state counts as impossible if so many power losses do not leave it. The rarest one needs about 12,000.
+const LOSSES_AT_MOST: usize = 100_000;
 
 /// The sectors of one page.
 const SECTORS: usize = 8;
