@@ -181,6 +181,7 @@ impl Linux {
             if used == u64::MAX || used - *busy_from.get_or_insert(used) > BUSY_LIMIT {
                 let address = tracee.registers().rip;
                 let place = self.describe_address(self.threads[id].process, address);
+                self.meet(super::table::cases::ENDLESS_COMPUTATION);
                 self.new_busy_loop = self.locate_busy_loop(id);
                 return Err(io::Error::other(format!(
                     "a thread has computed for {} s without a system call, at {place}. If it waits for another thread, switch \

@@ -75,7 +75,7 @@ impl FaultKind for Crash {
 }
 
 fault! {
-    /// The machine loses power. Peers are not notified, and data that was in flight or not yet synced is lost.
+    /// The machine loses power. Peers are not notified, and data that was in flight or not yet on the disk is lost.
     pub struct HostCrash {
         /// The processes whose machines lose power.
         pub target: String,

@@ -110,6 +110,11 @@ impl Linux {
                 buffers.is_aligned(SECTOR as usize),
             )?;
         }
+        if buffers.len() > CHUNK
+            && matches!(self.files[id].kind, Kind::Device(Device::Zero | Device::Random, _))
+        {
+            self.meet(cases::LARGE_READ_OF_DEVICE);
+        }
         let file = &mut self.files[id];
         let length = match &mut file.kind {
             Kind::Directory { .. } => return Err(Errno::ISDIR.into()),

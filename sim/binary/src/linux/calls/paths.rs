@@ -214,6 +214,7 @@ impl Linux {
                 return Err(Errno::ACCESS.into());
             }
             Target::Proc(ref name) => {
+                self.meet(cases::FILE_OF_PROC);
                 Kind::Text { bytes: self.proc_text(call.process, name), target, offset: 0 }
             }
             Target::Open(file, _) if !self.files.contains_key(file) => return Err(Errno::NXIO.into()),

@@ -8,8 +8,6 @@ use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
 
-/// More events than this wait for the next call.
-const EVENTS_MAX: usize = 1_024;
 /// The bits of an interest that go together with `EPOLLEXCLUSIVE`.
 const WITH_EXCLUSIVE: u32 = EPOLLEXCLUSIVE | EPOLLIN | EPOLLOUT | EPOLLERR | EPOLLHUP | EPOLLWAKEUP | EPOLLET;
 
@@ -207,7 +205,7 @@ impl Linux {
         if !matches!(self.files[epoll].kind, Kind::Epoll(_)) {
             return Err(Errno::INVAL.into());
         }
-        let found = self.take_epoll_events(epoll, limit.min(EVENTS_MAX), call.process);
+        let found = self.take_epoll_events(epoll, limit, call.process);
         if found.is_empty() {
             call.fails_after_stop = true;
             self.wait_with_mask(call, &[Channel::File(epoll)], Limit::Millis(millis).read(call)?, mask)?;

@@ -24,7 +24,11 @@ impl Linux {
             self.send_signal(call.process, Some(call.thread), signal);
             return Err(Errno::FBIG);
         }
-        if length > FILE_SIZE_MAX { Err(Errno::FBIG) } else { Ok(()) }
+        if length > FILE_SIZE_MAX {
+            self.meet(cases::HUGE_FILE);
+            return Err(Errno::FBIG);
+        }
+        Ok(())
     }
 
     /// How many bytes of a write fit. A full disk takes those for which the file already has blocks.
@@ -126,7 +130,7 @@ impl Linux {
             return Err(Errno::PERM.into());
         }
         if allocates && range.end > FILE_SIZE_MAX {
-            return Err(Errno::FBIG.into());
+            return Err(self.refuse(cases::HUGE_FILE));
         }
         let node = &mut self.nodes[call.node];
         if allocates && node.tree.room(inode, offset) < length && node.disk.faults.refuses_space() {

@@ -18,6 +18,9 @@ impl Linux {
         if flags & !(GRND_NONBLOCK | GRND_RANDOM | GRND_INSECURE) != 0 {
             return Err(Errno::INVAL.into());
         }
+        if length > CHUNK as u64 {
+            self.meet(cases::LARGE_READ_OF_DEVICE);
+        }
         let bytes = self.random_bytes(call.node, length.min(CHUNK as u64) as usize);
         Ok(call.memory.write(address, &bytes).map(|()| bytes.len() as u64)?)
     }

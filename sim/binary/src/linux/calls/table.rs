@@ -38,8 +38,10 @@ const CPU_TIME: Support = approximate(
     "CPU time is the virtual time that calls have taken. Children have none, and all other figures are fixed.",
 );
 const NO_USAGE: Support = approximate("The child's use of resources is zero.");
-const GROUPS: Support =
-    approximate("It does not check whether the process or the group belongs to the caller's session.");
+const GROUPS: Support = approximate(
+    "It does not check whether the process or the group belongs to the caller's session. A stopped group that \
+     becomes orphaned gets no `SIGHUP`.",
+);
 const LIMITS: Support = approximate("Only the limits on descriptors and on the size of files are enforced.");
 const AT_CALLS: Support = approximate(
     "A signal arrives when its thread next makes a system call. There are no core dumps and no terminals.",
@@ -76,6 +78,11 @@ const CLOCKS: Support = approximate(
 const FORBIDDEN: Support = refused(Errno::PERM, "Containers and security modules often forbid it.");
 const ONLY_ROOT: Support = refused(Errno::PERM, "Only root may do this.");
 
+/// The handlers of timers take a null address to mean that the caller has left the argument out.
+fn required(address: u64) -> Result<u64, Errno> {
+    if address == 0 { Err(Errno::FAULT) } else { Ok(address) }
+}
+
 calls! { linux, call;
     "Reading and writing" {
         read(fd: Fd, buffer: Bytes, length: Size) EXACT => linux.read(call, Transfer::single(fd, buffer, length));
@@ -94,7 +101,6 @@ calls! { linux, call;
             linux.write(call, Transfer::vector(fd, vector, count).at(offset));
         pwritev2(fd: Fd, vector: Address, count: Size, offset: Size, _high: Address, flags: Flags) EXACT =>
             linux.write(call, Transfer::vector(fd, vector, count).with(offset, flags));
-        sendfile(to: Fd, from: Fd, offset: Address, count: Size) EXACT => linux.sendfile(call, to, from, offset, count);
         fsync(fd: Fd) EXACT => linux.fsync(call, fd, true);
         fdatasync(fd: Fd) EXACT => linux.fsync(call, fd, false);
         sync() EXACT => linux.sync_all(call);
@@ -106,6 +112,9 @@ calls! { linux, call;
         fallocate(fd: Fd, mode: Flags, offset: Size, length: Size) EXACT => linux.fallocate(call, fd, mode, offset, length);
         lseek(fd: Fd, distance: Size, whence: Uint) approximate("`SEEK_DATA` and `SEEK_HOLE` find no holes.") =>
             linux.lseek(call, fd, distance as i64, whence);
+        sendfile(to: Fd, from: Fd, offset: Address, count: Size)
+            approximate("It returns when the socket is full or 4 MiB are copied. On Linux, a call that may block goes on.") =>
+            linux.sendfile(call, to, from, offset, count);
         fadvise64(fd: Fd, _offset: Size, length: Size, advice: Uint) HINT => linux.advise(call, fd, length, advice);
         readahead(fd: Fd, _offset: Size, _length: Size) HINT => linux.advise(call, fd, 0, 0);
         copy_file_range() OLD_KERNEL;
@@ -320,8 +329,9 @@ calls! { linux, call;
         timer_settime(id: Int, flags: Flags, new: Address, old: Address) EXACT => linux.timer_settime(call, id, (flags, new), old);
         timer_delete(id: Int) EXACT => linux.timer_delete(call, id);
         timerfd_create(clock: Uint, flags: Flags) EXACT => linux.timerfd_create(call, clock, flags);
-        timerfd_settime(fd: Fd, flags: Flags, new: Address, old: Address) EXACT => linux.timerfd_settime(call, fd, (flags, new), old);
-        timerfd_gettime(fd: Fd, old: Address) EXACT => linux.timerfd_settime(call, fd, (0, 0), old);
+        timerfd_settime(fd: Fd, flags: Flags, new: Address, old: Address) EXACT =>
+            linux.timerfd_settime(call, fd, (flags, required(new)?), old);
+        timerfd_gettime(fd: Fd, old: Address) EXACT => linux.timerfd_settime(call, fd, (0, 0), required(old)?);
         timer_create(clock: Uint, event: Address, id: Address) approximate("A signal does not count the expirations that it stands for.") =>
             linux.timer_create(call, clock, event, id);
         clock_gettime(clock: Uint, time: Address) CLOCKS => linux.clock_gettime(call, clock, time);

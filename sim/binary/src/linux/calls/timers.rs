@@ -152,7 +152,9 @@ impl Linux {
 
     pub(super) fn timerfd_create(&mut self, call: &Call, clock: u32, flags: u32) -> Reply {
         let kind = clock_kind(clock)?;
-        if flags & !(O_CLOEXEC | O_NONBLOCK) != 0 || !matches!(kind, ClockKind::Wall | ClockKind::Monotonic) {
+        if flags & !(O_CLOEXEC | O_NONBLOCK) != 0
+            || ![CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_BOOTTIME].contains(&clock)
+        {
             return Err(Errno::INVAL.into());
         }
         let timer = TimerFile { is_wall: kind == ClockKind::Wall, ..TimerFile::default() };

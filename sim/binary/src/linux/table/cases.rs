@@ -34,6 +34,8 @@ cases! {
     LOOPBACK "a connection or datagram over loopback" approximate(
         "Packets take a few microseconds. On Linux they have usually arrived when the call returns."
     );
+    LARGE_READ_OF_DEVICE "a request for more than 4 MiB of zeros or random bytes" approximate("It returns 4 MiB.");
+    FILE_OF_PROC "a file of /proc" approximate("It has only the fields that servers commonly read, and most figures are fixed.");
     WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
     CONTROL_MESSAGE "a control message other than SCM_RIGHTS" approximate("The data is sent without it.");
     UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
@@ -47,6 +49,9 @@ cases! {
     );
     REOPENING "an open of a pipe or a socket through /proc" approximate("It acts like `dup`.");
     NETLINK_OPTION "an option of a netlink socket" approximate("It is stored, and has no effect.");
+    HUGE_FILE "a file of more than 16 GiB" refused(
+        Errno::FBIG, "Files are real, and must not fill the host's disk. ext4 allows 16 TiB."
+    ).can_affect_verdict();
     OTHER_FAMILY "a socket for IPv6 or another family" refused(
         Errno::AFNOSUPPORT, "Machines have only IPv4, Unix sockets and netlink."
     );
@@ -55,7 +60,7 @@ cases! {
     );
     OTHER_LEVEL "a socket option of another level, such as IPv6" refused(Errno::NOPROTOOPT, "Machines lack those protocols, and the options of UDP.");
     OTHER_REQUEST "an ioctl for a terminal, a device or a file system" refused(
-        Errno::NOTTY, "No file is a terminal or a block device, or has attributes."
+        Errno::NOTTY, "There are no terminals and no block devices, and files have no attributes."
     );
     TEMPORARY_FILE "O_TMPFILE" refused(Errno::OPNOTSUPP, "Some file systems lack it.");
     TRANSFER_WITHOUT_WAIT "RWF_NOWAIT and newer flags of a transfer" refused(Errno::OPNOTSUPP, "Some file systems lack them.");
@@ -64,6 +69,7 @@ cases! {
     OTHER_SENDFILE "a sendfile from a device, or to a pipe, a device or a socket other than TCP" refused(
         Errno::INVAL, "Not all files support it."
     );
+    ENDLESS_COMPUTATION "a thread that computes for 5 s without a system call" MISSING;
     SIGNAL_DRIVEN "signal-driven input and output (O_ASYNC)" MISSING;
     URGENT_DATA "MSG_OOB or MSG_FASTOPEN" MISSING;
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;

@@ -63,7 +63,7 @@ options! {
             PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER PR_SET_MDWE => MISSING;
     }
     SHMCTL "`shmctl`" INVAL {
-        IPC_RMID => EXACT;
+        IPC_RMID => approximate("The id becomes invalid at once. On Linux it lasts until the last process has detached.");
         IPC_STAT IPC_SET => approximate("A segment has a size and attachments, but no times and no permissions of its own.");
         IPC_INFO SHM_LOCK SHM_UNLOCK => MISSING;
     }
