@@ -190,7 +190,7 @@ async fn beat(env: Env, beats: Beats) -> io::Result<()> {
 }
 
 #[test]
-fn a_one_way_cut_stops_one_way_only_and_what_waited_arrives() {
+fn a_one_way_cut_soon_stalls_both_ways_and_what_waited_arrives() {
     let text = with_fault(
         r#"{"cut": {"target": "one", "direction": "outbound", "from": "two", "at": "5s", "for": "5s"}}"#,
     );
@@ -201,11 +201,12 @@ fn a_one_way_cut_stops_one_way_only_and_what_waited_arrives() {
     let heard = |name: &str, span: std::ops::Range<u128>| {
         beats.borrow()[name].iter().filter(|at| span.contains(at)).count()
     };
-    assert!(heard("one", 5_100..9_900) > 45, "the other way is open");
-    // TCP retransmits 0.2, 0.6, 1.4, 3.0 and 6.2 s after the first loss.
+    assert!(heard("one", 5_000..5_600) > 0, "the other way is open");
+    assert_eq!(heard("one", 6_000..9_900), 0, "its sender gets no acknowledgements");
+    // TCP retransmits about 0.2, 0.6, 1.4, 3.0 and 6.2 s after its probe for the first loss.
     assert_eq!(heard("two", 5_100..11_100), 0, "nothing passes");
     assert!(
-        heard("two", 11_100..11_800) > 45,
+        heard("two", 11_100..12_300) > 45,
         "what waited arrives with the first retransmission after the heal"
     );
 }

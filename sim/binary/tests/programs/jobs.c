@@ -99,6 +99,9 @@ int main(void) {
     T(sendfile(to, from, 0, 99) * 100 + lseek(from, 0, SEEK_CUR));
     TEXT(buffer, pread(to, buffer, 99, 0));
     T(sendfile(open("to", O_WRONLY | O_APPEND), from, &offset, 1));
+    struct flock lock = {F_WRLCK};
+    int ends[2];
+    T(pipe(ends) ?: fcntl(ends[0], F_OFD_GETLK, &lock) ?: lock.l_type);
     T(open("new/", O_CREAT | O_WRONLY, 0600));
     return DONE;
 }

@@ -45,7 +45,14 @@ impl Linux {
     pub(super) fn record_lock(&mut self, call: &mut Call, id: FileId, command: u32, address: u64) -> Reply {
         let file = &self.files[id];
         let request = call.memory.read(address, size_of::<flock>())?;
-        let Some(inode) = file.inode() else { return Err(self.refuse(cases::RECORD_LOCK_WITHOUT_NAME)) };
+        let Some(inode) = file.inode() else {
+            // etcd asks about its standard input, to learn which kinds of locks the kernel has.
+            self.meet(cases::LOCK_WITHOUT_NAME);
+            if matches!(command, F_GETLK | F_OFD_GETLK) {
+                call.memory.write(address, &(F_UNLCK as u16).to_le_bytes())?;
+            }
+            return Ok(0);
+        };
         let offset = if let Kind::Regular { offset, .. } = file.kind { offset } else { 0 };
         let kind = decode!(request, flock, l_type) as u32;
         let base = match decode!(request, flock, l_whence) as u32 {

@@ -43,7 +43,7 @@ cases! {
     EARLY_SHUTDOWN "a shutdown of a TCP socket without a connection" approximate(
         "It fails, and changes nothing. On Linux it fails too, but still ends those directions."
     );
-    LOCK_WITHOUT_NAME "flock on a pipe, a socket or a file in /proc" approximate("It succeeds, and locks nothing.");
+    LOCK_WITHOUT_NAME "a lock on a pipe, a socket or a file in /proc" approximate("It succeeds, and locks nothing.");
     CLOSED_WHILE_WAITING "a close of a descriptor for which another thread waits" approximate(
         "The file is closed at once, and the waiting call can fail with `EBADF`. On Linux that call keeps the file open."
     );
@@ -75,6 +75,5 @@ cases! {
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;
     WHITEOUT "RENAME_WHITEOUT" MISSING;
     DIRECTORY_IN_PROC "a working directory in /proc" MISSING;
-    RECORD_LOCK_WITHOUT_NAME "a record lock on a pipe, a socket or a file in /proc" MISSING;
     PARTIAL_SHARING "a clone with namespaces, or one that is neither a thread, a fork nor a vfork" MISSING;
 }

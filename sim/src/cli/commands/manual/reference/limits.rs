@@ -39,7 +39,7 @@ const LIMITS: [(&str, &[Limit]); 4] = [
                 "PROCESSES_MAX",
             ),
             ("Threads", "binary/src/linux/processes.rs", "THREADS_MAX"),
-            ("Size of a simulated file", "binary/src/linux/calls/io.rs", "FILE_SIZE_MAX"),
+            ("Size of a simulated file", "binary/src/linux/calls/space.rs", "FILE_SIZE_MAX"),
         ],
     ),
     (
