@@ -52,6 +52,8 @@ pub struct Deployment {
     pub inspections: Vec<(Duration, usize, Command)>,
     pub values: Values,
     pub disk_mode: DiskMode,
+    /// The size of the largest packet between machines, if it is not Ethernet's.
+    pub mtu: Option<u16>,
     /// The features that the CPU shows in addition to the usual ones, by their names in `/proc/cpuinfo`.
     pub cpu_features: Vec<String>,
     /// The places at which threads are made to sleep, because they would spin there.

@@ -55,6 +55,12 @@ fn every_host_shows_the_same_cpu_unless_more_features_are_asked_for() {
 }
 
 #[test]
+fn the_mtu_decides_the_size_of_packets() {
+    let size = |mtu| stage("mtu", Deployment { mtu, ..Deployment::default() }).finish().lines().concat();
+    assert_eq!([None, Some(9_001)].map(size), ["1448", "8949"]);
+}
+
+#[test]
 fn a_run_names_its_approximations_and_refusals_and_the_files_that_it_has_read() {
     let report = stage("deviate", Deployment::default()).finish().world.report();
     let found = |name: &str| {

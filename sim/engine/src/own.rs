@@ -210,6 +210,7 @@ impl Drill {
         let (server, client) = (Make::Server(self.server.clone()), Make::Client(self.client.clone()));
         let settings = kernel_settings(scenario, &layout, seed, &Detail::default());
         let mut world = OwnWorld::with_disks(&layout, settings, scenario.disk.mode, server, client);
+        scenario.network.mtu.into_iter().for_each(|mtu| world.set_mtu(mtu));
         if events {
             world.keep_events();
         }

@@ -198,6 +198,7 @@ impl BinaryWorld {
             .for_each(|(address, host)| linux.net.add_service((*address).into(), *host));
         linux.busy_loops = deployment.busy_loops;
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
+        deployment.mtu.into_iter().for_each(|mtu| linux.net.set_mtu(mtu));
         linux.disk_mode = deployment.disk_mode;
         let mut programs = BTreeMap::new();
         for (at, program) in deployment.programs {

@@ -43,6 +43,9 @@ int main(int count, char **words) {
             close(ends[0]), close(control.file), control.file = ends[1];
         }
         dprintf(1, "before %ld\n", read(witness[0], buffer, 1)), close(control.file), dprintf(1, "after %ld\n", read(witness[0], buffer, 1));
+    } else if (!strcmp(words[1], "mtu")) {
+        int size;
+        getsockopt(socket(AF_INET, SOCK_STREAM, 0), IPPROTO_TCP, TCP_MAXSEG, &size, &(socklen_t){4}), dprintf(1, "%d\n", size);
     } else if (!strcmp(words[1], "cpu")) {
         unsigned a, b, c, d;
         __cpuid(1, a, b, c, d);

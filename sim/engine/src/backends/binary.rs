@@ -162,7 +162,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) 
             let RealPrograms { software, changes, mut deployment, .. } = system.programs(&layout)?;
             let are_lists = matches!(scenario.workload, Workload::Append(_));
             deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
-            deployment.disk_mode = scenario.disk.mode;
+            (deployment.disk_mode, deployment.mtu) = (scenario.disk.mode, scenario.network.mtu);
             extras.add_to(&mut deployment, &layout)?;
             let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
             let (settings, wire) =

@@ -81,6 +81,9 @@ impl Backend {
             _ if scenario.disk.mode != crate::scenario::DiskMode::Ext4 => {
                 Err("`disk.mode` needs real programs on simulated disks: add --real".to_owned())
             }
+            _ if scenario.network.mtu.is_some() => {
+                Err("`network.mtu` needs real programs on simulated TCP: add --real".to_owned())
+            }
             Backend::Kernel => Ok(()),
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Dns(_))) => {
                 Err("names are looked up at once here: the fault `dns` needs the backend kernel or binary"

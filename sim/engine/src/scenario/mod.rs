@@ -33,6 +33,7 @@ pub use seeds::{Seeds, SeedsError};
 use crate::faults::Fault;
 use crate::systems::SystemConfig;
 use crate::world::Zones;
+use firedrill_worlds::shared::net::MTU_MIN;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -174,6 +175,11 @@ pub struct Network {
     /// default is Linux's 15 retransmissions, which take 924.6 s. The backends `turmoil` and `tcp` do not support this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tcp_user_timeout: Option<Span>,
+    /// The size of the largest packet between machines, from 576 to 65535 bytes. The default is 1500. It decides which
+    /// messages wait for Nagle's algorithm. The models have no packets, so they skip a scenario with this field.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "mtu")]
+    #[schemars(with = "Option<u16>")]
+    pub mtu: Option<u16>,
     /// Encrypts every stream with TLS 1.3 and certificates on both sides. Datagrams are not encrypted. The backend
     /// `binary` does not support this.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -205,8 +211,16 @@ impl Default for Network {
             links: Vec::new(),
             syn_linear_timeouts: 4,
             tcp_user_timeout: None,
+            mtu: None,
             tls: None,
         }
+    }
+}
+
+fn mtu<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<u16>, D::Error> {
+    match Option::deserialize(deserializer)? {
+        Some(..MTU_MIN) => Err(serde::de::Error::custom(format!("the MTU must be at least {MTU_MIN}"))),
+        mtu => Ok(mtu),
     }
 }
 

@@ -93,6 +93,11 @@ impl OwnWorld {
         OwnWorld::with_disks(layout, settings, DiskMode::default(), make_server, make_client)
     }
 
+    /// Sets the size of the largest packet between machines. Call it before the world runs.
+    pub fn set_mtu(&mut self, mtu: u16) {
+        self.network.lock().net.set_mtu(mtu);
+    }
+
     /// As [`OwnWorld::new`], with disks of this mode.
     pub fn with_disks(
         layout: &Layout<OwnCode>,

@@ -23,12 +23,13 @@ struct Interface {
     name: &'static str,
     ip: Ipv4Addr,
     prefix: u32,
+    mtu: u32,
     flags: i32,
     hardware: u16,
     mac: [u8; 6],
 }
 
-const MTU: u32 = 1_500;
+const LOOPBACK_MTU: u32 = 65_536;
 const SIOCETHTOOL: u32 = nix::libc::SIOCETHTOOL as u32;
 
 fn attribute(kind: u32, value: &[u8]) -> Vec<u8> {
@@ -43,7 +44,7 @@ impl Interface {
         [
             encode!(ifinfomsg { ifi_type: self.hardware, ifi_index: self.index, ifi_flags: self.flags }),
             attribute(IFLA_IFNAME as u32, &[self.name.as_bytes(), &[0]].concat()),
-            attribute(IFLA_MTU as u32, &MTU.to_le_bytes()),
+            attribute(IFLA_MTU as u32, &self.mtu.to_le_bytes()),
             attribute(IFLA_ADDRESS as u32, &self.mac),
         ]
         .concat()
@@ -84,6 +85,7 @@ impl Linux {
                 name: "lo",
                 ip: Ipv4Addr::LOCALHOST,
                 prefix: 8,
+                mtu: LOOPBACK_MTU,
                 flags: up | IFF_LOOPBACK,
                 hardware: ARPHRD_LOOPBACK,
                 mac: [0; 6],
@@ -93,6 +95,7 @@ impl Linux {
                 name: "eth0",
                 ip,
                 prefix: 16,
+                mtu: self.net.mtu().into(),
                 flags: up | IFF_BROADCAST | IFF_MULTICAST,
                 hardware: ARPHRD_ETHER,
                 mac: [2, 0, a, b, c, d],
@@ -166,7 +169,7 @@ impl Linux {
         let value = match request {
             SIOCGIFNAME | SIOCGIFINDEX => interface.index.to_le_bytes().to_vec(),
             SIOCGIFFLAGS => interface.flags.to_le_bytes().to_vec(),
-            SIOCGIFMTU => MTU.to_le_bytes().to_vec(),
+            SIOCGIFMTU => interface.mtu.to_le_bytes().to_vec(),
             SIOCGIFADDR => socket_address(ip),
             SIOCGIFNETMASK => socket_address(!host_bits),
             SIOCGIFBRDADDR => socket_address(ip | host_bits),

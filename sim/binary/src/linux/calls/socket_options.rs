@@ -206,7 +206,7 @@ impl Linux {
             (SOL_SOCKET, SO_PROTOCOL) => Some(protocol),
             (SOL_SOCKET, SO_ACCEPTCONN) => Some(listens.into()),
             (SOL_SOCKET, SO_SNDBUF | SO_RCVBUF) if socket.is_none() => Some(BUFFER_MAX),
-            (TCP, TCP_MAXSEG) => Some(1_448),
+            (TCP, TCP_MAXSEG) => Some(self.net.packet_size() as u32),
             (TCP, TCP_QUICKACK) => Some(self.net.acknowledges_quickly(socket?).into()),
             _ => network_option(&self.net.options(socket?), option),
         }

@@ -178,6 +178,11 @@ fn model(
         return Ok((None, 0));
     }
     let threads = args.jobs.unwrap_or_else(cores);
-    let (figures, runs) = runs::figures_of(set, loaded, backend, &seeds.list(0)?, args.all_seeds, threads);
+    let mut loaded = loaded.clone();
+    // Only the sets with a cut were measured between network namespaces. The others had the large packets of loopback.
+    if backend == Backend::Binary && !loaded.scenario.faults.iter().any(|fault| fault.kind() == "cut") {
+        loaded.scenario.network.mtu.get_or_insert(u16::MAX);
+    }
+    let (figures, runs) = runs::figures_of(set, &loaded, backend, &seeds.list(0)?, args.all_seeds, threads);
     Ok((Some(figures), runs))
 }

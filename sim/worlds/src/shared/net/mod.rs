@@ -139,9 +139,31 @@ pub struct Net {
     carried: BTreeMap<(u16, u16), u64>,
     deliveries: Option<Vec<Delivery>>,
     split_ppm: u32,
+    mtu: u16,
 }
 
+const ETHERNET_MTU: u16 = 1_500;
+/// The headers of IP and TCP, with timestamps.
+const HEADERS: usize = 52;
+/// Every host must accept a packet of this size.
+pub const MTU_MIN: u16 = 576;
+
 impl Net {
+    /// Sets the size of the largest packet between machines, for the connections that begin from now on.
+    pub fn set_mtu(&mut self, mtu: u16) {
+        self.mtu = mtu.max(MTU_MIN);
+    }
+
+    /// The size of the largest packet between machines.
+    pub fn mtu(&self) -> u16 {
+        self.mtu
+    }
+
+    /// The bytes of a stream that fit into one packet between machines.
+    pub fn packet_size(&self) -> usize {
+        usize::from(self.mtu) - HEADERS
+    }
+
     /// A network of machines with these addresses, all of them running.
     pub fn new(settings: &Settings, addresses: &[Ipv4Addr]) -> Net {
         let mut links = Network::new(settings.seed, addresses.len(), settings.latencies.clone());
@@ -174,6 +196,7 @@ impl Net {
             carried: BTreeMap::new(),
             deliveries: settings.record_messages.then(Vec::new),
             split_ppm: 0,
+            mtu: ETHERNET_MTU,
         }
     }
 

@@ -10,8 +10,7 @@ use super::{EventKey, Net, Result, SocketId};
 use crate::world::Pair;
 use std::io::ErrorKind;
 
-/// The bytes in a full packet on Ethernet and on loopback, with TCP's timestamps.
-const PACKET_SIZE: usize = 1_448;
+/// The bytes of a stream in one packet on loopback.
 const LOOPBACK_PACKET_SIZE: usize = 65_483;
 /// The limits of Linux's automatic tuning in `tcp_wmem` and `tcp_rmem`.
 const SEND_BUFFER_MAX: usize = 4 << 20;
@@ -118,9 +117,10 @@ impl Net {
 
     /// Opens one end of a connection with what the handshake has shown: the peer's window and the round trip.
     pub(super) fn establish(&mut self, id: SocketId, window: usize, round_trip: u64) {
+        let between_machines = self.packet_size();
         let Socket { options, state: State::Stream(stream), .. } = &mut self.sockets[id] else { return };
         let packet_size =
-            if stream.path.is_some_and(Path::is_local) { LOOPBACK_PACKET_SIZE } else { PACKET_SIZE };
+            if stream.path.is_some_and(Path::is_local) { LOOPBACK_PACKET_SIZE } else { between_machines };
         stream.sender = Sender::new(packet_size, window.max(1), round_trip);
         stream.receiver = Receiver::new(packet_size, options.receive_buffer.max(1), self.now);
         (stream.connecting, stream.heard, stream.alarm) = (false, self.now, None);
