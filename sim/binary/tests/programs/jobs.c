@@ -23,9 +23,11 @@ static void *lock_and_end(void *unused) { return (void *)(long)pthread_mutex_loc
 static void stops(void) {
     int ends[2];
     siginfo_t info = {};
+    // Whatever has started the test may ignore these.
+    signal(SIGTSTP, SIG_DFL), signal(SIGTERM, SIG_DFL);
     pipe(ends);
     pid_t child = fork();
-    if (!child) raise(SIGSTOP), write(ends[1], "x", 1), usleep(300000), _exit(3);
+    if (!child) raise(SIGSTOP), write(ends[1], "x", 1), usleep(1000000), _exit(3);
     T(waitid(P_PID, child, &info, WSTOPPED | WNOWAIT) ?: info.si_code * 100 + info.si_status);
     T(news(child, WNOHANG));
     T(news(child, WUNTRACED));
@@ -45,8 +47,10 @@ static void stops(void) {
     T(news(child, WUNTRACED));
 
     for (int polls = 0; polls < 2; polls++) {
-        if (!(child = fork())) _exit((polls ? poll(0, 0, 1500) : epoll_wait(epoll_create(1), (void *)buffer, 1, 1500)) ? errno : 0);
-        usleep(500000), kill(child, SIGSTOP), news(child, WUNTRACED), kill(child, SIGCONT);
+        if (!(child = fork())) _exit((polls ? poll(0, 0, 3000) : epoll_wait(epoll_create(1), (void *)buffer, 1, 3000)) ? errno : 0);
+        do usleep(100000);
+        while (state_of(child) != 'S');
+        kill(child, SIGSTOP), news(child, WUNTRACED), kill(child, SIGCONT);
         T(news(child, 0));
     }
 }
