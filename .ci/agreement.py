@@ -29,8 +29,6 @@ INCONCLUSIVE = 6
 VERDICT, RECOVERY, LOSS = "exit code", "recovery", "lost writes"
 # The figures that are known to differ, by scenario and release. docs/calibration.md explains each.
 KNOWN: dict[tuple[str, str], set[str]] = {
-    ("cluster/rack-with-two-primaries-is-lost", "redis-8"): {VERDICT, RECOVERY, LOSS},
-    ("cluster/rack-with-two-primaries-is-lost", "valkey-9"): {VERDICT, RECOVERY, LOSS},
     ("cluster/slots-move-and-the-target-dies", "valkey-8"): {VERDICT},
     ("sentinel/clients-read-from-replicas", "redis-7.0"): {VERDICT},
     ("sentinel/cut-off-with-its-sentinel", "redis-7.0"): {VERDICT},
