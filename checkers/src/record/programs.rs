@@ -102,7 +102,8 @@ impl Fingerprints {
         differences(&self.files, &earlier.files, "loaded").into_iter().chain(cpu).collect()
     }
 
-    /// The same for the other files that both runs have read. Earlier releases recorded none, so there is nothing to compare.
+    /// Lists the scripts, modules and other read files that differ from those of an earlier run. The list is empty for a
+    /// run of an earlier release, which recorded no such files.
     pub fn differences_in_read_files(&self, earlier: &Fingerprints) -> Vec<String> {
         if earlier.read.is_empty() { Vec::new() } else { differences(&self.read, &earlier.read, "read") }
     }

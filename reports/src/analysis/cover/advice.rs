@@ -74,12 +74,12 @@ impl Step {
     }
 }
 
-/// What the changes do, with a column for today and one for each change.
+/// A table of the effects of the recommended changes, with a column for today and one for each change.
 pub(crate) struct Effects {
     pub headings: Vec<String>,
     /// Each row begins with the name of its figure.
     pub rows: Vec<Vec<String>>,
-    /// What the table leaves out, and which scenarios still fail.
+    /// A note that counts the figures which the table leaves out, and names the scenarios that still fail.
     pub note: String,
 }
 

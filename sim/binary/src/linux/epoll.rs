@@ -7,7 +7,7 @@ use super::{FileId, Linux, ProcessId};
 use linux_raw_sys::general::{EPOLLERR, EPOLLET, EPOLLEXCLUSIVE, EPOLLHUP, EPOLLONESHOT, EPOLLOUT};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// So many instances may watch each other in a row.
+/// The longest chain of epoll instances in which each watches the next.
 const CHAIN_MAX: usize = 5;
 
 /// An interest belongs to a descriptor number together with the open file that it stood for.

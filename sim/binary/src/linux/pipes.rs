@@ -147,7 +147,7 @@ impl Linux {
         files
     }
 
-    /// Releases the files of messages that nobody will read. Those can be sockets with such messages, nested to any depth, so
+    /// Releases the files of messages that can no longer be read. These files can be sockets with such messages, nested to any depth, so
     /// only the outermost call does the work.
     fn discard(&mut self, files: impl Iterator<Item = FileId>) {
         let is_outermost = self.discarded.is_empty();

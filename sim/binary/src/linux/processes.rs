@@ -342,7 +342,7 @@ impl Linux {
     }
 }
 
-/// What a parent learns of a child that has this wait status.
+/// Builds the `siginfo_t` that tells a parent about a child with this wait status.
 pub(super) fn child_info(signal: u32, pid: i32, status: i32) -> SignalInfo {
     match exit_of(status) {
         _ if status == CONTINUED => SignalInfo::of_process(signal, CLD_CONTINUED as i32, pid, SIGCONT.into()),

@@ -28,7 +28,7 @@ pub(super) struct Asked {
     reply: Vec<u8>,
 }
 
-/// What the monitors of a node have achieved over all its starts.
+/// The results of a node's monitors over all starts of its program.
 #[derive(Default)]
 pub(super) struct Status {
     /// Whether the node has announced a role, by a monitor or in its log.

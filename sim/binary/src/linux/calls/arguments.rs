@@ -14,7 +14,7 @@ pub type Path = u64;
 /// The address of the bytes that the call reads or writes.
 pub type Bytes = u64;
 
-/// The same types as values, for the log of calls.
+/// The type of an argument, which decides how the log of calls shows it.
 #[derive(Clone, Copy)]
 pub enum Type {
     Fd,

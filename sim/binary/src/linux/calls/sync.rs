@@ -15,7 +15,7 @@ const RANGE_WAIT_AFTER: u32 = 4;
 
 /// A request that the device is working on.
 pub(super) struct Ticket {
-    /// What is durable when it has ended.
+    /// The syncs that are complete when the request has ended.
     syncs: Vec<Pending>,
     /// On the machine's monotonic clock.
     ends_at: u64,
@@ -24,7 +24,7 @@ pub(super) struct Ticket {
     fails: bool,
 }
 
-/// What a call asks of the device.
+/// The kind of request that a call gives the device.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Request {
     /// It writes pages, beside other requests.

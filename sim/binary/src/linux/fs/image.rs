@@ -145,7 +145,7 @@ impl Tree {
         entries.filter(|(.., inode)| !self.inode(*inode).is_host).collect()
     }
 
-    /// What a boot puts into the folders in memory: all that an image has there.
+    /// Copies the image's files and folders in `/run` and `/dev/shm`, which each boot restores.
     pub(super) fn files_at_boot(&self) -> Vec<(PathBuf, Body, u32)> {
         let copy = |(folder, name, id): (InodeId, Vec<u8>, InodeId)| {
             let (path, inode) =

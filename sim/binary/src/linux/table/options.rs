@@ -9,9 +9,9 @@ use nix::libc::{IPC_INFO, IPC_RMID, IPC_SET, IPC_STAT, SHM_LOCK, SHM_UNLOCK};
 use rustix::io::Errno;
 
 pub struct Options {
-    /// What they belong to, as messages name it.
+    /// The call or the socket level that has these options, as messages name it.
     pub of: &'static str,
-    /// How a missing one fails.
+    /// The error of a call with a missing option.
     pub errno: Errno,
     pub rows: &'static [(u32, Row)],
 }

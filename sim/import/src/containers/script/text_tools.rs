@@ -111,7 +111,7 @@ impl Shell<'_> {
     fn echo(&mut self, words: &[&str]) -> Result<Status, Error> {
         let of_dash = || {
             let (rest, end) = words.strip_prefix(&["-n"]).map_or((words, "\n"), |rest| (rest, ""));
-            // Dash prints `-e`, which nobody means.
+            // Dash prints `-e` as text, which is unlikely to be the script's intention.
             unescaped(&rest.join(" "))
                 .filter(|_| !words.first().is_some_and(|first| ["-e", "-ne", "-en"].contains(first)))
                 .map(|text| text + end)

@@ -30,7 +30,7 @@ const OF_NETWORK: &str = "*_IP choice_of_* output_of_redis_cli output_of_mgconso
 const NEVER_EMPTY: &str =
     "output_of_* *_IP *HOSTNAME *POD_NAME *POD_INDEX *NODE_NAME *secret* *_of_the_shell";
 
-/// The options that say who a server is, and whom it follows. The drills choose these values themselves.
+/// The options that name a server and its primary. The drills choose these values themselves.
 const OF_ROLE: &str =
     "replicaof slaveof *announce-ip *announce-port *announce-bus-port *announce-hostname known-* myid";
 

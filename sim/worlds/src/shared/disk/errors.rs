@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(super) struct Errors {
     count: u64,
-    /// The count at the last report to anyone. A failure that nobody has heard of also reaches files that are opened later.
+    /// The count when a failure was last reported. An unreported failure also reaches files that are opened later.
     reported: u64,
     /// The count that each open file knows, unless that is zero.
     known: BTreeMap<u64, u64>,

@@ -112,7 +112,7 @@ enum Event {
         host: HostIndex,
         bytes: Bytes,
     },
-    /// A UDP socket learns that nobody receives at this address.
+    /// A UDP socket learns that no socket is bound to this address.
     PortUnreachable {
         socket: SocketId,
         address: SocketAddr,
