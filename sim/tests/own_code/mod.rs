@@ -206,7 +206,7 @@ fn a_one_way_cut_soon_stalls_both_ways_and_what_waited_arrives() {
     // TCP retransmits about 0.2, 0.6, 1.4, 3.0 and 6.2 s after its probe for the first loss.
     assert_eq!(heard("two", 5_100..11_100), 0, "nothing passes");
     assert!(
-        heard("two", 11_100..12_300) > 45,
+        heard("two", 11_100..11_800) > 45,
         "what waited arrives with the first retransmission after the heal"
     );
 }
