@@ -119,7 +119,7 @@ pub enum Failure {
     #[error("nothing matches {0}\n  help: `firedrill list` shows the scenarios")]
     Nothing(String),
     #[error(
-        "no scenario can run with this backend, for the reasons above\n  help: without --real, --run and --backend, the model runs them"
+        "no scenario can run with this backend, for the reasons above\n  help: --real chooses real programs; the model runs without --real, --run and --backend"
     )]
     AllSkipped,
     #[error(
