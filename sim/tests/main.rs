@@ -36,6 +36,7 @@ mod released;
 mod scenarios;
 mod secrets;
 mod sentinel;
+mod simulated_linux;
 mod summary;
 mod tcp;
 mod turmoil;
