@@ -24,7 +24,7 @@ mod linux;
 mod world;
 
 pub use fingerprint::{cpu_fingerprint, file_fingerprint};
-pub use program::{Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
+pub use program::{Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
 
 use firedrill_node::driver::Wire;
 use firedrill_protocols::contract::{SocketAddrV4, System};

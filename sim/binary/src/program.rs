@@ -64,6 +64,16 @@ impl fmt::Display for Exit {
     }
 }
 
+/// A privilege that Linux can give to a process that is not root. It has effects only inside the simulation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Capability {
+    /// `CAP_NET_ADMIN` allows a process to add and remove addresses.
+    NetAdmin,
+    /// `CAP_NET_RAW` allows a process to open raw and packet sockets.
+    NetRaw,
+}
+
 /// The circumstances of one start of a program.
 #[derive(Clone, Copy, Debug)]
 pub struct Start {
@@ -129,6 +139,7 @@ pub struct Program {
     pub leaves_children: bool,
     /// A write waits once a sync of its file has taken this long, as it does on ext4.
     pub blocks_writes_after: Option<Duration>,
+    pub capabilities: Vec<Capability>,
     /// It reads the operations of the load from its input, and prints their outcomes.
     pub is_client: bool,
 }
@@ -150,6 +161,7 @@ impl Program {
             pre_stop: None,
             leaves_children: false,
             blocks_writes_after: None,
+            capabilities: Vec::new(),
             is_client: false,
         }
     }

@@ -14,7 +14,7 @@ use super::signals::SignalInfo;
 use super::waiting::Channel;
 use super::{Disk, HOME, HostFiles, Linux, Node, PipeId, ProcessId, purpose};
 use crate::guest::{Supervisor, Tracee};
-use crate::{Command, Exit, Usage};
+use crate::{Capability, Command, Exit, Usage};
 use firedrill_protocols::contract::{Random, stream};
 use firedrill_worlds::kernel::Settings;
 use firedrill_worlds::kernel::lateness::LateWakes;
@@ -63,6 +63,12 @@ pub enum Event {
     Held {
         node: usize,
     },
+    /// A node has added an address to its machine, or the machine has lost that address.
+    Address {
+        node: usize,
+        address: std::net::Ipv4Addr,
+        is_held: bool,
+    },
     /// A process could not be run any longer, so the run must end.
     Abandoned,
 }
@@ -71,6 +77,7 @@ pub struct NodeSpec {
     pub name: String,
     pub host: HostIndex,
     pub blocks_writes_after: Option<Duration>,
+    pub capabilities: Vec<Capability>,
 }
 
 impl Linux {
@@ -386,6 +393,7 @@ impl Node {
         let pid_at_boot = random.between(1_000, 8_000) as i32;
         Node {
             name: spec.name,
+            capabilities: spec.capabilities,
             host: spec.host,
             tree,
             disk: Disk::new(spec.blocks_writes_after, stream(seed, purpose::DISK, at, 0)),

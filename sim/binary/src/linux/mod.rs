@@ -138,6 +138,7 @@ pub struct HostFiles {
 struct Node {
     name: String,
     host: HostIndex,
+    capabilities: Vec<crate::Capability>,
     tree: Tree,
     disk: Disk,
     locks: Locks,

@@ -138,7 +138,12 @@ fn alone(tree: &Tree, node: &str, host: &Host, seed: u64) -> io::Result<Linux> {
         record_messages: false,
         notes: false,
     };
-    let spec = NodeSpec { name: node.to_owned(), host: HostIndex(0), blocks_writes_after: None };
+    let spec = NodeSpec {
+        name: node.to_owned(),
+        host: HostIndex(0),
+        blocks_writes_after: None,
+        capabilities: Vec::new(),
+    };
     let mut linux = Linux::new(&settings, std::slice::from_ref(host), vec![spec], true)?;
     linux.replace_tree(0, tree);
     Ok(linux)

@@ -182,9 +182,13 @@ impl BinaryWorld {
     ) -> Result<BinaryWorld, Error> {
         let (members, starts): (Vec<Member>, Vec<SimTime>) = members.into_iter().unzip();
         let spec = |(at, member): (usize, &Member)| {
-            let blocks_writes_after =
-                deployment.programs.get(&at).and_then(|program| program.blocks_writes_after);
-            NodeSpec { name: member.name.clone(), host: member.host, blocks_writes_after }
+            let program = deployment.programs.get(&at);
+            NodeSpec {
+                name: member.name.clone(),
+                host: member.host,
+                blocks_writes_after: program.and_then(|program| program.blocks_writes_after),
+                capabilities: program.map(|program| program.capabilities.clone()).unwrap_or_default(),
+            }
         };
         let mut linux = Linux::new(
             settings,
@@ -375,6 +379,11 @@ impl BinaryWorld {
             },
             Event::Timer(number) => self.models.timer_fired(&mut self.shared, number),
             Event::Held { node } => self.shared.announce_life(node, Life::Paused),
+            Event::Address { node, address, is_held } => self.shared.happenings.push(Happening::Address {
+                node: NodeIndex(node as u16),
+                address,
+                is_held,
+            }),
             Event::Abandoned => self.is_over = true,
         }
     }

@@ -316,6 +316,8 @@ pub enum Happening {
     Observed { node: NodeIndex, shard: Shard, fact: Observation },
     /// A process changed its state, for example by starting or crashing.
     Life { node: NodeIndex, life: Life },
+    /// A process added an address to its machine, or the machine lost that address again.
+    Address { node: NodeIndex, address: std::net::Ipv4Addr, is_held: bool },
     /// A message was delivered. This is reported only while messages are recorded.
     Message {
         /// When it was sent.

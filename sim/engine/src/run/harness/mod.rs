@@ -342,6 +342,7 @@ impl<'a> Harness<'a> {
                 }
                 self.see_return(world);
             }
+            Happening::Address { .. } => {}
             Happening::Message { sent, from, to, label } => {
                 self.clients.recorder.message(now, sent, from, to, label);
             }

@@ -86,6 +86,9 @@ settings! {
         /// Whether child processes outlive the process. By default they end with it, as in a container.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         leaves_children: bool = false,
+        /// The privileges of the process, which it needs to move a floating address. They apply only inside the simulation.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        capabilities: Vec<Capability> = Vec::new(),
         /// For each event, a regular expression that matches the output lines which announce the event.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         log: BTreeMap<Event, String> = BTreeMap::new(),
@@ -162,6 +165,17 @@ pub enum ProcessRole {
     Arbiter,
     /// The process has any other job, such as that of a proxy.
     Service,
+}
+
+/// A privilege of a process, by the name that Docker and Kubernetes use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+#[non_exhaustive]
+pub enum Capability {
+    /// The process may add and remove addresses.
+    NetAdmin,
+    /// The process may open raw and packet sockets.
+    NetRaw,
 }
 
 /// A command line.

@@ -1,7 +1,7 @@
 //! Validates a description and turns it into the programs of a world.
 
 use super::client::ClientSetting;
-use super::description::{Command, Event, ProcessRole};
+use super::description::{Capability, Command, Event, ProcessRole};
 use super::mistake::Mistake;
 use super::observations::Patterns;
 use super::templates::Variables;
@@ -278,6 +278,12 @@ fn program_of(
     program.start_delay = process.start_after.unwrap_or_default().0;
     (program.restart_after, program.leaves_children) =
         (process.restart_after.map(|span| span.0), process.leaves_children);
+    program.capabilities = (process.capabilities.iter())
+        .map(|capability| match capability {
+            Capability::NetAdmin => firedrill_binary::Capability::NetAdmin,
+            Capability::NetRaw => firedrill_binary::Capability::NetRaw,
+        })
+        .collect();
     let command = process.command.clone();
     program.launch = Box::new(move |start: &Start| {
         // The machine may have another address by now.
