@@ -3,7 +3,9 @@
 mod agent;
 mod agent_lease;
 mod alike;
+mod any_server;
 mod backup;
+mod built_in_clients;
 mod campaigns;
 mod chaos_mesh;
 mod charts;
@@ -36,6 +38,7 @@ mod released;
 mod scenarios;
 mod secrets;
 mod sentinel;
+mod shipped_systems;
 mod simulated_linux;
 mod summary;
 mod tcp;

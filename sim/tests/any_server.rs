@@ -1,0 +1,1 @@
+//! Tests the workloads, faults and checks that real servers need.

@@ -1,0 +1,1 @@
+//! Tests the systems that `new --system` writes.
