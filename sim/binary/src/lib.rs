@@ -68,6 +68,19 @@ pub struct BusyLoop {
     /// The program or library, as the node sees it.
     pub file: String,
     pub offset: u64,
+    pub function: Option<String>,
+}
+
+impl std::fmt::Display for BusyLoop {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}+{:#x}", self.file, self.offset)?;
+        self.function.iter().try_for_each(|function| write!(f, " in `{function}`"))
+    }
+}
+
+impl BusyLoop {
+    /// A run is repeated for at most this many loops.
+    pub const MAX: usize = 6;
 }
 
 /// What client programs store under a key.

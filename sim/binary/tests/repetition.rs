@@ -73,11 +73,11 @@ fn the_run_is_the_same_under_a_seccomp_filter_and_from_another_folder() {
 }
 
 #[test]
-fn a_busy_loop_ends_the_first_run_and_the_next_one_gets_past_it_repeatably() {
+fn a_busy_loop_that_counts_ends_the_first_run_and_the_next_one_gets_past_it_repeatably() {
     let programs = || vec![program(&compiled("odd", &[]), &["count"])];
     let mut first = Stage::new(programs(), 1);
     let problems = first.finish().problems();
-    assert!(problems.contains("without a system call, at /opt/test/program+0x"), "{problems}");
+    assert!(problems.contains("at /opt/test/program+0x") && problems.contains(" in `main`"), "{problems}");
     let found = first.world.report().busy_loop.unwrap();
     let again = || {
         let mut stage = Stage::with(
@@ -89,4 +89,24 @@ fn a_busy_loop_ends_the_first_run_and_the_next_one_gets_past_it_repeatably() {
         stage.digest()
     };
     assert_eq!(again(), again());
+}
+
+#[test]
+fn a_spinning_thread_lets_the_others_run_in_the_same_way_whether_or_not_its_place_is_known() {
+    for case in ["spin", "pause"] {
+        let run = || {
+            let mut stage = Stage::new(vec![program(&compiled("odd", &["-O2"]), &[case])], 1);
+            assert_eq!(stage.finish().lines(), ["done"], "{case}: {}", stage.problems());
+            let deviations = stage.world.report().deviations;
+            assert!(deviations.iter().any(|it| it.name.contains("waits in a loop")), "{case}");
+            stage.digest()
+        };
+        assert_eq!(run(), run(), "{case}");
+    }
+}
+
+#[test]
+fn a_long_computation_is_no_error_even_if_it_only_counts() {
+    let mut stage = Stage::new(vec![program(&compiled("odd", &[]), &["compute", "3000000000"])], 1);
+    assert_eq!(stage.finish().lines(), ["done"], "{}", stage.problems());
 }

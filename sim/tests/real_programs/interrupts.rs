@@ -96,7 +96,7 @@ fn every_phase_is_reported_and_can_be_interrupted() {
     let phases = [
         (json!({"set_up": [CRAWL]}), "set-up of db-1"),
         (json!({"command": CRAWL}), "not ready yet: db-1"),
-        (json!({"command": "while :; do :; done"}), "computing without a system call"),
+        (json!({"command": "while :; do i=$((i + 1)); done"}), "computing without a system call"),
         (json!({"command": format!("echo ready; sleep 21; {CRAWL}")}), "final reads, 21."),
     ];
     for (process, words) in phases {

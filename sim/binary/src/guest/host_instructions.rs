@@ -1,5 +1,5 @@
 //! Finds the instructions whose results come from the host and not from the seed: `rdrand`, `rdseed` and `cpuid`. Most hosts
-//! cannot trap them, so the supervisor replaces them.
+//! cannot trap them, so the supervisor replaces them. It also replaces each `pause` in a loop that waits for memory to change.
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
 use object::LittleEndian as Le;
@@ -34,6 +34,7 @@ pub enum Effect {
         bytes: u8,
     },
     Cpuid,
+    Pause,
 }
 
 /// The sites in a range of a file. The result is kept if the file belongs to the host, whose files do not change.
@@ -73,6 +74,7 @@ fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>>
         };
         let random = candidates(&[0x0f, 0xc7]).filter_map(|at| random_at(&code, at));
         let found = random.chain(candidates(&[0x0f, 0xa2]).filter_map(|at| cpuid_at(&code, at)));
+        let found = found.chain(candidates(&[0xf3, 0x90]).filter_map(|at| pause_at(&code, at)));
         sites.extend(found.map(|site| Site { offset: site.offset + from as u64, ..site }));
     }
     // Older linkers put tables and constants into the segment of the code.
@@ -162,6 +164,39 @@ fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
     })
 }
 
+/// A `pause` in a short loop that reads memory, and neither stores nor calls. A loop that reads nothing is only a delay.
+fn pause_at(code: &[u8], opcode: usize) -> Option<Site> {
+    const REACH: u64 = 48;
+    let (from, at) = (opcode.saturating_sub(CONTEXT), opcode as u64);
+    let decoder = Decoder::with_ip(64, &code[from..], from as u64, DecoderOptions::NONE);
+    let all: Vec<Instruction> = decoder.into_iter().take_while(|it| it.ip() < at + REACH).collect();
+    let pause = all.iter().position(|it| it.ip() == at && it.mnemonic() == Mnemonic::Pause)?;
+    let is_jump = |it: &Instruction| it.op0_kind() == OpKind::NearBranch64 && it.mnemonic() != Mnemonic::Call;
+    let jumps_back =
+        |it: &Instruction| is_jump(it) && (at.saturating_sub(REACH)..=at).contains(&it.near_branch64());
+    let last = pause + all[pause..].iter().position(jumps_back)?;
+    let body = &all[all.iter().position(|it| it.ip() == all[last].near_branch64())?..=last];
+    let is_harmless = |it: &Instruction| {
+        use Mnemonic::*;
+        match it.mnemonic() {
+            Pause | Nop | Cmp | Test | Bt => true,
+            Mov | Movzx | Movsx | Movsxd | Lea | And | Xor | Add | Sub | Inc | Dec | Shr => {
+                it.op0_kind() == OpKind::Register
+            }
+            _ => is_jump(it),
+        }
+    };
+    let reads = |it: &Instruction| {
+        [it.op0_kind(), it.op1_kind()].contains(&OpKind::Memory)
+            && !matches!(it.mnemonic(), Mnemonic::Lea | Mnemonic::Nop)
+    };
+    (body.iter().all(is_harmless) && body.iter().any(reads)).then_some(Site {
+        offset: at,
+        length: 2,
+        effect: Effect::Pause,
+    })
+}
+
 /// Data decodes mostly to arithmetic on bytes in memory, and to instructions that compilers never emit.
 fn is_ordinary(instruction: &Instruction) -> bool {
     use Mnemonic::*;
@@ -212,6 +247,17 @@ mod tests {
         assert!(cpuid_at(&[0xb8, 1, 0, 0, 0, 0x0f, 0xa2, 0x08, 0x0f], 5).is_some());
     }
 
+    #[test]
+    fn pause_is_found_only_in_a_loop_that_waits_for_memory() {
+        // again: pause; cmp dword [rdi], 0; je again
+        let waits = [0xf3, 0x90, 0x83, 0x3f, 0, 0x74, 0xf9];
+        assert_eq!(pause_at(&waits, 0), Some(Site { offset: 0, length: 2, effect: Effect::Pause }));
+        // again: pause; sub eax, 1; jne again
+        assert_eq!(pause_at(&[0xf3, 0x90, 0x83, 0xe8, 1, 0x75, 0xf9], 0), None);
+        // again: mov ax, 0x90f3; cmp dword [rdi], 0; je again
+        assert_eq!(pause_at(&[0x66, 0xb8, 0xf3, 0x90, 0x83, 0x3f, 0, 0x74, 0xf7], 2), None);
+    }
+
     /// A disassembler that follows sections and symbols is the judge. A site that it lacks would be damaged data. Files in
     /// which we find no site are left out, because it is slow.
     #[test]
@@ -227,27 +273,29 @@ mod tests {
             .map(|it| it.path())
         {
             let Ok(executable) = Executable::read(&path) else { continue };
-            let mut ours = Vec::new();
+            let (mut ours, mut pauses) = (Vec::new(), Vec::new());
             for segment in
                 executable.segments.iter().filter(|it| it.protection & linux_raw_sys::general::PROT_EXEC != 0)
             {
                 let sites = search_file(&path, segment.offset, segment.file_size as usize).unwrap();
-                ours.extend(
-                    sites
-                        .iter()
-                        .filter(|it| it.effect == Effect::Cpuid)
-                        .map(|it| segment.address + it.offset),
-                );
+                let with = |effect| {
+                    sites.iter().filter(move |it| it.effect == effect).map(|it| segment.address + it.offset)
+                };
+                ours.extend(with(Effect::Cpuid));
+                pauses.extend(with(Effect::Pause));
             }
-            if ours.is_empty() {
+            if ours.is_empty() && pauses.is_empty() {
                 continue;
             }
             // It also decodes the tables that assembly code has between its functions, where invalid instructions are frequent.
-            let script = r#"objdump -d --no-show-raw-insn "$0" | awk '/[(]bad[)]/ { bad = NR } /\tcpuid *$/ && (!bad || NR > bad + 20)'"#;
+            let script = r#"objdump -d --no-show-raw-insn "$0" | awk '/[(]bad[)]/ { bad = NR } /\t(cpuid|pause) *$/ && (!bad || NR > bad + 20)'"#;
             let listing =
                 std::process::Command::new("sh").args(["-c", script]).arg(&path).output().unwrap().stdout;
             let address = |line: &str| u64::from_str_radix(line.split(':').next()?.trim(), 16).ok();
-            let theirs: Vec<u64> = String::from_utf8_lossy(&listing).lines().filter_map(address).collect();
+            let listing = String::from_utf8_lossy(&listing);
+            let [theirs, their_pauses]: [Vec<u64>; 2] = ["cpuid", "pause"]
+                .map(|name| listing.lines().filter(|it| it.contains(name)).filter_map(address).collect());
+            ours.extend(pauses.into_iter().filter(|it| !their_pauses.contains(it)));
             let missed = theirs.iter().filter(|it| !ours.contains(it)).map(|it| ("missed", it));
             let invented = ours.iter().filter(|it| !theirs.contains(it)).map(|it| ("invented", it));
             wrong.extend(missed.chain(invented).map(|(how, at)| format!("{how} {} {at:#x}", path.display())));

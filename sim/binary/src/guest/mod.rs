@@ -17,6 +17,7 @@ mod host_instructions;
 pub mod layout;
 mod library_paths;
 pub mod loader;
+pub mod loops;
 mod mailbox;
 mod memory;
 #[expect(unsafe_code, reason = "it maps memory that guests share")]
@@ -25,6 +26,7 @@ pub mod patch;
 mod seccomp;
 #[expect(unsafe_code, reason = "it is written in assembly")]
 mod stub;
+mod symbols;
 #[expect(unsafe_code, reason = "it installs a signal handler")]
 mod timestamps;
 mod tracee;
@@ -36,6 +38,7 @@ pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
 pub use memory::{Buffer, Memory, range_of_mapping};
 pub use page::Page;
+pub use symbols::function_at;
 pub use tracee::{Fault, NativeCall, Stop, Tracee};
 
 use crate::activity;

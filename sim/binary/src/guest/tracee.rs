@@ -238,20 +238,31 @@ impl Tracee {
         Ok((code > 0).then_some(Stop::Fault(Fault { signal: signal as u32, code, address })))
     }
 
-    /// Executes one instruction, which must be no system call.
-    pub fn step(&mut self) -> io::Result<()> {
+    /// Executes one instruction, which must be no system call. Returns false if it causes a signal instead, which it does again
+    /// when the thread continues.
+    pub fn step(&mut self) -> io::Result<bool> {
         let registers = *self.registers();
         ptrace::setregs(self.thread, user_regs_struct { orig_rax: u64::MAX, ..registers })?;
         loop {
             ptrace::step(self.thread, None)?;
             match wait(self.thread)? {
                 WaitStatus::Stopped(_, Signal::SIGTRAP) => break,
-                WaitStatus::Stopped(_, Signal::SIGSTOP) => {}
+                WaitStatus::Stopped(
+                    _,
+                    Signal::SIGSEGV | Signal::SIGBUS | Signal::SIGILL | Signal::SIGFPE,
+                ) => return Ok(false),
+                WaitStatus::Stopped(..) => {}
                 other => return Err(unexpected(other)),
             }
         }
         self.registers = ptrace::getregs(self.thread)?;
-        Ok(())
+        Ok(true)
+    }
+
+    /// The registers of the floating-point unit and of SSE.
+    pub(super) fn vector_registers(&self) -> io::Result<Vec<u32>> {
+        let all = ptrace::getregset::<ptrace::regset::NT_PRFPREG>(self.thread)?;
+        Ok([&all.st_space[..], &all.xmm_space].concat())
     }
 
     pub fn finish_timestamp(&mut self, with_cpu: bool, counter: u64) {

@@ -170,19 +170,8 @@ impl Linux {
         self.set_traps(
             thread,
             (start, end, offset),
-            path,
+            (path, real),
             &host_instructions(real, (offset, end - start), is_of_host)?,
         )
-    }
-
-    /// The file and the offset in it of an instruction, as `/usr/bin/redis-server+0x1a2b`.
-    pub(super) fn describe_address(&self, id: ProcessId, address: u64) -> String {
-        let found = self.processes[id].code.iter().find(|(start, end, ..)| (*start..*end).contains(&address));
-        match found {
-            Some((start, _, offset, path)) => {
-                format!("{}+{:#x}", String::from_utf8_lossy(path), address - start + offset)
-            }
-            None => format!("{address:#x}"),
-        }
     }
 }

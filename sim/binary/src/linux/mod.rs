@@ -9,6 +9,7 @@
 
 mod abi;
 mod boot;
+mod busy;
 mod calls;
 mod clocks;
 mod control;

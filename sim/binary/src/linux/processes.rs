@@ -106,6 +106,8 @@ pub struct Thread {
     pub cpu_time_at_rest: u64,
     /// When it last passed the breakpoint of a busy loop, and how often it has done so at that moment.
     pub turns: (u64, u32),
+    /// The loop in which it was made to sleep.
+    pub spin: Option<crate::guest::loops::Spin>,
 }
 
 impl Process {
@@ -234,6 +236,7 @@ impl Linux {
             busy_since: None,
             cpu_time_at_rest: 0,
             turns: (0, 0),
+            spin: None,
         });
         self.processes[process].threads.push(id);
         self.enqueue(id);

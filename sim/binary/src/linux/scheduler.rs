@@ -11,8 +11,6 @@ use std::io;
 
 const SLICE_CALLS: u64 = 200;
 const SLICE_READINGS: u64 = 2_000;
-/// A thread may compute this long without a system call, in CPU time. Then it is taken to spin.
-const BUSY_LIMIT: u64 = 5 * SECOND;
 /// A thread whose system calls have taken this much virtual time without one wait is taken to poll, and is slowed down.
 const POLLS_AFTER: u64 = SECOND / 2;
 
@@ -164,32 +162,9 @@ impl Linux {
                 self.set_now(self.now + CALL_NANOS);
                 self.deliver_fault(id, fault)?;
             }
-            Stop::Busy => unreachable!("`run_real_thread` continues a busy thread or gives it up"),
+            Stop::Busy => self.threads[id].call = Some(self.spin_sleep(id)),
         }
         Ok(())
-    }
-
-    fn run_real_thread(&mut self, id: ThreadId) -> io::Result<Stop> {
-        let mut busy_from = None;
-        loop {
-            let tracee = &mut self.threads[id].tracee;
-            let stop = self.supervisor.run(tracee)?;
-            if !matches!(stop, Stop::Busy) {
-                return Ok(stop);
-            }
-            let used = tracee.cpu_nanos().unwrap_or(u64::MAX);
-            if used == u64::MAX || used - *busy_from.get_or_insert(used) > BUSY_LIMIT {
-                let address = tracee.registers().rip;
-                let place = self.describe_address(self.threads[id].process, address);
-                self.meet(super::table::cases::ENDLESS_COMPUTATION);
-                self.new_busy_loop = self.locate_busy_loop(id);
-                return Err(io::Error::other(format!(
-                    "a thread has computed for {} s without a system call, at {place}. If it waits for another thread, switch \
-                     off the option that starts such threads, because only one thread runs at a time here",
-                    BUSY_LIMIT / SECOND
-                )));
-            }
-        }
     }
 
     pub(super) fn set_now(&mut self, now: u64) {

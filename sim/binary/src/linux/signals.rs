@@ -190,12 +190,14 @@ impl Linux {
         id: ThreadId,
         Fault { signal, code, address }: Fault,
     ) -> io::Result<()> {
-        let thread = &self.threads[id];
         if super::strace::is_enabled() {
+            let thread = &self.threads[id];
+            let (node, tid) = (thread.node, thread.tid);
             let place =
                 self.describe_address(thread.process, thread.tracee.next_instruction().unwrap_or_default());
-            self.log(thread.node, thread.tid, &format!("--- fault at {place} ---"));
+            self.log(node, tid, &format!("--- fault at {place} ---"));
         }
+        let thread = &self.threads[id];
         if thread.mask & bit(signal) != 0
             || self.processes[thread.process].actions[signal as usize].handler == IGNORE
         {

@@ -1,41 +1,25 @@
-//! Replaces two kinds of instructions with breakpoints: those that ask the host for random numbers or for its CPU, and
-//! one in each known busy loop.
+//! Replaces two kinds of instructions with breakpoints: those that ask the host for random numbers or for its CPU, and one in
+//! each known busy loop (see `busy`).
 //!
-//! A busy loop waits for another thread without a system call, so it would never end. The first run that meets such a
-//! loop locates it and stops. In the next run, the thread sleeps briefly after every few passes through the breakpoint.
-//! Passes are counted, so the result does not depend on real time.
+//! In a busy loop, the thread sleeps briefly after every few passes through the breakpoint. Passes are counted, so the result
+//! does not depend on real time.
 
 use super::{Linux, ThreadId};
-use crate::BusyLoop;
+use crate::guest::loops::{BREAKPOINT, FLAGS, general, step_over};
 use crate::guest::{Effect, Site};
-use nix::libc::user_regs_struct;
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 
-const BREAKPOINT: u8 = 0xcc;
 const TURNS_BEFORE_SLEEP: u32 = 4;
 const SLEEP_NANOS: u64 = 500_000;
-/// A loop is followed for this many instructions.
-const STEPS: usize = 20_000;
-/// The arithmetic flags, of which `rdrand` sets the first and clears the others.
-const FLAGS: u64 = 0x8d5;
 
 #[derive(Clone, Copy)]
 pub enum Trap {
     Replaced(Site),
-    /// It stands in place of this byte.
+    /// It stands in place of this byte, in a loop that counts its turns.
     BusyLoop(u8),
-}
-
-const STACK_POINTER: usize = 4;
-
-/// The general registers, in the order in which instructions number them.
-fn general(registers: &mut user_regs_struct) -> [&mut u64; 16] {
-    let user_regs_struct {
-        rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15, ..
-    } = registers;
-    [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
+    /// It stands in place of this byte, in a loop that changes nothing.
+    Spin(u8),
 }
 
 impl Linux {
@@ -44,7 +28,7 @@ impl Linux {
         &mut self,
         id: ThreadId,
         (start, end, offset): (u64, u64, u64),
-        path: &[u8],
+        (path, real): (&[u8], &Path),
         sites: &[Site],
     ) -> io::Result<()> {
         let (memory, traps) =
@@ -60,6 +44,12 @@ impl Linux {
             let address = start + known.offset - offset;
             new.push((address, Trap::BusyLoop(memory.read(address, 1)?[0])));
         }
+        for known in super::busy::remembered_spins(real).range(offset..offset + end - start) {
+            let address = start + known - offset;
+            if new.iter().all(|(taken, _)| *taken != address) {
+                new.push((address, Trap::Spin(memory.read(address, 1)?[0])));
+            }
+        }
         new.iter().try_for_each(|(address, _)| memory.poke(*address, &[BREAKPOINT]))?;
         traps.extend(new);
         Ok(())
@@ -70,7 +60,7 @@ impl Linux {
         let (node, process) = (self.threads[id].node, self.threads[id].process);
         let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
         match self.processes[process].traps.get(&address).copied() {
-            None => return Ok(false),
+            None | Some(Trap::Spin(_)) => return Ok(false),
             Some(Trap::Replaced(Site { length, effect: Effect::Cpuid, .. })) => {
                 let it = self.threads[id].tracee.registers();
                 [it.rax, it.rbx, it.rcx, it.rdx] =
@@ -85,16 +75,16 @@ impl Linux {
                 let kept = if bytes == 2 { *register & !0xffff } else { 0 };
                 *register = kept | random >> (64 - 8 * bytes);
             }
+            Some(Trap::Replaced(Site { length, effect: Effect::Pause, .. })) => {
+                self.threads[id].tracee.registers().rip = address + u64::from(length);
+                if self.has_turned_enough(id) {
+                    self.threads[id].call = Some(self.spin_sleep(id));
+                }
+            }
             Some(Trap::BusyLoop(original)) => {
-                let thread = &mut self.threads[id];
-                thread.tracee.registers().rip = address;
-                thread.tracee.memory().poke(address, &[original])?;
-                thread.tracee.step()?;
-                thread.tracee.memory().poke(address, &[BREAKPOINT])?;
-                // Any call or reading of the clock lets time pass, and begins the count anew.
-                let turns = if thread.turns.0 == self.now { thread.turns.1 + 1 } else { 1 };
-                thread.turns = (self.now, turns);
-                if turns >= TURNS_BEFORE_SLEEP {
+                self.threads[id].tracee.registers().rip = address;
+                step_over(&mut self.threads[id].tracee, address, original)?;
+                if self.has_turned_enough(id) {
                     self.threads[id].call = Some(self.sleeping_call(id, SLEEP_NANOS));
                 }
             }
@@ -102,29 +92,11 @@ impl Linux {
         Ok(true)
     }
 
-    /// Follows a thread that makes no calls, and gives the first instruction of its loop in the outermost function. That is the same
-    /// wherever the thread was interrupted. A loop that does more than count its turns is a computation, and gives `None`.
-    pub(super) fn locate_busy_loop(&mut self, id: ThreadId) -> Option<BusyLoop> {
-        let (thread, mut visits) = (&mut self.threads[id], BTreeMap::<u64, Vec<[u64; 16]>>::new());
-        for _ in 0..STEPS {
-            thread.tracee.step().ok()?;
-            let registers = thread.tracee.registers();
-            visits.entry(registers.rip).or_default().push(general(registers).map(|register| *register));
-        }
-        let repeated = visits.iter().filter(|(_, visits)| visits.len() >= 3);
-        let (address, visits) =
-            repeated.min_by_key(|(address, visits)| (Reverse(visits[0][STACK_POINTER]), **address))?;
-        let changes = |turn: &[[u64; 16]]| -> [u64; 16] {
-            std::array::from_fn(|at| turn[1][at].wrapping_sub(turn[0][at]))
-        };
-        let last = &visits[visits.len() - 3..];
-        if changes(&last[..2]) != changes(&last[1..]) {
-            return None;
-        }
-        let (start, _, offset, path) = self.processes[thread.process]
-            .code
-            .iter()
-            .find(|(start, end, ..)| (*start..*end).contains(address))?;
-        Some(BusyLoop { file: String::from_utf8_lossy(path).into_owned(), offset: address - start + offset })
+    /// Counts a turn of a busy loop. Any call or reading of the clock lets time pass, and begins the count anew.
+    fn has_turned_enough(&mut self, id: ThreadId) -> bool {
+        let thread = &mut self.threads[id];
+        let turns = if thread.turns.0 == self.now { thread.turns.1 + 1 } else { 1 };
+        thread.turns = (self.now, turns);
+        turns >= TURNS_BEFORE_SLEEP
     }
 }

@@ -131,16 +131,15 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     Inspected { output, failure }
 }
 
-/// A run begins again for each busy loop that it finds. It never uses those of other runs, because it would then depend on them.
+/// A run begins again for each busy loop that counts its turns. It never uses those of other runs, because it would then depend on them.
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<'_>) -> Ran {
-    const BUSY_LOOPS_MAX: usize = 6;
     let _listed = super::stoppable::begin(scenario, seed);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone());
         let is_new =
-            |found: &BusyLoop| !extras.busy_loops.contains(found) && extras.busy_loops.len() < BUSY_LOOPS_MAX;
+            |found: &BusyLoop| !extras.busy_loops.contains(found) && extras.busy_loops.len() < BusyLoop::MAX;
         let Some(found) = ran.report.busy_loop.take().filter(is_new) else {
-            let places = extras.busy_loops.iter().map(|it| format!("{}+{:#x}", it.file, it.offset));
+            let places = extras.busy_loops.iter().map(BusyLoop::to_string);
             ran.outcome.records.programs.get_or_insert_default().busy_loops = places.collect();
             if let Some(programs) = &mut ran.outcome.records.programs {
                 crate::systems::servers::add_releases(&scenario.system, programs);

@@ -31,6 +31,9 @@ cases! {
     UNENFORCED_LIMIT "a limit on memory, processes or CPU time" approximate(
         "It is stored, and not enforced."
     ).can_affect_verdict();
+    BUSY_WAIT "a thread that waits in a loop without a system call" approximate(
+        "It sleeps for 0.06 to 1 ms at a time, so that other threads can run."
+    );
     LOOPBACK "a connection or datagram over loopback" approximate(
         "Packets take a few microseconds. On Linux they have usually arrived when the call returns."
     );
@@ -69,7 +72,7 @@ cases! {
     OTHER_SENDFILE "a sendfile from a device, or to a pipe, a device or a socket other than TCP" refused(
         Errno::INVAL, "Not all files support it."
     );
-    ENDLESS_COMPUTATION "a thread that computes for 5 s without a system call" MISSING;
+    ENDLESS_LOOP "a thread that makes no system call for ten minutes, or counts while it waits in generated code" MISSING;
     SIGNAL_DRIVEN "signal-driven input and output (O_ASYNC)" MISSING;
     URGENT_DATA "MSG_OOB or MSG_FASTOPEN" MISSING;
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;

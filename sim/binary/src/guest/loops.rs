@@ -1,0 +1,263 @@
+//! Finds out what a thread does that makes no system calls, by executing its instructions one at a time. That changes nothing
+//! for the thread: it only gets further, as it would have anyway.
+
+use super::{Memory, Tracee};
+use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
+use nix::libc::user_regs_struct;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::io;
+
+pub const BREAKPOINT: u8 = 0xcc;
+/// The arithmetic flags.
+pub const FLAGS: u64 = 0x8d5;
+const STACK_POINTER: usize = 4;
+/// No instruction that is followed reads or writes more bytes at once.
+const ACCESS_MAX: usize = 16;
+/// A loop that touches more addresses than this works its way through memory.
+const ADDRESSES_MAX: usize = 64;
+
+pub enum Activity {
+    /// The thread has returned to the same registers and memory, so only another thread can end its loop.
+    Spins(Spin),
+    /// The loop with the instruction at this address tests a value that stays the same, and otherwise only counts its turns.
+    Counts(u64),
+    Computes,
+}
+
+/// A thread that stands at one chosen instruction of a loop which changes nothing. Its state is therefore the same, however
+/// many turns it has made.
+pub struct Spin {
+    pub address: u64,
+    /// The number of instructions in one turn.
+    pub length: usize,
+    /// All that the loop reads or writes.
+    memory: BTreeMap<u64, Vec<u8>>,
+}
+
+/// The registers before one instruction.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct State {
+    address: u64,
+    general: [u64; 16],
+    flags: u64,
+}
+
+/// Gives the byte that a breakpoint at an address hides, if the thread may pass that breakpoint.
+pub type Hidden<'a> = &'a dyn Fn(u64) -> Option<u8>;
+
+struct Follower<'a> {
+    tracee: &'a mut Tracee,
+    hidden: Hidden<'a>,
+    instructions: BTreeMap<u64, Instruction>,
+    /// The states since the one that later states are compared with.
+    states: Vec<State>,
+    /// What memory held when those instructions first touched it.
+    memory: BTreeMap<u64, Vec<u8>>,
+    /// The operands of each comparison, at each of its turns.
+    comparisons: BTreeMap<u64, Vec<Vec<u8>>>,
+}
+
+/// The general registers, in the order in which instructions number them.
+pub fn general(registers: &mut user_regs_struct) -> [&mut u64; 16] {
+    let user_regs_struct {
+        rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15, ..
+    } = registers;
+    [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
+}
+
+/// Executes the instruction whose first byte a breakpoint hides. Returns false if it has caused a signal instead.
+pub fn step_over(tracee: &mut Tracee, address: u64, original: u8) -> io::Result<bool> {
+    tracee.memory().poke(address, &[original])?;
+    let has_stepped = tracee.step()?;
+    tracee.memory().poke(address, &[BREAKPOINT])?;
+    Ok(has_stepped)
+}
+
+/// Follows a thread for at most `steps` instructions, and stops before one that needs the supervisor.
+pub fn follow(tracee: &mut Tracee, steps: usize, hidden: Hidden<'_>) -> io::Result<Activity> {
+    let (instructions, states, memory, comparisons) = Default::default();
+    let mut it = Follower { tracee, hidden, instructions, states, memory, comparisons };
+    let mut vectors = Vec::new();
+    for step in 0..steps {
+        // The thread may not have reached its loop yet, so the state to compare with is renewed, as in Brent's algorithm.
+        if step == 0 || step >= 8 && step.is_power_of_two() {
+            (it.states, it.memory, it.comparisons) = Default::default();
+            vectors = it.tracee.vector_registers()?;
+        }
+        if !it.step()? {
+            return Ok(Activity::Computes);
+        }
+        if it.state() == it.states[0]
+            && is_unchanged(it.tracee.memory(), &it.memory)
+            && it.tracee.vector_registers()? == vectors
+        {
+            return it.settle();
+        }
+    }
+    Ok(it.counting_loop().map_or(Activity::Computes, Activity::Counts))
+}
+
+/// The bytes at an address, or fewer at the end of a mapping.
+fn bytes_at(memory: Memory, address: u64) -> Vec<u8> {
+    let in_page = (super::layout::PAGE_SIZE - address % super::layout::PAGE_SIZE) as usize;
+    let shorter = |_| memory.read(address, in_page.min(ACCESS_MAX));
+    memory.read(address, ACCESS_MAX).or_else(shorter).unwrap_or_default()
+}
+
+fn is_unchanged(memory: Memory, seen: &BTreeMap<u64, Vec<u8>>) -> bool {
+    seen.iter().all(|(address, bytes)| bytes_at(memory, *address) == *bytes)
+}
+
+impl Spin {
+    /// Whether the thread would only repeat its loop, because no other thread has changed what it reads.
+    pub fn goes_on(&self, tracee: &mut Tracee) -> bool {
+        tracee.next_instruction() == Some(self.address) && is_unchanged(tracee.memory(), &self.memory)
+    }
+}
+
+/// The number of the general register that holds this one.
+fn number_of(register: Register) -> Option<usize> {
+    let after = |first: Register| register as usize - first as usize;
+    match register {
+        _ if (Register::AL..=Register::BH).contains(&register) => Some(after(Register::AL) % 4),
+        _ if (Register::SPL..=Register::R15L).contains(&register) => Some(after(Register::SPL) + 4),
+        _ if (Register::AX..=Register::R15).contains(&register) => Some(after(Register::AX) % 16),
+        _ => None,
+    }
+}
+
+/// Whether all that an instruction reads and writes is in the registers and at the addresses that are compared.
+fn can_follow(instruction: &Instruction) -> bool {
+    use Mnemonic::*;
+    let is_known = |operand| match instruction.op_kind(operand) {
+        OpKind::Register => {
+            let register = instruction.op_register(operand);
+            number_of(register).is_some() || (Register::XMM0..=Register::XMM15).contains(&register)
+        }
+        OpKind::Memory => instruction.memory_index() <= Register::R15,
+        kind => kind < OpKind::MemorySegSI,
+    };
+    let is_special = matches!(
+        instruction.mnemonic(),
+        INVALID
+            | Syscall
+            | Sysenter
+            | Int
+            | Int1
+            | Int3
+            | Rdtsc
+            | Rdtscp
+            | Pushfq
+            | Popfq
+            | Xbegin
+            | Xsave
+            | Xsave64
+            | Xsavec
+            | Xsavec64
+            | Fxsave
+            | Fxsave64
+    );
+    !is_special && (0..instruction.op_count()).all(is_known)
+}
+
+impl Follower<'_> {
+    fn state(&mut self) -> State {
+        let registers = self.tracee.registers();
+        State {
+            address: registers.rip,
+            flags: registers.eflags & FLAGS,
+            general: general(registers).map(|it| *it),
+        }
+    }
+
+    fn instruction_at(&mut self, address: u64) -> Instruction {
+        let (memory, hidden) = (self.tracee.memory(), self.hidden);
+        *self.instructions.entry(address).or_insert_with(|| {
+            let mut code = bytes_at(memory, address);
+            code.first_mut().zip(hidden(address)).into_iter().for_each(|(first, original)| *first = original);
+            Decoder::with_ip(64, &code, address, DecoderOptions::NONE).decode()
+        })
+    }
+
+    /// The address of an instruction's operand in memory.
+    fn operand_of(&mut self, instruction: &Instruction, state: &State) -> Option<u64> {
+        let has_memory = (0..instruction.op_count()).any(|at| instruction.op_kind(at) == OpKind::Memory);
+        let value = |register| number_of(register).map_or(0, |number| state.general[number]);
+        let segment = match instruction.segment_prefix() {
+            Register::FS => self.tracee.registers().fs_base,
+            _ => 0,
+        };
+        let index = value(instruction.memory_index()).wrapping_mul(instruction.memory_index_scale().into());
+        let parts = [segment, value(instruction.memory_base()), index, instruction.memory_displacement64()];
+        let is_accessed = has_memory && !matches!(instruction.mnemonic(), Mnemonic::Lea | Mnemonic::Nop);
+        is_accessed.then(|| parts.into_iter().fold(0, u64::wrapping_add))
+    }
+
+    /// Executes and records the next instruction, unless that cannot be followed.
+    fn step(&mut self) -> io::Result<bool> {
+        let state = self.state();
+        let (instruction, memory) = (self.instruction_at(state.address), self.tracee.memory());
+        if !can_follow(&instruction) {
+            return Ok(false);
+        }
+        let operand = self.operand_of(&instruction, &state);
+        let pushes = matches!(instruction.mnemonic(), Mnemonic::Push | Mnemonic::Call);
+        for address in operand.into_iter().chain(pushes.then(|| state.general[STACK_POINTER].wrapping_sub(8)))
+        {
+            if let Entry::Vacant(unknown) = self.memory.entry(address) {
+                unknown.insert(bytes_at(memory, address));
+            }
+        }
+        if matches!(instruction.mnemonic(), Mnemonic::Cmp | Mnemonic::Test) {
+            let registers =
+                [instruction.op0_register(), instruction.op1_register()].into_iter().filter_map(number_of);
+            let mut values: Vec<u8> =
+                registers.flat_map(|number| state.general[number].to_le_bytes()).collect();
+            // A counter may lie right behind a flag, and the lowest byte shows whether the operand is one itself.
+            values.extend(operand.and_then(|address| bytes_at(memory, address).first().copied()));
+            self.comparisons.entry(state.address).or_default().push(values);
+        }
+        let address = state.address;
+        self.states.push(state);
+        match (self.hidden)(address) {
+            Some(original) => step_over(self.tracee, address, original),
+            None => self.tracee.step(),
+        }
+    }
+
+    /// Moves the thread to the instruction of its loop that is chosen wherever the thread was interrupted: a `pause`, or else
+    /// the first instruction in the outermost function.
+    fn settle(mut self) -> io::Result<Activity> {
+        let rank = |(_, state): &(usize, &State)| {
+            let is_pause = self.instructions[&state.address].mnemonic() == Mnemonic::Pause;
+            (!is_pause, Reverse(state.general[STACK_POINTER]), (*state).clone())
+        };
+        let (distance, _) =
+            self.states.iter().enumerate().min_by_key(rank).expect("a loop has an instruction");
+        let length = self.states.len();
+        for _ in 0..distance {
+            self.step()?;
+        }
+        let memory = self.memory.keys().map(|at| (*at, bytes_at(self.tracee.memory(), *at))).collect();
+        Ok(Activity::Spins(Spin { address: self.state().address, length, memory }))
+    }
+
+    /// The first instruction in the outermost function of a loop whose registers change by the same amounts in every turn.
+    fn counting_loop(&self) -> Option<u64> {
+        let mut visits = BTreeMap::<u64, Vec<[u64; 16]>>::new();
+        self.states.iter().for_each(|state| visits.entry(state.address).or_default().push(state.general));
+        let repeated = visits.iter().filter(|(_, visits)| visits.len() >= 3);
+        let (address, visits) =
+            repeated.min_by_key(|(address, visits)| (Reverse(visits[0][STACK_POINTER]), **address))?;
+        let changes = |turn: &[[u64; 16]]| -> [u64; 16] {
+            std::array::from_fn(|at| turn[1][at].wrapping_sub(turn[0][at]))
+        };
+        let last = &visits[visits.len() - 3..];
+        let is_constant =
+            |turns: &Vec<Vec<u8>>| turns.len() >= 3 && turns.iter().all(|values| *values == turns[0]);
+        let waits = self.memory.len() <= ADDRESSES_MAX && self.comparisons.values().any(is_constant);
+        (waits && changes(&last[..2]) == changes(&last[1..])).then_some(*address)
+    }
+}
