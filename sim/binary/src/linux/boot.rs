@@ -18,6 +18,7 @@ impl Linux {
         for at in self.nodes_on(host) {
             self.kill(at, None);
             let node = &mut self.nodes[at];
+            node.semaphores = Default::default();
             std::mem::take(&mut node.segments)
                 .into_values()
                 .for_each(|segment| node.tree.release(segment.inode));

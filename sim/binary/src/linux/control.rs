@@ -155,6 +155,7 @@ impl Linux {
         let node = &mut self.nodes[node];
         std::mem::replace(&mut node.tree, image.share(folder, self.disk_mode)).delete();
         node.segments.clear();
+        node.semaphores = Default::default();
         node.fifos.clear();
     }
 
@@ -408,6 +409,7 @@ impl Node {
             unix_listeners: BTreeMap::new(),
             fifos: BTreeMap::new(),
             segments: BTreeMap::new(),
+            semaphores: Default::default(),
         }
     }
 }

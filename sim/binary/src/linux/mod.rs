@@ -158,6 +158,7 @@ struct Node {
     fifos: BTreeMap<InodeId, PipeId>,
     /// System V shared memory segments, by their ids.
     segments: BTreeMap<i32, calls::Segment>,
+    semaphores: calls::Semaphores,
 }
 
 impl Linux {

@@ -294,6 +294,7 @@ impl Linux {
         self.close_descriptors(id, |_, _| true);
         self.nodes[node].tree.release(directory);
         timers.values().for_each(|timer| self.cancel_timer(node, timer.interval.next));
+        self.undo_semaphores(id);
         self.orphan_children(id);
         if self.jobs.get(&job).is_some_and(|job| job.leader == id) {
             self.end_job(job);

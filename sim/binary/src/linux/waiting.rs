@@ -28,6 +28,8 @@ pub enum Channel {
     Signals(ProcessId),
     Disk(usize),
     Locks(usize),
+    /// A set of semaphores of a node.
+    Semaphores(usize, i32),
     WallClock(HostIndex),
 }
 

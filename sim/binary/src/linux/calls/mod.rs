@@ -18,6 +18,7 @@ mod poll;
 mod processes;
 mod robust;
 mod scheduling;
+mod semaphores;
 mod sendfile;
 mod signals;
 mod socket_options;
@@ -34,6 +35,7 @@ mod waits;
 pub use mappings::SharedMapping;
 pub use memory::Segment;
 pub use scheduling::Scheduling;
+pub use semaphores::Semaphores;
 
 use super::files::Kind;
 use super::processes::Thread;
@@ -69,6 +71,7 @@ pub struct Call {
     pub was_stopped: bool,
     /// The record lock that it waits for.
     lock: Option<super::fs::Lock>,
+    semaphore: Option<semaphores::Awaited>,
     /// The end of a named pipe that it has opened while it waits for the other end. It is closed if the call never returns it.
     pub held: Option<super::files::Ends>,
 }
@@ -123,6 +126,7 @@ impl Call {
             fails_after_stop: false,
             was_stopped: false,
             lock: None,
+            semaphore: None,
             held: None,
         }
     }

@@ -75,6 +75,9 @@ const NO_PRIORITY: Support = approximate("Disks know no priorities, so nothing i
 const CLOCKS: Support = approximate(
     "Coarse clocks are precise, the raw and the boot clock equal the monotonic one, and every CPU clock is the caller's own.",
 );
+const ANY_WAITER: Support = approximate(
+    "A waiting call completes when its thread next runs, so another call can get the semaphore first.",
+);
 const FORBIDDEN: Support = refused(Errno::PERM, "Containers and security modules often forbid it.");
 const ONLY_ROOT: Support = refused(Errno::PERM, "Only root may do this.");
 
@@ -269,6 +272,11 @@ calls! { linux, call;
         getpgid(pid: Int) EXACT => linux.group_of(call, pid, false);
         getsid(pid: Int) EXACT => linux.group_of(call, pid, true);
         setsid() EXACT => linux.setsid(call);
+        semget(key: Int, count: Int, flags: Int) EXACT => linux.semget(call, key, count, flags);
+        semctl(id: Int, index: Int, command: Int, argument: Address) EXACT => linux.semctl(call, (id, index), command, argument);
+        semop(id: Int, operations: Address, count: Uint) ANY_WAITER => linux.semop(call, id, (operations, count), 0);
+        semtimedop(id: Int, operations: Address, count: Uint, timeout: Address) ANY_WAITER =>
+            linux.semop(call, id, (operations, count), timeout);
         prctl(option: Uint, value: Address) EXACT => linux.prctl(call, option, value);
         arch_prctl() EXACT;
         sched_yield() EXACT => linux.wait(call, &[], Timeout::After(1), OnSignal::Defer).map(|()| 0);

@@ -5,7 +5,10 @@ use linux_raw_sys::general::*;
 use linux_raw_sys::ioctl::{FICLONE, FIOASYNC, FIOCLEX, FIONBIO, FIONCLEX, FIONREAD, TIOCOUTQ};
 use linux_raw_sys::net::*;
 use linux_raw_sys::prctl::*;
-use nix::libc::{IPC_INFO, IPC_RMID, IPC_SET, IPC_STAT, SHM_LOCK, SHM_UNLOCK};
+use nix::libc::{
+    GETALL, GETNCNT, GETPID, GETVAL, GETZCNT, IPC_INFO, IPC_RMID, IPC_SET, IPC_STAT, SETALL, SETVAL,
+    SHM_LOCK, SHM_UNLOCK,
+};
 use rustix::io::Errno;
 
 pub struct Options {
@@ -62,9 +65,14 @@ options! {
         PR_SET_CHILD_SUBREAPER PR_GET_CHILD_SUBREAPER PR_SET_SECCOMP PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
             PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER PR_SET_MDWE => MISSING;
     }
+    SEMCTL "`semctl`" INVAL {
+        GETVAL GETALL GETPID GETNCNT GETZCNT SETVAL SETALL IPC_RMID => EXACT;
+        IPC_STAT IPC_SET => approximate("A segment or a set of semaphores has no times, and its permissions never change.");
+        IPC_INFO => MISSING;
+    }
     SHMCTL "`shmctl`" INVAL {
         IPC_RMID => approximate("The id becomes invalid at once. On Linux it lasts until the last process has detached.");
-        IPC_STAT IPC_SET => approximate("A segment has a size and attachments, but no times and no permissions of its own.");
+        IPC_STAT IPC_SET => approximate("A segment or a set of semaphores has no times, and its permissions never change.");
         IPC_INFO SHM_LOCK SHM_UNLOCK => MISSING;
     }
     SOCKET "the level `SOL_SOCKET`" NOPROTOOPT {
