@@ -72,6 +72,8 @@ pub enum Kind {
         is_semaphore: bool,
     },
     Timer(TimerFile),
+    /// A pidfd.
+    Process(ProcessId),
     /// A signalfd.
     Signals {
         mask: u64,
@@ -372,6 +374,7 @@ impl Linux {
             Kind::Counter { value, .. } => when(*value < COUNTER_MAX, WRITABLE) | when(*value > 0, READABLE),
             Kind::Timer(timer) => when(timer.expirations > 0 || timer.is_cancelled, READABLE),
             Kind::Signals { mask } => when(self.pending_in_process(process) & mask != 0, READABLE),
+            Kind::Process(id) => when(self.processes.get(*id).is_none_or(|it| it.status.is_some()), READABLE),
             Kind::Output { .. } => WRITABLE,
             Kind::Epoll(_) => when(self.has_ready_interest(id, process), READABLE),
             _ => READABLE | WRITABLE,
@@ -384,6 +387,7 @@ impl Linux {
         match (&file.kind, file.ends()) {
             (Kind::Tcp(socket) | Kind::Udp(socket), _) => vec![Channel::Socket(*socket)],
             (Kind::Counter { .. }, _) => vec![Channel::File(id), Channel::CounterRoom(id)],
+            (Kind::Process(id), _) => vec![Channel::End(*id)],
             (Kind::Signals { .. }, _) => vec![Channel::Signals(process)],
             (_, Some(Ends { input, output })) => {
                 let pipes = input.map(Channel::PipeData).into_iter().chain(output.map(Channel::PipeRoom));

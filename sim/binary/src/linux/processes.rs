@@ -26,6 +26,8 @@ pub struct Process {
     pub pid: i32,
     /// `None` once the parent has ended, and for the first process of a job.
     pub parent: Option<ProcessId>,
+    /// It adopts the orphans among its descendants.
+    pub is_subreaper: bool,
     pub group: i32,
     pub session: i32,
     pub threads: Vec<ThreadId>,
@@ -122,6 +124,7 @@ impl Process {
             job,
             pid,
             parent: None,
+            is_subreaper: false,
             group: pid,
             session: pid,
             threads: Vec::new(),
@@ -303,15 +306,19 @@ impl Linux {
             let name = String::from_utf8_lossy(&self.processes[id].name).into_owned();
             self.events.push(Event::ChildCrashed { job, name, exit: exit_of(status) });
         }
+        self.notify(Channel::End(id));
         self.tell_parent(id, status);
     }
 
     fn orphan_children(&mut self, id: ProcessId) {
+        let mut ancestors = std::iter::successors(self.processes[id].parent, |it| self.processes[*it].parent);
+        let reaper =
+            ancestors.find(|it| self.processes[*it].is_subreaper && self.processes[*it].status.is_none());
         for child in self.children_of(id) {
             let Some(process) = self.processes.get_mut(child) else { continue };
-            process.parent = None;
+            (process.parent, process.exit_signal) = (reaper, SIGCHLD);
             match (process.status, process.death_signal) {
-                (Some(_), _) => self.reap(child),
+                (Some(status), _) => self.tell_parent(child, status),
                 (None, 0) => {}
                 (None, signal) => {
                     self.send_signal(child, None, SignalInfo::of_process(signal, SI_USER as i32, 0, 0))

@@ -25,6 +25,8 @@ pub enum Channel {
     Futex(FutexKey),
     /// A child of this process has ended, or has stopped sharing its memory.
     Children(ProcessId),
+    /// This process has ended.
+    End(ProcessId),
     Signals(ProcessId),
     Disk(usize),
     Locks(usize),

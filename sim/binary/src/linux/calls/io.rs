@@ -123,7 +123,9 @@ impl Linux {
                 let mask = *mask;
                 self.read_signals(call, id, mask, &buffers)?
             }
-            Kind::Epoll(_) | Kind::Path(_) | Kind::Output { .. } => return Err(Errno::INVAL.into()),
+            Kind::Epoll(_) | Kind::Process(_) | Kind::Path(_) | Kind::Output { .. } => {
+                return Err(Errno::INVAL.into());
+            }
             _ if buffers.len() == 0 => 0,
             Kind::Regular { inode, offset, .. } => {
                 let (inode, start) = (*inode, at.unwrap_or(*offset));
@@ -164,7 +166,9 @@ impl Linux {
             return Err(Errno::BADF.into());
         }
         let length = match file.kind {
-            Kind::Epoll(_) | Kind::Timer(_) | Kind::Signals { .. } => return Err(Errno::INVAL.into()),
+            Kind::Epoll(_) | Kind::Process(_) | Kind::Timer(_) | Kind::Signals { .. } => {
+                return Err(Errno::INVAL.into());
+            }
             _ if transfer.is_vector && buffers.len() == 0 => 0,
             Kind::Regular { inode, .. } => {
                 let added = TRANSFER_FLAGS.iter().filter(|(flag, _)| transfer.flags & flag != 0);

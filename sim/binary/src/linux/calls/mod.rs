@@ -14,6 +14,7 @@ mod memory;
 mod messages;
 mod metadata;
 mod paths;
+mod pidfd;
 mod poll;
 mod processes;
 mod robust;

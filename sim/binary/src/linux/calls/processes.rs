@@ -14,6 +14,7 @@ use rustix::io::Errno;
 
 const THREAD_FLAGS: u32 = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD;
 const OPTIONAL_FLAGS: u32 = CSIGNAL
+    | CLONE_PIDFD
     | CLONE_SYSVSEM
     | CLONE_SETTLS
     | CLONE_PARENT_SETTID
@@ -40,7 +41,17 @@ impl Linux {
         NewTask { flags, stack, parent_tid, child_tid, tls }: NewTask,
     ) -> Reply {
         if call.progress == 0 {
+            if flags & CLONE_PIDFD != 0 {
+                if flags & (CLONE_THREAD | CLONE_PARENT_SETTID | CLONE_DETACHED) != 0 {
+                    return Err(Errno::INVAL.into());
+                }
+                let descriptor = self.free_descriptor(call.process, 0)? as u32;
+                call.memory.write(parent_tid, &descriptor.to_le_bytes())?;
+            }
             let child = self.start_task(call, flags)?;
+            if flags & CLONE_PIDFD != 0 {
+                self.pidfd_open(call, self.threads[child].tid, 0)?;
+            }
             self.threads[child].scheduling = self.threads[call.thread].scheduling;
             let thread = &mut self.threads[child];
             let registers = thread.tracee.registers();
@@ -170,6 +181,10 @@ impl Linux {
             PR_SET_PDEATHSIG if value > SIGNALS.into() => return Err(Errno::INVAL.into()),
             PR_SET_PDEATHSIG => process.death_signal = value as u32,
             PR_GET_PDEATHSIG => call.memory.write(value, &process.death_signal.to_le_bytes())?,
+            PR_SET_CHILD_SUBREAPER => process.is_subreaper = value != 0,
+            PR_GET_CHILD_SUBREAPER => {
+                call.memory.write(value, &u32::from(process.is_subreaper).to_le_bytes())?
+            }
             PR_SET_NAME if call.tid == process.pid => {
                 process.name =
                     call.memory.read_string(value, PATH_MAX as usize)?.into_iter().take(15).collect();

@@ -264,6 +264,7 @@ calls! { linux, call;
         vfork() EXACT => linux.clone_task(call, NewTask { flags: SIGCHLD | CLONE_VM | CLONE_VFORK, ..NewTask::default() });
         exit(code: Int) EXACT => linux.exit(call, code, false);
         exit_group(code: Int) EXACT => linux.exit(call, code, true);
+        pidfd_open(pid: Int, flags: Flags) EXACT => linux.pidfd_open(call, pid, flags);
         getpid() EXACT => Ok(linux.processes[call.process].pid as u64);
         getppid() EXACT => Ok(linux.parent_pid(call.process) as u64);
         gettid() EXACT => Ok(call.tid as u64);
@@ -304,8 +305,7 @@ calls! { linux, call;
         membarrier() approximate("Every barrier holds, because no other thread runs. The query lists no command.") => Ok(0);
         clone3() OLD_KERNEL;
         rseq() OLD_KERNEL;
-        pidfd_open() OLD_KERNEL;
-        pidfd_send_signal() OLD_KERNEL;
+        pidfd_getfd() FORBIDDEN;
         futex_waitv() OLD_KERNEL;
         sched_getattr() OLD_KERNEL;
     }
@@ -323,6 +323,8 @@ calls! { linux, call;
         kill(pid: Int, signal: Uint) AT_CALLS => linux.kill_processes(call, pid, signal);
         tkill(tid: Int, signal: Uint) AT_CALLS => linux.kill_thread(call, None, tid, signal);
         tgkill(pid: Int, tid: Int, signal: Uint) AT_CALLS => linux.kill_thread(call, Some(pid), tid, signal);
+        pidfd_send_signal(fd: Fd, signal: Uint, info: Address, flags: Flags) AT_CALLS =>
+            linux.pidfd_send_signal(call, fd, signal, info, flags);
         rt_sigqueueinfo(pid: Int, signal: Uint, info: Address) AT_CALLS => linux.sigqueue(call, pid, signal, info);
     }
     "Clocks and timers" {

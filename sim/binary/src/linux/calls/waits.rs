@@ -82,17 +82,25 @@ impl Linux {
         usage: u64,
     ) -> Reply {
         const NEWS: u32 = WEXITED | WSTOPPED | WCONTINUED;
-        // Go finds out by this error that descriptors of processes do not exist here.
-        if kind > P_PGID || options & NEWS == 0 || options & !(NEWS | WNOHANG | WNOWAIT | ANY_CHILD) != 0 {
+        if kind > P_PIDFD || options & NEWS == 0 || options & !(NEWS | WNOHANG | WNOWAIT | ANY_CHILD) != 0 {
             return Err(Errno::INVAL.into());
         }
-        let own = self.processes[call.process].group;
+        let (own, mut target, mut fails_at_once) = (self.processes[call.process].group, target, false);
+        if kind == P_PIDFD {
+            let process = if target < 0 { Err(Errno::INVAL) } else { self.process_of(call, target) }?;
+            fails_at_once = self.files[self.file(call, target)?].is_nonblocking() && options & WNOHANG == 0;
+            target = self.processes[process.ok_or(Errno::CHILD)?].pid;
+        }
         let wanted = |child: &Process| match kind {
             P_ALL => true,
-            P_PID => child.pid == target,
+            P_PID | P_PIDFD => child.pid == target,
             _ => child.group == if target == 0 { own } else { target },
         };
-        let news = self.changed_child(call, options, &wanted)?;
+        let news =
+            self.changed_child(call, if fails_at_once { options | WNOHANG } else { options }, &wanted)?;
+        if fails_at_once && news.is_none() {
+            return Err(Errno::AGAIN.into());
+        }
         let info = news.map_or(vec![0; 128], |(pid, status)| child_info(SIGCHLD, pid, status).to_bytes());
         call.memory.write_optional(info_at, &info)?;
         Ok(call.memory.write_optional(usage, &[0; size_of::<rusage>()]).map(|()| 0)?)

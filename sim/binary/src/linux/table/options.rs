@@ -54,7 +54,7 @@ options! {
     }
     PRCTL "`prctl`" INVAL {
         PR_SET_PDEATHSIG => approximate("The signal comes when the parent's process ends, and not its thread.");
-        PR_GET_PDEATHSIG PR_GET_SECCOMP PR_GET_SECUREBITS => EXACT;
+        PR_GET_PDEATHSIG PR_GET_SECCOMP PR_GET_SECUREBITS PR_SET_CHILD_SUBREAPER PR_GET_CHILD_SUBREAPER => EXACT;
         PR_SET_NAME PR_GET_NAME => approximate("All threads have the name of the first.");
         PR_SET_DUMPABLE PR_SET_KEEPCAPS PR_SET_THP_DISABLE PR_SET_TIMERSLACK PR_SET_VMA PR_SET_NO_NEW_PRIVS
             PR_SET_PTRACER => approximate("It succeeds, and stores nothing.");
@@ -62,7 +62,7 @@ options! {
             approximate("The answer is always the same.");
         PR_GET_AUXV PR_SET_MM PR_CAP_AMBIENT PR_GET_SPECULATION_CTRL =>
             refused(Errno::INVAL, "Older kernels lack it, or only root may use it.");
-        PR_SET_CHILD_SUBREAPER PR_GET_CHILD_SUBREAPER PR_SET_SECCOMP PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
+        PR_SET_SECCOMP PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
             PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER PR_SET_MDWE => MISSING;
     }
     SEMCTL "`semctl`" INVAL {
