@@ -22,6 +22,8 @@ pub(super) enum Alarm {
     /// A timer of a process, by its id.
     Signal(ProcessId, i32),
     TimerFile(FileId),
+    /// The device has had time for an asynchronous request of a process.
+    Aio(ProcessId, u64),
     /// A timer of the world, with the world's own number.
     World(u64),
 }
@@ -207,6 +209,7 @@ impl Linux {
         match alarm {
             Alarm::Timeout(thread) => self.unblock(thread, Wake::Timer),
             Alarm::Scheduled(thread) => self.enqueue(thread),
+            Alarm::Aio(process, number) => self.device_answered(process, number),
             Alarm::World(number) => self.events.push(Event::Timer(number)),
             Alarm::Signal(id, number) => {
                 let Some(timer) =

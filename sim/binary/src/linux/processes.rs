@@ -67,6 +67,7 @@ pub struct Process {
     pub code: Vec<(u64, u64, u64, Vec<u8>)>,
     /// The breakpoints in that code, by their addresses.
     pub traps: BTreeMap<u64, super::traps::Trap>,
+    pub aio: super::calls::AioContexts,
     pub fast_path: fast_path::ProcessState,
 }
 
@@ -152,6 +153,7 @@ impl Process {
             shared_mappings: Vec::new(),
             code: Vec::new(),
             traps: BTreeMap::new(),
+            aio: Default::default(),
             fast_path: fast_path::ProcessState::default(),
         }
     }
@@ -264,6 +266,7 @@ impl Linux {
         let threads = self.processes[id].threads.clone();
         let mut tracees: Vec<Tracee> = threads.into_iter().map(|thread| self.remove_thread(thread)).collect();
         let process = &mut self.processes[id];
+        process.aio.clear();
         tracees.extend(process.exited_leader.take());
         Tracee::kill_process(&tracees.iter().collect::<Vec<_>>());
         let (node, mappings) = (process.node, std::mem::take(&mut process.shared_mappings));

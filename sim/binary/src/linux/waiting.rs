@@ -29,6 +29,8 @@ pub enum Channel {
     End(ProcessId),
     Signals(ProcessId),
     Disk(usize),
+    /// A context of asynchronous requests.
+    Aio(ProcessId, u64),
     Locks(usize),
     /// A set of semaphores of a node.
     Semaphores(usize, i32),

@@ -3,6 +3,7 @@
 //! A handler may run several times for one call: it returns [`Halt::Block`] through `Linux::wait`, and runs again from
 //! its start when the thread is woken. The [`Call`] holds any state that the handler needs between attempts.
 
+mod aio;
 pub mod arguments;
 mod descriptors;
 mod futex;
@@ -33,6 +34,7 @@ mod timers;
 mod unix;
 mod waits;
 
+pub use aio::{AIO_REQUESTS_MAX, AioContexts};
 pub use mappings::SharedMapping;
 pub use memory::Segment;
 pub use scheduling::Scheduling;
@@ -67,6 +69,8 @@ pub struct Call {
     /// The bits of a futex wait. A wake clears them.
     futex_bits: u32,
     sync: Option<sync::Ticket>,
+    /// It is an asynchronous request, which leaves its ticket in `sync` and never waits.
+    is_detached: bool,
     /// Linux does not resume this wait after its process was stopped, but lets it fail with `EINTR`.
     pub fails_after_stop: bool,
     pub was_stopped: bool,
@@ -124,6 +128,7 @@ impl Call {
             written: 0,
             futex_bits: 0,
             sync: None,
+            is_detached: false,
             fails_after_stop: false,
             was_stopped: false,
             lock: None,

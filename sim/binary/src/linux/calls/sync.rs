@@ -18,7 +18,7 @@ pub(super) struct Ticket {
     /// The syncs that are complete when the request has ended.
     syncs: Vec<Pending>,
     /// On the machine's monotonic clock.
-    ends_at: u64,
+    pub(super) ends_at: u64,
     is_refused: bool,
     /// The caller gets an error, which can also be that of an earlier request.
     fails: bool,
@@ -166,6 +166,9 @@ impl Linux {
 
     /// Waits for the end of the call's request.
     pub(super) fn await_device(&mut self, call: &mut Call) -> Reply {
+        if call.is_detached {
+            return Ok(0);
+        }
         let ends_at = call.sync.as_ref().map_or(0, |ticket| ticket.ends_at);
         // A wait for the journal or for a stuck device leaves its own timeout behind.
         call.timeout = None;
@@ -173,13 +176,21 @@ impl Linux {
         if self.nodes[call.node].disk.faults.is_stuck() {
             return Err(self.wait_for(call, &[Channel::Disk(call.node)], OnSignal::Defer));
         }
-        let Ticket { syncs, fails, .. } = call.sync.take().expect("the request has begun");
-        let tree = self.storage(call.node);
+        self.nodes[call.node].disk.syncing.remove(&call.thread);
+        self.end_request(call.node, call.sync.take().expect("the request has begun"))?;
+        Ok(0)
+    }
+
+    pub(super) fn end_request(
+        &mut self,
+        node: usize,
+        Ticket { syncs, fails, .. }: Ticket,
+    ) -> Result<(), Errno> {
+        let tree = self.storage(node);
         syncs.into_iter().for_each(|pending| tree.volume.end_sync(pending));
         tree.release_stored_names();
-        self.nodes[call.node].disk.syncing.remove(&call.thread);
-        self.notify(Channel::Disk(call.node));
-        if fails { Err(Errno::IO.into()) } else { Ok(0) }
+        self.notify(Channel::Disk(node));
+        if fails { Err(Errno::IO) } else { Ok(()) }
     }
 
     /// Holds a write back while a sync of its file has taken too long.
@@ -189,7 +200,7 @@ impl Linux {
             file.is_none_or(|file| file == inode)
                 && disk.blocks_writes_after.is_some_and(|limit| now >= began + limit)
         };
-        match disk.syncing.values().any(is_overdue) {
+        match !call.is_detached && disk.syncing.values().any(is_overdue) {
             true => Err(self.wait_for(call, &[Channel::Disk(call.node)], OnSignal::Defer)),
             false => Ok(()),
         }

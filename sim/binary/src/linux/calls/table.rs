@@ -125,7 +125,16 @@ calls! { linux, call;
         tee() NO_SPLICE;
         vmsplice() NO_SPLICE;
         io_uring_setup() OTHER_IO;
-        io_setup() OTHER_IO;
+        io_setup(size: Uint, context: Address) approximate("A context has no ring of events in the memory of its process.") =>
+            linux.io_setup(call, size, context);
+        io_submit(context: Address, count: Size, requests: Address)
+            approximate("A request moves its bytes at once. A read completes at once too, and a write when the device has answered.") =>
+            linux.io_submit(call, context, count, requests);
+        io_getevents(context: Address, least: Size, most: Size, events: Address, timeout: Address) EXACT =>
+            linux.io_getevents(call, context, [least, most], [events, timeout]);
+        io_destroy(context: Address) EXACT => linux.io_destroy(call, context);
+        io_cancel() refused(Errno::INVAL, "Linux cannot cancel the requests of files either.");
+        io_pgetevents() OLD_KERNEL;
     }
     "Descriptors and polling" {
         close(fd: Fd) EXACT => linux.close(call, fd);

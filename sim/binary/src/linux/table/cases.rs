@@ -73,6 +73,7 @@ cases! {
         Errno::INVAL, "Not all files support it."
     );
     ENDLESS_LOOP "a thread that makes no system call for ten minutes, or counts while it waits in generated code" MISSING;
+    AIO_WITHOUT_FILE "an asynchronous request for a pipe or a socket" MISSING;
     SIGNAL_DRIVEN "signal-driven input and output (O_ASYNC)" MISSING;
     URGENT_DATA "MSG_OOB or MSG_FASTOPEN" MISSING;
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;
