@@ -410,6 +410,7 @@ impl Node {
             fifos: BTreeMap::new(),
             segments: BTreeMap::new(),
             semaphores: Default::default(),
+            watches: Default::default(),
         }
     }
 }

@@ -8,8 +8,8 @@ use super::waiting::Channel;
 use super::{FileId, JobId, Linux, PipeId, ProcessId};
 use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::general::{
-    O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY, POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP,
-    POLLRDNORM, POLLWRNORM, RLIMIT_NOFILE,
+    IN_CLOSE_NOWRITE, IN_CLOSE_WRITE, O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY, POLLERR, POLLHUP,
+    POLLIN, POLLOUT, POLLRDHUP, POLLRDNORM, POLLWRNORM, RLIMIT_NOFILE,
 };
 use linux_raw_sys::net::SOCK_DGRAM;
 use rustix::io::{Errno, Result};
@@ -72,6 +72,7 @@ pub enum Kind {
         is_semaphore: bool,
     },
     Timer(TimerFile),
+    Inotify(super::calls::Inotify),
     /// A pidfd.
     Process(ProcessId),
     /// A signalfd.
@@ -236,6 +237,13 @@ impl Linux {
         let file = self.files.remove(id).expect("it had a reference");
         let node = file.node;
         if let Some(inode) = file.inode() {
+            if !matches!(file.kind, Kind::Path(_)) {
+                self.report_use(
+                    node,
+                    inode,
+                    if file.can_write() { IN_CLOSE_WRITE } else { IN_CLOSE_NOWRITE },
+                );
+            }
             self.release_locks(node, inode, &[LockOwner::Whole(id), LockOwner::File(id)]);
             self.nodes[node].tree.release(inode);
         }
@@ -257,6 +265,7 @@ impl Linux {
                 self.notify(Channel::File(id));
                 self.close_ends(socket.ends);
             }
+            Kind::Inotify(_) => self.nodes[node].watches.forget(id),
             Kind::Timer(timer) => self.cancel_timer(node, timer.interval.next),
             _ => {}
         }
@@ -375,6 +384,7 @@ impl Linux {
             Kind::Timer(timer) => when(timer.expirations > 0 || timer.is_cancelled, READABLE),
             Kind::Signals { mask } => when(self.pending_in_process(process) & mask != 0, READABLE),
             Kind::Process(id) => when(self.processes.get(*id).is_none_or(|it| it.status.is_some()), READABLE),
+            Kind::Inotify(inotify) => when(!inotify.events.is_empty(), READABLE),
             Kind::Output { .. } => WRITABLE,
             Kind::Epoll(_) => when(self.has_ready_interest(id, process), READABLE),
             _ => READABLE | WRITABLE,

@@ -159,6 +159,7 @@ struct Node {
     /// System V shared memory segments, by their ids.
     segments: BTreeMap<i32, calls::Segment>,
     semaphores: calls::Semaphores,
+    watches: calls::Watches,
 }
 
 impl Linux {

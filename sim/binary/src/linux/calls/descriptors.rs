@@ -202,6 +202,7 @@ impl Linux {
             (Kind::Unix(socket), _) if socket.socket_type == SOCK_DGRAM => {
                 socket.ends.input.map_or(0, |pipe| self.pipes[pipe].next().len())
             }
+            (Kind::Inotify(inotify), _) => inotify.events.iter().map(Vec::len).sum(),
             (Kind::Tcp(socket), _) => self.net.unread(*socket).len(),
             (Kind::Udp(socket), _) => {
                 self.net.receive_datagram(*socket, true).map_or(0, |(bytes, _)| bytes.len())

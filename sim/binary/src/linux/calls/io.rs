@@ -12,8 +12,8 @@ use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{Event, FileId, Linux, PipeId};
 use firedrill_worlds::shared::disk::{SECTOR, Scope};
 use linux_raw_sys::general::{
-    __O_SYNC, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, POSIX_FADV_NOREUSE, RWF_APPEND, RWF_DSYNC, RWF_HIPRI,
-    RWF_SYNC, SEEK_CUR, SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,
+    __O_SYNC, IN_ACCESS, IN_MODIFY, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, POSIX_FADV_NOREUSE, RWF_APPEND,
+    RWF_DSYNC, RWF_HIPRI, RWF_SYNC, SEEK_CUR, SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,
 };
 use linux_raw_sys::net::{MSG_DONTWAIT, MSG_NOSIGNAL, MSG_PEEK};
 use rustix::io::Errno;
@@ -119,6 +119,7 @@ impl Linux {
         let length = match &mut file.kind {
             Kind::Directory { .. } => return Err(Errno::ISDIR.into()),
             Kind::Counter { .. } | Kind::Timer(_) => self.read_count(call, id, &buffers)?,
+            Kind::Inotify(_) => self.read_events(call, id, &buffers)?,
             Kind::Signals { mask } => {
                 let mask = *mask;
                 self.read_signals(call, id, mask, &buffers)?
@@ -130,6 +131,9 @@ impl Linux {
             Kind::Regular { inode, offset, .. } => {
                 let (inode, start) = (*inode, at.unwrap_or(*offset));
                 let length = self.read_regular(call.node, inode, start, &buffers)?;
+                if length > 0 {
+                    self.report_use(call.node, inode, IN_ACCESS);
+                }
                 if let (Kind::Regular { offset, .. }, None) = (&mut self.files[id].kind, at) {
                     *offset += length as u64;
                 }
@@ -328,6 +332,7 @@ impl Linux {
     /// Notes that a file has changed.
     pub(super) fn touch(&mut self, node: usize, inode: InodeId) {
         self.nodes[node].tree.inode_mut(inode).modified = self.wall(node);
+        self.report_use(node, inode, IN_MODIFY);
     }
 
     /// What a call does that cannot proceed on a file: it fails at once, or waits for the file to change.

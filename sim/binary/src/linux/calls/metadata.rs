@@ -130,6 +130,7 @@ impl Linux {
     fn change_inode(&mut self, call: &Call, at: At, change: impl FnOnce(&mut Inode)) -> Reply {
         if let Target::Inode(inode) = self.existing(call, at)? {
             change(self.nodes[call.node].tree.inode_mut(inode));
+            self.report_use(call.node, inode, IN_ATTRIB);
         }
         Ok(0)
     }

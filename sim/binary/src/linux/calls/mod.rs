@@ -7,6 +7,7 @@ mod aio;
 pub mod arguments;
 mod descriptors;
 mod futex;
+mod inotify;
 mod interfaces;
 mod io;
 mod locks;
@@ -35,6 +36,7 @@ mod unix;
 mod waits;
 
 pub use aio::{AIO_REQUESTS_MAX, AioContexts};
+pub use inotify::{Inotify, Watches};
 pub use mappings::SharedMapping;
 pub use memory::Segment;
 pub use scheduling::Scheduling;

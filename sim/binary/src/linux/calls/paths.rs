@@ -138,7 +138,10 @@ impl Linux {
         let (is_file, tree) = (matches!(body, Body::File(_)), self.storage(call.node));
         let inode = tree.create(body, permissions, now);
         tree.inode_mut(inode).is_volatile = is_volatile;
-        tree.change(vec![(directory, name, Some(inode))], now);
+        let entries = vec![(directory, name, Some(inode))];
+        self.report_names(call.node, &entries);
+        let tree = &mut self.nodes[call.node].tree;
+        tree.change(entries, now);
         if is_file && !is_volatile {
             tree.volume.create(inode.0);
         }
@@ -234,6 +237,9 @@ impl Linux {
         }
         if let Some(inode) = self.files[file].inode() {
             self.nodes[call.node].tree.volume.open(inode.0, opener(file));
+            if flags & O_PATH == 0 {
+                self.report_use(call.node, inode, IN_OPEN);
+            }
         }
         Ok(descriptor)
     }
@@ -355,7 +361,8 @@ impl Linux {
             .iter()
             .filter_map(|(.., inode)| *inode)
             .try_for_each(|inode| tree.note_stores(inode, WHOLE))?;
-        tree.change(entries, now);
+        self.report_names(call.node, &entries);
+        self.nodes[call.node].tree.change(entries, now);
         Ok(0)
     }
 

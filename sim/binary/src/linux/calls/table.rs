@@ -219,6 +219,13 @@ calls! { linux, call;
             linux.utimensat(call, if path == 0 { At::descriptor(folder) } else { At::new(folder, path).checked(flags, 0)? }, times);
         utime(path: Path, times: Address) ONE_TIME => linux.utimes(call, At::here(path), times, false);
         utimes(path: Path, times: Address) ONE_TIME => linux.utimes(call, At::here(path), times, true);
+        inotify_init() EXACT => linux.inotify_init(call, 0);
+        inotify_init1(flags: Flags) EXACT => linux.inotify_init(call, flags);
+        inotify_rm_watch(fd: Fd, watch: Int) EXACT => linux.remove_watch(call, fd, watch);
+        inotify_add_watch(fd: Fd, path: Path, mask: Flags)
+            approximate("A watch ends with the last name of its file, even if that is still open. Listing a folder is no event.") =>
+            linux.add_watch(call, fd, path, mask);
+        fanotify_init() ONLY_ROOT;
         statx() OLD_KERNEL;
         openat2() OLD_KERNEL;
         fchmodat2() OLD_KERNEL;

@@ -279,6 +279,15 @@ impl Tree {
             .collect()
     }
 
+    /// A name that an inode has in a directory, among those that have been looked up.
+    pub fn name_of(&self, directory: InodeId, inode: InodeId) -> Option<&[u8]> {
+        self.directory(directory)?
+            .entries
+            .iter()
+            .find(|(_, it)| **it == Some(inode))
+            .map(|(name, _)| &name[..])
+    }
+
     pub fn path_of(&self, mut id: InodeId) -> Vec<u8> {
         let mut path = Vec::new();
         while let Some(directory) = self.directory(id).filter(|_| id != Tree::ROOT) {

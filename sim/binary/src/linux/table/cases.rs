@@ -68,6 +68,7 @@ cases! {
     TEMPORARY_FILE "O_TMPFILE" refused(Errno::OPNOTSUPP, "Some file systems lack it.");
     TRANSFER_WITHOUT_WAIT "RWF_NOWAIT and newer flags of a transfer" refused(Errno::OPNOTSUPP, "Some file systems lack them.");
     SHIFTING_ALLOCATION "a fallocate that shifts bytes" refused(Errno::OPNOTSUPP, "Most file systems lack it.");
+    WATCH_IN_PROC "an inotify watch in /proc" refused(Errno::ACCESS, "Those files report no changes on Linux either.");
     HUGE_PAGES "MAP_HUGETLB" refused(Errno::NOMEM, "Machines have no huge pages.");
     OTHER_SENDFILE "a sendfile from a device, or to a pipe, a device or a socket other than TCP" refused(
         Errno::INVAL, "Not all files support it."
