@@ -6,7 +6,7 @@ use super::{Call, Halt, Reply};
 use crate::linux::abi::{encode, read_timespec, read_timeval};
 use crate::linux::files::Kind;
 use crate::linux::fs::proc::ProcEntry;
-use crate::linux::fs::{Body, Device, Inode, InodeId, Target};
+use crate::linux::fs::{Body, Device, Inode, InodeId, Target, sys};
 use crate::linux::{Linux, SECOND, USER};
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
@@ -18,6 +18,7 @@ const DISK_BLOCKS: u64 = (128 << 30) / BLOCK;
 /// The parts of `struct stat` that differ between files.
 #[derive(Default)]
 struct Status {
+    file_system: u64,
     number: u64,
     mode: u32,
     links: u32,
@@ -39,12 +40,27 @@ fn status_of(id: InodeId, inode: &Inode) -> Status {
         Body::Socket | Body::Fifo | Body::Proc => (0, 0),
     };
     let (mode, owner) = (inode.body.file_type() | inode.permissions, if inode.is_host { 0 } else { USER });
-    Status { number: id.0, mode, links: inode.links, owner, size, device, modified: inode.modified }
+    let file_system = match inode {
+        Inode { is_host: true, .. } => sys::ROOT_DEVICE,
+        Inode { is_volatile: true, .. } => sys::MEMORY_DEVICE,
+        _ => sys::DISK_DEVICE,
+    };
+    Status {
+        file_system,
+        number: id.0,
+        mode,
+        links: inode.links,
+        owner,
+        size,
+        device,
+        modified: inode.modified,
+    }
 }
 
 impl Linux {
     fn status(&mut self, call: &Call, target: &Target) -> Status {
         let other = |mode: u32, number: u64| Status {
+            file_system: sys::PROC_DEVICE,
             mode,
             number: 1 << 32 | number,
             links: 1,
@@ -67,10 +83,11 @@ impl Linux {
 
     pub(super) fn stat(&mut self, call: &Call, at: At, address: u64) -> Reply {
         let target = self.existing(call, at)?;
-        let Status { number, mode, links, owner, size, device, modified } = self.status(call, &target);
+        let Status { file_system, number, mode, links, owner, size, device, modified } =
+            self.status(call, &target);
         let (seconds, nanos) = (modified.div_euclid(SECOND as i64), modified.rem_euclid(SECOND as i64));
         let bytes = encode!(stat {
-            st_dev: 0xfe00,
+            st_dev: file_system,
             st_ino: number,
             st_nlink: links,
             st_mode: mode,

@@ -23,7 +23,7 @@ const PERMISSIONS: Support = approximate(
      copy of any file of the host.",
 );
 const STATUS: Support = approximate(
-    "A file has one time, which stands for all three. Holes count as blocks, a folder has one link, and all files have the same device.",
+    "A file has one time, which stands for all three. Holes count as blocks, and a folder has one link. All files that a node has made on its disk have one device, and those of the host another.",
 );
 const ONE_TIME: Support = approximate("Only the time of the last change is stored.");
 const FIXED_DISK: Support =

@@ -1,7 +1,7 @@
 //! Builds the initial file system of a node, before any program has run.
 
-use super::{Body, Device, InodeId, Tree};
-use crate::linux::{CPUS, HOME, USER};
+use super::{Body, Device, InodeId, Tree, sys};
+use crate::linux::{HOME, USER};
 use firedrill_worlds::kernel::clock::EPOCH_MICROS;
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
@@ -63,7 +63,10 @@ impl Tree {
         DEVICES.into_iter().for_each(|(path, device)| _ = tree.put(path, Body::Device(device), 0o666));
         LINKS.into_iter().for_each(|(path, target)| _ = tree.put(path, Body::Symlink(target.into()), 0o777));
         tree.put("/proc", Body::Proc, 0o555);
-        let cpus = format!("0-{}\n", CPUS - 1);
+        sys::LINKS
+            .into_iter()
+            .for_each(|(path, target)| _ = tree.put(path, Body::Symlink(target.into()), 0o777));
+        sys::files().into_iter().for_each(|(path, text)| tree.put_file(&path, (text + "\n").as_bytes()));
         let files = [
             (
                 "/etc/passwd",
@@ -73,10 +76,6 @@ impl Tree {
             ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n".to_owned()),
             ("/etc/resolv.conf", format!("nameserver {}\n", crate::linux::NAME_SERVER.ip())),
             ("/etc/machine-id", format!("{:032x}\n", 1)),
-            ("/sys/devices/system/cpu/online", cpus.clone()),
-            ("/sys/devices/system/cpu/possible", cpus.clone()),
-            ("/sys/devices/system/cpu/present", cpus),
-            ("/sys/kernel/mm/transparent_hugepage/enabled", "always madvise [never]\n".to_owned()),
         ];
         files.into_iter().for_each(|(path, text)| tree.put_file(path, text.as_bytes()));
         tree

@@ -11,6 +11,7 @@ mod image;
 mod locks;
 pub mod proc;
 mod resolve;
+pub mod sys;
 mod tree;
 
 pub use content::Content;

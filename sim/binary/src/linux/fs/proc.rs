@@ -2,9 +2,9 @@
 
 use crate::guest::layout::{SHARED, STACK_SIZE, STACK_TOP};
 use crate::guest::range_of_mapping;
+use crate::linux::calls::AIO_REQUESTS_MAX;
 use crate::linux::processes::Process;
 use crate::linux::{CPUS, FileId, KERNEL_RELEASE, Linux, MEMORY_BYTES, ProcessId, SECOND, USER};
-use linux_raw_sys::general::RLIMIT_NOFILE;
 
 pub enum ProcEntry {
     /// [`Linux::proc_text`] has its content.
@@ -15,27 +15,61 @@ pub enum ProcEntry {
     Descriptor(FileId),
 }
 
-const MOUNTS: &str = "/dev/vda / ext4 rw 0 0\n";
-const FIXED: [(&str, &str); 14] = [
-    ("/filesystems", "\text4\n"),
+const MOUNTS: &str = "/dev/vda / ext4 rw 0 0\nproc /proc proc rw 0 0\ntmpfs /run tmpfs rw 0 0\ntmpfs /dev/shm tmpfs rw 0 0\n\
+    /dev/vdb /data ext4 rw 0 0\n";
+const MOUNT_INFO: &str = "1 1 254:0 / / rw - ext4 /dev/vda rw\n2 1 0:22 / /proc rw - proc proc rw\n\
+    3 1 0:24 / /run rw - tmpfs tmpfs rw\n4 1 0:24 /shm /dev/shm rw - tmpfs tmpfs rw\n5 1 254:16 / /data rw - ext4 /dev/vdb rw\n";
+const FIXED: &[(&str, &str)] = &[
+    ("/cgroups", "#subsys_name\thierarchy\tnum_cgroups\tenabled\n"),
+    ("/cmdline", "root=/dev/vda\n"),
+    ("/diskstats", " 254 16 vdb 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n"),
+    ("/filesystems", "\text4\nnodev\tproc\nnodev\ttmpfs\n"),
     ("/loadavg", "0.00 0.00 0.00 1/1 1\n"),
     ("/mounts", MOUNTS),
+    ("/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
     ("/sys/fs/file-max", "1048576\n"),
+    ("/sys/fs/file-nr", "1024\t0\t1048576\n"),
+    ("/sys/fs/inotify/max_queued_events", "16384\n"),
     ("/sys/fs/nr_open", "1048576\n"),
+    ("/sys/kernel/cap_last_cap", "40\n"),
+    ("/sys/kernel/core_pattern", "core\n"),
     ("/sys/kernel/ngroups_max", "65536\n"),
+    ("/sys/kernel/ostype", "Linux\n"),
     ("/sys/kernel/pid_max", "4194304\n"),
+    ("/sys/kernel/sem", "32000\t1024000000\t500\t32000\n"),
     ("/sys/kernel/threads-max", "65536\n"),
     ("/sys/net/core/somaxconn", "4096\n"),
     ("/sys/net/ipv4/ip_local_port_range", "32768\t60999\n"),
     ("/sys/vm/max_map_count", "1677720\n"),
     ("/sys/vm/overcommit_memory", "1\n"),
     ("/sys/vm/swappiness", "0\n"),
+    ("/sys/vm/zone_reclaim_mode", "0\n"),
     ("/vmstat", "pgfault 0\npgmajfault 0\n"),
 ];
-const COMPUTED: [&str; 9] = [
+/// The names and units of the resources, in the order of their numbers.
+const LIMITS: [(&str, &str); 16] = [
+    ("cpu time", "seconds"),
+    ("file size", "bytes"),
+    ("data size", "bytes"),
+    ("stack size", "bytes"),
+    ("core file size", "bytes"),
+    ("resident set", "bytes"),
+    ("processes", "processes"),
+    ("open files", "files"),
+    ("locked memory", "bytes"),
+    ("address space", "bytes"),
+    ("file locks", "locks"),
+    ("pending signals", "signals"),
+    ("msgqueue size", "bytes"),
+    ("nice priority", ""),
+    ("realtime priority", ""),
+    ("realtime timeout", "us"),
+];
+const COMPUTED: [&str; 10] = [
     "/cpuinfo",
     "/meminfo",
     "/stat",
+    "/sys/fs/aio-max-nr",
     "/sys/kernel/hostname",
     "/sys/kernel/osrelease",
     "/sys/kernel/random/boot_id",
@@ -43,10 +77,11 @@ const COMPUTED: [&str; 9] = [
     "/uptime",
     "/version",
 ];
-const PROCESS_FILES: [&str; 11] = [
+const PROCESS_FILES: [&str; 12] = [
     "cgroup",
     "cmdline",
     "comm",
+    "io",
     "limits",
     "maps",
     "mountinfo",
@@ -67,6 +102,17 @@ fn files() -> impl Iterator<Item = &'static str> {
 fn uuid(random: &[u8]) -> String {
     let hex: String = random.iter().map(|byte| format!("{byte:02x}")).collect();
     format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
+}
+
+fn limits_of(process: &Process) -> String {
+    let line = |name: &str, soft: &str, hard: &str, unit: &str| {
+        format!("{name:<25} {soft:<20} {hard:<20} {unit:<10}\n")
+    };
+    let text = |limit: u64| if limit == u64::MAX { "unlimited".to_owned() } else { limit.to_string() };
+    let rows = LIMITS.iter().zip(process.limits);
+    let rows =
+        rows.map(|((name, unit), (soft, hard))| line(&format!("Max {name}"), &text(soft), &text(hard), unit));
+    [line("Limit", "Soft Limit", "Hard Limit", "Units")].into_iter().chain(rows).collect()
 }
 
 fn names_below(path: &str) -> impl Iterator<Item = &'static str> {
@@ -155,6 +201,7 @@ impl Linux {
                     self.machine_of(node).wall_offset() / SECOND as i64
                 )
             }
+            "/sys/fs/aio-max-nr" => format!("{AIO_REQUESTS_MAX}\n"),
             "/sys/kernel/hostname" => format!("{}\n", self.machine_of(node).name),
             "/sys/kernel/osrelease" => format!("{KERNEL_RELEASE}\n"),
             "/sys/kernel/random/boot_id" => uuid(&self.machine_of(node).boot_id),
@@ -183,14 +230,10 @@ impl Linux {
             "cgroup" => "0::/\n".to_owned(),
             "cmdline" => return self.command_line(id),
             "comm" => format!("{name}\n"),
-            "limits" => {
-                let (soft, hard) = process.limits[RLIMIT_NOFILE as usize];
-                format!(
-                    "Limit Soft Limit Hard Limit Units\nMax open files            {soft:<20} {hard:<20} files\n"
-                )
-            }
+            "io" => "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n".to_owned(),
+            "limits" => limits_of(process),
             "maps" => self.mappings(id),
-            "mountinfo" => "1 1 254:0 / / rw - ext4 /dev/vda rw\n".to_owned(),
+            "mountinfo" => MOUNT_INFO.to_owned(),
             "mounts" => MOUNTS.to_owned(),
             "stat" => format!(
                 "{pid} ({name}) {state} {parent} {} {} 0 -1 0 0 0 0 0 0 0 0 0 20 0 {threads} 0 {} {} {PAGES} 0 0 0 {}{}\n",

@@ -1,0 +1,76 @@
+//! The files in `/sys` that the runtimes of Go, Java and Erlang, and servers, read. Every machine has the same ones.
+
+use crate::linux::{CPUS, MEMORY_BYTES};
+
+/// The devices of the host's files, of a node's own disk, of its files in memory and of `/proc`, as `st_dev` has them.
+pub const ROOT_DEVICE: u64 = 254 << 8;
+pub const DISK_DEVICE: u64 = 254 << 8 | 16;
+pub const MEMORY_DEVICE: u64 = 24;
+pub const PROC_DEVICE: u64 = 22;
+
+const DISK: &str = "/sys/devices/virtual/block/vdb";
+pub(super) const LINKS: [(&str, &str); 3] =
+    [("/sys/block/vdb", DISK), ("/sys/class/block/vdb", DISK), ("/sys/dev/block/254:16", DISK)];
+
+/// The path and the text of each file, without its last line break.
+pub(super) fn files() -> Vec<(String, String)> {
+    let (mut files, all_cpus, mask) =
+        (Vec::new(), format!("0-{}", CPUS - 1), format!("{:x}", (1 << CPUS) - 1));
+    let mut add = |folder: &str, entries: &[(&str, &str)]| {
+        files.extend(entries.iter().map(|(name, text)| (format!("{folder}/{name}"), (*text).to_owned())));
+    };
+    add("/sys/devices/system/cpu", &[("online", &all_cpus), ("possible", &all_cpus), ("present", &all_cpus)]);
+    for cpu in 0..CPUS {
+        let (folder, number, bit) =
+            (format!("/sys/devices/system/cpu/cpu{cpu}"), cpu.to_string(), format!("{:x}", 1 << cpu));
+        add(
+            &format!("{folder}/topology"),
+            &[
+                ("core_id", &number),
+                ("physical_package_id", "0"),
+                ("thread_siblings", &bit),
+                ("thread_siblings_list", &number),
+                ("core_siblings", &mask),
+                ("core_siblings_list", &all_cpus),
+            ],
+        );
+        add(
+            &format!("{folder}/cache/index0"),
+            &[
+                ("level", "1"),
+                ("type", "Data"),
+                ("size", "32K"),
+                ("coherency_line_size", "64"),
+                ("shared_cpu_map", &bit),
+            ],
+        );
+    }
+    let memory = format!("Node 0 MemTotal: {} kB", MEMORY_BYTES >> 10);
+    add("/sys/devices/system/node", &[("online", "0"), ("possible", "0")]);
+    add("/sys/devices/system/node/node0", &[("cpulist", &all_cpus), ("cpumap", &mask), ("meminfo", &memory)]);
+    add(
+        "/sys/devices/system/clocksource/clocksource0",
+        &[("current_clocksource", "tsc"), ("available_clocksource", "tsc")],
+    );
+    add(
+        "/sys/kernel/mm/transparent_hugepage",
+        &[
+            ("enabled", "always madvise [never]"),
+            ("defrag", "always defer defer+madvise madvise [never]"),
+            ("hpage_pmd_size", "2097152"),
+        ],
+    );
+    add(DISK, &[("dev", "254:16"), ("size", "268435456"), ("stat", "0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0")]);
+    add(
+        &format!("{DISK}/queue"),
+        &[
+            ("rotational", "0"),
+            ("logical_block_size", "512"),
+            ("physical_block_size", "512"),
+            ("nr_requests", "256"),
+            ("read_ahead_kb", "128"),
+            ("write_cache", "write back"),
+        ],
+    );
+    files
+}
