@@ -56,6 +56,8 @@ pub struct Deployment {
     pub mtu: Option<u16>,
     /// The features that the CPU shows in addition to the usual ones, by their names in `/proc/cpuinfo`.
     pub cpu_features: Vec<String>,
+    /// The missing calls and options that may fail without making the run inconclusive, among [`refusal_names`].
+    pub accepted_refusals: Vec<String>,
     /// The places at which threads are made to sleep, because they would spin there.
     pub busy_loops: Vec<BusyLoop>,
     /// Lets every call stop the guest. A run is the same either way.
@@ -185,6 +187,14 @@ pub fn check_host() -> Result<(), Error> {
     });
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(Error::Platform)
+}
+
+/// The names by which a deployment can accept a refusal. There are none where no program can be simulated.
+pub fn refusal_names() -> Vec<&'static str> {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    return linux::refusal_names();
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    Vec::new()
 }
 
 /// The folders in which a program asks the loader to search for its libraries. A file that cannot be read has none.

@@ -129,6 +129,8 @@ impl Linux {
             problems: Vec::new(),
             host_files: HostFiles::default(),
             deviations: BTreeMap::new(),
+            last_refusal: None,
+            accepted_refusals: Vec::new(),
             cpu: Default::default(),
             usage: Usage::default(),
             busy_loops: Vec::new(),
@@ -411,6 +413,7 @@ impl Node {
             segments: BTreeMap::new(),
             semaphores: Default::default(),
             watches: Default::default(),
+            refused: Vec::new(),
         }
     }
 }

@@ -33,6 +33,7 @@ mod waiting;
 pub use clocks::TimerKey;
 pub use control::{Event, JobId, NodeSpec};
 pub use strace::shown_bytes;
+pub use table::refusal_names;
 
 use crate::guest::Supervisor;
 use clocks::Machine;
@@ -117,6 +118,10 @@ pub struct Linux {
     host_files: HostFiles,
     /// The rows of the table that the run has met and that are not exact, by their names.
     deviations: BTreeMap<&'static str, table::Support>,
+    /// The refusal that the present call has met.
+    last_refusal: Option<&'static str>,
+    /// The missing calls and options that may fail without making the run inconclusive.
+    pub accepted_refusals: Vec<String>,
     pub cpu: cpu::Cpu,
     usage: crate::Usage,
     /// The busy loops that are known, and the one that has ended this run.
@@ -160,6 +165,7 @@ struct Node {
     segments: BTreeMap<i32, calls::Segment>,
     semaphores: calls::Semaphores,
     watches: calls::Watches,
+    refused: Vec<&'static str>,
 }
 
 impl Linux {

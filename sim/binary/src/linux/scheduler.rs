@@ -191,7 +191,9 @@ impl Linux {
     /// Runs the handler of a call, and gives the thread its result.
     fn serve(&mut self, mut call: Call) -> io::Result<Next> {
         let id = call.thread;
+        self.last_refusal = None;
         let reply = self.dispatch(&mut call);
+        let (refusal, is_accepted) = (self.last_refusal, self.note_refusal(call.node));
         if !matches!(reply, Err(Halt::Block)) {
             call.held.take().into_iter().for_each(|ends| self.close_ends(ends));
         }
@@ -200,7 +202,9 @@ impl Linux {
             Ok(value) => value as i64,
             Err(Halt::Errno(errno)) => -i64::from(errno.raw_os_error()),
             Err(Halt::Unsupported(what, errno)) => {
-                self.report_unsupported(&call, &what);
+                if !is_accepted {
+                    self.report_unsupported(&call, &what, refusal);
+                }
                 -i64::from(errno.raw_os_error())
             }
             Err(Halt::Host(error)) => return Err(error),
@@ -227,12 +231,16 @@ impl Linux {
         Ok(Next::Run)
     }
 
-    fn report_unsupported(&mut self, call: &Call, what: &str) {
+    fn report_unsupported(&mut self, call: &Call, what: &str, name: Option<&str>) {
         let program = self
             .processes
             .get(call.process)
             .map(|process| String::from_utf8_lossy(&process.name).into_owned());
-        self.report_problem(format!("{} uses {what}, which is not simulated", program.unwrap_or_default()));
+        let advice = name.map(|name| {
+            format!(". If it can do without, add \"{name}\" to `accept_refusals` of the system `programs`")
+        });
+        let (program, advice) = (program.unwrap_or_default(), advice.unwrap_or_default());
+        self.report_problem(format!("{program} uses {what}, which is not simulated{advice}"));
     }
 
     /// Kills a process that the supervisor cannot run any longer, which ends the run.

@@ -1,11 +1,12 @@
 //! Prepares the initial disk image of a program from its files and its set-up commands. Set-up is the same for all
 //! seeds, so each image is prepared once and cached in memory.
 
+use super::last_lines::LastLines;
 use crate::activity::{self, Activity, Phase};
 use crate::linux::cpu::Cpu;
 use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, Linux, NodeSpec, SECOND};
-use crate::{Command, Error, Exit, Program, Start};
+use crate::{BusyLoop, Command, Error, Exit, Program, Start};
 use firedrill_worlds::kernel::{Latency, Settings};
 use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::trace::StableHasher;
@@ -23,6 +24,9 @@ const IMAGES_KEPT: usize = 8;
 
 /// A disk, and the host's files with which it was prepared.
 type Image = (Arc<Tree>, HostFiles);
+
+/// The CPU of a world, and the refusals that it accepts.
+type Kernel<'a> = (&'a Cpu, &'a [String]);
 
 /// Writes the files that tell a machine its own name and address.
 pub(super) fn name_machine(tree: &mut Tree, host: &Host) {
@@ -62,14 +66,23 @@ pub(crate) fn run_alone(
     let (host, command) = lone_start(program);
     let mut tree = files_of(program);
     name_machine(&mut tree, &host);
-    let mut linux =
-        alone(&tree, "host", &host, seed).map_err(|error| io::Error::other(Error::Host(error)))?;
-    let ended = run_within(&mut linux, &command, u64::MAX, output)?;
-    match (linux.problems().first(), ended) {
-        (Some(problem), _) => Err(io::Error::other(problem.clone())),
-        (None, Some(exit)) => Ok(exit),
-        (None, None) => Err(io::Error::other("it waits for something that can never happen")),
-    }
+    let mut passed_on = 0;
+    let attempt = |linux: &mut Linux| {
+        // A repetition begins with the output that has been passed on already.
+        let mut printed = 0;
+        let ended = run_within(linux, &command, u64::MAX, &mut |is_error, bytes| {
+            output(is_error, &bytes[bytes.len().min(passed_on - printed)..]);
+            printed += bytes.len();
+            passed_on = passed_on.max(printed);
+        })?;
+        match (linux.problems().first(), ended) {
+            (Some(problem), _) => Err(io::Error::other(problem.clone())),
+            (None, Some(exit)) => Ok(exit),
+            (None, None) => Err(io::Error::other("it waits for something that can never happen")),
+        }
+    };
+    past_busy_loops(|| alone(&tree, "host", &host, seed), attempt)
+        .map_err(|error| io::Error::other(Error::Host(error)))?
 }
 
 pub(crate) fn output_of(program: &Program) -> Result<String, String> {
@@ -90,7 +103,7 @@ pub(crate) fn output_of(program: &Program) -> Result<String, String> {
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_insert_with(ask).clone()
 }
 
-pub(super) fn of(program: &Program, node: &str, host: &Host, cpu: &Cpu) -> Result<Image, Error> {
+pub(super) fn of(program: &Program, node: &str, host: &Host, kernel: Kernel<'_>) -> Result<Image, Error> {
     static PREPARED: Mutex<VecDeque<(u64, Image)>> = Mutex::new(VecDeque::new());
     let mut tree = files_of(program);
     if program.set_up.is_empty() {
@@ -104,14 +117,14 @@ pub(super) fn of(program: &Program, node: &str, host: &Host, cpu: &Cpu) -> Resul
         node,
         &host.name,
         host.ip,
-        cpu,
+        kernel,
     ));
     // Other worlds wait here for the image that they need too.
     let mut prepared = PREPARED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((_, image)) = prepared.iter().find(|(known, _)| *known == key) {
         return Ok(image.clone());
     }
-    let image = set_up(&tree, &program.set_up, node, host, cpu)?;
+    let image = set_up(&tree, &program.set_up, node, host, kernel)?;
     prepared.push_front((key, image.clone()));
     let mut unused = 0;
     prepared.retain(|(_, (tree, _))| {
@@ -149,18 +162,48 @@ fn alone(tree: &Tree, node: &str, host: &Host, seed: u64) -> io::Result<Linux> {
     Ok(linux)
 }
 
-fn set_up(tree: &Tree, commands: &[Command], node: &str, host: &Host, cpu: &Cpu) -> Result<Image, Error> {
-    // Identifiers that the commands draw must differ between nodes, as they would on real machines.
-    let mut linux = alone(tree, node, host, StableHasher::digest(&node))?;
-    linux.cpu = cpu.clone();
-    for command in commands {
-        activity::enter(Phase::SetUp { node: node.to_owned(), command: without_passwords(command.shown()) });
-        let failed =
-            |why: String| Error::SetUp(format!("the set-up command `{}` of {node} {why}", command.shown()));
-        run(&mut linux, command).map_err(failed)?;
+/// Repeats work in a new world for each busy loop that counts its turns, as a run is repeated.
+fn past_busy_loops<T>(
+    new: impl Fn() -> io::Result<Linux>,
+    mut work: impl FnMut(&mut Linux) -> T,
+) -> io::Result<T> {
+    let mut known = Vec::new();
+    loop {
+        let mut linux = new()?;
+        linux.busy_loops.clone_from(&known);
+        let result = work(&mut linux);
+        match linux.new_busy_loop.take().filter(|found| !known.contains(found) && known.len() < BusyLoop::MAX)
+        {
+            Some(found) => known.push(found),
+            None => return Ok(result),
+        }
     }
-    linux.kill(0, None);
-    Ok((Arc::new(linux.tree(0).snapshot()?), linux.host_files()))
+}
+
+fn set_up(
+    tree: &Tree,
+    commands: &[Command],
+    node: &str,
+    host: &Host,
+    (cpu, accepted): Kernel<'_>,
+) -> Result<Image, Error> {
+    // Identifiers that the commands draw must differ between nodes, as they would on real machines.
+    let new = || alone(tree, node, host, StableHasher::digest(&node));
+    past_busy_loops(new, |linux| {
+        (linux.cpu, linux.accepted_refusals) = (cpu.clone(), accepted.to_vec());
+        for command in commands {
+            activity::enter(Phase::SetUp {
+                node: node.to_owned(),
+                command: without_passwords(command.shown()),
+            });
+            let failed = |why: String| {
+                Error::SetUp(format!("the set-up command `{}` of {node} {why}", command.shown()))
+            };
+            run(linux, command).map_err(failed)?;
+        }
+        linux.kill(0, None);
+        Ok((Arc::new(linux.tree(0).snapshot()?), linux.host_files()))
+    })?
 }
 
 /// Runs a command for at most `limit` nanoseconds of virtual time, and returns how it ended, if it did.
@@ -200,9 +243,9 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, String> {
         (None, Some(exit)) => format!("ended with {exit}"),
         (None, None) => format!("did not end within {} s", SET_UP_WITHIN / SECOND),
     };
-    let output = String::from_utf8_lossy(&output);
-    let lines: Vec<String> = output.lines().map(|line| format!("\n  {}", without_passwords(line))).collect();
-    Err(format!("{why}{}", lines[lines.len().saturating_sub(12)..].concat()))
+    let mut lines = LastLines::default();
+    String::from_utf8_lossy(&output).lines().for_each(|line| lines.push(line, 0));
+    Err(why + &lines.explanation(&linux.take_refused(0)))
 }
 
 #[cfg(test)]
@@ -217,7 +260,7 @@ mod tests {
             Host { name: "host".into(), zone: "z".into(), region: "r".into(), ip: [10, 1, 0, 0].into() };
         let world = || {
             let images: Vec<Image> = (0..=IMAGES_KEPT)
-                .map(|at| of(&program, &format!("node-{at}"), &host, &Cpu::default()).unwrap())
+                .map(|at| of(&program, &format!("node-{at}"), &host, (&Cpu::default(), &[])).unwrap())
                 .collect();
             images.iter().map(|(tree, _)| Arc::downgrade(tree)).collect::<Vec<_>>()
         };

@@ -5,6 +5,7 @@ mod clients;
 mod dns;
 mod faults;
 mod images;
+mod last_lines;
 mod models;
 mod monitors;
 mod programs;
@@ -203,11 +204,13 @@ impl BinaryWorld {
         linux.busy_loops = deployment.busy_loops;
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
         deployment.mtu.into_iter().for_each(|mtu| linux.net.set_mtu(mtu));
+        linux.accepted_refusals = deployment.accepted_refusals;
         linux.disk_mode = deployment.disk_mode;
         let mut programs = BTreeMap::new();
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];
-            let (image, loaded) = images::of(&program, &members[at].name, host, &linux.cpu)?;
+            let (image, loaded) =
+                images::of(&program, &members[at].name, host, (&linux.cpu, &linux.accepted_refusals))?;
             linux.replace_tree(at, &image);
             linux.note_host_files(loaded);
             programs.insert(at, RealNode::new(program, image));

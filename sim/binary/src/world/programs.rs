@@ -1,5 +1,6 @@
 //! Starts and stops real programs, reads their output, and handles their exits.
 
+use super::last_lines::{LastLines, refusals};
 use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;
 use crate::linux::fs::Tree;
@@ -8,12 +9,10 @@ use firedrill_checkers::record::{Life, NodeIndex};
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::world::{Data, Happening, Log, MEANS, Resolution};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The user sees this many of a program's last lines when it fails.
-const LAST_LINES: usize = 12;
 /// A longer line is cut here.
 const LINE_MAX: usize = 64 << 20;
 const SIGTERM: u8 = 15;
@@ -36,7 +35,7 @@ pub(super) struct RealNode {
     log: Log,
     /// The incomplete last line of its standard output, and of its standard error.
     partial: [Vec<u8>; 2],
-    last_lines: VecDeque<String>,
+    last_lines: LastLines,
     /// What each monitor has found last.
     pub(super) seen: Vec<Vec<(Shard, Observation)>>,
     pub(super) status: super::monitors::Status,
@@ -56,7 +55,7 @@ impl RealNode {
             environment: BTreeMap::new(),
             log: (program.log)(),
             partial: Default::default(),
-            last_lines: VecDeque::new(),
+            last_lines: LastLines::default(),
             seen: Vec::new(),
             status: Default::default(),
             program,
@@ -79,7 +78,7 @@ impl BinaryWorld {
         let launch = (real.program.launch)(&Start { ip, is_first: real.starts == 0, is_replaced, data });
         (real.log, real.is_ending, real.partial) = ((real.program.log)(), false, Default::default());
         real.seen = vec![Vec::new(); real.program.monitors.len()];
-        real.last_lines.clear();
+        real.last_lines = LastLines::default();
         real.environment.clone_from(&launch.command.environment);
         real.starts += 1;
         let is_client = real.program.is_client;
@@ -171,15 +170,19 @@ impl BinaryWorld {
     }
 
     pub(super) fn record_crash(&mut self, node: usize, name: String, exit: Exit) {
-        let (at, last_lines) =
-            (Duration::from_micros(self.shared.now().0), self.real(node).last_lines.clone().into());
+        let (at, mut last_lines) =
+            (Duration::from_micros(self.shared.now().0), self.real(node).last_lines.lines());
+        // After a fault, that is the likelier cause.
+        if !self.has_had_fault {
+            last_lines.extend(refusals(&self.shared.linux.take_refused(node)));
+        }
         self.report.crashes.push(Crash { node: name, at, exit, last_lines });
     }
 
     /// Ends the run, because a program does not work. `what` continues a sentence that begins with the node's name.
     pub(super) fn fail(&mut self, node: usize, what: &str) {
-        let lines: String = self.real(node).last_lines.iter().map(|line| format!("\n  {line}")).collect();
-        let log = if lines.is_empty() { String::new() } else { format!(". Its last lines:{lines}") };
+        let refused = self.shared.linux.take_refused(node);
+        let log = self.real(node).last_lines.explanation(&refused);
         let problem = format!("{} {what}{log}", self.name_in_messages(node));
         self.shared.linux.report_problem(problem);
         self.is_over = true;
@@ -213,13 +216,8 @@ impl BinaryWorld {
             .ready
             .as_ref()
             .is_some_and(|ready| matches!(ready.query, Query::Log) && (ready.read)(true, &line));
-        let last_lines = &mut self.real(node).last_lines;
-        if !line.is_empty() {
-            last_lines.drain(..(last_lines.len() + 1).saturating_sub(LAST_LINES));
-            last_lines.push_back(without_passwords(
-                &line.replace('\t', "    ").chars().take(400).collect::<String>(),
-            ));
-        }
+        let now = self.shared.linux.now();
+        self.real(node).last_lines.push(&line, now);
     }
 
     pub(super) fn announce(&mut self, node: usize, shard: Shard, fact: Observation) {

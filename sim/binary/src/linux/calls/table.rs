@@ -227,6 +227,8 @@ calls! { linux, call;
             linux.add_watch(call, fd, path, mask);
         fanotify_init() ONLY_ROOT;
         statx() OLD_KERNEL;
+        statmount() OLD_KERNEL;
+        listmount() OLD_KERNEL;
         openat2() OLD_KERNEL;
         fchmodat2() OLD_KERNEL;
         name_to_handle_at() NOT_BUILT_IN;
@@ -324,6 +326,7 @@ calls! { linux, call;
         pidfd_getfd() FORBIDDEN;
         futex_waitv() OLD_KERNEL;
         sched_getattr() OLD_KERNEL;
+        sched_setattr() OLD_KERNEL;
     }
     "Signals" {
         rt_sigaction(signal: Uint, new: Address, old: Address, size: Size) EXACT => linux.sigaction(call, signal, new, old, size);
@@ -391,6 +394,12 @@ calls! { linux, call;
         get_mempolicy() NOT_BUILT_IN;
         set_mempolicy() NOT_BUILT_IN;
         mbind() NOT_BUILT_IN;
+        move_pages() NOT_BUILT_IN;
+        migrate_pages() NOT_BUILT_IN;
+        process_madvise() OLD_KERNEL;
+        cachestat() OLD_KERNEL;
+        mseal() OLD_KERNEL;
+        map_shadow_stack() OLD_KERNEL;
         pkey_alloc() NOT_BUILT_IN;
     }
     "The machine and its user" {
@@ -424,6 +433,16 @@ calls! { linux, call;
         sethostname() ONLY_ROOT;
         reboot() ONLY_ROOT;
         syslog() ONLY_ROOT;
+        landlock_create_ruleset() NOT_BUILT_IN;
+        seccomp() NOT_BUILT_IN;
+        userfaultfd() NOT_BUILT_IN;
+        memfd_secret() NOT_BUILT_IN;
+        kcmp() NOT_BUILT_IN;
+        quotactl() NOT_BUILT_IN;
+        bpf() FORBIDDEN;
+        keyctl() FORBIDDEN;
+        add_key() FORBIDDEN;
+        request_key() FORBIDDEN;
         capset() FORBIDDEN;
         unshare() FORBIDDEN;
         setns() FORBIDDEN;

@@ -6,7 +6,6 @@ use rustix::io::Errno;
 macro_rules! cases {
     ($($constant:ident $name:literal $support:expr;)*) => {
         $(pub const $constant: Row = Row { name: $name, support: $support };)*
-        #[cfg(test)]
         pub const ALL: &[Row] = &[$($constant),*];
     };
 }

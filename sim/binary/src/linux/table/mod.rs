@@ -56,12 +56,49 @@ impl Support {
     }
 }
 
+/// C libraries try these in every program, and do without them.
+const ALWAYS_TRIED: [&str; 3] = ["rseq", "clone3", "statx"];
+
+/// The names by which a scenario can accept a refusal: all of Linux's calls, and the options and situations that are missing.
+pub fn refusal_names() -> Vec<&'static str> {
+    let options = options::ALL.iter().flat_map(|options| options.rows).map(|(_, row)| row);
+    let missing = options.chain(cases::ALL).filter(|row| row.support.state == State::Missing);
+    syscalls::Sysno::iter().map(|call| call.name()).chain(missing.map(|row| row.name)).collect()
+}
+
 impl Linux {
     /// Records that the run has met a row, unless that is exact.
     pub(super) fn meet(&mut self, row: Row) {
         if row.support.state != State::Exact {
             self.deviations.insert(row.name, row.support);
         }
+        if matches!(row.support.state, State::Refused(_) | State::Missing) {
+            self.last_refusal = Some(row.name);
+        }
+    }
+
+    /// Charges the refusal that the present call has met, if any, to its node. Returns whether the scenario accepts it.
+    pub(super) fn note_refusal(&mut self, node: usize) -> bool {
+        const KEPT: usize = 6;
+        let Some(name) = self.last_refusal.take() else { return false };
+        let refused = &mut self.nodes[node].refused;
+        if !ALWAYS_TRIED.contains(&name) {
+            refused.retain(|earlier| *earlier != name);
+            refused.insert(0, name);
+            refused.truncate(KEPT);
+        }
+        let is_accepted = self.accepted_refusals.iter().any(|accepted| accepted == name);
+        if let Some(support) =
+            self.deviations.get_mut(name).filter(|it| is_accepted && it.state == State::Missing)
+        {
+            support.how = "It is not simulated, and the scenario accepts that it fails.";
+        }
+        is_accepted
+    }
+
+    /// The calls and options that a node was refused since this was last asked, the latest first.
+    pub fn take_refused(&mut self, node: usize) -> Vec<&'static str> {
+        std::mem::take(&mut self.nodes[node].refused)
     }
 
     /// Records a row that is refused or missing, and returns how the call fails.

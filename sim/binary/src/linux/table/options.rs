@@ -26,7 +26,6 @@ macro_rules! options {
             errno: Errno::$errno,
             rows: &[$($(($name as u32, Row { name: stringify!($name), support: $support }),)+)*],
         };)*
-        #[cfg(test)]
         pub const ALL: &[Options] = &[$($constant),*];
     };
 }
@@ -60,10 +59,10 @@ options! {
             PR_SET_PTRACER => approximate("It succeeds, and stores nothing.");
         PR_GET_DUMPABLE PR_GET_KEEPCAPS PR_GET_THP_DISABLE PR_GET_TIMERSLACK PR_GET_NO_NEW_PRIVS PR_CAPBSET_READ =>
             approximate("The answer is always the same.");
-        PR_GET_AUXV PR_SET_MM PR_CAP_AMBIENT PR_GET_SPECULATION_CTRL =>
+        PR_GET_AUXV PR_SET_SECCOMP PR_SET_MDWE PR_SET_MM PR_CAP_AMBIENT PR_GET_SPECULATION_CTRL =>
             refused(Errno::INVAL, "Older kernels lack it, or only root may use it.");
-        PR_SET_SECCOMP PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
-            PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER PR_SET_MDWE => MISSING;
+        PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
+            PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER => MISSING;
     }
     SEMCTL "`semctl`" INVAL {
         GETVAL GETALL GETPID GETNCNT GETZCNT SETVAL SETALL IPC_RMID => EXACT;

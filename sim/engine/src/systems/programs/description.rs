@@ -27,6 +27,10 @@ settings! {
         /// The features that the CPU shows in addition to those of x86-64-v3, such as `avx512f` or `sha_ni`. The host must have them.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         cpu_features: Vec<String> = Vec::new(),
+        /// The system calls and options that are not simulated, and whose failure the servers can do without. Any other one makes
+        /// a run inconclusive.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        accept_refusals: Vec<String> = Vec::new(),
         /// Values for the templates, which `sweep` and `compare` can vary.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         settings: BTreeMap<String, serde_json::Value> = BTreeMap::new(),

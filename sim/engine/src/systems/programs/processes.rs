@@ -29,7 +29,11 @@ const RESERVED: [&str; 2] = ["client", "probe"];
 impl Config {
     /// The first mistake in the description, with its place.
     pub(crate) fn mistake(&self) -> Option<Mistake> {
-        self.check_names().and_then(|()| self.check_roles()).and_then(|()| self.check_templates()).err()
+        self.check_names()
+            .and_then(|()| self.check_roles())
+            .and_then(|()| self.check_refusals())
+            .and_then(|()| self.check_templates())
+            .err()
     }
 
     fn check_names(&self) -> Result<(), Mistake> {
@@ -113,6 +117,17 @@ impl Config {
         Ok(())
     }
 
+    fn check_refusals(&self) -> Result<(), Mistake> {
+        let known = firedrill_binary::refusal_names();
+        let is_unknown = |name: &String| !known.is_empty() && !known.contains(&name.as_str());
+        let Some(index) = self.accept_refusals.iter().position(is_unknown) else { return Ok(()) };
+        let what = format!(
+            "`{}` is neither a system call nor a missing option: write the name as the result of a run gives it",
+            self.accept_refusals[index]
+        );
+        Err(Mistake::new(what).in_item(index).below(&["accept_refusals"]))
+    }
+
     fn check_templates(&self) -> Result<(), Mistake> {
         let layout = self.layout(SIMULATED, &[]);
         self.servers_of(&layout, &BTreeMap::new())?;
@@ -194,6 +209,7 @@ impl Config {
             deployment: Deployment {
                 programs,
                 environment,
+                accepted_refusals: self.accept_refusals.clone(),
                 cpu_features: self.cpu_features.clone(),
                 ..Deployment::default()
             },
