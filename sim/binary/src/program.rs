@@ -127,6 +127,10 @@ pub struct Program {
     pub log: Box<dyn Fn() -> Log>,
     /// The run begins when this has been true for every program that has one.
     pub ready: Option<Monitor<bool>>,
+    /// Commands that run in turn when all programs are ready. Each is repeated until it succeeds.
+    pub once: Vec<Command>,
+    /// The run also waits for this, after the commands of `once` have succeeded on all nodes.
+    pub formed: Option<Monitor<bool>>,
     /// Finds what the log does not say. Only changes are announced.
     pub monitors: Vec<Monitor<Vec<(Shard, Observation)>>>,
     /// The first start is this much later than the layout says, plus up to 20 ms that the seed chooses.
@@ -155,6 +159,8 @@ impl Program {
             configuration: Vec::new(),
             log: Box::new(|| Box::new(|_| Vec::new())),
             ready: None,
+            once: Vec::new(),
+            formed: None,
             monitors: Vec::new(),
             start_delay: Duration::ZERO,
             restart_after: None,

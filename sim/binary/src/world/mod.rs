@@ -9,16 +9,17 @@ mod last_lines;
 mod models;
 mod monitors;
 mod programs;
+mod start;
 
 pub(crate) use images::{output_of, run_alone};
 
-use crate::activity::{self, Phase};
+use crate::activity;
 use crate::linux::cpu::Cpu;
-use crate::linux::{Event, JobId, Linux, NodeSpec, SECOND};
+use crate::linux::{Event, JobId, Linux, NodeSpec};
 use crate::{Deployment, Error, ProgramWorld, Report};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_node::driver::Wire;
-use firedrill_protocols::contract::{Inspection, Op, Random, RequestId, SocketAddrV4, System, stream};
+use firedrill_protocols::contract::{Inspection, Op, RequestId, SocketAddrV4, System};
 use firedrill_worlds::compiled::Simulation;
 use firedrill_worlds::kernel::Settings;
 use firedrill_worlds::shared::net::Change;
@@ -32,11 +33,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
-
-/// Programs get this long to become ready.
-const READY_WITHIN: u64 = 180 * SECOND;
-const START_JITTER: u64 = 20_000_000;
-const PURPOSE_STARTS: u16 = 54;
 
 /// The owners of sockets. A guest's socket has the index of its node, and the world's own have one of these bits too.
 mod owner {
@@ -75,6 +71,8 @@ enum Task {
         node: usize,
         starts: u32,
     },
+    /// Repeats a command of `once` that has failed on this node.
+    Once(usize),
     Ask(monitors::Key),
     GiveUp(monitors::Key),
     Answer(dns::Answer),
@@ -88,6 +86,7 @@ enum Task {
 #[derive(Clone, Copy)]
 enum Purpose {
     Program(usize),
+    Once(usize),
     PreStop(usize),
     Query(monitors::Key),
     Inspection(usize),
@@ -246,42 +245,6 @@ impl BinaryWorld {
         Ok(world)
     }
 
-    /// Starts the programs, and lets them run until they are ready. The run begins then, and so do the models.
-    fn boot(&mut self, starts: &[SimTime], seed: u64) {
-        let mut random = stream(seed, PURPOSE_STARTS, 0, 0);
-        let mut later = Vec::new();
-        for (node, start) in starts.iter().enumerate() {
-            let program = self.programs.get(&node).map(|real| &real.program);
-            let delay = program
-                .map_or(0, |program| program.start_delay.as_nanos() as u64 + random.between(0, START_JITTER));
-            match program {
-                Some(program) if start.0 == 0 && !program.is_client => self.plan(delay, Task::Start(node)),
-                _ => later.push((start.0 * 1_000 + delay, node)),
-            }
-        }
-        let is_awaited = |(node, real): &(&usize, &RealNode)| starts[**node].0 == 0 && !real.is_ready;
-        let mut awaited = 0;
-        while let Some((node, _)) = self.programs.iter().find(is_awaited).filter(|_| !self.is_over) {
-            let node = *node;
-            let count = self.programs.iter().filter(is_awaited).count();
-            if std::mem::replace(&mut awaited, count) != count {
-                let names = self.programs.iter().filter(is_awaited);
-                activity::enter(Phase::Starting(
-                    names.map(|(node, _)| self.shared.members[*node].name.clone()).collect(),
-                ));
-            }
-            if self.shared.linux.now() > READY_WITHIN || !self.step() {
-                self.fail(node, &format!("did not become ready within {} s", READY_WITHIN / SECOND));
-            }
-        }
-        // A scenario describes a deployment that has been running, so a power loss does not take back its first start.
-        self.programs.keys().for_each(|node| self.shared.linux.tree(*node).write_back());
-        let origin = self.shared.linux.now().next_multiple_of(1_000);
-        (self.shared.linux.origin, self.has_begun) = (origin, true);
-        activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
-        later.into_iter().for_each(|(after, node)| self.plan(origin + after, Task::Start(node)));
-    }
-
     fn plan(&mut self, at: u64, task: Task) {
         self.planned += 1;
         self.tasks.insert((at, self.planned), task);
@@ -320,6 +283,7 @@ impl BinaryWorld {
                     self.start(node, Data::Kept);
                 }
             }
+            Task::Once(node) => self.run_once(node),
             Task::Ask(key) => self.ask(key),
             Task::GiveUp(key) => self.give_up(key),
             Task::Answer(answer) => self.name_servers.send(&mut self.shared.linux.net, answer),
@@ -356,12 +320,14 @@ impl BinaryWorld {
                 Some(Purpose::Inspection(number)) => {
                     self.report.inspections[*number].1 += &String::from_utf8_lossy(&bytes)
                 }
+                Some(Purpose::Once(node)) => self.read_once_output(*node, &bytes),
                 Some(Purpose::Order) => self.read_order_output(job, &bytes),
                 Some(Purpose::Query(key)) => self.read_complaint(*key, &bytes),
                 None => {}
             },
             Event::Ended { job, exit } => match self.jobs.get(&job) {
                 Some(Purpose::Program(node)) => self.program_ended(*node, job, exit),
+                Some(Purpose::Once(node)) => self.once_ended(*node, job, exit),
                 Some(Purpose::PreStop(node)) => self.pre_stop_ended(*node, job),
                 Some(Purpose::Query(key)) => self.finish_query(*key, Some(exit == crate::Exit::Code(0))),
                 Some(Purpose::Inspection(number)) => self.report.inspections[*number].0 = Some(exit),

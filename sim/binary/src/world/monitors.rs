@@ -81,6 +81,12 @@ impl BinaryWorld {
         }
     }
 
+    /// Begins another check of readiness. Its rounds differ from those of the first, whose timeouts may still be planned.
+    pub(super) fn check_readiness_again(&mut self, node: usize) {
+        let starts = self.real(node).starts;
+        self.ask_later(Key { node, starts, monitor: None, round: 1 << 32 });
+    }
+
     pub(super) fn end_monitors(&mut self, node: usize) {
         let open: Vec<Key> = self.queries.keys().copied().filter(|key| key.node == node).collect();
         open.into_iter().for_each(|key| _ = self.close_query(key));

@@ -4,7 +4,7 @@ use super::last_lines::{LastLines, refusals};
 use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;
 use crate::linux::fs::Tree;
-use crate::{Command, Crash, Exit, Program, Query, Start};
+use crate::{Command, Crash, Exit, Monitor, Program, Query, Start};
 use firedrill_checkers::record::{Life, NodeIndex};
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_worlds::secrets::without_passwords;
@@ -25,6 +25,9 @@ pub(super) struct RealNode {
     pub(super) client: Option<super::clients::Client>,
     pub(super) starts: u32,
     pub(super) is_ready: bool,
+    pub(super) once: super::start::Once,
+    /// A line of its output has matched the check `formed`.
+    pub(super) has_logged_forming: bool,
     /// The role that it has announced last.
     pub(super) role: Option<Role>,
     /// It was asked to end, so that its end is no reason to start it again.
@@ -49,6 +52,8 @@ impl RealNode {
             client: program.is_client.then(Default::default),
             starts: 0,
             is_ready: program.ready.is_none(),
+            once: Default::default(),
+            has_logged_forming: false,
             role: None,
             is_ending: false,
             last_ip: None,
@@ -211,11 +216,9 @@ impl BinaryWorld {
         let facts = if self.real(node).job.is_some() { (self.real(node).log)(&line) } else { Vec::new() };
         facts.into_iter().for_each(|(shard, fact)| self.announce(node, shard, fact));
         let real = self.real(node);
-        real.is_ready |= real
-            .program
-            .ready
-            .as_ref()
-            .is_some_and(|ready| matches!(ready.query, Query::Log) && (ready.read)(true, &line));
+        let passes = |check: &Monitor<bool>| matches!(check.query, Query::Log) && (check.read)(true, &line);
+        real.is_ready |= real.program.ready.as_ref().is_some_and(passes);
+        real.has_logged_forming |= real.program.formed.as_ref().is_some_and(passes);
         let now = self.shared.linux.now();
         self.real(node).last_lines.push(&line, now);
     }

@@ -81,6 +81,13 @@ settings! {
         /// The readiness check of the process. The run begins when all processes are ready.
         #[serde(skip_serializing_if = "Option::is_none")]
         ready: Option<Ready> = None,
+        /// Commands that run once and with a network when all processes are ready, such as those that form a cluster. A command
+        /// that fails is repeated every second.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        once: Vec<Command> = Vec::new(),
+        /// A second check of readiness, for which the run waits after all commands of `once` have succeeded.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        formed: Option<Ready> = None,
         /// The delay before the process is restarted after it has exited by itself. By default it stays down.
         #[serde(skip_serializing_if = "Option::is_none")]
         restart_after: Option<Span> = None,

@@ -3,7 +3,7 @@
 use super::client::ClientSetting;
 use super::description::{Capability, Command, Event, ProcessRole};
 use super::mistake::Mistake;
-use super::observations::Patterns;
+use super::observations::{MakeCommand, Patterns};
 use super::templates::Variables;
 use super::{Config, Instance};
 use crate::systems::installed::{Installed, release_in};
@@ -242,15 +242,30 @@ fn own_variables(instance: &Instance<'_>, layout: &Layout<OwnCode>, at: usize) -
     json!({ "name": instance.name(), "machine": instance.machine(), "number": instance.number, "ip": ip, "port": instance.process.port })
 }
 
-/// How a failure quotes a set-up command. The template is quoted, because the values that fill it may be passwords.
-fn quotation(command: &Command, index: usize) -> String {
+/// The commands of a list, without those whose templates give nothing for this process.
+fn commands_of(
+    templates: &[Command],
+    field: &str,
+    make: MakeCommand<'_>,
+) -> Result<Vec<firedrill_binary::Command>, Mistake> {
+    let mut commands = Vec::new();
+    for (index, template) in templates.iter().enumerate() {
+        let mut command = make(template).map_err(|mistake| mistake.in_item(index).below(&[field]))?;
+        command.shown_as = Some(quotation(template, field, index));
+        commands.extend((!command.words.is_empty()).then_some(command));
+    }
+    Ok(commands)
+}
+
+/// How a failure quotes a command of a list. The template is quoted, because the values that fill it may be passwords.
+fn quotation(command: &Command, field: &str, index: usize) -> String {
     const LENGTH_MAX: usize = 120;
     let text = match command {
         Command::Shell(text) => text.split_whitespace().collect::<Vec<_>>().join(" "),
         Command::Words(words) => words.join(" "),
     };
     match text.char_indices().nth(LENGTH_MAX) {
-        _ if holds_password(&text) => format!("set_up[{index}]"),
+        _ if holds_password(&text) => format!("{field}[{index}]"),
         Some((end, _)) => format!("{} ...", &text[..end]),
         None => text,
     }
@@ -275,11 +290,10 @@ fn program_of(
     }
     let mut program = Program::new(first.clone());
     program.files = variables.files(&process.files)?;
-    for (index, template) in process.set_up.iter().enumerate() {
-        let mut command = make(template).map_err(|mistake| mistake.in_item(index).below(&["set_up"]))?;
-        command.shown_as = Some(quotation(template, index));
-        program.set_up.extend((!command.words.is_empty()).then_some(command));
-    }
+    program.set_up = commands_of(&process.set_up, "set_up", &make)?;
+    program.once = commands_of(&process.once, "once", &make)?;
+    let formed = process.formed.as_ref().map(|formed| formed.monitor(process.port, &make));
+    program.formed = formed.transpose().map_err(in_field("formed"))?;
     program.pre_stop = process.pre_stop.as_ref().map(make).transpose().map_err(in_field("pre_stop"))?;
     program.ready = process
         .ready

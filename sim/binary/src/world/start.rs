@@ -1,0 +1,146 @@
+//! Brings a deployment up before its run begins: starts the programs, waits until they are ready, runs the commands that form
+//! their cluster, and waits until it has formed.
+
+use super::last_lines::LastLines;
+use super::programs::RealNode;
+use super::{BinaryWorld, Purpose, Task};
+use crate::Exit;
+use crate::activity::{self, Phase};
+use crate::linux::{JobId, SECOND};
+use firedrill_checkers::record::SimTime;
+use firedrill_protocols::contract::{Random, stream};
+use firedrill_worlds::secrets::without_passwords;
+use std::time::Duration;
+
+/// Each of the three steps may take this long.
+const STEP_WITHIN: u64 = 180 * SECOND;
+const START_JITTER: u64 = 20_000_000;
+const PURPOSE_STARTS: u16 = 54;
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// How far a node has got with the commands that run once.
+#[derive(Default)]
+pub(super) struct Once {
+    succeeded: usize,
+    /// What the present attempt has printed, and how the one before it failed.
+    output: Vec<u8>,
+    failure: Option<String>,
+}
+
+impl BinaryWorld {
+    /// Lets the programs run until they are up. The run begins then, and so do the models.
+    pub(super) fn boot(&mut self, starts: &[SimTime], seed: u64) {
+        let mut random = stream(seed, PURPOSE_STARTS, 0, 0);
+        let (mut first, mut later) = (Vec::new(), Vec::new());
+        for (node, start) in starts.iter().enumerate() {
+            let program = self.programs.get(&node).map(|real| &real.program);
+            let delay = program
+                .map_or(0, |program| program.start_delay.as_nanos() as u64 + random.between(0, START_JITTER));
+            match program {
+                Some(program) if start.0 == 0 && !program.is_client => {
+                    self.plan(delay, Task::Start(node));
+                    first.push(node);
+                }
+                _ => later.push((start.0 * 1_000 + delay, node)),
+            }
+        }
+        if let Some(node) = self.await_all(&first, |real| real.is_ready) {
+            self.fail(node, &format!("did not become ready within {} s", STEP_WITHIN / SECOND));
+        }
+        self.form_cluster(&first);
+        // A scenario describes a deployment that has been running, so a power loss does not take back its first start.
+        self.programs.keys().for_each(|node| self.shared.linux.tree(*node).write_back());
+        let origin = self.shared.linux.now().next_multiple_of(1_000);
+        (self.shared.linux.origin, self.has_begun) = (origin, true);
+        activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
+        later.into_iter().for_each(|(after, node)| self.plan(origin + after, Task::Start(node)));
+    }
+
+    /// Runs the world until a condition holds for all these nodes. If that takes too long, it returns a node that is late.
+    fn await_all(&mut self, nodes: &[usize], is_done: fn(&RealNode) -> bool) -> Option<usize> {
+        let (deadline, mut shown) = (self.shared.linux.now() + STEP_WITHIN, 0);
+        while !self.is_over {
+            let mut awaited = nodes.iter().copied().filter(|node| !is_done(&self.programs[node]));
+            let count = awaited.clone().count();
+            if std::mem::replace(&mut shown, count) != count && count > 0 {
+                let names = awaited.clone().map(|node| self.shared.members[node].name.clone());
+                activity::enter(Phase::Starting(names.collect()));
+            }
+            let node = awaited.next()?;
+            if self.shared.linux.now() > deadline || !self.step() {
+                return Some(node);
+            }
+        }
+        None
+    }
+
+    fn form_cluster(&mut self, nodes: &[usize]) {
+        // A program without a check of readiness may not have started yet.
+        self.await_all(nodes, |real| {
+            real.starts > 0 || real.program.once.is_empty() && real.program.formed.is_none()
+        });
+        nodes.iter().for_each(|node| self.run_once(*node));
+        if let Some(node) = self.await_all(nodes, |real| real.once.succeeded == real.program.once.len()) {
+            let RealNode { once, program, .. } = &self.programs[&node];
+            let failure = once.failure.as_deref().unwrap_or("has not ended");
+            let (command, name) =
+                (without_passwords(program.once[once.succeeded].shown()), &self.shared.members[node].name);
+            let limit = STEP_WITHIN / SECOND;
+            let problem = format!(
+                "the command `{command}` in `once` of {name} did not succeed within {limit} s. It {failure}"
+            );
+            self.shared.linux.report_problem(problem);
+            self.is_over = true;
+        }
+        for node in nodes {
+            let real = self.real(*node);
+            if let Some(formed) = real.program.formed.take() {
+                (real.program.ready, real.is_ready) = (Some(formed), real.has_logged_forming);
+                self.check_readiness_again(*node);
+            }
+        }
+        if let Some(node) = self.await_all(nodes, |real| real.is_ready) {
+            self.fail(
+                node,
+                &format!("was ready, but did not pass the check `formed` within {} s", STEP_WITHIN / SECOND),
+            );
+        }
+    }
+
+    /// Starts the next of a node's commands, if one is left.
+    pub(super) fn run_once(&mut self, node: usize) {
+        let real = &self.programs[&node];
+        let Some(command) = real.program.once.get(real.once.succeeded).filter(|_| !self.is_over).cloned()
+        else {
+            return;
+        };
+        match self.shared.linux.start_job(node, &command, false) {
+            Ok(job) => _ = self.jobs.insert(job, Purpose::Once(node)),
+            Err(error) => self.fail(node, &format!("cannot run `{}`: {error}", command.program())),
+        }
+    }
+
+    pub(super) fn read_once_output(&mut self, node: usize, bytes: &[u8]) {
+        const OUTPUT_MAX: usize = 1 << 20;
+        let output = &mut self.real(node).once.output;
+        output.extend_from_slice(bytes);
+        if output.len() > 2 * OUTPUT_MAX {
+            output.drain(..OUTPUT_MAX);
+        }
+    }
+
+    pub(super) fn once_ended(&mut self, node: usize, job: JobId, exit: Exit) {
+        self.jobs.remove(&job);
+        let (once, mut lines) = (&mut self.real(node).once, LastLines::default());
+        String::from_utf8_lossy(&std::mem::take(&mut once.output))
+            .lines()
+            .for_each(|line| lines.push(line, 0));
+        if exit == Exit::Code(0) {
+            (once.succeeded, once.failure) = (once.succeeded + 1, None);
+            self.run_once(node);
+        } else {
+            once.failure = Some(format!("ended with {exit}{}", lines.explanation(&[])));
+            self.plan_after(RETRY_AFTER, Task::Once(node));
+        }
+    }
+}
