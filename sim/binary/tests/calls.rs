@@ -51,6 +51,7 @@ programs! {
     threads_and_futexes_behave_as_on_linux: "threads",
     signals_behave_as_on_linux: "signals",
     stops_robust_mutexes_and_priorities_behave_as_on_linux: "jobs",
+    semaphores_pidfds_subreapers_aio_and_inotify_behave_as_on_linux: "services",
     clocks_and_timers_behave_as_on_linux: "time",
     memory_and_the_machine_behave_as_on_linux: "system",
 }

@@ -66,7 +66,7 @@ fn a_run_names_its_approximations_and_refusals_and_the_files_that_it_has_read() 
     let found = |name: &str| {
         report.deviations.iter().find(|it| it.name == name).map(|it| (it.is_refusal, it.can_affect_verdict))
     };
-    assert_eq!(found("io_setup"), Some((true, true)));
+    assert_eq!(found("io_uring_setup"), Some((true, true)));
     assert_eq!(found("getxattr"), Some((true, false)));
     assert_eq!(found("a timer on a CPU clock"), Some((false, true)));
     assert_eq!((found("getpid"), found("a failed sync"), report.problems.len()), (None, None, 0));
@@ -104,7 +104,7 @@ fn make_random_calls(seeds: std::ops::RangeInclusive<u64>) {
         let lines = stage.until(120_000).lines().split_off(earlier);
         // Options that are not simulated are reported, and the calls go on.
         let problems = stage.problems();
-        assert!(problems.lines().all(|problem| problem.ends_with("which is not simulated")), "{problems}");
+        assert!(problems.lines().all(|problem| problem.contains("which is not simulated")), "{problems}");
         assert_eq!((lines.len(), lines.last().map(String::as_str)), (5, Some("done")), "{lines:?}");
         for round in &lines[..4] {
             let succeeded = round.strip_prefix("0 2000 ").and_then(|count| count.parse::<u32>().ok());

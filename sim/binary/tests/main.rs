@@ -14,3 +14,4 @@ mod real_tcp;
 mod repetition;
 mod servers;
 mod stage;
+mod start;

@@ -52,7 +52,7 @@ int main(int count, char **words) {
         dprintf(1, "%x %x\n", a, b);
         dprintf(1, "%d %d %ld\n", !!__builtin_cpu_supports("avx512f"), !!(c & bit_RDRND), sysconf(_SC_LEVEL3_CACHE_SIZE));
     } else {
-        syscall(SYS_io_setup, 1, buffer), getxattr(".", "user.x", 0, 0), getpid();
+        syscall(SYS_io_uring_setup, 1, buffer), getxattr(".", "user.x", 0, 0), getpid();
         setitimer(ITIMER_PROF, &(struct itimerval){{}, {1}}, 0), open("/etc/os-release", O_RDONLY);
     }
 }

@@ -104,6 +104,7 @@ static void look_up(char *name) {
 int main(int count, char **words) {
 #define IS(name) !strcmp(words[1], name)
     if (IS("unknown")) acct(0), setsockopt(socket(AF_INET, SOCK_STREAM, 0), SOL_SOCKET, SO_RCVLOWAT, &count, 4);
+    if (IS("sandbox")) return syscall(444, 0, 0, 1), syscall(425, 1, buffer), 1;
     if (IS("refuse")) return dprintf(2, "bad option in line 3"), 1;
     if (IS("spin") || IS("count")) {
         pthread_create(&(pthread_t){0}, 0, raise_flag, 0);

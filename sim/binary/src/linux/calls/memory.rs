@@ -12,7 +12,7 @@ use crate::linux::fs::{Device, InodeId};
 use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux, USER};
 use linux_raw_sys::general::*;
-use nix::libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_STAT, SHM_RDONLY, shmid_ds};
+use nix::libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_SET, IPC_STAT, SHM_RDONLY, shmid_ds};
 use rustix::io::Errno;
 use std::os::unix::ffi::OsStrExt;
 use syscalls::Sysno;
@@ -215,7 +215,7 @@ impl Linux {
     }
 
     pub(super) fn shmctl(&mut self, call: &Call, id: i32, command: i32, address: u64) -> Reply {
-        self.admit(&options::SHMCTL, command as u32)?;
+        self.admit(&options::IPC, command as u32)?;
         let Segment { key, inode, size } = self.segment(call, id)?;
         match command {
             IPC_RMID => {
@@ -241,7 +241,8 @@ impl Linux {
                 });
                 call.memory.write(address, &status)?;
             }
-            _ => {}
+            IPC_SET => {}
+            _ => return Err(Errno::INVAL.into()),
         }
         Ok(0)
     }

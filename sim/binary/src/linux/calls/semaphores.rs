@@ -165,7 +165,7 @@ impl Linux {
         command: i32,
         argument: u64,
     ) -> Reply {
-        self.admit(&options::SEMCTL, command as u32)?;
+        self.admit(&options::IPC, command as u32)?;
         let (sets, pid) = (&mut self.nodes[call.node].semaphores.sets, self.processes[call.process].pid);
         let set = sets.get_mut(&id).ok_or(Errno::INVAL)?;
         let index = usize::try_from(index).ok().filter(|index| *index < set.values.len()).ok_or(Errno::INVAL);

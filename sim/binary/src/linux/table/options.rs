@@ -64,13 +64,9 @@ options! {
         PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
             PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER => MISSING;
     }
-    SEMCTL "`semctl`" INVAL {
-        GETVAL GETALL GETPID GETNCNT GETZCNT SETVAL SETALL IPC_RMID => EXACT;
-        IPC_STAT IPC_SET => approximate("A segment or a set of semaphores has no times, and its permissions never change.");
-        IPC_INFO => MISSING;
-    }
-    SHMCTL "`shmctl`" INVAL {
-        IPC_RMID => approximate("The id becomes invalid at once. On Linux it lasts until the last process has detached.");
+    IPC "`shmctl` and `semctl`" INVAL {
+        GETVAL GETALL GETPID GETNCNT GETZCNT SETVAL SETALL => EXACT;
+        IPC_RMID => approximate("A segment's id becomes invalid at once. On Linux it lasts until the last process has detached.");
         IPC_STAT IPC_SET => approximate("A segment or a set of semaphores has no times, and its permissions never change.");
         IPC_INFO SHM_LOCK SHM_UNLOCK => MISSING;
     }
