@@ -294,6 +294,9 @@ pub struct Rpo {
     /// The number of duplicates that the client library had resent.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub sent_again: u64,
+    /// The number of values in a queue that no client had sent. It is `None` for other workloads, and if the queue was not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unexpected: Option<u64>,
     /// If a shard still had several primaries at the end, this lists the loss for each choice of the
     /// authoritative one.
     #[serde(default)]

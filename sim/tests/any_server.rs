@@ -1,1 +1,96 @@
 //! Tests the workloads, faults and checks that real servers need.
+
+use crate::user::Folder;
+use firedrill::run::{Detail, measure, run};
+use firedrill::scenario::load_text;
+use firedrill_checkers::measure::Linearizability;
+use firedrill_checkers::record::Purpose;
+use serde_json::{Value, json};
+
+/// A queue on Sentinel's model. Its primary is cut off with one client, whose messages are lost.
+fn queue_on_a_model() -> Value {
+    json!({
+        "name": "queue", "system": {"sentinel": {"down-after-milliseconds": 1000}},
+        "workload": {"queue": {"clients": 2, "rate": "20/s"}}, "duration": "40s",
+        "faults": [{"cut": {"target": "primary", "at": "9s", "for": "8s", "with_clients": 1}}],
+    })
+}
+
+#[test]
+fn a_queue_gets_only_appends_to_one_key_and_one_final_read() {
+    let scenario = load_text(&queue_on_a_model().to_string(), "queue.json").unwrap().scenario;
+    assert_eq!(load_text(&scenario.to_json(), "again.json").unwrap().scenario, scenario);
+    let records = run(&scenario, 1, &Detail::default()).records;
+    let (read, writes) = records.history.operations.split_last().unwrap();
+    assert_eq!(records.history.keys.len(), 1);
+    assert!(matches!(read.purpose, Purpose::FinalRead { .. }) && writes.iter().all(|it| it.is_write()));
+    let measured = measure(&scenario, &records);
+    assert!(measured.rpo.writes > Some(0) && measured.rto.first.is_some_and(|rto| !rto.censored));
+    assert_eq!(measured.truth_agrees, Some(true));
+    assert_eq!((measured.linearizable, measured.converged), (Linearizability::NotChecked, None));
+}
+
+#[test]
+fn what_a_queue_cannot_do_or_show_is_refused() {
+    for (patch, words) in [
+        (json!({"expect": ["linearizable"]}), "cannot show `linearizable`"),
+        (json!({"expect": ["converged"]}), "cannot show `converged`"),
+        (json!({"expect": ["stale_reads == 0"]}), "cannot show `reads.stale`"),
+        (json!({"workload": {"queue": {"reads": "10%"}}}), "reads"),
+        (
+            json!({"workload": {"queue": null, "append": {}}, "expect": ["rpo.unexpected == 0"]}),
+            "only the workload",
+        ),
+    ] {
+        let mut scenario = queue_on_a_model();
+        firedrill::scenario::merge(&mut scenario, &patch);
+        let error = load_text(&scenario.to_string(), "queue.json").unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod programs {
+    use super::*;
+
+    /// A folder with `a.json`, whose server and client are scripts for bash. The patch is merged into that scenario.
+    fn folder(name: &str, server: &str, client: &str, patch: &Value) -> Folder {
+        let script = |text: &str| json!(["bash", "-c", format!("{{% raw %}}{text}{{% endraw %}}")]);
+        let process = json!({"port": 1, "command": script(server), "log": {"primary": "leads"}});
+        let mut scenario = json!({
+            "name": "a", "workload": {"queue": {"clients": 1, "rate": "2/s"}}, "probe": {"every": "500ms"},
+            "duration": "12s", "seeds": "1", "expect": ["rpo.writes_max == 0"],
+            "system": {"programs": {
+                "machines": {"db": {"processes": {"db": process}}}, "client": {"command": script(client)},
+            }},
+        });
+        firedrill::scenario::merge(&mut scenario, patch);
+        let folder = Folder::new(name);
+        folder.write("a.json", &scenario.to_string());
+        folder
+    }
+
+    #[test]
+    fn a_queue_is_read_again_only_after_a_certain_failure_and_must_not_make_up_messages() {
+        // No append is acknowledged for certain, except the first, which has the value 1.
+        let client = |first: &str, second: &str| {
+            format!(
+                r#"answer='{first}'; while read -r line; do case $line in
+                     *read_list*) echo "$answer"; answer='{second}';;
+                     *'"1.'*) echo ok;;
+                     *) echo unknown;;
+                   esac; done"#
+            )
+        };
+        let patch = json!({"duration": "3s", "expect": ["rpo.runs_with_loss == 0", "stuck <= 1"]});
+        for (first, second, exit, words) in [
+            ("fail down", "ok [2, 1, 1]", 0, "PASS"),
+            ("unknown closed", "ok [1]", 6, "the final read of the queue failed with `closed`"),
+            ("ok [2]", "", 1, "were lost"),
+            ("ok [1, 777]", "", 1, "rpo.unexpected == 0"),
+        ] {
+            let folder = folder("queue-drained", "exec sleep 100", &client(first, second), &patch);
+            folder.says("run a.json --real", exit, &[words]);
+        }
+    }
+}

@@ -165,6 +165,8 @@ pub const METRICS: &[Metric] = &[
         |m| number(Some(m.rpo.phantom_writes)), "writes reported as failed that took effect all the same"),
     metric("rpo.duplicates", &["duplicates"], Count, SafetyIfForbidden, LeftOut, EachRun,
         |m| number(Some(m.rpo.duplicates)), "writes that were applied twice"),
+    metric("rpo.unexpected", &[], Count, Safety, Inconclusive, EachRun, |m| number(m.rpo.unexpected),
+        "values in a queue that no client sent; the workload `queue` expects none unless the scenario names this metric"),
     metric("rpo.runs_with_loss", &[], Count, SafetyIfForbidden, Inconclusive, Sum,
         |m| m.rpo.writes.and(count(m.rpo.lost_any())), "number of runs that lost an acknowledged write of the workload or the probes"),
     metric("split_brain.grade", &[], Count, Safety, LeftOut, EachRun, |m| number(Some(u64::from(m.split_brain.grade))),

@@ -165,7 +165,7 @@ pub enum Purpose {
     /// The operation reads one specific node at the end of the run, to show which writes survived. It is not
     /// part of the linearizability check.
     FinalRead {
-        /// The node that was read, whatever its role.
+        /// The node that was read, whatever its role. For a queue it is the reading client, which chooses the node.
         node: NodeIndex,
     },
 }
@@ -446,6 +446,9 @@ pub struct Records {
     pub topology: Topology,
     /// What clients saw.
     pub history: History,
+    /// Whether the history is that of a queue, which has only appends and one final read through any node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_queue: bool,
     /// What nodes announced.
     pub observations: Vec<Observation>,
     /// The faults and other external events.

@@ -36,7 +36,15 @@ const KINDS: [(&str, &[&str]); 4] = [
     ("two primaries", &["split_brain."]),
     (
         "inconsistent data",
-        &["linearizable", "rpo.duplicates", "rpo.phantom_writes", "reads.", "sessions.", "backup.broken"],
+        &[
+            "linearizable",
+            "rpo.duplicates",
+            "rpo.phantom_writes",
+            "rpo.unexpected",
+            "reads.",
+            "sessions.",
+            "backup.broken",
+        ],
     ),
     ("a system that does not recover", &["stuck", "converged", "rto.censored", "missed_failovers"]),
 ];

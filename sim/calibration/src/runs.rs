@@ -27,7 +27,8 @@ pub fn figures_of(
     if backend == Backend::Turmoil {
         for scenario in &mut scenarios {
             // An answer takes two of its ticks: a writer that waits for each one would fall behind the measured one.
-            let (Workload::Append(load) | Workload::Register(load)) = &mut scenario.workload;
+            let (Workload::Append(load) | Workload::Register(load) | Workload::Queue(load)) =
+                &mut scenario.workload;
             load.pause = None;
         }
     }

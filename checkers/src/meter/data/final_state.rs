@@ -386,10 +386,17 @@ impl Finals {
         (writes, bytes)
     }
 
+    /// Counts the values that the final read of a queue returned although no client had sent them.
+    pub fn unexpected(&self, records: &Records) -> Option<u64> {
+        let (_, read) = self.reads.first().filter(|_| records.is_queue)?.first()?;
+        let values = elements(records, 0, *read).into_iter();
+        Some(values.filter(|value| self.writers(0, Some(*value)).is_empty()).count() as u64)
+    }
+
     /// Returns whether all nodes of each shard have the same final state, or `None` if there were no final
-    /// reads.
+    /// reads. The one read of a queue compares no nodes.
     pub fn converged(&self, run: &Run) -> Option<bool> {
-        if !self.asked.contains(&true) {
+        if !self.asked.contains(&true) || run.records.is_queue {
             return None;
         }
         Some(self.silent(run).is_none() && self.reads.iter().all(|reads| same_everywhere(run, reads)))

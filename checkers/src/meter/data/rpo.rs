@@ -36,6 +36,7 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
         sent_again: sent_again(run, &duplicates),
         visible_only: run.finals.writes.iter().any(|write| !run.finals.is_list[write.key as usize]),
         unresolved: unresolved(run),
+        unexpected: run.finals.unexpected(run.records),
         ..Rpo::default()
     };
     let mut lost = tally(run, &mut rpo);

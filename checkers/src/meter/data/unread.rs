@@ -13,6 +13,9 @@ pub(super) fn reason(run: &Run, shard: usize) -> String {
     let name = |node: NodeIndex| &run.records.topology.nodes[usize::from(node.0)].name;
     let failed = reads.find(|(node, read)| !read.outcome.is_ok() && authority.is_none_or(|it| it == *node));
     match (failed, authority) {
+        (Some((_, read)), _) if run.records.is_queue => {
+            format!("the final read of the queue {}", failure(run, read))
+        }
         (Some((node, read)), Some(_)) => format!("a final read from {} {}", name(node), failure(run, read)),
         (Some((node, read)), None) => {
             format!("no final read succeeded, and the first one from {} {}", name(node), failure(run, read))

@@ -3,6 +3,7 @@
 pub(super) mod builder;
 mod probes;
 mod property;
+mod queue;
 
 use super::{Basis, MeterOptions, lost_writes};
 use crate::measure::*;

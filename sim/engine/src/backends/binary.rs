@@ -159,7 +159,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) 
             let Go(scenario, seed, detail, extras) = self;
             let layout = layout_of(scenario, system, SIMULATED);
             let RealPrograms { software, changes, mut deployment, .. } = system.programs(&layout)?;
-            let are_lists = matches!(scenario.workload, Workload::Append(_));
+            let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
             deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
             (deployment.disk_mode, deployment.mtu) = (scenario.disk.mode, scenario.network.mtu);
             extras.add_to(&mut deployment, &layout)?;

@@ -4,7 +4,7 @@ use super::evidence::Evidence;
 use super::{Job, replay_command, warnings};
 use crate::backends::Backend;
 use crate::run::{self, Way, run_alike};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Workload};
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
 use firedrill_checkers::measure::{Linearizability, Measurement, Rpo};
 use firedrill_reports::result::{
@@ -158,7 +158,7 @@ pub(super) fn scenario_hash(scenario: &Scenario) -> String {
 /// Returns the expectations that this run alone violates or leaves inconclusive, regardless of the other runs.
 fn expectations_of_a_run(job: &Job, measurement: &Measurement) -> Vec<RunExpectation> {
     let mut verdicts = Vec::new();
-    for expectation in parsed(&job.loaded.scenario.expect) {
+    for expectation in expectations_of(&job.loaded.scenario) {
         if expectation.broken_by(measurement).is_some() {
             verdicts.push(RunExpectation { expect: expectation.text, verdict: Judgement::Broken });
         } else if expectation.aggregation == Aggregation::EachRun
@@ -168,6 +168,16 @@ fn expectations_of_a_run(job: &Job, measurement: &Measurement) -> Vec<RunExpecta
         }
     }
     verdicts
+}
+
+/// Returns what a scenario expects. No delivery guarantee allows a queue to make up messages, so that need not be stated.
+fn expectations_of(scenario: &Scenario) -> Vec<Expectation> {
+    let mut all = parsed(&scenario.expect);
+    let is_stated = all.iter().any(|expectation| expectation.subject.name() == "rpo.unexpected");
+    if matches!(scenario.workload, Workload::Queue(_)) && !is_stated {
+        all.extend(expect::parse("rpo.unexpected == 0"));
+    }
+    all
 }
 
 pub(super) fn parsed(texts: &[String]) -> Vec<Expectation> {
@@ -192,7 +202,7 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     lines: impl Iterator<Item = Result<L, E>>,
 ) -> Result<ScenarioSummary, E> {
     let scenario = &job.loaded.scenario;
-    let expectations = parsed(&scenario.expect);
+    let expectations = expectations_of(scenario);
     let mut judging: Vec<Judging<'_>> = expectations.iter().map(Judging::new).collect();
     // This holds the worst run for each expectation.
     let mut worst: Vec<Option<(Seed, String)>> = vec![None; expectations.len()];

@@ -18,11 +18,14 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
         return Measurement { programs, faults: 1, probes_apart: true, ..Measurement::default() };
     }
     let mut measured = meter::measure(records, &meter_options(scenario));
-    measured.linearizable = match super::stoppable::check(scenario, records, linearizable) {
-        Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
-        other => other,
-    };
-    measured.sessions = asks_for_sessions(scenario).then(|| sessions::measure(&records.history));
+    // The history of a queue has no reads, so it would pass these checks whatever the system did.
+    if !records.is_queue {
+        measured.linearizable = match super::stoppable::check(scenario, records, linearizable) {
+            Linearizability::Holds => accounts::judge(scenario, records).unwrap_or(Linearizability::Holds),
+            other => other,
+        };
+        measured.sessions = asks_for_sessions(scenario).then(|| sessions::measure(&records.history));
+    }
     for crash in measured.programs.iter_mut().flat_map(|programs| &mut programs.crashes) {
         crash.is_examined = true;
         crash.provoked_by =

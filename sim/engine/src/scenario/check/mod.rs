@@ -102,7 +102,11 @@ fn check_workload(scenario: &Scenario) -> Checked {
             Err(Invalid::new("workload.register", "where every node takes writes there are lists only")
                 .help("use the workload `append`"))
         }
-        (Workload::Append(_) | Workload::Register(_), _) => Ok(()),
+        (Workload::Queue(_), _) if scenario.probe.shard.is_some() => {
+            Err(Invalid::new("probe.shard", "probes write to the queue, whichever shard has it")
+                .help("leave it out"))
+        }
+        (Workload::Append(_) | Workload::Register(_) | Workload::Queue(_), _) => Ok(()),
     }
 }
 
@@ -192,13 +196,29 @@ fn check_latencies(scenario: &Scenario) -> Checked {
 fn check_expectations(scenario: &Scenario) -> Checked {
     for (list, name) in [(&scenario.expect, "expect"), (&scenario.caught_by, "caught_by")] {
         for (at, text) in list.iter().enumerate() {
-            if let Err(error) = firedrill_checkers::expect::parse(text) {
-                return Err(Invalid::new(format!("{name}[{at}]"), error.to_string())
-                    .help("`firedrill list --metrics` explains what can be expected"));
-            }
+            let place = format!("{name}[{at}]");
+            let expectation = firedrill_checkers::expect::parse(text).map_err(|error| {
+                Invalid::new(&place, error.to_string())
+                    .help("`firedrill list --metrics` explains what can be expected")
+            })?;
+            check_metric(&place, expectation.subject.name(), &scenario.workload)?;
         }
     }
     Ok(())
+}
+
+/// The workload must be able to show the metric.
+fn check_metric(place: &str, metric: &str, workload: &Workload) -> Checked {
+    const OF_READS: [&str; 5] = ["linearizable", "converged", "rto.read", "reads.", "sessions."];
+    let is_queue = matches!(workload, Workload::Queue(_));
+    refuse_if(is_queue && OF_READS.iter().any(|name| metric.starts_with(name)), || {
+        Invalid::new(place, format!("the workload `queue` reads only once, which cannot show `{metric}`"))
+            .help("expect `rpo.writes_max == 0` to forbid lost messages, or use the workload `append`")
+    })?;
+    refuse_if(!is_queue && metric == "rpo.unexpected", || {
+        Invalid::new(place, "only the workload `queue` measures `rpo.unexpected`")
+            .help("expect `linearizable`, which forbids values that no client wrote")
+    })
 }
 
 /// The load begins before it ends, and faults heal in between.

@@ -41,6 +41,8 @@ pub(super) struct Generator {
     slots: Vec<Slot>,
     /// One of them takes no more appends.
     retires: bool,
+    /// The only key of the workload `queue`.
+    pub(super) queue: Option<KeyIndex>,
     random: ChaCha8Rng,
     next_value: Value,
 }
@@ -61,6 +63,7 @@ impl Generator {
             workers: workers.collect(),
             slots: Vec::new(),
             retires: true,
+            queue: None,
             random: stream(seed, PURPOSE_LOAD, 0, 0),
             next_value: 1,
         }
@@ -127,6 +130,10 @@ impl Generator {
         if self.workers[worker].open.is_some() {
             return None;
         }
+        if let Some(key) = self.queue {
+            let Worker { process, node, .. } = self.workers[worker];
+            return Some(self.message(key, process, node, Purpose::Workload));
+        }
         if std::mem::take(&mut self.retires) {
             self.fill_slots(recorder, shard_of);
         }
@@ -147,7 +154,7 @@ impl Generator {
         let action = match (&self.kind, is_read) {
             (_, true) => Action::Read,
             (Workload::Register(_), false) if is_removal => Action::Remove,
-            (Workload::Append(_), false) => {
+            (Workload::Append(_) | Workload::Queue(_), false) => {
                 self.slots[slot].appends_left -= 1;
                 self.retires |= self.slots[slot].appends_left == 0;
                 Action::Append(self.fresh_value())
@@ -167,6 +174,12 @@ impl Generator {
             bytes: if matches!(action, Action::Read | Action::Remove) { 0 } else { bytes },
             action,
         })
+    }
+
+    /// The request to append a new message to a queue.
+    fn message(&mut self, key: KeyIndex, process: u32, client: NodeIndex, purpose: Purpose) -> Request {
+        let (action, bytes) = (Action::Append(self.fresh_value()), self.load().value.0 as u32);
+        Request { process, client, purpose, key, action, bytes }
     }
 
     fn fill_slots(&mut self, recorder: &mut Recorder, shard_of: &dyn Fn(Key) -> Shard) {
@@ -232,7 +245,8 @@ impl Prober {
         Prober { node, slots: FlatMap::new(), ticks: 0 }
     }
 
-    /// What is asked at this tick: one write to each shard, and at every second tick one read of it.
+    /// What is asked at this tick: one write to each shard, and at every second tick one read of it. A queue gets one
+    /// message and no read, because a read may take the messages away.
     pub(super) fn tick(
         &mut self,
         process: u32,
@@ -241,6 +255,9 @@ impl Prober {
         generator: &mut Generator,
         shard_of: &dyn Fn(Key) -> Shard,
     ) -> Vec<Request> {
+        if let Some(key) = generator.queue {
+            return vec![generator.message(key, process, self.node, Purpose::Probe)];
+        }
         self.ticks += 1;
         let bytes = generator.load().value.0 as u32;
         let mut asked = Vec::new();

@@ -2,6 +2,7 @@
 //! operations are recorded.
 
 mod generator;
+mod queue;
 mod recorder;
 mod settings;
 
@@ -58,6 +59,8 @@ pub struct Clients<'a> {
     read_again: BTreeSet<usize>,
     /// Final reads that are asked a third time, one after the other. The first one is under way.
     read_singly: VecDeque<(NodeIndex, usize)>,
+    /// How often the final read of a queue may still be repeated.
+    drains_left: usize,
     loading: bool,
     ended: bool,
 }
@@ -76,10 +79,15 @@ impl<'a> Clients<'a> {
         let times = |every: Duration| (duration.as_micros() / every.as_micros().max(1)) as usize;
         // Each tick of a probe writes to every shard, and every other one reads too.
         let asked = times(workload.load().rate.interval()) + times(probe.every.0) * probed.len() * 3 / 2;
+        // At the end every node is read, and room that stays empty costs nothing.
+        let mut recorder = Recorder::new(setup.topology, asked + asked / 4);
+        let mut generator = Generator::new(workload, &setup.clients, seed);
+        if let Workload::Queue(_) = workload {
+            generator.queue = Some(recorder.new_queue(&*setup.shard_of));
+        }
         Clients {
-            // At the end every node is read, and room that stays empty costs nothing.
-            recorder: Recorder::new(setup.topology, asked + asked / 4),
-            generator: Generator::new(workload, &setup.clients, seed),
+            recorder,
+            generator,
             probe: probe.clone(),
             probers: setup.probes.into_iter().map(Prober::new).collect(),
             probed,
@@ -90,6 +98,7 @@ impl<'a> Clients<'a> {
             open_reads: 0,
             read_again: BTreeSet::new(),
             read_singly: VecDeque::new(),
+            drains_left: 0,
             loading: true,
             ended: false,
         }
@@ -241,6 +250,9 @@ impl<'a> Clients<'a> {
 
     /// Asks each of these data nodes for every key of its shard, or of all: what survived. The run ends with the last answer.
     pub fn read_finally(&mut self, nodes: &[(NodeIndex, Option<Shard>)], world: &mut dyn World, view: &View) {
+        if let Some(key) = self.generator.queue {
+            return self.drain(key, nodes.len(), world);
+        }
         let written = self.written_keys();
         for &(node, shard) in nodes {
             for &key in &written {
@@ -263,6 +275,35 @@ impl<'a> Clients<'a> {
         self.ended |= self.open_reads == 0;
     }
 
+    /// Reads a queue once, through whichever node the operator's client chooses.
+    fn drain(&mut self, key: KeyIndex, running_nodes: usize, world: &mut dyn World) {
+        if running_nodes == 0 {
+            return self.end_run();
+        }
+        let asked = Request {
+            process: 2_000_000 + u32::from(self.operator.0),
+            client: self.operator,
+            purpose: Purpose::FinalRead { node: self.operator },
+            key,
+            action: Action::Read,
+            bytes: 0,
+        };
+        (self.open_reads, self.drains_left) = (1, running_nodes);
+        self.ask(world.now(), asked, FINAL_READS, world);
+    }
+
+    /// Repeats the final read of a queue if it has certainly failed, so that the client can try another node, and tells whether
+    /// it does. A read with an unknown outcome may have taken messages, which a second read would report as lost.
+    fn retries_drain(&mut self, operation: usize, outcome: &node::Outcome, world: &mut dyn World) -> bool {
+        let retries = matches!(outcome, node::Outcome::Fail(_)) && self.drains_left > 0;
+        if retries {
+            self.drains_left -= 1;
+            let op = Op::Read { key: Key(self.recorder.operation(operation).key.0) };
+            world.request(self.operator, RequestId(operation as u64), op, FINAL_READS);
+        }
+        retries
+    }
+
     /// Asks again for a final read whose connection broke, and tells whether it does.
     fn retries_final_read(
         &mut self,
@@ -272,6 +313,9 @@ impl<'a> Clients<'a> {
         world: &mut dyn World,
         view: &View,
     ) -> bool {
+        if self.generator.queue.is_some() {
+            return self.retries_drain(operation, outcome, world);
+        }
         if self.read_singly.front() == Some(&(node, operation)) {
             self.read_singly.pop_front();
             self.read_singly

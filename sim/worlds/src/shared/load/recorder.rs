@@ -38,6 +38,12 @@ impl Recorder {
         key
     }
 
+    /// Marks the records as those of the workload `queue`, and returns the key of the queue.
+    pub(super) fn new_queue(&mut self, shard_of: impl Fn(node::Key) -> node::Shard) -> KeyIndex {
+        self.records.is_queue = true;
+        self.new_key('k', shard_of)
+    }
+
     pub(super) fn shard(&self, key: KeyIndex) -> Shard {
         self.records.history.keys[key.0 as usize].shard
     }

@@ -13,6 +13,13 @@ pub enum Workload {
     /// Clients write unique values to registers, and read, compare-and-set or remove them. This shows stale reads. The fields are
     /// those of `append`.
     Register(Load),
+    /// Clients and probes append unique messages to one queue, and nobody reads it until one final read, which may drain it.
+    /// This shows every lost message.
+    Queue(
+        #[serde(with = "super::queue")]
+        #[schemars(with = "super::queue::Producers")]
+        Load,
+    ),
 }
 
 impl Workload {
@@ -21,13 +28,14 @@ impl Workload {
         match self {
             Workload::Append(_) => "append",
             Workload::Register(_) => "register",
+            Workload::Queue(_) => "queue",
         }
     }
 
     /// The load, whatever its kind.
     pub fn load(&self) -> &Load {
         match self {
-            Workload::Append(load) | Workload::Register(load) => load,
+            Workload::Append(load) | Workload::Register(load) | Workload::Queue(load) => load,
         }
     }
 }
@@ -77,7 +85,7 @@ pub struct Load {
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for a reference")]
-fn is_one(number: &usize) -> bool {
+pub(super) fn is_one(number: &usize) -> bool {
     *number == 1
 }
 
