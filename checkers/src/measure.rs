@@ -359,7 +359,8 @@ impl LossCauses {
     }
 }
 
-/// The extent to which there were two primaries at the same time.
+/// The extent to which there were two primaries at the same time. Two machines that hold the same address count
+/// as grade 2.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SplitBrain {
     /// The severity: 0 means no split-brain, 1 that two nodes had the primary role, 2 that both accepted
@@ -382,12 +383,32 @@ pub struct SplitBrain {
     /// counts if it may have had an effect, even where its client got an error.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub both_written: bool,
+    /// The address that two machines held at once, if there was one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_address: Option<SharedAddress>,
+}
+
+/// An address that two machines held at the same time. If that happened more than once, this names the longest case.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SharedAddress {
+    /// The address, as `10.1.0.100`.
+    pub address: String,
+    /// The machine that held it first, and the other one.
+    pub machines: [String; 2],
+    /// The total time in which two machines held this or another address.
+    pub ms: f64,
+    /// The grade of split-brain that the run has without the addresses.
+    pub grade_of_primaries: u8,
+    /// The time with two writable primaries.
+    pub ms_of_primaries: f64,
 }
 
 impl SplitBrain {
     /// Whether two primaries were writable at once, but clients wrote to at most one of them and lost nothing there.
     pub fn is_harmless(&self) -> bool {
-        self.grade == 2 && !self.both_written
+        self.grade == 2 && !self.both_written && self.shared_address.is_none()
     }
 }
 

@@ -1,10 +1,16 @@
 //! Tests the workloads, faults and checks that real servers need.
 
 use crate::user::Folder;
+use firedrill::backends::Backend;
+use firedrill::campaign::{Job, judge, line_from};
 use firedrill::run::{Detail, measure, run};
 use firedrill::scenario::load_text;
 use firedrill_checkers::measure::Linearizability;
-use firedrill_checkers::record::Purpose;
+use firedrill_checkers::record::{AddressEvent, Instant, NodeIndex, Purpose, Records, SimTime};
+use firedrill_reports::Report;
+use firedrill_reports::html::Html;
+use firedrill_reports::result::Campaign;
+use firedrill_reports::timeline::timeline;
 use serde_json::{Value, json};
 
 /// A queue on Sentinel's model. Its primary is cut off with one client, whose messages are lost.
@@ -47,6 +53,36 @@ fn what_a_queue_cannot_do_or_show_is_refused() {
         let error = load_text(&scenario.to_string(), "queue.json").unwrap_err().to_string();
         assert!(error.contains(words), "{error}");
     }
+}
+
+#[test]
+fn two_holders_of_an_address_break_an_expectation_and_are_named_in_the_results() {
+    let mut scenario = queue_on_a_model();
+    firedrill::scenario::merge(&mut scenario, &json!({"faults": [], "expect": ["split_brain.runs == 0"]}));
+    let loaded = load_text(&scenario.to_string(), "queue.json").unwrap();
+    let mut outcome = run(&loaded.scenario, 1, &Detail::default());
+    for (seconds, node, is_held) in [(0, 0, true), (10, 1, true), (22, 0, false)] {
+        let instant = Instant { at: SimTime(seconds * 1_000_000), seq: 0 };
+        let event = AddressEvent::new(instant, NodeIndex(node), [10, 1, 0, 100].into(), is_held);
+        outcome.records.journal.addresses.push(event);
+    }
+    let records = &outcome.records;
+    assert_eq!(&serde_json::from_value::<Records>(json!(records)).unwrap(), records);
+    let measured = measure(&loaded.scenario, records);
+    let [first, second] = [0, 1].map(|node| &records.topology.nodes[node].host);
+    let told = timeline(records, Some(&measured), &[], false).to_text();
+    assert!(
+        told.contains(&format!("{first} and {second} both hold the address 10.1.0.100 for 12.0 s")),
+        "{told}"
+    );
+    let job = Job { loaded, seeds: vec![1], own_seeds: false, backend: Backend::Kernel };
+    let result = judge(&job, vec![line_from(&job, 1, &outcome, measured)]);
+    let (campaign, mut page) = (Campaign { scenarios: vec![result], ..Campaign::default() }, Vec::new());
+    assert_eq!(campaign.exit(), 1);
+    Html.write(&campaign, &mut page).unwrap();
+    let page = String::from_utf8(page).unwrap();
+    assert!(page.contains(&format!("{first} and {second} both held the address 10.1.0.100 for 12.0 s")));
+    assert!(page.contains("Never two writable primaries") && !page.contains("no client wrote to the second"));
 }
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

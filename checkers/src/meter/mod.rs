@@ -13,6 +13,7 @@
 //! | `redundancy` | When was every replica in sync again? |
 //! | `rpo` | Which acknowledged writes are missing at the end, and why? |
 //! | `split_brain` | Were there two primaries, and did that do harm? |
+//! | `addresses` | When did two machines hold the same address? |
 //! | `quality` | Were the failovers justified? |
 //! | `blocker` | Why was there no failover? |
 //! | `unfinished` | What was still in progress at the end? |
@@ -45,6 +46,8 @@ use crate::record::{Fact, Operation, Purpose, Records, SENT_AGAIN, SimTime};
 pub use availability::windows;
 use availability::{clients, redundancy, rto};
 use data::{reads, rpo};
+#[doc(hidden)]
+pub use failover::addresses::{AddressConflict, address_conflicts};
 use failover::{blocker, quality, split_brain};
 use index::Run;
 use std::collections::BTreeMap;

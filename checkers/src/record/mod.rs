@@ -16,6 +16,7 @@ pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 /// The true time in microseconds since the start of the run. Clock faults do not affect it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -302,6 +303,9 @@ pub struct Journal {
     pub shortened: BTreeMap<u32, String>,
     /// Starts, stops, pauses of processes, in order.
     pub life: Vec<LifeEvent>,
+    /// The floating addresses that machines gained and lost, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses: Vec<AddressEvent>,
     /// The messages. They are kept only when the run is recorded for a drawing or a replay.
     pub messages: Vec<MessageRecord>,
     /// Messages sent in the whole run, recorded or not.
@@ -344,6 +348,27 @@ pub struct LifeEvent {
     pub node: NodeIndex,
     /// The new state.
     pub life: Life,
+}
+
+/// A machine gains or loses a floating address.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AddressEvent {
+    /// When it happened. An address that was added before the run has the time 0.
+    pub instant: Instant,
+    /// A process on that machine. The address belongs to the machine, and outlives the process.
+    pub node: NodeIndex,
+    /// The floating address.
+    pub address: IpAddr,
+    /// Whether the machine holds the address from now on.
+    pub is_held: bool,
+}
+
+impl AddressEvent {
+    /// Creates the event.
+    pub fn new(instant: Instant, node: NodeIndex, address: IpAddr, is_held: bool) -> Self {
+        AddressEvent { instant, node, address, is_held }
+    }
 }
 
 /// The states of a process as the world sees it.

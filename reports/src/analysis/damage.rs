@@ -6,7 +6,7 @@
 use crate::result::{RpoSummary, ScenarioSummary, SplitBrainSummary, Verdict};
 use crate::text::{NOT_MEASURED, count, ms, plural};
 use firedrill_checkers::expect::{Expectation, Operator, parse};
-use firedrill_checkers::measure::Rpo;
+use firedrill_checkers::measure::{Rpo, SharedAddress};
 
 /// The kinds of damage, the gravest first, with the beginnings of the names of their metrics.
 const KINDS: [(&str, &[&str]); 4] = [
@@ -123,12 +123,35 @@ pub(crate) const HARMLESS: &str = "no client wrote to the second primary";
 
 /// Whether there were two writable primaries, and never a write to both.
 pub(crate) fn is_harmless(split: &SplitBrainSummary) -> bool {
-    split.grade_max == 2 && split.runs_written_without_acknowledgement == 0
+    split.grade_max == 2 && split.runs_written_without_acknowledgement == 0 && split.shared_address.is_none()
 }
 
 /// In how many runs there were two writable primaries, and never a write to both.
 pub(crate) fn harmless_runs(split: &SplitBrainSummary) -> u64 {
-    split.runs_by_grade[2].saturating_sub(split.runs_written_without_acknowledgement)
+    let by_address = split.shared_address.as_ref().map_or(0, |shared| shared.runs_without_other_harm);
+    split.runs_by_grade[2].saturating_sub(split.runs_written_without_acknowledgement + by_address)
+}
+
+/// In how many runs there were two writable primaries. The other runs with split-brain had two holders of an address.
+pub(crate) fn runs_with_two_primaries(split: &SplitBrainSummary) -> u64 {
+    split.runs.saturating_sub(split.shared_address.as_ref().map_or(0, |it| it.runs_without_two_primaries))
+}
+
+/// `lb-1 and lb-2 both held the address 10.1.0.100 for 12.0 s`
+pub(crate) fn shared_address(
+    SharedAddress { address, machines: [first, second], ms: length, .. }: &SharedAddress,
+) -> String {
+    format!("{first} and {second} both held the address {address} for {}", ms(*length))
+}
+
+/// The same for the worst of many runs, with the number of runs in which that happened.
+pub(crate) fn longest_shared_address(s: &ScenarioSummary) -> Option<String> {
+    let shared = s.split_brain.shared_address.as_ref()?;
+    let longest = shared_address(&shared.longest);
+    Some(match s.runs {
+        1 => longest,
+        runs => format!("{longest} at worst; in {} of {}", count(shared.runs), plural(runs, "run")),
+    })
 }
 
 /// `in 5 runs, for up to 26.1 s`, with the runs in which that was harmless.
@@ -138,7 +161,7 @@ pub(crate) fn two_primaries(split: &SplitBrainSummary) -> String {
         0 => String::new(),
         runs => format!("; harmless in {} of them: {HARMLESS}", count(runs)),
     };
-    format!("in {}, for up to {}{harmless}", plural(split.runs, "run"), ms(split.ms_max))
+    format!("in {}, for up to {}{harmless}", plural(runs_with_two_primaries(split), "run"), ms(split.ms_max))
 }
 
 #[cfg(test)]

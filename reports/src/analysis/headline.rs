@@ -387,6 +387,10 @@ fn lost(scenarios: &[&ScenarioSummary]) -> Answer {
         .filter_map(|s| Some(format!("Applied twice in {}: {}.", s.name, applied_twice(&s.rpo)?)));
     lines.extend(twice.take(1));
     lines.push(split_brain_line(scenarios, runs));
+    let shared = scenarios
+        .iter()
+        .filter_map(|s| Some(format!("Split-brain in {}: {}.", s.name, damage::longest_shared_address(s)?)));
+    lines.extend(shared.take(1));
     let mood = if !known {
         Mood::Unsure
     } else if scenarios.iter().any(|s| s.verdict == Verdict::Safety || loses_too_much(s)) {
@@ -423,11 +427,12 @@ pub fn loss_age(rpo: &RpoSummary) -> String {
 }
 
 fn split_brain_line(scenarios: &[&ScenarioSummary], runs: u64) -> String {
-    let split: u64 = scenarios.iter().map(|s| s.split_brain.runs).sum();
+    let split: u64 = scenarios.iter().map(|s| damage::runs_with_two_primaries(&s.split_brain)).sum();
     if split == 0 {
         return format!("Never two writable primaries in {}.", plural(runs, "run"));
     }
-    let longest = scenarios.iter().map(|s| s.split_brain.ms_max).fold(0.0, f64::max);
+    let with_two = scenarios.iter().filter(|s| damage::runs_with_two_primaries(&s.split_brain) > 0);
+    let longest = with_two.map(|s| s.split_brain.ms_max).fold(0.0, f64::max);
     let divergent = scenarios.iter().map(|s| s.split_brain.divergent_writes_max).max().unwrap_or(0);
     let harmless: u64 = scenarios.iter().map(|s| damage::harmless_runs(&s.split_brain)).sum();
     let harm = match divergent {

@@ -144,7 +144,7 @@ impl Hunt {
             "crashes" => format!("programs crash {value} times"),
             "divergence" if value == 0.0 => "all copies agree at the end".to_owned(),
             "divergence" => "copies differ or do not answer at the end".to_owned(),
-            "split_brain" => format!("two writable primaries for {}", ms(value)),
+            "split_brain" => format!("split-brain for {}", ms(value)),
             _ if self.is_never(value) => "clients never recover".to_owned(),
             _ => format!("recovery takes {}", ms(value)),
         }
@@ -355,7 +355,7 @@ mod tests {
         );
         assert!(hunt.to_text(Style::Plain).contains("never") && hunt.to_html().contains("worse may exist"));
         hunt.looked_for = "split_brain".to_owned();
-        assert!(hunt.headline().ends_with("two writable primaries for 17.0 s"), "{}", hunt.headline());
+        assert!(hunt.headline().ends_with("split-brain for 17.0 s"), "{}", hunt.headline());
     }
 
     #[test]

@@ -141,6 +141,9 @@ impl Screen {
             table.row(["applied twice", &twice]);
         }
         table.row(["two primaries", &two_primaries(s)]);
+        if let Some(shared) = damage::longest_shared_address(s) {
+            table.row(["split-brain", &printable(&shared)]);
+        }
         if let Some(backup) = &s.backup {
             table.row(["backups", &backup.words()]);
         }
@@ -281,7 +284,7 @@ fn loss(s: &ScenarioSummary) -> String {
 }
 
 fn two_primaries(s: &ScenarioSummary) -> String {
-    match s.split_brain.runs {
+    match damage::runs_with_two_primaries(&s.split_brain) {
         0 => "never".to_owned(),
         _ => damage::two_primaries(&s.split_brain),
     }
@@ -314,6 +317,7 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
         let brain = match s.split_brain.runs {
             0 => "-".to_owned(),
             _ if damage::is_harmless(&s.split_brain) => "harmless".to_owned(),
+            _ if s.split_brain.shared_address.is_some() => format!("{} (address)", ms(s.split_brain.ms_max)),
             _ => ms(s.split_brain.ms_max),
         };
         let (outcome, mood) = s.short_outcome();

@@ -11,7 +11,7 @@ pub mod gathered;
 
 use firedrill_checkers::expect::registry::Unit;
 use firedrill_checkers::expect::{Aggregation, ExitClass, Expectation, Judged, Operator, Share, Subject};
-use firedrill_checkers::measure::{AllWaited, LossCauses, Measurement};
+use firedrill_checkers::measure::{AllWaited, LossCauses, Measurement, SharedAddress};
 use firedrill_checkers::record::{Failure, Records, SimTime};
 use firedrill_checkers::stats::{Distribution, Frequency, Rate};
 use serde::{Deserialize, Serialize};
@@ -608,6 +608,24 @@ pub struct SplitBrainSummary {
     pub runs_by_grade: [u64; 5],
     /// Runs of grade 2 in which both primaries took writes, although at most one of them acknowledged any.
     pub runs_written_without_acknowledgement: u64,
+    /// The runs in which two machines held the same address. They count in the figures above as grade 2 or more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shared_address: Option<SharedAddressSummary>,
+}
+
+/// The runs in which two machines held the same address.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SharedAddressSummary {
+    /// The number of these runs.
+    pub runs: u64,
+    /// Those that had no two writable primaries.
+    pub runs_without_two_primaries: u64,
+    /// Those of grade 2 in which no two primaries took writes.
+    pub runs_without_other_harm: u64,
+    /// The case of the run in which it lasted longest.
+    pub longest: SharedAddress,
 }
 
 /// The number of runs with each verdict of the linearizability checker.

@@ -14,9 +14,12 @@
 //!
 //! Writes that an isolated primary acknowledged before a second primary existed count as loss (`rpo`) if they
 //! are lost. They do not count as divergence, because there was only one branch at the time.
+//!
+//! Two machines that hold the same address count as grade 2, because clients can reach either of them.
 
+use super::addresses::address_conflicts;
 use super::timeline::{PrimaryTerm, ShardLine, WritablePeriod};
-use crate::measure::{Interval, SplitBrain};
+use crate::measure::{Interval, SharedAddress, SplitBrain};
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
@@ -27,8 +30,40 @@ use firedrill_terms::CompactSort;
 /// only in the total time.
 const INTERVALS_LISTED: usize = 16;
 
-/// Measures the overlaps of primaries.
+/// A part of a run, from its beginning to its end.
+type Period = (SimTime, SimTime);
+
+/// Measures the overlaps of primaries, and those of the holders of an address.
 pub(crate) fn measure(run: &Run) -> SplitBrain {
+    let mut split = of_primaries(run);
+    let conflicts = address_conflicts(run.records);
+    let Some(longest) = conflicts.iter().max_by_key(|it| it.until.0 - it.from.0) else { return split };
+    let shared = || conflicts.iter().map(|conflict| (conflict.from, conflict.until));
+    split.shared_address = Some(SharedAddress {
+        address: longest.address.to_string(),
+        machines: longest.machines.map(str::to_owned),
+        ms: ms(length(&union(shared()))),
+        grade_of_primaries: split.grade,
+        ms_of_primaries: split.ms,
+    });
+    let of_shard =
+        |line: &ShardLine| union(overlaps(&line.writable).iter().map(Overlap::period).chain(shared()));
+    let worst = run.timeline.shards.iter().map(of_shard).max_by_key(|periods| length(periods));
+    raise_to_grade_two(&mut split, &worst.unwrap_or_default());
+    split
+}
+
+fn raise_to_grade_two(split: &mut SplitBrain, periods: &[Period]) {
+    let interval = |(from, until): &Period| Interval { from_ms: ms(from.0), until_ms: ms(until.0) };
+    (split.grade, split.ms) = (split.grade.max(2), ms(length(periods)));
+    split.intervals = periods.iter().take(INTERVALS_LISTED).map(interval).collect();
+}
+
+fn length(periods: &[Period]) -> u64 {
+    periods.iter().map(|(from, until)| until.0 - from.0).sum()
+}
+
+fn of_primaries(run: &Run) -> SplitBrain {
     let mut worst = SplitBrain::default();
     if run.timeline.shards.iter().all(|line| contenders(line) < 2) {
         return worst;
@@ -140,12 +175,7 @@ fn judge(shard: usize, line: &ShardLine, acks: &Acks) -> SplitBrain {
     let writable = overlaps(&line.writable);
     let mut found = SplitBrain { grade: u8::from(!roles.is_empty()), ..SplitBrain::default() };
     if !writable.is_empty() {
-        found.grade = 2;
-        let union = union(&writable);
-        found.ms = ms(union.iter().map(|(from, until)| until.0 - from.0).sum());
-        let interval =
-            |(from, until): &(SimTime, SimTime)| Interval { from_ms: ms(from.0), until_ms: ms(until.0) };
-        found.intervals = union.iter().take(INTERVALS_LISTED).map(interval).collect();
+        raise_to_grade_two(&mut found, &union(writable.iter().map(Overlap::period)));
     }
     let both_acked = writable.iter().any(|overlap| {
         let acked = |node| {
@@ -175,6 +205,12 @@ struct Overlap {
     until: SimTime,
 }
 
+impl Overlap {
+    fn period(&self) -> Period {
+        (self.from, self.until)
+    }
+}
+
 /// Returns every overlap between the periods of two different nodes. `holds` is sorted by start time, so only
 /// a few periods are open at once.
 fn overlaps(holds: &[WritablePeriod]) -> Vec<Overlap> {
@@ -193,13 +229,15 @@ fn overlaps(holds: &[WritablePeriod]) -> Vec<Overlap> {
     found
 }
 
-/// Merges the overlaps, which must be sorted by start time, into disjoint intervals.
-fn union(overlaps: &[Overlap]) -> Vec<(SimTime, SimTime)> {
-    let mut covered: Vec<(SimTime, SimTime)> = Vec::new();
-    for overlap in overlaps {
-        match covered.last_mut().filter(|(_, until)| overlap.from <= *until) {
-            Some((_, until)) => *until = overlap.until.max(*until),
-            None => covered.push((overlap.from, overlap.until)),
+/// Merges periods into disjoint ones.
+fn union(periods: impl Iterator<Item = Period>) -> Vec<Period> {
+    let mut periods: Vec<Period> = periods.collect();
+    periods.compact_sort();
+    let mut covered: Vec<Period> = Vec::new();
+    for (from, until) in periods {
+        match covered.last_mut().filter(|(_, end)| from <= *end) {
+            Some((_, end)) => *end = until.max(*end),
+            None => covered.push((from, until)),
         }
     }
     covered

@@ -133,6 +133,15 @@ pub(crate) fn add_split_brain(mut sum: SplitBrainSummary, m: &Measurement) -> Sp
     sum.runs += u64::from(grade >= 2);
     sum.runs_by_grade[usize::from(grade)] += 1;
     sum.runs_written_without_acknowledgement += u64::from(grade == 2 && m.split_brain.both_written);
+    if let Some(shared) = &m.split_brain.shared_address {
+        let all = sum.shared_address.get_or_insert_default();
+        all.runs += 1;
+        all.runs_without_two_primaries += u64::from(shared.grade_of_primaries < 2);
+        all.runs_without_other_harm += u64::from(grade == 2 && !m.split_brain.both_written);
+        if shared.ms > all.longest.ms {
+            all.longest = shared.clone();
+        }
+    }
     sum
 }
 

@@ -38,8 +38,20 @@ fn alert(m: &Measurement) -> Stage {
 
 fn grade(m: &Measurement) -> Stage {
     let lost = damage::loss(&m.rpo);
-    let two = format!("two writable primaries for {}", ms(m.split_brain.ms));
+    let shared = m.split_brain.shared_address.as_ref();
+    let two = match shared {
+        Some(shared) if shared.grade_of_primaries >= 2 => {
+            format!(
+                "two writable primaries for {}, and {}",
+                ms(shared.ms_of_primaries),
+                damage::shared_address(shared)
+            )
+        }
+        Some(shared) => format!("split-brain: {}", damage::shared_address(shared)),
+        None => format!("two writable primaries for {}", ms(m.split_brain.ms)),
+    };
     let words = match (m.split_brain.grade, lost) {
+        (2, Some(lost)) if shared.is_some() => format!("{two}; {lost}"),
         (3.., Some(lost)) => format!("{two}; {lost}"),
         (2, None) if m.split_brain.is_harmless() => format!("{two}, harmless: {}", damage::HARMLESS),
         (2.., None) => format!("{two}, without loss"),

@@ -165,6 +165,9 @@ fn split_brain(s: &ScenarioSummary) -> String {
         0 if s.split_brain.grade_max == 0 => "none".to_owned(),
         0 => "roles only".to_owned(),
         runs if damage::is_harmless(&s.split_brain) => format!("{}, harmless", plural(runs, "run")),
+        runs if s.split_brain.shared_address.is_some() => {
+            format!("{}, {} (address)", plural(runs, "run"), ms(s.split_brain.ms_max))
+        }
         runs => format!("{}, {}", plural(runs, "run"), ms(s.split_brain.ms_max)),
     }
 }

@@ -271,10 +271,13 @@ fn loss(index: usize, s: &ScenarioSummary) -> Markup {
 
 fn split_brain(s: &ScenarioSummary) -> Markup {
     let split = &s.split_brain;
+    let shared = damage::longest_shared_address(s);
+    let state = if shared.is_some() { "split-brain" } else { "two writable primaries" };
     let meanings = [
         "one primary at any time",
         "two nodes had the role of primary",
         match split.runs_written_without_acknowledgement {
+            _ if shared.is_some() => "two machines held the same address, or two nodes accepted writes",
             0 => "harmless: two nodes would have acknowledged a write, but no client wrote to the second one",
             _ => "two nodes accepted writes, but at most one of them acknowledged any",
         },
@@ -288,12 +291,13 @@ fn split_brain(s: &ScenarioSummary) -> Markup {
         },
     );
     html! {
-        h3 { "Two primaries at once" } "\n"
+        h3 { @if shared.is_some() { "Split-brain" } @else { "Two primaries at once" } } "\n"
+        @if let Some(shared) = &shared { p { (shared) "." } "\n" }
         @if split.grade_max == 0 {
             p { "Never: " (Rate::new(0, s.runs).words()) "." } "\n"
         } @else {
             p {
-                "Longest time with two writable primaries in a run: " strong { (ms(split.ms_max)) } "; "
+                "Longest time with " (state) " in a run: " strong { (ms(split.ms_max)) } "; "
                 "most divergent writes: " strong { (count(split.divergent_writes_max)) } "."
                 @if damage::is_harmless(split) { " Harmless: " (damage::HARMLESS) "." }
             }

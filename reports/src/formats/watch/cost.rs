@@ -18,15 +18,20 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
             format!("Lost writes could not be counted, because the final state is not known{why}.")
         }
     };
-    let two = (m.split_brain.ms > 0.0).then(|| match m.split_brain.is_harmless() {
-        true => format!(
-            "There were two primaries for {}, which was harmless: {}.",
-            ms(m.split_brain.ms),
-            damage::HARMLESS
-        ),
-        false => format!("Two primaries accepted writes for {}.", ms(m.split_brain.ms)),
+    let shared = m.split_brain.shared_address.as_ref();
+    let length = shared.map_or(m.split_brain.ms, |shared| shared.ms_of_primaries);
+    let two = (length > 0.0).then(|| match m.split_brain.is_harmless() {
+        true => {
+            format!("There were two primaries for {}, which was harmless: {}.", ms(length), damage::HARMLESS)
+        }
+        false => format!("Two primaries accepted writes for {}.", ms(length)),
     });
-    outage(m).into_iter().chain([lost]).chain(two).collect()
+    outage(m)
+        .into_iter()
+        .chain([lost])
+        .chain(two)
+        .chain(shared.map(|it| damage::shared_address(it) + "."))
+        .collect()
 }
 
 /// How long clients got no answer to writes; `None` where that says little, because answers did not last.

@@ -1,6 +1,7 @@
 //! Renders the timeline of one run as the numbered lines that `replay` prints. It lists the faults, role
 //! changes, steps of the failover, the first bad and first good probe, and violations, in order of time.
 
+mod addresses;
 pub(crate) mod votes;
 
 use super::lanes::{failure_word, lanes, node_name, role_word};
@@ -103,6 +104,7 @@ fn told(records: &Records, measured: Option<&Measurement>, violations: &[Violati
     teller.life();
     teller.observations();
     teller.conflicts(measured);
+    teller.addresses();
     teller.probes(measured);
     teller.storage(measured);
     teller.split_votes(measured);

@@ -342,7 +342,9 @@ impl<'a> Harness<'a> {
                 }
                 self.see_return(world);
             }
-            Happening::Address { .. } => {}
+            Happening::Address { node, address, is_held } => {
+                self.clients.recorder.address(now, node, address.into(), is_held);
+            }
             Happening::Message { sent, from, to, label } => {
                 self.clients.recorder.message(now, sent, from, to, label);
             }

@@ -3,9 +3,9 @@
 use crate::view::View;
 use crate::world::World;
 use firedrill_checkers::record::{
-    Action, Audit, CutClient, Fact, Failure, FaultRecord, History, Instant, KeyIndex, KeyInfo, Life,
-    LifeEvent, MessageRecord, NodeIndex, Observation, Operation, Outcome, Purpose, Records, Returned, Shard,
-    SimTime,
+    Action, AddressEvent, Audit, CutClient, Fact, Failure, FaultRecord, History, Instant, KeyIndex, KeyInfo,
+    Life, LifeEvent, MessageRecord, NodeIndex, Observation, Operation, Outcome, Purpose, Records, Returned,
+    Shard, SimTime,
 };
 use firedrill_protocols::contract as node;
 
@@ -129,6 +129,14 @@ impl Recorder {
         let instant = self.stamp(at);
         tracing::info!(micros = at.0, node = self.name(node), "{}", firedrill_terms::in_words(&life));
         self.records.journal.life.push(LifeEvent { instant, node, life });
+    }
+
+    /// The machine of a node gains or loses a floating address.
+    pub fn address(&mut self, at: SimTime, node: NodeIndex, address: std::net::IpAddr, is_held: bool) {
+        let instant = self.stamp(at);
+        let verb = if is_held { "gains" } else { "loses" };
+        tracing::info!(micros = at.0, node = self.name(node), "its machine {verb} the address {address}");
+        self.records.journal.addresses.push(AddressEvent::new(instant, node, address, is_held));
     }
 
     pub fn message(&mut self, at: SimTime, sent: SimTime, from: NodeIndex, to: NodeIndex, label: String) {
