@@ -85,9 +85,19 @@ fn two_holders_of_an_address_break_an_expectation_and_are_named_in_the_results()
     assert!(page.contains("Never two writable primaries") && !page.contains("no client wrote to the second"));
 }
 
+#[test]
+fn models_refuse_to_miss_their_own_names() {
+    let folder = Folder::new("own-name-model");
+    let names = json!({"sentinel": {"resolve-hostnames": true, "announce-hostnames": true}});
+    let fault = json!({"dns": {"target": "primary", "at": "9s", "harm": "own_name_missing"}});
+    folder.scenario("a", &json!({"system": names, "faults": [fault]}));
+    folder.says("run a.json", 9, &["`own_name_missing` needs real programs"]);
+}
+
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs {
     use super::*;
+    use firedrill_checkers::record::Fact;
 
     /// A folder with `a.json`, whose server and client are scripts for bash. The patch is merged into that scenario.
     fn folder(name: &str, server: &str, client: &str, patch: &Value) -> Folder {
@@ -128,5 +138,33 @@ mod programs {
             let folder = folder("queue-drained", "exec sleep 100", &client(first, second), &patch);
             folder.says("run a.json --real", exit, &[words]);
         }
+    }
+
+    #[test]
+    fn a_machine_misses_its_own_name_during_the_fault_even_after_a_restart() {
+        let server = "while :; do getent hosts db-1 > /dev/null && own=found || own=missing
+            getent hosts db-2 > /dev/null && echo own name $own; sleep 2; done";
+        let faults = json!([
+            {"dns": {"target": "db-1", "at": "3s", "for": "6s", "harm": "own_name_missing"}},
+            {"crash": {"target": "db-1", "at": "5s", "restart_after": "1s"}},
+        ]);
+        let two = json!({"programs": {"machines": {"db": {"count": 2}}}});
+        let patch =
+            json!({"system": two, "faults": faults, "duration": "20s", "expect": ["faults.effective == 2"]});
+        let folder = folder(
+            "own-name",
+            server,
+            "while read -r line; do [[ $line = *read* ]] && echo fail || echo ok; done",
+            &patch,
+        );
+        let scenario = load_text(&folder.read("a.json"), "a.json").unwrap().scenario;
+        let records = Backend::Binary.run(&scenario, 1, &Detail { notes: true, ..Detail::default() }).records;
+        let seconds_without = |node: u16| -> Vec<u64> {
+            let missing = Fact::Note("own name missing".to_owned());
+            let seen = records.observations.iter().filter(|seen| seen.node.0 == node && seen.fact == missing);
+            seen.map(|seen| (seen.instant.at.as_ms() / 1e3).round() as u64).collect()
+        };
+        assert_eq!((seconds_without(0), seconds_without(1)), (vec![4, 6, 8], vec![]));
+        assert!(records.journal.faults.iter().all(|fault| fault.effects > 0));
     }
 }

@@ -1,6 +1,6 @@
 //! Lists the backends, checks whether a backend can run a scenario, and dispatches runs to it.
 
-use crate::faults::Fault;
+use crate::faults::{DnsHarm, Fault};
 use crate::run::{Detail, Outcome};
 use crate::scenario::{Scenario, Span};
 use crate::systems::{SystemConfig, SystemUnderTest, Visit};
@@ -67,6 +67,8 @@ impl Backend {
                 system.wire().is_some()
             }
         }
+        let hides_own_name =
+            |fault: &Fault| matches!(fault, Fault::Dns(dns) if dns.harm == DnsHarm::OwnNameMissing);
         if let SystemConfig::Programs(_) = scenario.system {
             let no_model = || "it has real programs and no model: add --real".to_owned();
             return if self == Backend::Binary { super::binary::can_run(scenario) } else { Err(no_model()) };
@@ -83,6 +85,10 @@ impl Backend {
             }
             _ if scenario.network.mtu.is_some() => {
                 Err("`network.mtu` needs real programs on simulated TCP: add --real".to_owned())
+            }
+            _ if scenario.faults.iter().any(hides_own_name) => {
+                Err("`own_name_missing` needs real programs, because models never look up their own names: add --real"
+                    .to_owned())
             }
             Backend::Kernel => Ok(()),
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Dns(_))) => {

@@ -30,6 +30,9 @@ pub enum DnsHarm {
     Silent,
     /// Names resolve as they did when the fault began, as with a cache that is never refreshed.
     Stale,
+    /// The machine cannot resolve its own name, which `/etc/hosts` lacks too, as when a pod starts before its DNS record
+    /// exists. This needs real programs. The other harms leave that file as it is, so the machine's own name still resolves.
+    OwnNameMissing,
 }
 
 impl FaultKind for Dns {
@@ -50,6 +53,9 @@ impl FaultKind for Dns {
             DnsHarm::Failing => (LookUpTrouble::Failing, "failing".to_owned()),
             DnsHarm::Silent => (LookUpTrouble::Silent, "without an answer".to_owned()),
             DnsHarm::Stale => (LookUpTrouble::Stale, "stale".to_owned()),
+            DnsHarm::OwnNameMissing => {
+                (LookUpTrouble::OwnNameMissing, "without the machine's own name".to_owned())
+            }
         };
         Plan {
             label: format!("look-ups of names {how} at {}", named(view, &targets)),

@@ -27,6 +27,8 @@ pub enum LookUpTrouble {
     Silent,
     /// Answers are those of the moment at which this began.
     Stale,
+    /// The machine's own names do not exist. Only the world of real programs knows which names these are.
+    OwnNameMissing,
 }
 
 /// Two attempts of five seconds, as glibc makes them.
@@ -185,6 +187,7 @@ impl Names {
                 LookUpTrouble::Slow(span) => took += *span,
                 LookUpTrouble::Failing => meaning = Resolution::Unknown,
                 LookUpTrouble::Silent => (meaning, took) = (Resolution::Unknown, took + SILENCE),
+                LookUpTrouble::OwnNameMissing => continue,
                 LookUpTrouble::Stale => {
                     let place = (zone.to_owned(), name.to_owned());
                     meaning = stale.as_ref().map_or(right, |book| book.meaning(&place).0);
@@ -204,6 +207,28 @@ impl Names {
             self.troubles.iter().any(|(_, troubled, trouble, _)| *troubled == host && *trouble == kind)
         };
         (has(LookUpTrouble::Silent), has(LookUpTrouble::Failing))
+    }
+
+    /// The faults that hide a machine's own names from it.
+    fn hiding_own_name(&self, host: HostIndex) -> impl Iterator<Item = FaultId> {
+        let troubles = self.troubles.iter();
+        troubles
+            .filter(move |(_, troubled, trouble, _)| {
+                (*troubled, *trouble) == (host, LookUpTrouble::OwnNameMissing)
+            })
+            .map(|(fault, ..)| *fault)
+    }
+
+    /// Whether a machine cannot resolve its own names now.
+    #[doc(hidden)]
+    pub fn misses_own_name(&self, host: HostIndex) -> bool {
+        self.hiding_own_name(host).next().is_some()
+    }
+
+    /// Counts a look-up that failed because the machine's own names are missing.
+    #[doc(hidden)]
+    pub fn count_missed_own_name(&self, host: HostIndex) {
+        self.hiding_own_name(host).for_each(|fault| self.count(fault));
     }
 
     /// All host names, and the zones that resolve some of them in their own way.

@@ -38,6 +38,7 @@ pub(super) fn check(scenario: &Scenario, commands: &commands::Args) -> Result<()
         Fault::Disk(disk) if disk.harm == DiskHarm::FailingOnce => lacks("`disk` with `failing_once`"),
         Fault::Dns(dns) if matches!(dns.harm, DnsHarm::Slow(_)) => lacks("`dns` with `slow`"),
         Fault::Dns(dns) if dns.harm == DnsHarm::Stale => lacks("`dns` with `stale`"),
+        Fault::Dns(dns) if dns.harm == DnsHarm::OwnNameMissing => lacks("`dns` with `own_name_missing`"),
         Fault::Command(command) => commands.refusal(scenario, &command.words),
         _ => None,
     };
