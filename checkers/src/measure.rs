@@ -454,6 +454,21 @@ pub struct FailoverQuality {
     /// records show the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hindrance: Option<FailoverBlocker>,
+    /// The first few reasons for not failing over that real servers logged during the longest outage. It is
+    /// empty if the run had a failover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub logged_reasons: Vec<LoggedReason>,
+}
+
+/// A reason for not failing over, in the words of a server's log.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LoggedReason {
+    /// The nodes that logged this line, or one that differs only in its numbers.
+    pub nodes: Vec<String>,
+    /// The text of the first of these lines.
+    pub text: String,
 }
 
 /// Why no replica was promoted.

@@ -167,4 +167,24 @@ mod programs {
         assert_eq!((seconds_without(0), seconds_without(1)), (vec![4, 6, 8], vec![]));
         assert!(records.journal.faults.iter().all(|fault| fault.effects > 0));
     }
+
+    #[test]
+    fn results_quote_why_no_replica_was_promoted() {
+        let server = "[[ $HOSTNAME = db-1 ]] && echo leads && exec sleep 100
+            while sleep 2; do echo 12:00:$SECONDS INFO I am too far behind: $SECONDS bytes; done";
+        let client = "while read -r line; do ((SECONDS < 3)) && echo ok || echo fail; done";
+        let db = json!({"count": 3, "processes": {"db": {"log": {"blocked": "I am too far"}}}});
+        let patch = json!({
+            "system": {"programs": {"machines": {"db": db}}}, "expect": ["rto.max <= 5s"], "duration": "20s",
+            "faults": [{"crash": {"target": "primary", "at": "2500ms", "forever": true}}],
+        });
+        let folder = folder("logged-reasons", server, client, &patch);
+        let quote = "I am too far behind: 4 bytes";
+        folder.says(
+            "run a.json --real --out results",
+            4,
+            &["no replica was promoted in 1 of 1 run: db-", quote],
+        );
+        assert!(folder.read("results/report.html").contains(&format!("logged &quot;{quote}&quot;")));
+    }
 }

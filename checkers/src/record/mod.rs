@@ -259,6 +259,10 @@ pub struct Observation {
     pub fact: Fact,
 }
 
+/// The beginning of a note that quotes a server's reason for not failing over. Such a note is recorded even if no others are.
+#[doc(hidden)]
+pub const FAILOVER_BLOCKED: &str = "failover blocked: ";
+
 /// What a node can announce.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

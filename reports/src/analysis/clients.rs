@@ -4,9 +4,11 @@
 pub use crate::result::ClientsSummary;
 
 use crate::result::{Figure, ScenarioSummary, UnfinishedWork, Verdict};
-use crate::text::{count, ms, plural};
+use crate::text::{count, ms, plural, printable};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::measure::{AllWaited, FailoverBlocker, LossCauses, Measurement, Span, Step, Voters};
+use firedrill_checkers::measure::{
+    AllWaited, FailoverBlocker, LoggedReason, LossCauses, Measurement, Span, Step, Voters,
+};
 
 /// Differences below this (the usual deadline of a probe) are not worth a sentence.
 pub(crate) const WORTH_SAYING_MS: f64 = 500.0;
@@ -73,9 +75,24 @@ pub fn why_unserved(m: &Measurement) -> Option<String> {
         // The process was back soon, so no replica had to be promoted.
         return Some(format!("everything was lost: {why}"));
     }
-    let hindrance =
-        m.failover.hindrance.as_ref().filter(|_| waited_for_the_heal(m) && !m.failover.incomplete)?;
-    Some(format!("no replica was promoted: {}", because(hindrance)))
+    let known: Vec<String> = m
+        .failover
+        .hindrance
+        .iter()
+        .map(because)
+        .chain(m.failover.logged_reasons.iter().map(quoted))
+        .collect();
+    (waited_for_the_heal(m) && !m.failover.incomplete && !known.is_empty())
+        .then(|| format!("no replica was promoted: {}", known.join("; ")))
+}
+
+/// `db-2 and db-3 logged "My wal position exceeds maximum replication lag"`
+fn quoted(reason: &LoggedReason) -> String {
+    let nodes = match reason.nodes.split_last() {
+        Some((last, others @ [_, ..])) => format!("{} and {last}", others.join(", ")),
+        _ => reason.nodes.concat(),
+    };
+    format!("{nodes} logged \"{}\"", printable(&reason.text))
 }
 
 /// Why a run had no service for long: what clients reported, or else why nobody took over.
@@ -206,8 +223,8 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
     if s.rpo.runs_with_nothing_left < s.rpo.runs_with_loss {
         out.extend(why_lost(false).map(|why| why + settings_of_logs(s)));
     }
-    let came_back =
-        s.verdict == Verdict::Ok && s.rto_ms.censored == 0 && clients.why_without_promotion.is_empty();
+    let is_unexplained = reasons(clients).is_empty();
+    let came_back = s.verdict == Verdict::Ok && s.rto_ms.censored == 0 && is_unexplained;
     if came_back && clients.runs_without_promotion > 0 {
         out.push(format!(
             "no failover took place in {} of {}: the same primary served writes again after the fault had ended",
@@ -215,7 +232,7 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
             plural(counted, "run")
         ));
     } else if let Some(not_promoted) = not_promoted(s) {
-        let why = if clients.why_without_promotion.is_empty() { ':' } else { ';' };
+        let why = if is_unexplained { ':' } else { ';' };
         out.push(format!("{not_promoted}{why} writes were not served before the fault had ended"));
     }
     if clients.runs_promoted_in_vain > 0 {
@@ -315,7 +332,11 @@ fn reasons(clients: &ClientsSummary) -> String {
         true => (*why).clone(),
         false => format!("{why} (in {})", plural(*runs, "run")),
     };
-    let known: Vec<String> = known.iter().map(said).collect();
+    let logged = clients.first_logged_reasons.as_ref().map(|(seed, reasons)| {
+        let lines = reasons.iter().map(quoted).collect::<Vec<_>>().join("; ");
+        if all > 1 { format!("with seed {seed}, {lines}") } else { lines }
+    });
+    let known: Vec<String> = known.iter().map(said).chain(logged).collect();
     if known.is_empty() { String::new() } else { format!(": {}", known.join("; ")) }
 }
 

@@ -11,7 +11,7 @@ pub mod gathered;
 
 use firedrill_checkers::expect::registry::Unit;
 use firedrill_checkers::expect::{Aggregation, ExitClass, Expectation, Judged, Operator, Share, Subject};
-use firedrill_checkers::measure::{AllWaited, LossCauses, Measurement, SharedAddress};
+use firedrill_checkers::measure::{AllWaited, LoggedReason, LossCauses, Measurement, SharedAddress};
 use firedrill_checkers::record::{Failure, Records, SimTime};
 use firedrill_checkers::stats::{Distribution, Frequency, Rate};
 use serde::{Deserialize, Serialize};
@@ -979,6 +979,9 @@ pub struct ClientsSummary {
     /// The known reasons for the missing promotions, each with its number of runs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub why_without_promotion: BTreeMap<String, u64>,
+    /// The seed of the first such run in which real servers logged their reasons, and those reasons.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_logged_reasons: Option<(Seed, Vec<LoggedReason>)>,
     /// Runs in which writes also failed until the fault had ended, although a replica was promoted, because
     /// that replica did not keep the role.
     #[serde(skip_serializing_if = "is_zero")]

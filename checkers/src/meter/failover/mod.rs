@@ -2,6 +2,7 @@
 
 pub(crate) mod addresses;
 pub(crate) mod blocker;
+mod logged_reasons;
 pub(crate) mod quality;
 pub(crate) mod split_brain;
 pub(crate) mod timeline;

@@ -14,6 +14,7 @@
 //! - A *flap* is a promotion that follows another one in the same shard within `flap_window`.
 
 use super::blocker as hindrance;
+use super::logged_reasons;
 use super::timeline::{PrimaryTerm, Promotion, ShardLine};
 use crate::measure::FailoverQuality;
 use crate::meter::availability::rto::{Headline, Outage};
@@ -49,6 +50,7 @@ pub(crate) fn measure(run: &Run, windows: &Windows, headline: &Headline) -> Fail
     let without = headline.outage.filter(|_| quality.count == 0);
     quality.incomplete = without.is_some_and(|outage| took_over_in_vain(run, &outage));
     quality.hindrance = without.and_then(|outage| hindrance::find(run, &outage));
+    quality.logged_reasons = without.map(|outage| logged_reasons::find(run, &outage)).unwrap_or_default();
     quality.missed = windows.list.iter().filter(|window| is_missed(run, window)).count() as u32;
     quality
 }

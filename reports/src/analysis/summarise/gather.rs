@@ -139,6 +139,9 @@ impl Gatherer {
             clients.runs_without_promotion += 1;
             let why = m.failover.hindrance.as_ref().map(because);
             why.into_iter().for_each(|why| *clients.why_without_promotion.entry(why).or_default() += 1);
+            if clients.first_logged_reasons.is_none() && !m.failover.logged_reasons.is_empty() {
+                clients.first_logged_reasons = Some((line.seed, m.failover.logged_reasons.clone()));
+            }
         }
         let gathered = &mut self.gathered;
         gathered.runs_without_success += u64::from(m.load.operations > 0 && m.load.ok == 0);

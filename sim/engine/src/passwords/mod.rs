@@ -8,7 +8,7 @@ mod places;
 use crate::run::Outcome;
 use crate::scenario::Scenario;
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::Fact;
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact};
 use firedrill_protocols::contract::Op;
 use places::{is_secret_name, passwords_in};
 use serde_json::{Map, Value};
@@ -114,8 +114,11 @@ impl Passwords {
             texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));
         }
         for text in texts {
-            // A refused command is recognised by the beginning of its note.
-            let kept = if text.starts_with(Op::REFUSED) { Op::REFUSED } else { "" };
+            // A refused command and a blocked failover are recognised by the beginnings of their notes.
+            let kept = [Op::REFUSED, FAILOVER_BLOCKED]
+                .into_iter()
+                .find(|start| text.starts_with(start))
+                .unwrap_or("");
             *text = kept.to_owned() + &self.hide(&text[kept.len()..]);
         }
     }

@@ -5,6 +5,7 @@ mod agent;
 pub mod cluster;
 pub(crate) mod installed;
 mod layout;
+mod log_notes;
 mod memgraph;
 mod own;
 pub(crate) mod passwords;

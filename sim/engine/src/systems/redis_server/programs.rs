@@ -4,6 +4,7 @@ use super::own_files::{Merged, merged};
 use super::{Real, Release, bulk, field, parse, program, quoted};
 use crate::systems::RealPrograms;
 use crate::systems::installed::Installed;
+use crate::systems::log_notes::failover_blocked;
 use crate::systems::programs::client::ClientSetting;
 use crate::world::{Data, Layout, Log};
 use firedrill_binary::{Command, Deployment, Launch, Monitor, Program, Query, Start};
@@ -246,14 +247,43 @@ pub(in crate::systems) fn accepts_writes(
         .then(|| question(login, "INFO replication", move |reply| read(reply).into_iter().collect()))
 }
 
+/// Whether a sentinel or a replica of a cluster says why it does not fail over. Every election of a cluster begins with a
+/// delay, so that is no reason.
+fn blocks_failover(words: &str) -> bool {
+    words.starts_with("-failover-abort-")
+        || (words.starts_with("Currently unable to failover") && !words.contains("Waiting the delay"))
+}
+
 /// Adds a note for each line of the log that has none, so that a timeline shows the server's own words.
 fn with_every_line(mut log: Log) -> Log {
     Box::new(move |line| {
         let mut facts = log(line);
-        if !facts.iter().any(|(_, fact)| matches!(fact, Observation::Note(_))) {
-            let words = parse(line).map_or_else(|| line.trim().to_owned(), |(_, words)| words.join(" "));
-            facts.extend((!words.is_empty()).then_some((Shard(0), Observation::Note(words))));
+        let words = parse(line).map_or_else(|| line.trim().to_owned(), |(_, words)| words.join(" "));
+        let reason = blocks_failover(&words).then(|| failover_blocked(&words));
+        if !words.is_empty() && !facts.iter().any(|(_, fact)| matches!(fact, Observation::Note(_))) {
+            facts.push((Shard(0), Observation::Note(words)));
         }
+        facts.extend(reason.map(|reason| (Shard(0), reason)));
         facts
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reasons_of_sentinels_and_replicas_are_quoted_without_their_times() {
+        let mut log = with_every_line(Box::new(|_| Vec::new()));
+        let mut is_quoted = |text: &str| {
+            log(&format!("71:X 22 Dec 2026 10:11:12.131 # {text}"))
+                .contains(&(Shard(0), failover_blocked(text)))
+        };
+        assert!(is_quoted("-failover-abort-no-good-slave master mymaster 10.1.0.0 6379"));
+        assert!(is_quoted("Currently unable to failover: Failover attempt expired."));
+        assert!(!is_quoted(
+            "Currently unable to failover: Waiting the delay before I can start a new failover."
+        ));
+        assert!(!is_quoted("+try-failover master mymaster 10.1.0.0 6379"));
+    }
 }
