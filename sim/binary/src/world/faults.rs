@@ -51,7 +51,10 @@ impl BinaryWorld {
             }
             Action::HideNames(ip) => names.hide(fault, *ip),
             Action::PointNames { from, to } => names.point(*from, *to),
-            Action::LookUps(host, trouble) => names.trouble(fault, *host, *trouble),
+            Action::LookUps(host, trouble) => {
+                names.trouble(fault, *host, *trouble);
+                self.update_hosts_files();
+            }
             Action::Rename { zone, name, to } => names.change(fault, zone, name, *to),
             Action::Certificates(..) => _ = self.refused.insert(fault, "real programs get no certificates"),
         }
@@ -59,6 +62,7 @@ impl BinaryWorld {
 
     pub(super) fn heal(&mut self, fault: FaultId) {
         self.shared.names.undo(fault);
+        self.update_hosts_files();
         for node in self.shared.linux.heal(fault) {
             if self.shared.members[node].is_up {
                 self.shared.announce_life(node, Life::Resumed);

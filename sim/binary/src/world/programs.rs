@@ -5,7 +5,7 @@ use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;
 use crate::linux::fs::Tree;
 use crate::{Command, Crash, Exit, Monitor, Program, Query, Start};
-use firedrill_checkers::record::{Life, NodeIndex};
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Life, NodeIndex};
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::world::{Data, Happening, Log, MEANS, Resolution};
@@ -91,6 +91,7 @@ impl BinaryWorld {
         let tree = self.shared.linux.tree(node);
         images::name_machine(tree, host);
         launch.files.iter().for_each(|(path, bytes)| tree.put_file(path, bytes));
+        self.update_hosts_files();
         match self.shared.linux.start_job(node, &launch.command, is_client) {
             Ok(job) => {
                 self.real(node).job = Some(job);
@@ -229,7 +230,7 @@ impl BinaryWorld {
             self.real(node).status.has_had_role = true;
         }
         let fact = match fact {
-            Observation::Note(_) if !self.shared.notes => return,
+            Observation::Note(text) if !self.shared.notes && !text.starts_with(FAILOVER_BLOCKED) => return,
             Observation::Note(text) => Observation::Note(without_passwords(&text)),
             other => other,
         };

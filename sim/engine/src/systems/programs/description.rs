@@ -276,6 +276,8 @@ pub enum Event {
     Routed,
     /// The process has aborted a failover.
     Aborted,
+    /// The process says why it does not take over. If no replica is promoted, results quote the line from the match on.
+    Blocked,
 }
 
 /// Serde's own reader of untagged enums would lose the name of an unknown field.

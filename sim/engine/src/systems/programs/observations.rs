@@ -2,6 +2,7 @@
 
 use super::description::{Event, Question, Ready, Status};
 use super::mistake::Mistake;
+use crate::systems::log_notes::failover_blocked;
 use crate::world::Log;
 use firedrill_binary::{Command, Monitor, Query};
 use firedrill_protocols::contract::{Mark, Observation, Role, Shard, SocketAddrV4};
@@ -56,8 +57,11 @@ impl Patterns {
             self.events.iter().filter_map(|(event, regex)| Some((*event, regex.captures(text_for(*event))?)))
         {
             let epoch = found.iter().skip(1).flatten().find_map(|group| group.as_str().parse().ok());
-            facts.extend(epoch.map(Observation::Epoch));
+            facts.extend(epoch.filter(|_| event != Event::Blocked).map(Observation::Epoch));
             facts.extend(observations_of(event, self.me));
+            if let (Event::Aborted | Event::Blocked, Some(whole)) = (event, found.get(0)) {
+                facts.push(failover_blocked(&text_for(event)[whole.start()..]));
+            }
         }
         facts.into_iter().map(|fact| (Shard(0), fact)).collect()
     }
@@ -104,6 +108,7 @@ fn observations_of(event: Event, me: SocketAddrV4) -> Vec<Observation> {
         Event::AcceptsWrites => vec![Observation::Writable(true)],
         Event::Routed => vec![mark(Mark::Routed)],
         Event::Aborted => vec![mark(Mark::Aborted)],
+        Event::Blocked => Vec::new(),
     }
 }
 
