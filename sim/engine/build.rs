@@ -63,6 +63,10 @@ fn gallery(folder: &Path) -> String {
     files.sort();
     let mut source = String::from("&[\n");
     for file in files {
+        // `firedrill new` reads a server's folder from the program, also in a development build.
+        if file.with_file_name("server.yaml").is_file() {
+            println!("cargo::rerun-if-changed={}", file.display());
+        }
         let name = file.strip_prefix(folder).expect("it is below").to_string_lossy().replace('\\', "/");
         let text = std::fs::read_to_string(&file).expect("scenarios are text");
         writeln!(source, "({name:?}, {text:?}),").expect("a string takes all");

@@ -11,6 +11,9 @@ pub const BUILT_IN: &str = "(built in)";
 /// A system that the scenarios of its folder share, and no scenario itself.
 pub const DEPLOYMENT: &str = "deployment.json";
 
+/// What the standard drills must know about the server that the deployment in the same folder describes.
+pub const SERVER: &str = "server.yaml";
+
 /// The runs of a campaign, in the folder of its results.
 pub const RUNS: &str = "runs.jsonl";
 
@@ -56,6 +59,14 @@ pub fn is_folder(path: &Path) -> bool {
         Some(name) => name.is_empty() || files_below(name).next().is_some(),
         None => path.is_dir(),
     }
+}
+
+/// The names of the built-in folders that describe a server, in order.
+pub fn servers() -> Vec<&'static str> {
+    let mut names: Vec<&str> =
+        FILES.iter().filter_map(|(name, _)| name.strip_suffix(SERVER)?.strip_suffix('/')).collect();
+    names.compact_sort();
+    names
 }
 
 fn files_below(folder: &str) -> impl Iterator<Item = &'static str> {

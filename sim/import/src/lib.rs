@@ -5,6 +5,7 @@
 //! - `input` reads files within limits, keeps the ledger in which every part of the input must be accounted for, and hides passwords.
 //! - `formats` and `redis` parse YAML, `.env` files, shell scripts and the servers' own configuration.
 //! - `sources` recognises each file and reads it. Compose files and manifests go through `containers`.
+//! - `servers` reads the descriptions of servers that have no model, which are data in the gallery.
 //! - `deployment` is the result, in the terms of a scenario's `system`.
 //! - `scenarios` makes the drills, `folder` writes or updates them, and `report` says what happened.
 
@@ -18,6 +19,7 @@ mod options;
 mod redis;
 mod report;
 mod scenarios;
+mod servers;
 mod sources;
 
 pub use deployment::node_config::NodeConfig;
@@ -45,7 +47,10 @@ pub fn import(options: &Options) -> Result<Report, Error> {
 fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     let earlier = if given.update { Record::read(&given.out)? } else { None };
     let options = given.completed(earlier.as_ref())?;
-    let mut deployment = sources::read(ledger, &options.inputs())?;
+    let mut deployment = match &options.system {
+        Some(system) => servers::Server::find(system)?.into_deployment()?,
+        None => sources::read(ledger, &options.inputs())?,
+    };
     let account = ledger.account();
     let known = deployment.warnings.len();
     report::add_not_understood(&account, &mut deployment);
@@ -61,7 +66,7 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     let objectives =
         Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms, first_detection_ms };
     objectives.report(&mut deployment);
-    deployment.assumed.push(scenarios::assumed_load(&deployment).to_owned());
+    deployment.assumed.push(scenarios::assumed_load(&deployment));
     let mut files = scenarios::files(&deployment, objectives, &record.prefix);
     files.iter_mut().for_each(|(_, file)| ledger.secrets().hide_in_file(file));
     folder::reservations::add(&mut files, &deployment, &unread, ledger.secrets());

@@ -4,6 +4,7 @@ use crate::error::Error;
 use crate::folder::record::{RECORD, Record, seen_from};
 use crate::input::text::normalized;
 use crate::redis::release;
+use crate::servers;
 use crate::sources::{Inputs, chart};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -49,6 +50,8 @@ impl FromStr for ChartVersion {
 pub struct Options {
     /// The files of one deployment. `-` is the standard input.
     pub from: Vec<PathBuf>,
+    /// In place of `from`: the name of a server that comes with Firedrill, or the path of a description of real programs.
+    pub system: Option<String>,
     /// The folder for the deployment and its scenarios.
     pub out: PathBuf,
     /// The server's release, if the files do not name it.
@@ -89,7 +92,12 @@ impl Options {
         if let Some(record) = record {
             let damaged =
                 |why: String| Error::BadInput(format!("{}: {why}", self.out.join(RECORD).display()));
-            if all.from.is_empty() && !record.from.iter().any(|path| is_pipe(path)) {
+            if all.from.is_empty() && all.system.is_none() {
+                // The path of a description in the working folder must not look like a name.
+                let found = |path: &Path| Path::new(".").join(normalized(&self.out.join(path)));
+                all.system = record.system.as_deref().map(|system| moved(system, found));
+            }
+            if all.from.is_empty() && all.system.is_none() && !record.from.iter().any(|path| is_pipe(path)) {
                 all.from = record.from.iter().map(|path| normalized(&self.out.join(path))).collect();
             }
             all.version =
@@ -106,7 +114,14 @@ impl Options {
             all.rto = all.rto.or(record.rto_ms.map(Duration::from_millis));
             all.rpo = all.rpo.or(record.rpo_ms.map(Duration::from_millis));
         }
-        if all.from.is_empty() {
+        let is_about_files = !all.from.is_empty() || all.version.is_some() || all.chart.is_some();
+        if all.system.is_some() && (is_about_files || !all.profiles.is_empty() || !all.env_files.is_empty()) {
+            return Err(Error::Usage(
+                "--system reads no configuration files, so --from, --version, --chart, --profile and --env-file do not apply\n  \
+                 help: leave them out, and adapt the description that it writes".to_owned(),
+            ));
+        }
+        if all.from.is_empty() && all.system.is_none() {
             let why = match record {
                 Some(_) => "was imported from a pipe".to_owned(),
                 None => format!("has no {RECORD} that names the configuration files"),
@@ -127,6 +142,10 @@ impl Options {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         Record {
             from: self.from.iter().map(|path| seen_from(&self.out, path)).collect(),
+            system: self
+                .system
+                .as_deref()
+                .map(|system| moved(system, |path| Path::new(".").join(seen_from(&self.out, path)))),
             version: self.version.as_ref().map(|version| version.text.clone()),
             chart: self.chart.as_ref().map(|chart| chart.text.clone()),
             prefix: self.prefix.clone().unwrap_or_default(),
@@ -137,6 +156,11 @@ impl Options {
             ..Record::default()
         }
     }
+}
+
+/// Changes the value of `--system` if it is a path.
+fn moved(system: &str, change: impl Fn(&Path) -> PathBuf) -> String {
+    if servers::is_path(system) { change(Path::new(system)).display().to_string() } else { system.to_owned() }
 }
 
 /// Whether a path names something that can be read only once.

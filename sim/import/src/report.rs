@@ -102,9 +102,9 @@ impl Report {
         let is_doubted =
             !deployment.chart.is_empty() && account.not_understood.iter().any(|item| item.may_matter);
         let notes = notes.chain(is_doubted.then(|| OTHER_CHART.to_owned())).chain(real_note(&deployment));
-        let needs_programs = deployment.kind == Kind::Patroni;
+        let needs_programs = deployment.kind == Kind::Programs;
         let content = Content {
-            read: options.from.iter().map(|path| file_name(path)).collect(),
+            read: options.from.iter().map(|path| file_name(path)).chain(options.system.clone()).collect(),
             notes: notes.chain(changes.notes.iter().cloned()).collect(),
             nodes: node_config::of(&deployment),
             chart: Some(deployment.chart).filter(|chart| !chart.is_empty()),

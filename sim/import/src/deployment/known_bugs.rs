@@ -17,7 +17,7 @@ pub(crate) fn apply(found: &mut Deployment, software: &str, release: Number) {
         Kind::Sentinel => "sentinel",
         Kind::Cluster => "cluster",
         Kind::Memgraph => "memgraph",
-        Kind::Patroni => return,
+        Kind::Programs => return,
     };
     let mut quirks = Value::Null;
     let shown = add_known_bugs(&mut quirks, system, software, release);

@@ -215,7 +215,7 @@ impl Deployment {
         }
         let otherwise = match self.kind {
             Kind::Sentinel => format!("; if not, write \"{setting}\": \"unreachable\" into the deployment"),
-            Kind::Cluster | Kind::Memgraph | Kind::Patroni => {
+            Kind::Cluster | Kind::Memgraph | Kind::Programs => {
                 "; if not, replicas cannot follow it, whatever the drills show".to_owned()
             }
         };

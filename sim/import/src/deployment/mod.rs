@@ -22,6 +22,7 @@ use crate::error::Error;
 use crate::redis::line::Line;
 use crate::redis::release::Release;
 use crate::redis::stated::Stated;
+use crate::servers::profile::Profile;
 use access::Access;
 use firedrill_protocols::redis::version::Version;
 use per_node::PerNode;
@@ -101,6 +102,10 @@ pub(crate) struct Deployment {
     pub files: Vec<Vec<Line>>,
     /// The script that chooses the primary when a pod starts. No drill runs it, on the model or with real servers.
     pub start_script: Option<String>,
+    /// What the drills must know about real programs. Only the kind `Programs` has it.
+    pub profile: Option<Profile>,
+    /// What the user should know, and no report of a run needs to repeat.
+    pub notes: Vec<String>,
     /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,
     /// The input has nothing but experiments, so only these become scenarios.
@@ -126,7 +131,8 @@ pub(crate) enum Kind {
     Sentinel,
     Cluster,
     Memgraph,
-    Patroni,
+    /// A system without a model.
+    Programs,
 }
 
 /// How many nodes there are, where the files say it.

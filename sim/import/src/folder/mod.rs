@@ -231,9 +231,19 @@ fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
         fields.retain(|key, _| key != NOT_SIMULATED && key != RESERVATIONS);
     }
     copies::insert_texts(&mut system, folder, copies)?;
-    for (name, scenario) in scenarios.iter().filter(|(_, scenario)| scenario["system"] == DEPLOYMENT) {
-        let mut whole = scenario.clone();
+    for (name, scenario) in scenarios {
+        let (mut whole, mut own) = (scenario.clone(), scenario["system"].clone());
         whole["system"] = system.clone();
+        if own
+            .as_object_mut()
+            .and_then(|changes| changes.remove("from"))
+            .is_some_and(|from| from == DEPLOYMENT)
+        {
+            copies::insert_texts(&mut own, folder, copies)?;
+            firedrill_engine::scenario::merge(&mut whole["system"], &own);
+        } else if own != DEPLOYMENT {
+            continue;
+        }
         load_text(&format!("{whole:#}"), name)
             .map_err(|error| Error::BadInput(format!("no scenario can have this deployment\n  {error}\n  help: nothing was written. Check that your files describe every server, or write the scenario by hand: `firedrill manual scenarios`")))?;
     }

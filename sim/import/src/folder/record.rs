@@ -22,6 +22,9 @@ pub(crate) struct Record {
     pub format: u32,
     /// The input files. Relative paths start at the folder of the record.
     pub from: Vec<PathBuf>,
+    /// The server, or the path of its description, if there are no input files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system: Option<String>,
     pub version: Option<String>,
     pub chart: Option<String>,
     pub prefix: String,

@@ -2,11 +2,12 @@
 //! operations wait for the disk in this deployment. If none do, another drill takes its place where possible.
 
 use super::expect::Expect::{Converged, LostWrites, NoFailover, Recovery, WriteGap, WriteGapWithin};
+use super::standard::Standard;
 use super::{AT, Drill, LAST_BEGIN_MS, drill, gone_ms, ms};
 use crate::deployment::{Deployment, Kind};
 use serde_json::{Value, json};
 
-const NAME: &str = "slow-disk";
+const NAME: &str = Standard::SlowDisk.name();
 /// All disks are slow from this time on, which is before the other fault of the drill.
 const SLOW_FROM_MS: u64 = 15_000;
 /// A snapshot that is due later than this would need runs that take too long.
@@ -52,7 +53,7 @@ fn slow_log(deployment: &Deployment) -> Drill {
     drill(
         NAME,
         "Each sync of the primary's disk takes 200 ms longer for half a minute. No failover should follow.",
-        json!({ "disk": { "target": "primary", "at": AT, "harm": { "slow": "200ms" }, "for": "30s" } }),
+        Standard::SlowDisk.fault("primary", AT, 30_000),
         30_000,
         gap.into_iter().chain([NoFailover, LostWrites(0), Converged]).collect(),
     )

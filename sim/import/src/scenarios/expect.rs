@@ -2,6 +2,7 @@
 
 use super::ms;
 use crate::deployment::{Deployment, Kind};
+use crate::servers::profile::millis;
 use firedrill_reports::text;
 
 /// The metrics that `--rto` limits.
@@ -49,7 +50,8 @@ pub(crate) fn usual_recovery_ms(deployment: &Deployment) -> u64 {
         Kind::Cluster => detection * 2 + 3_000,
         // An operator's monitoring waits 5 s for a silent instance, when it first notices it and once more before the promotion.
         Kind::Memgraph if deployment.coordinators() == 0 => detection + 20_000,
-        Kind::Memgraph | Kind::Patroni => detection + 10_000,
+        Kind::Memgraph => detection + 10_000,
+        Kind::Programs => deployment.profile.as_ref().map_or(0, |profile| millis(profile.recovery)),
     }
 }
 
@@ -89,8 +91,14 @@ impl Objectives {
                     true => "which is what these settings need",
                     false => "as before this update",
                 };
+                let planned = match &deployment.profile {
+                    Some(profile) => {
+                        format!("{} for a switchover or a short fault", time(millis(profile.pause)))
+                    }
+                    None => "5 to 20 s for a planned restart".to_owned(),
+                };
                 deployment.assumed.push(format!(
-                    "a recovery target (RTO) of {} for a failover, {origin}, and of 5 to 20 s for a planned restart (`--rto` sets yours)",
+                    "a recovery target (RTO) of {} for a failover, {origin}, and of {planned} (`--rto` sets yours)",
                     time(self.assumed_recovery_ms)
                 ));
             }
@@ -98,6 +106,9 @@ impl Objectives {
         match self.rpo_ms {
             Some(0) => deployment.used.push("RPO 0".to_owned()),
             Some(rpo) => deployment.used.push(format!("RPO {}", time(rpo))),
+            None if deployment.profile.as_ref().is_some_and(|profile| !profile.asynchronous) => {
+                deployment.assumed.push("a loss target (RPO) of no write at all (`--rpo` sets yours)".to_owned())
+            }
             None => deployment.assumed.push(
                 "a loss target (RPO) of 5 writes for a failover, 200 for a long network cut, and none otherwise (`--rpo` sets yours)"
                     .to_owned(),

@@ -3,7 +3,10 @@
 mod disks;
 pub(crate) mod expect;
 mod kubernetes;
-mod patroni;
+mod programs;
+mod standard;
+
+pub(crate) use programs::is_standard;
 
 use crate::deployment::pods::{NEW_POD_MS, Pods};
 use crate::deployment::{Deployment, Experiment, Kind};
@@ -12,6 +15,7 @@ use expect::{Objectives, usual_recovery_ms};
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use serde_json::{Value, json};
+use standard::Standard;
 
 /// The keys of a scenario, in the order in which they are written.
 pub(crate) const KEYS: [&str; 9] =
@@ -46,6 +50,8 @@ const GONE_MS: u64 = 17 * 60_000;
 const ROUTING_TABLE_S: u64 = 300;
 /// Later the load is small, or such runs would take long.
 const LOAD_UNTIL_MS: u64 = 120_000;
+/// A supervisor starts a process again after this time.
+const RESTART_MS: u64 = 2_000;
 /// No pod is back sooner.
 const SOONEST_POD_MS: u64 = 2_000;
 /// Large processes stop for so long when they fork, and virtual machines when they are moved: a shorter detection takes it for a death.
@@ -140,8 +146,11 @@ impl Drill {
 }
 
 /// Returns the load of the scenarios, in words.
-pub(crate) fn assumed_load(deployment: &Deployment) -> &'static str {
-    if deployment.kind == Kind::Patroni { patroni::ASSUMED_LOAD } else { ASSUMED_LOAD }
+pub(crate) fn assumed_load(deployment: &Deployment) -> String {
+    deployment
+        .profile
+        .as_ref()
+        .map_or_else(|| ASSUMED_LOAD.to_owned(), |_| programs::assumed_load(&deployment.system["programs"]))
 }
 
 /// Returns the deployment's file and its scenarios, by their names.
@@ -152,12 +161,10 @@ pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &st
     }
     // A fault that ends before the target would let a deployment pass without a failover.
     let recovery = usual_recovery_ms(deployment).max(objectives.recovery_ms());
-    if deployment.kind == Kind::Patroni {
-        return [
-            vec![(DEPLOYMENT.to_owned(), shared)],
-            patroni::files(deployment, objectives, prefix, recovery),
-        ]
-        .concat();
+    if let Some(profile) = &deployment.profile {
+        let drills =
+            programs::Drills { programs: &deployment.system["programs"], profile, objectives, recovery };
+        return [vec![(DEPLOYMENT.to_owned(), shared)], drills.files(prefix)].concat();
     }
     let file = |drill: Drill| (format!("{}.json", drill.name), drill.to_json(prefix, deployment, objectives));
     let drills = if deployment.is_assumed {
@@ -196,8 +203,9 @@ pub(crate) fn notes(deployment: &Deployment) -> Vec<String> {
     if deployment.is_assumed {
         return Vec::new();
     }
-    if deployment.kind == Kind::Patroni {
-        return vec![patroni::NOTE.to_owned()];
+    if let Some(profile) = &deployment.profile {
+        let missing = profile.without.iter().map(|(name, why)| format!("no {name} drill: {why}"));
+        return deployment.notes.iter().cloned().chain(missing).collect();
     }
     let script =
         deployment.start_script.as_ref().filter(|_| kubernetes::start_together(deployment, 0).is_some());
@@ -253,6 +261,11 @@ fn drill(name: &'static str, story: &str, fault: Value, lasts_ms: u64, expect: V
     Drill { name, story: story.to_owned(), faults: json!([fault]), lasts_ms, expect }
 }
 
+/// Returns a standard drill that strikes the primary for `span_ms`.
+fn standard(which: Standard, story: &str, span_ms: u64, lasts_ms: u64, expect: Vec<Expect>) -> Drill {
+    drill(which.name(), story, which.fault("primary", AT, span_ms), lasts_ms, expect)
+}
+
 /// Returns how long a lost machine stays away. It must not return before the recovery target is over.
 fn gone_ms(recovery: u64) -> u64 {
     GONE_MS.max(recovery + 20_000)
@@ -266,10 +279,10 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
     let taken_over = || vec![Recovery, LostWrites(5), Converged];
     vec![
         process_killed(recovery, deployment),
-        drill(
-            "machine-lost",
+        standard(
+            Standard::MachineLost,
             &format!("The primary's machine loses power for {}.", in_words(gone)),
-            json!({ "host_crash": { "target": "primary", "at": AT, "restart_after": ms(gone) } }),
+            gone,
             gone,
             taken_over(),
         ),
@@ -280,20 +293,20 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
             zone_gone,
             taken_over(),
         ),
-        drill(
-            "frozen",
+        standard(
+            Standard::Frozen,
             &format!(
                 "The primary's process freezes for {}, which is longer than a failover takes.",
                 in_words(out)
             ),
-            json!({ "pause": { "target": "primary", "at": AT, "for": ms(out) } }),
+            out,
             out,
             taken_over(),
         ),
-        drill(
-            "long-cut",
+        standard(
+            Standard::LongCut,
             &format!("The primary and one client are cut off from everything else for {}.", in_words(out)),
-            json!({ "cut": { "target": "primary", "at": AT, "for": ms(out), "with_clients": 1 } }),
+            out,
             out,
             vec![Recovery, LostWrites(200), Converged],
         ),
@@ -317,29 +330,29 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
     let out = recovery + 20_000;
     let unseen = deployment.pods.map_or(0, Pods::unseen_ms);
     if unseen > 0 {
-        drill(
-            "process-killed",
+        standard(
+            Standard::ProcessKilled,
             "The primary's process is killed. Kubernetes starts it again, and the Service leads clients there when it is ready.",
-            json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(2_000 + unseen) } }),
+            RESTART_MS + unseen,
             recovery.max(unseen),
             vec![Recovery, LostWrites(0), Converged],
         )
     } else if deployment.stays_down {
-        drill(
-            "process-killed",
+        standard(
+            Standard::ProcessKilled,
             &format!(
                 "The primary's process is killed, and somebody starts it again {} later.",
                 in_words(out)
             ),
-            json!({ "crash": { "target": "primary", "at": AT, "restart_after": ms(out) } }),
+            out,
             out,
             vec![Recovery, LostWrites(5), Converged],
         )
     } else {
-        drill(
-            "process-killed",
+        standard(
+            Standard::ProcessKilled,
             "The primary's process is killed, and its supervisor starts it again two seconds later.",
-            json!({ "crash": { "target": "primary", "at": AT, "restart_after": "2s" } }),
+            RESTART_MS,
             recovery,
             vec![Recovery, LostWrites(0), Converged],
         )
@@ -361,13 +374,13 @@ fn moments(detection: u64) -> Vec<Drill> {
             stall,
             vec![RecoveryWithin(stall + 1_000), NoFailover, LostWrites(0), Converged],
         ),
-        drill(
-            "short-cut",
+        standard(
+            Standard::ShortCut,
             &format!(
                 "The network around the primary and one client fails for {}. No failover should follow.",
                 in_words(cut)
             ),
-            json!({ "cut": { "target": "primary", "at": AT, "for": ms(cut), "with_clients": 1 } }),
+            cut,
             cut,
             // TCP doubles its pauses, so a packet may be sent again only as long after the cut as the cut lasted.
             vec![RecoveryWithin(2 * cut + 1_500), NoFailover, LostWrites(0), Converged],
@@ -376,10 +389,10 @@ fn moments(detection: u64) -> Vec<Drill> {
 }
 
 fn planned_restart(recovery: u64) -> Drill {
-    drill(
-        "planned-restart",
+    standard(
+        Standard::PlannedRestart,
         "The primary is restarted, as `systemctl restart` does it.",
-        json!({ "terminate": { "target": "primary", "at": AT, "grace": "30s", "restart_after": "2s" } }),
+        RESTART_MS,
         recovery,
         vec![WriteGapWithin(10_000), LostWrites(0), Converged],
     )
@@ -417,10 +430,9 @@ fn volume_lost(deployment: &Deployment, recovery: u64, back: u64) -> Option<Dril
         deployment.has_sentinels() || deployment.kind == Kind::Memgraph && deployment.coordinators() == 0;
     let when = in_words(back);
     (keeps_role && deployment.replicas > 0 && deployment.pods.is_none() && !deployment.loses_volumes).then(|| {
-        drill(
-            "volume-lost",
+        standard(Standard::VolumeLost,
             &format!("The primary is killed and loses its data, as when a volume is deleted. It is back, empty, {when} later."),
-            json!({ "crash": { "target": "primary", "at": AT, "data": "volume_lost", "restart_after": ms(back) } }),
+            back,
             recovery,
             vec![Recovery, LostWrites(0), Converged],
         )
@@ -514,7 +526,7 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
                 at += pause;
             }
         }
-        Kind::Memgraph | Kind::Patroni => {
+        Kind::Memgraph | Kind::Programs => {
             for node in (1..=deployment.nodes).rev() {
                 faults.push(restart(&format!("data-{node}"), at));
                 at += pause;

@@ -5,6 +5,7 @@ use crate::formats::yaml::Cursor;
 use crate::input::AS_PROGRAMS;
 use crate::input::Place;
 use crate::input::rules::is_listed;
+use firedrill_engine::gallery;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -227,6 +228,21 @@ impl Software {
     }
 
     fn help(&self) -> String {
+        let described: Vec<String> = gallery::servers()
+            .into_iter()
+            .filter(|name| matches!(self.step, Step::Describe | Step::BuiltIn(_)) && self.is_named_in(name))
+            .map(|name| format!("`firedrill new --system {name} --out drills`"))
+            .collect();
+        match described.join(" or ") {
+            none if none.is_empty() => self.step_in_words(),
+            commands => format!(
+                "{commands} writes a description that you can adapt\n  help: {}",
+                self.step_in_words()
+            ),
+        }
+    }
+
+    fn step_in_words(&self) -> String {
         let patroni = "if it is part of a cluster of Patroni, give the patroni.yml instead";
         match self.step {
             Step::Describe => format!("to test it, {AS_PROGRAMS}"),

@@ -1,4 +1,4 @@
-//! Implements `firedrill new`, which writes scenarios from a deployment's configuration files.
+//! Implements `firedrill new`, which writes scenarios from a deployment's configuration files, or from a server's description.
 
 use crate::cli::{Exit, Failure};
 use crate::scenario::Span;
@@ -13,8 +13,11 @@ pub(crate) struct Args {
     /// Files of one deployment: redis.conf, sentinel.conf, pika.conf or patroni.yml; what `redis-cli` prints; a Compose file; the values of a Helm
     /// chart; or Kubernetes manifests, such as the output of `helm template`. Add the haproxy.cfg of a proxy, and experiments
     /// of Chaos Mesh that should become scenarios. `-` is the standard input.
-    #[arg(long, required_unless_present = "update", num_args = 1.., value_name = "FILE")]
+    #[arg(long, required_unless_present_any = ["update", "system"], num_args = 1.., value_name = "FILE")]
     from: Vec<PathBuf>,
+    /// Write the description of a server, such as mysql or rabbitmq, and the standard drills for it. A path names a description of your own.
+    #[arg(long, value_name = "NAME")]
+    system: Option<String>,
     /// Folder for the deployment and its scenarios.
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
@@ -60,6 +63,7 @@ enum Form {
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let mut options = Options::default();
     options.from.clone_from(&args.from);
+    options.system.clone_from(&args.system);
     options.out.clone_from(&args.out);
     options.version.clone_from(&args.version);
     options.chart.clone_from(&args.chart);

@@ -12,13 +12,18 @@ mod system;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::{Cursor, Node};
+use crate::servers::Server;
+use crate::servers::profile::Profile;
 use firedrill_engine::CompactSort;
+use firedrill_engine::scenario::Span;
 use firedrill_reports::text::plural;
 use options::{Member, Options};
 use serde_json::Value;
 use store::Store;
 
 const RULES: [&str; 1] = [include_str!("../../../rules/patroni.txt")];
+
+const NOTE: &str = "there is no model of Patroni: the scenarios run the installed programs, and each run takes a minute or more";
 
 /// One file does not say how many nodes there are. With fewer, a failover leaves no synchronous replica.
 const ASSUMED_NODES: usize = 3;
@@ -44,7 +49,7 @@ pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
     check(&files)?;
     // The first node is the first primary.
     files.compact_sort_by_key(|file| file.at("tags/nofailover").peek_bool() == Some(true));
-    let mut found = Deployment { kind: Kind::Patroni, ..Deployment::default() };
+    let mut found = Deployment { kind: Kind::Programs, ..Deployment::default() };
     let dynamic = dynamic_options(&shown, &files, &mut found)?;
     let store = Store::of(&files, &mut found);
     let mut members: Vec<Member> = files.iter().map(|file| Member::of(*file, &mut found)).collect();
@@ -75,9 +80,29 @@ pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
     let has_checksums =
         initdb.find(|option| option.peek() == Some("data-checksums")).and_then(Cursor::text).is_some();
     found.used.extend(has_checksums.then(|| "data-checksums".to_owned()));
-    system::describe(&mut found, dynamic, &members, &store, has_checksums);
+    let server = Server::find("patroni")?;
+    found.profile = server.profile.map(|usual| profile(usual, &dynamic, &store));
+    found.notes.push(NOTE.to_owned());
+    system::describe(&mut found, &server.system, dynamic, &members, &store, has_checksums);
     documents.iter().for_each(|document| document.cursor().apply_rules(&RULES));
     Ok(found)
+}
+
+/// Fits the drills to the user's timeouts.
+fn profile(usual: Profile, dynamic: &Options, store: &Store) -> Profile {
+    let [ttl, round] = ["ttl", "loop_wait"].map(|name| dynamic[name].as_u64().unwrap_or_default());
+    let is_synchronous = dynamic.get("synchronous_mode").is_some_and(|mode| *mode != false);
+    Profile {
+        recovery: Span::secs(ttl + 10),
+        // The primary chooses its synchronous replica in its next round.
+        settles: Span::secs(if is_synchronous { round + 3 } else { 3 }),
+        round: Span::secs(round),
+        rejoins: Span::secs(3 * round + 10),
+        coordinator: Some(store.target()),
+        // The drills are about the user's own settings.
+        unsafe_settings: None,
+        ..usual
+    }
 }
 
 fn check(files: &[Cursor<'_>]) -> Result<(), Error> {

@@ -59,6 +59,11 @@ impl Store {
         Store { product, members }
     }
 
+    /// Returns the target of a fault that strikes all its members.
+    pub fn target(&self) -> String {
+        (1..=self.members).map(|number| format!("store-{number}")).collect::<Vec<_>>().join("+")
+    }
+
     /// Returns its section of a `patroni.yml`.
     pub fn section(&self) -> (&'static str, Value) {
         match &self.product {

@@ -7,9 +7,10 @@ use crate::deployment::Deployment;
 use crate::deployment::copies::{COPIES, HEADING};
 use serde_json::{Value, json};
 
-/// Sets the system and the copies. There is one member for all nodes, or one for each.
+/// Sets the system and the copies, starting from the system that is `described` in the gallery. There is one member for all nodes, or one for each.
 pub(super) fn describe(
     found: &mut Deployment,
+    described: &Value,
     mut dynamic: Options,
     members: &[Member],
     store: &Store,
@@ -39,32 +40,16 @@ pub(super) fn describe(
     let initdb = format!(
         "initdb --no-sync --auth=trust --username=postgres --wal-segsize=1{checksums} /data/postgres"
     );
-    let first_leads = "psql -h db-1 -U postgres -tAc 'select pg_is_in_recovery()' 2> /dev/null | grep -q f";
-    let process = json!({
-        "port": 5432,
-        "set_up": [format!("{{% if number == 1 %}}{initdb}{{% endif %}}")],
-        "files": files,
-        // A node without data that came first would create a second database.
-        "command": format!("until [ -d postgres ] || {first_leads}; do sleep 1; done; exec patroni {own}"),
-        "ready": { "matches": r"I am \(.*\), (the leader with the lock|a secondary, and following)" },
-        "log": {
-            "elected": "promoted self to leader by acquiring session lock",
-            "promoting": "received promote request",
-            "primary": "database system is ready to accept connections",
-            "replica": "database system is ready to accept read.only connections",
-            "refuses_writes": "received (fast|immediate|smart) shutdown request",
-        },
-    });
-    let mut programs = json!({
-        "software": "Patroni",
-        "version_command": "patroni --version",
-        "needs": { "patroni": "patroni", "postgres": "postgresql" },
-        "path": ["/usr/lib/postgresql/*/bin"],
-        "settings": settings,
-        "machines": { "db": { "count": found.nodes, "processes": { "db": process } } },
-        "client": "postgresql",
-        "warmup": "2s",
-    });
+    let mut programs = described["programs"].clone();
+    let mut db = programs["machines"]["db"].take();
+    let process = &mut db["processes"]["db"];
+    process["set_up"] = json!([format!("{{% if number == 1 %}}{initdb}{{% endif %}}")]);
+    process["files"] = json!(files);
+    process["command"] = json!(process["command"].as_str().unwrap_or_default().replace("patroni.yml", own));
+    db["count"] = json!(found.nodes);
+    (programs["machines"], programs["settings"]) = (json!({ "db": db }), json!(settings));
+    // The store adds what it needs.
+    programs["needs"].as_object_mut().and_then(|needs| needs.remove("etcd"));
     store.add_to(&mut programs);
     found.system = json!({ "programs": programs });
 }

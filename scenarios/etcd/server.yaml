@@ -1,0 +1,13 @@
+about: etcd with 3 members, election timeout 1 s
+# A follower stands for election after one to two election timeouts, and a split vote costs another round.
+detection: 900ms
+recovery: 6s
+pause: 3s
+rejoins: 10s
+without:
+  volume-lost: a member without its data cannot return, so an operator must replace it with `etcdctl member remove` and `add`
+unsafe_settings:
+  drill: all-restart
+  changes:
+    story: With `--unsafe-no-fsync`, acknowledged writes are lost when all machines lose power.
+    system: {programs: {machines: {etcd: {processes: {etcd: {environment: {ETCD_UNSAFE_NO_FSYNC: "true"}}}}}}}

@@ -1,0 +1,10 @@
+about: ZooKeeper with 3 servers, tickTime 2 s, syncLimit 5
+# A follower gives its leader up after syncLimit ticks, and a client its server after two thirds of the session's timeout.
+detection: 6s
+recovery: 20s
+rejoins: 20s
+unsafe_settings:
+  drill: all-restart
+  changes:
+    story: With `forceSync=no`, acknowledged writes are lost when all machines lose power.
+    system: {programs: {machines: {zk: {processes: {zk: {environment: {JAVA_TOOL_OPTIONS: -Dzookeeper.forceSync=no}}}}}}}

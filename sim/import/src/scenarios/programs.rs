@@ -1,0 +1,206 @@
+//! Generates the standard drills for any description of real programs. They are shorter and have fewer seeds than those of the models.
+
+use super::expect::Expect::{
+    self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin,
+};
+use super::expect::Objectives;
+use super::standard::Standard;
+use super::{RESTART_MS, SHORT_MS, in_words, ms};
+use crate::servers::description::{has_primary, nodes_with_role};
+use crate::servers::profile::{Profile, Workload, millis};
+use firedrill_engine::gallery::DEPLOYMENT;
+use firedrill_engine::scenario::merge;
+use serde_json::{Value, json};
+
+/// The name of the drill which shows that the others could find a loss.
+const UNSAFE: &str = "unsafe-settings";
+
+/// An operator gives a restarted server this much time before a repair.
+const REPAIR_AFTER_MS: u64 = 5_000;
+
+/// The drills of one description.
+pub(super) struct Drills<'a> {
+    /// The value of `programs` in its deployment.
+    pub programs: &'a Value,
+    pub profile: &'a Profile,
+    pub objectives: Objectives,
+    /// The time in ms that the drills leave for a failover.
+    pub recovery: u64,
+}
+
+/// Whether a standard drill has this name.
+pub(crate) fn is_standard(name: &str) -> bool {
+    Standard::ALL.iter().any(|drill| drill.name() == name)
+}
+
+/// Returns the load of every scenario, in words.
+pub(super) fn assumed_load(programs: &Value) -> String {
+    let has_proxy = !programs["client"]["servers"].is_null();
+    let clients = if has_proxy { "which connect through the proxy" } else { "which try every node" };
+    format!(
+        "a load of 10 operations a second from 2 clients, {clients}, with a timeout of 2 s (`workload` in each \
+         scenario sets yours)"
+    )
+}
+
+impl Drills<'_> {
+    /// Returns the scenarios by the names of their files.
+    pub fn files(&self, prefix: &str) -> Vec<(String, Value)> {
+        let wanted =
+            Standard::ALL.into_iter().filter(|drill| !self.profile.without.contains_key(drill.name()));
+        let file = |mut scenario: Value| {
+            let name = scenario["name"].as_str().unwrap_or_default().to_owned();
+            scenario["name"] = json!(format!("{prefix}{name}"));
+            if scenario["system"].is_object() {
+                scenario["system"]["from"] = json!(DEPLOYMENT);
+            }
+            (format!("{name}.json"), scenario)
+        };
+        wanted.filter_map(|drill| self.scenario(drill)).chain(self.with_unsafe_settings()).map(file).collect()
+    }
+
+    fn with_unsafe_settings(&self) -> Option<Value> {
+        let risk = self.profile.unsafe_settings.as_ref()?;
+        let mut scenario =
+            self.scenario(Standard::ALL.into_iter().find(|drill| drill.name() == risk.drill)?)?;
+        merge(&mut scenario, &json!({ "name": UNSAFE, "expect": ["rpo.writes_min >= 1"] }));
+        merge(&mut scenario, &risk.changes);
+        Some(scenario)
+    }
+
+    /// Returns `None` if the description lacks the part that the drill strikes.
+    fn scenario(&self, drill: Standard) -> Option<Value> {
+        let (profile, target) = (self.profile, self.target(drill)?);
+        let (first, last) = (millis(profile.settles), millis(profile.settles) + millis(profile.round));
+        let (span, mut lasts) = self.lengths(drill);
+        let mut faults = vec![drill.fault(&target, &format!("{}..{}", ms(first), ms(last)), span)];
+        let mut story = self.story(drill, span);
+        if drill == Standard::Switchover {
+            faults[0]["command"]["words"] = json!(profile.switchover);
+        }
+        if let Some(words) = profile.repairs.get(drill.name()) {
+            let at = ms(last + span + REPAIR_AFTER_MS);
+            faults.push(
+                json!({ "command": { "target": "same", "at": at, "words": words, "unplanned": true } }),
+            );
+            story += " An operator then repairs the cluster.";
+            lasts = lasts.max(span + REPAIR_AFTER_MS);
+        }
+        let heal = last + lasts + 1_000;
+        let mut scenario = json!({
+            "version": 1,
+            "name": drill.name(),
+            "story": story,
+            "system": DEPLOYMENT,
+            "workload": { profile.workload.name(): { "clients": 2, "rate": "10/s", "op_timeout": "2s" } },
+            "probe": { "every": "250ms", "deadline": "2s" },
+            "duration": ms(heal + millis(profile.rejoins)),
+            "heal_at": ms(heal),
+            "faults": faults,
+            "expect": self.expect(drill).into_iter().map(|expect| self.objectives.text(expect)).collect::<Vec<_>>(),
+            "seeds": "1..3",
+        });
+        profile.drills.get(drill.name()).into_iter().for_each(|changes| merge(&mut scenario, changes));
+        Some(scenario)
+    }
+
+    fn target(&self, drill: Standard) -> Option<String> {
+        let nodes = |role: &str| nodes_with_role(self.programs, role);
+        let arbiters = (!nodes("arbiter").is_empty()).then(|| "arbiters".to_owned());
+        match drill {
+            Standard::Switchover if self.profile.switchover.is_none() => None,
+            Standard::CoordinatorDown => self.profile.coordinator.clone().or(arbiters),
+            Standard::ProxyLost => self.profile.proxy.clone(),
+            Standard::AllRestart => {
+                let all: Vec<String> =
+                    ["data".to_owned()].into_iter().chain(arbiters).chain(nodes("service")).collect();
+                Some(all.join("+"))
+            }
+            _ if has_primary(self.programs) => Some("primary".to_owned()),
+            _ => nodes("data").into_iter().next(),
+        }
+    }
+
+    /// Returns the length of the fault, and the time from its start until the cluster should work again, in ms.
+    fn lengths(&self, drill: Standard) -> (u64, u64) {
+        // A fault that ends before the target would let a deployment pass without a failover.
+        let long = self.recovery + 10_000;
+        let short = SHORT_MS.min(self.objectives.first_detection_ms / 2).max(1);
+        match drill {
+            Standard::ProcessKilled
+            | Standard::PlannedRestart
+            | Standard::VolumeLost
+            | Standard::AllRestart => (RESTART_MS, self.recovery.max(RESTART_MS)),
+            Standard::ShortCut => (short, short),
+            Standard::Switchover => (0, millis(self.profile.round)),
+            _ => (long, long),
+        }
+    }
+
+    fn story(&self, drill: Standard, span: u64) -> String {
+        let (node, span) =
+            (if has_primary(self.programs) { "the primary" } else { "a node" }, in_words(span));
+        match drill {
+            Standard::ProcessKilled => {
+                format!("The process of {node} is killed, and its supervisor starts it again {span} later.")
+            }
+            Standard::PlannedRestart => {
+                format!("An operator restarts {node}, as `systemctl restart` does it.")
+            }
+            Standard::Frozen => {
+                format!("The process of {node} freezes for {span}, which is longer than a failover takes.")
+            }
+            Standard::ShortCut => {
+                format!(
+                    "The network around {node} and one client fails for {span}. No failover should follow."
+                )
+            }
+            Standard::LongCut => {
+                format!("A cut separates {node} and one client from everything else for {span}.")
+            }
+            Standard::MachineLost => format!("The machine of {node} loses power for {span}."),
+            Standard::VolumeLost => {
+                format!(
+                    "The process of {node} is killed and loses its data. It is back with a new disk {span} later."
+                )
+            }
+            Standard::SlowDisk => {
+                format!(
+                    "Each sync of the disk of {node} takes 200 ms longer for {span}. No failover should follow."
+                )
+            }
+            Standard::Switchover => "An operator hands the primary's role to a replica.".to_owned(),
+            Standard::CoordinatorDown => {
+                format!(
+                    "All processes that decide on failovers are down for {span}. Clients should not notice it."
+                )
+            }
+            Standard::ProxyLost => {
+                format!("The machine of the proxy that clients use loses power for {span}.")
+            }
+            Standard::AllRestart => {
+                format!("All machines lose power at the same time, and start again {span} later.")
+            }
+        }
+    }
+
+    fn expect(&self, drill: Standard) -> Vec<Expect> {
+        let lost = |writes: u64| LostWrites(if self.profile.asynchronous { writes } else { 0 });
+        let pause = millis(self.profile.pause);
+        let mut all = match drill {
+            Standard::ProcessKilled | Standard::ProxyLost => vec![Recovery, lost(0)],
+            Standard::MachineLost | Standard::Frozen | Standard::VolumeLost | Standard::AllRestart => {
+                vec![Recovery, lost(5)]
+            }
+            Standard::LongCut => vec![Recovery, lost(200)],
+            Standard::ShortCut => vec![RecoveryWithin(pause), NoFailover, lost(0)],
+            Standard::SlowDisk => vec![WriteGapWithin(pause), NoFailover, lost(0)],
+            Standard::PlannedRestart => vec![WriteGap, lost(0)],
+            Standard::Switchover | Standard::CoordinatorDown => vec![WriteGapWithin(pause), lost(0)],
+        };
+        all.retain(|expect| has_primary(self.programs) || !matches!(expect, NoFailover));
+        // A queue is read only once, so its copies cannot be compared.
+        all.extend((self.profile.workload != Workload::Queue).then_some(Converged));
+        all
+    }
+}

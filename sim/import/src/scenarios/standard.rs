@@ -1,0 +1,77 @@
+//! Defines the standard drills: their names and their faults. The generators for the models and for real programs choose the times.
+
+use super::ms;
+use serde_json::{Value, json};
+
+/// A failure that every deployment should survive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standard {
+    ProcessKilled,
+    PlannedRestart,
+    Frozen,
+    ShortCut,
+    LongCut,
+    MachineLost,
+    VolumeLost,
+    SlowDisk,
+    Switchover,
+    CoordinatorDown,
+    ProxyLost,
+    AllRestart,
+}
+
+impl Standard {
+    pub const ALL: [Standard; 12] = [
+        Standard::ProcessKilled,
+        Standard::MachineLost,
+        Standard::Frozen,
+        Standard::LongCut,
+        Standard::ShortCut,
+        Standard::Switchover,
+        Standard::CoordinatorDown,
+        Standard::PlannedRestart,
+        Standard::VolumeLost,
+        Standard::SlowDisk,
+        Standard::ProxyLost,
+        Standard::AllRestart,
+    ];
+
+    /// Returns the name of its scenario, on which scripts rely.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Standard::ProcessKilled => "process-killed",
+            Standard::PlannedRestart => "planned-restart",
+            Standard::Frozen => "frozen",
+            Standard::ShortCut => "short-cut",
+            Standard::LongCut => "long-cut",
+            Standard::MachineLost => "machine-lost",
+            Standard::VolumeLost => "volume-lost",
+            Standard::SlowDisk => "slow-disk",
+            Standard::Switchover => "switchover",
+            Standard::CoordinatorDown => "coordinator-down",
+            Standard::ProxyLost => "proxy-lost",
+            Standard::AllRestart => "all-restart",
+        }
+    }
+
+    /// Returns its fault, which lasts for `span_ms`. The fault of a switchover still needs its `words`.
+    pub fn fault(self, target: &str, at: &str, span_ms: u64) -> Value {
+        let span = ms(span_ms);
+        let (kind, mut fields) = match self {
+            Standard::ProcessKilled | Standard::CoordinatorDown => {
+                ("crash", json!({ "restart_after": span }))
+            }
+            Standard::PlannedRestart => ("terminate", json!({ "grace": "30s", "restart_after": span })),
+            Standard::Frozen => ("pause", json!({ "for": span })),
+            Standard::ShortCut | Standard::LongCut => ("cut", json!({ "for": span, "with_clients": 1 })),
+            Standard::MachineLost | Standard::ProxyLost | Standard::AllRestart => {
+                ("host_crash", json!({ "restart_after": span }))
+            }
+            Standard::VolumeLost => ("crash", json!({ "data": "volume_lost", "restart_after": span })),
+            Standard::SlowDisk => ("disk", json!({ "harm": { "slow": "200ms" }, "for": span })),
+            Standard::Switchover => ("command", json!({})),
+        };
+        (fields["target"], fields["at"]) = (json!(target), json!(at));
+        json!({ kind: fields })
+    }
+}
