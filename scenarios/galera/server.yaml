@@ -1,0 +1,10 @@
+about: MariaDB with Galera, 3 nodes that all accept writes
+# The others evict a node that has been silent for evs.suspect_timeout, and commit nothing until then.
+detection: 4s
+recovery: 15s
+rejoins: 25s
+unsafe_settings:
+  drill: long-cut
+  changes:
+    story: With `pc.ignore_quorum`, a node that is cut off goes on acknowledging writes. The other nodes never get them.
+    system: {programs: {settings: {ignore_quorum: true}}}

@@ -1,0 +1,15 @@
+about: MySQL with group replication, 3 members and a single primary
+# A member is suspected after 5 s and expelled group_replication_member_expel_timeout later. The group looks for expired
+# suspicions only every 15 s.
+detection: 5s
+recovery: 30s
+rejoins: 30s
+switchover: ./group.sh switch
+repairs:
+  volume-lost: ./group.sh join
+  all-restart: ./group.sh reboot
+unsafe_settings:
+  drill: all-restart
+  changes:
+    story: With sync_binlog and innodb_flush_log_at_trx_commit at 0, acknowledged writes are lost when all machines lose power.
+    system: {programs: {settings: {flush_log_at_trx_commit: 0, sync_binlog: 0}}}

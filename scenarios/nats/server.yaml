@@ -1,0 +1,12 @@
+about: NATS JetStream with 3 servers and one stream of 3 replicas
+workload: queue
+# A follower stands for election after 4 to 9 s without a heartbeat, and a split vote costs another round.
+detection: 3s
+recovery: 20s
+rejoins: 15s
+switchover: /usr/bin/python3 client.py step-down
+unsafe_settings:
+  drill: long-cut
+  changes:
+    story: A client that publishes without waiting for the stream's acknowledgement loses what it sends to a server that is cut off.
+    system: {programs: {settings: {waits_for_ack: false}}}

@@ -1,0 +1,25 @@
+about: PostgreSQL with Patroni in the synchronous mode, 2 nodes and etcd, behind 2 machines with HAProxy and keepalived
+# The leader key lives for `ttl`, and the primary renews it every `loop_wait`. HAProxy then needs two good checks, 2 s apart.
+detection: 20s
+recovery: 44s
+pause: 14s
+round: 10s
+# The primary chooses its synchronous replica in its next round.
+settles: 13s
+rejoins: 40s
+proxy: proxy-1
+switchover: patronictl -c patroni.yml switchover --force
+warnings:
+  - "failsafe_mode is off by default: the primary demotes itself while etcd is down, so coordinator-down misses its target"
+drills:
+  volume-lost:
+    # A new disk is the one that `set_up` has left. It must be empty here, so Patroni creates the database itself.
+    system: {programs: {machines: {db: {processes: {db: {set_up: [mkdir -m 700 postgres]}}}}}}
+unsafe_settings:
+  drill: machine-lost
+  changes:
+    story: Without `synchronous_mode`, the writes that a lagging replica has not received are lost with the primary's machine.
+    system: {programs: {settings: {synchronous_mode: false}}}
+    faults:
+      - slow: {target: primary, from: replica, at: 3s, delay: 1s, for: 12s}
+      - host_crash: {target: primary, at: 8s..13s, restart_after: 45s}

@@ -1,0 +1,13 @@
+about: PostgreSQL with pg_auto_failover, 2 nodes and a monitor
+# The monitor calls a node unhealthy after 20 s without a report, and then gives it 30 s to stop accepting writes.
+detection: 20s
+recovery: 60s
+pause: 15s
+round: 5s
+rejoins: 30s
+switchover: pg_autoctl perform switchover
+unsafe_settings:
+  drill: long-cut
+  changes:
+    story: With `--replication-quorum false`, a primary that is cut off acknowledges writes until it stops itself. These writes are lost.
+    system: {programs: {settings: {replication_quorum: false}}}
