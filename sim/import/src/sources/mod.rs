@@ -76,8 +76,7 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
         }
     }
     if !documents.patroni.is_empty() {
-        let others = texts.iter().map(|(_, path, _)| path).chain(&env_files);
-        return documents.read_patroni(ledger, inputs, others).map(without_repetitions);
+        return documents.read_patroni(ledger, inputs, texts, env_files).map(without_repetitions);
     }
     for (kind, path, _) in &texts {
         if let TextKind::Other(software) = kind {
@@ -166,12 +165,13 @@ impl Documents {
         Ok(())
     }
 
-    /// Reads a cluster of Patroni. All other documents and files are reported.
-    fn read_patroni<'p>(
+    /// Reads a cluster of Patroni and its proxies. All other documents and files are reported.
+    fn read_patroni(
         self,
         ledger: &Ledger,
         inputs: &Inputs<'_>,
-        other_files: impl Iterator<Item = &'p PathBuf>,
+        texts: Vec<(TextKind, PathBuf, String)>,
+        mut other_files: Vec<PathBuf>,
     ) -> Result<Deployment, Error> {
         if inputs.version.is_some() || inputs.chart.is_some() || !inputs.profiles.is_empty() {
             let help = "leave them out; `firedrill run --run PROGRAM` chooses the installation of Patroni";
@@ -179,15 +179,25 @@ impl Documents {
                 "--version, --chart and --profile do not apply to Patroni\n  help: {help}"
             )));
         }
-        let why = "beside the files of Patroni, no other file is read";
+        let why = "beside the files of Patroni, only those of HAProxy and keepalived are read";
         let compose = self.compose.iter().map(|(_, document)| document);
         for document in compose.chain(&self.resources).chain(&self.values).chain(&self.experiments) {
             document.entry.reject(why);
         }
-        for path in other_files {
+        let mut proxies = patroni::proxy::Files::default();
+        for (kind, path, text) in texts {
+            match kind {
+                TextKind::HaProxy => proxies.haproxy.push((Place::of(&path), text)),
+                TextKind::Other(software) if software.name == "keepalived" => {
+                    proxies.keepalived.push((Place::of(&path), text))
+                }
+                _ => other_files.push(path),
+            }
+        }
+        for path in &other_files {
             ledger.add(Place::of(path), "")?.reject(why);
         }
-        patroni::deployment(&self.patroni)
+        patroni::deployment(ledger, &self.patroni, &proxies)
     }
 
     /// Reads the deployment that the documents describe, if there are any. With `is_alone`, no other file has content.

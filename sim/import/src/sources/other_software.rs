@@ -156,7 +156,7 @@ static ALL: [Software; 27] = [
         "keepalived",
         "keepalived*.conf",
         "vrrp_* global_defs virtual_server",
-        Step::Describe,
+        Step::BesidePatroni,
     ),
     software(
         "nginx",
@@ -243,7 +243,7 @@ impl Software {
     }
 
     fn step_in_words(&self) -> String {
-        let patroni = "if it is part of a cluster of Patroni, give the patroni.yml instead";
+        let patroni = "if it is part of a cluster of Patroni, give the patroni.yml";
         match self.step {
             Step::Describe => format!("to test it, {AS_PROGRAMS}"),
             Step::BesidePatroni => format!("{patroni}. Otherwise {AS_PROGRAMS}"),

@@ -22,7 +22,7 @@ const SERVERS_MAX: usize = 1_000;
 
 /// A `listen`, `frontend` or `backend`.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Section {
+pub(in crate::sources) struct Section {
     pub kind: String,
     pub name: String,
     /// The words of each line. Those of `defaults` come first, because later ones count more.
@@ -76,7 +76,7 @@ impl Section {
 }
 
 /// The sections that connections pass; `None` if the text does not begin with a section.
-pub(super) fn sections(text: &str) -> Option<Vec<Section>> {
+pub(in crate::sources) fn sections(text: &str) -> Option<Vec<Section>> {
     let mut defaults: Vec<Section> = Vec::new();
     let mut found: Vec<Section> = Vec::new();
     let mut now: Option<Section> = None;
@@ -106,7 +106,7 @@ pub(super) fn sections(text: &str) -> Option<Vec<Section>> {
 }
 
 /// Whether a line begins a section.
-pub(super) fn begins_section(line: &str) -> bool {
+pub(in crate::sources) fn begins_section(line: &str) -> bool {
     line.split_whitespace().next().is_some_and(|word| SECTIONS.contains(&word))
 }
 
@@ -131,7 +131,7 @@ fn keep(section: Option<Section>, defaults: &mut Vec<Section>, found: &mut Vec<S
 }
 
 /// The words of a line: `\ ` is a space in a word, quotes join words, and `#` begins a comment. Other escapes stay, as `\r\n` in checks.
-pub(super) fn words(line: &str) -> Vec<String> {
+pub(in crate::sources) fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let (mut word, mut quote) = (None::<String>, None);
     let mut chars = line.chars().peekable();

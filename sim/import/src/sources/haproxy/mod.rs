@@ -2,24 +2,25 @@
 //! checks.
 
 mod account;
-mod cfg;
+pub(super) mod cfg;
 
 use crate::containers::Launch;
 use crate::deployment::Deployment;
 use crate::error::Error;
-use crate::input::Ledger;
+use crate::input::{Ledger, Place};
 use crate::redis::conf::TextLine;
+pub(super) use account::OF_PROCESS;
 use cfg::Section;
 use firedrill_engine::scenario::Span;
 use firedrill_reports::text::plural;
 use serde_json::{Map, Value, json};
 
 /// Where HAProxy is not told how often it checks, and how many results count.
-const INTER_MS: u64 = 2_000;
-const RISE: u64 = 2;
+pub(super) const INTER_MS: u64 = 2_000;
+pub(super) const RISE: u64 = 2;
 
 /// The drills wait at most this long for a proxy.
-const NOTICES_MAX_MS: u64 = 3_600_000;
+pub(super) const NOTICES_MAX_MS: u64 = 3_600_000;
 
 /// Times of a section that are used.
 const TIMEOUTS: [&str; 5] = ["check", "connect", "client", "server", "tunnel"];
@@ -59,18 +60,20 @@ pub(super) fn is_config(text: &str) -> bool {
 pub(super) fn read(ledger: &Ledger, lines: &[TextLine]) -> Result<Option<HaProxy>, Error> {
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
     if let Some(first) = lines.first() {
-        // Each section gets a copy of the defaults, and a template stands for many servers.
-        let sections = lines.iter().filter(|line| cfg::begins_section(&line.text)).count();
-        ledger.charge_text(
-            (sections + text.matches("server-template").count() * 20) * (text.len() + 100 * lines.len()),
-            &first.place,
-        )?;
+        charge(ledger, &text, &first.place)?;
     }
     let Some(mut proxy) = cfg::sections(&text).and_then(|sections| HaProxy::of(&sections)) else {
         return Ok(None);
     };
     account::lines(ledger, lines, &mut proxy)?;
     Ok(Some(proxy))
+}
+
+/// Counts the text that parsing produces. Each section gets a copy of the defaults, and a template stands for many servers.
+pub(super) fn charge(ledger: &Ledger, text: &str, place: &Place) -> Result<(), Error> {
+    let sections = text.lines().filter(|line| cfg::begins_section(line)).count();
+    let copies = sections + text.matches("server-template").count() * 20;
+    ledger.charge_text(copies * (text.len() + 100 * text.lines().count()), place)
 }
 
 /// Puts the proxy that a container starts in front of the servers. Returns whether it belongs to the deployment.

@@ -2,9 +2,10 @@
 //! programs.
 //!
 //! `options` selects the options that are copied from each file, `risks` warns of those that put data at risk,
-//! `store` describes etcd or Consul, and `system` writes the description and the copies.
+//! `store` describes etcd or Consul, `system` writes the description and the copies, and `proxy` adds HAProxy and keepalived.
 
 mod options;
+pub(super) mod proxy;
 mod risks;
 mod store;
 mod system;
@@ -12,12 +13,14 @@ mod system;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::formats::yaml::{Cursor, Node};
+use crate::input::Ledger;
 use crate::servers::Server;
 use crate::servers::profile::Profile;
 use firedrill_engine::CompactSort;
 use firedrill_engine::scenario::Span;
 use firedrill_reports::text::plural;
 use options::{Member, Options};
+use proxy::{Nodes, Proxy};
 use serde_json::Value;
 use store::Store;
 
@@ -43,7 +46,11 @@ fn is_dynamic(document: Cursor<'_>) -> bool {
 }
 
 /// Reads the files of one cluster: one for all nodes, or one for each.
-pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
+pub(super) fn deployment(
+    ledger: &Ledger,
+    documents: &[Node],
+    proxies: &proxy::Files,
+) -> Result<Deployment, Error> {
     let (shown, mut files): (Vec<Cursor<'_>>, Vec<Cursor<'_>>) =
         documents.iter().map(Node::cursor).partition(|document| is_dynamic(*document));
     check(&files)?;
@@ -62,10 +69,9 @@ pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
                 .to_owned(),
         );
     }
-    let nodes = if files.len() > 1 { files.len() } else { ASSUMED_NODES };
-    if files.len() < 2 {
-        found.assumed.push(format!("{nodes} nodes with the same options (give the file of each node, or set `count` in deployment.json)"));
-    }
+    let mut addresses = Nodes::of(&files);
+    let proxy = Proxy::read(ledger, proxies, &mut addresses, &mut found)?;
+    let nodes = count_nodes(files.len(), proxy.as_ref().map(|_| addresses.behind_proxy()), &mut found);
     found.assumed.push("every node reaches the others and the store, and accepts their logins: addresses, paths, passwords, TLS and pg_hba are replaced".to_owned());
     let [ttl, loop_wait, retry_timeout] =
         options::TIMES.map(|(name, _)| dynamic[name].as_u64().unwrap_or_default());
@@ -84,8 +90,24 @@ pub(super) fn deployment(documents: &[Node]) -> Result<Deployment, Error> {
     found.profile = server.profile.map(|usual| profile(usual, &dynamic, &store));
     found.notes.push(NOTE.to_owned());
     system::describe(&mut found, &server.system, dynamic, &members, &store, has_checksums);
+    proxy.map(|proxy| proxy.add_to(&mut found)).transpose()?;
     documents.iter().for_each(|document| document.cursor().apply_rules(&RULES));
     Ok(found)
+}
+
+/// Returns the number of nodes, which the files of Patroni or the servers of its proxy tell.
+fn count_nodes(files: usize, behind_proxy: Option<usize>, found: &mut Deployment) -> usize {
+    let nodes =
+        if files > 1 { files } else { behind_proxy.filter(|nodes| *nodes > 1).unwrap_or(ASSUMED_NODES) };
+    if files < 2 {
+        found.assumed.push(format!("{nodes} nodes with the same options (give the file of each node, or set `count` in deployment.json)"));
+    }
+    if let Some(known) = behind_proxy.filter(|known| *known < nodes) {
+        found.warnings.push(format!(
+            "HAProxy knows only {known} of the {nodes} nodes, so clients cannot write while another one leads"
+        ));
+    }
+    nodes
 }
 
 /// Fits the drills to the user's timeouts.
