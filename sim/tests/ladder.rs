@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Who may depend on whom inside the workspace.
-const ALLOWED: [(&str, &[&str]); 15] = [
+const ALLOWED: [(&str, &[&str]); 16] = [
     ("firedrill-terms", &[]),
     ("firedrill-contract", &["firedrill-terms"]),
     ("firedrill-protocols", &["firedrill-terms", "firedrill-contract"]),
@@ -17,9 +17,16 @@ const ALLOWED: [(&str, &[&str]); 15] = [
     ("firedrill-checkers", &["firedrill-terms"]),
     ("firedrill-reports", &["firedrill-checkers"]),
     ("firedrill-worlds", &["firedrill-terms", "firedrill-protocols", "firedrill-node", "firedrill-checkers"]),
+    ("firedrill-clients", &[]),
     (
         "firedrill-binary",
-        &["firedrill-worlds", "firedrill-protocols", "firedrill-node", "firedrill-checkers"],
+        &[
+            "firedrill-clients",
+            "firedrill-worlds",
+            "firedrill-protocols",
+            "firedrill-node",
+            "firedrill-checkers",
+        ],
     ),
     ("firedrill-libc", &["firedrill-worlds"]),
     (
@@ -27,6 +34,7 @@ const ALLOWED: [(&str, &[&str]); 15] = [
         &[
             "firedrill-libc",
             "firedrill-binary",
+            "firedrill-clients",
             "firedrill-worlds",
             "firedrill-protocols",
             "firedrill-node",

@@ -1,0 +1,130 @@
+//! Speaks with the JSON gateway of etcd 3.4 and later. A list is the keys below one prefix, in the order of their creation.
+
+use crate::failure::{Cause, Failure, Result, text};
+use crate::http::{Link, Message};
+use crate::io::Io;
+use crate::session::Purpose;
+use crate::{Action, Address, Operation, Reply, Role, Settings};
+use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
+use serde_json::{Value, json};
+
+pub(crate) struct Session {
+    pub(crate) link: Link,
+    token: Option<String>,
+    /// Reads do not ask the other members.
+    reads_own_copy: bool,
+}
+
+fn garbled() -> Failure {
+    Failure::garbled("etcd's JSON gateway")
+}
+
+/// The gateway writes 64-bit numbers as texts, and leaves out zeros.
+fn number(value: &Value) -> u64 {
+    value.as_str().and_then(|digits| digits.parse().ok()).unwrap_or(0)
+}
+
+impl Session {
+    pub(crate) async fn open(
+        io: &Io,
+        settings: &Settings,
+        to: &Address,
+        purpose: Purpose,
+    ) -> Result<Session> {
+        let (link, login) = (Link::open(io, to).await?, &settings.login);
+        let mut session = Session { link, token: None, reads_own_copy: purpose == Purpose::Inspection };
+        if !login.user.is_empty() || !login.password.is_empty() {
+            let request = json!({ "name": login.user_or("root"), "password": login.password });
+            match session.call("auth/authenticate", &request).await {
+                Ok(reply) => session.token = reply["token"].as_str().map(str::to_owned),
+                // etcd's own client goes on without a token too.
+                Err(failure) if failure.reason.contains("authentication is not enabled") => {}
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(session)
+    }
+
+    async fn call(&mut self, method: &str, request: &Value) -> Result<Value> {
+        let message = Message {
+            method: "POST".to_owned(),
+            path: format!("/v3/{method}"),
+            headers: self.token.iter().map(|token| ("Authorization".to_owned(), token.clone())).collect(),
+            body: request.to_string(),
+        };
+        let response = self.link.exchange(&message).await?;
+        let reply: Value = serde_json::from_str(&response.body).unwrap_or_default();
+        if response.status == 200 && reply["header"].is_object() {
+            return Ok(reply);
+        }
+        let Some(error) = reply["message"].as_str().or(reply["error"].as_str()) else {
+            return Err(if response.status >= 500 {
+                Cause::Outage.because(response.summary())
+            } else {
+                garbled()
+            });
+        };
+        let has = |phrases: &[&str]| phrases.iter().any(|phrase| error.contains(phrase));
+        let cause = if has(&["invalid auth token", "revision of auth store is old"]) {
+            Cause::Expired
+        } else if has(&["permission denied", "user name is empty", "authentication failed"]) {
+            Cause::Denied
+        } else {
+            // After any other error, a proposal may still be committed.
+            return Err(Cause::Outage.because(error));
+        };
+        self.link.connection.rule_out_effect();
+        Err(cause.because(error))
+    }
+
+    fn request(&self, Operation { key: name, action }: &Operation) -> (&'static str, Value) {
+        let put =
+            |key: &str, value: &str| json!({ "key": BASE64.encode(key), "value": BASE64.encode(value) });
+        let key = BASE64.encode(name);
+        match action {
+            Action::Read => ("kv/range", json!({ "key": key, "serializable": self.reads_own_copy })),
+            Action::ReadList => {
+                // The character after `/` is `0`.
+                let [first, end] = ['/', '0'].map(|letter| BASE64.encode(format!("{name}{letter}")));
+                ("kv/range", json!({ "key": first, "range_end": end, "serializable": self.reads_own_copy }))
+            }
+            Action::Append(value) => {
+                ("kv/put", put(&format!("{name}/{}", value.trim_end_matches('.')), value))
+            }
+            Action::Write(value) => ("kv/put", put(name, value)),
+            Action::Cas { expected, value } => {
+                let test = match expected {
+                    Some(expected) => {
+                        json!({ "key": key, "target": "VALUE", "value": BASE64.encode(expected) })
+                    }
+                    None => json!({ "key": key, "target": "VERSION", "version": "0" }),
+                };
+                ("kv/txn", json!({ "compare": [test], "success": [{ "request_put": put(name, value) }] }))
+            }
+            Action::Remove => ("kv/deleterange", json!({ "key": key })),
+        }
+    }
+
+    pub(crate) async fn perform(&mut self, operation: &Operation) -> Result<Reply> {
+        let ((method, request), action) = (self.request(operation), &operation.action);
+        self.link.connection.begin_operation(action.is_write())?;
+        let reply = self.call(method, &request).await?;
+        if action.is_write() {
+            return Ok(action.written(reply["succeeded"] == true));
+        }
+        let mut pairs: Vec<&Value> = reply["kvs"].as_array().into_iter().flatten().collect();
+        pairs.sort_by_key(|pair| number(&pair["create_revision"]));
+        let value = |pair: &Value| Some(text(&BASE64.decode(pair["value"].as_str()?).ok()?));
+        Ok(action.found(pairs.into_iter().map(value).collect::<Option<_>>().ok_or_else(garbled)?))
+    }
+
+    pub(crate) async fn role(&mut self) -> Result<Reply> {
+        let status = self.call("maintenance/status", &json!({})).await?;
+        let role = match number(&status["leader"]) {
+            0 => Role::Candidate,
+            leader if leader == number(&status["header"]["member_id"]) => Role::Primary,
+            _ => Role::Replica,
+        };
+        Ok(Reply::Role(role, Some(number(&status["raftTerm"]))))
+    }
+}

@@ -1,0 +1,71 @@
+//! Describes why a request has not succeeded.
+
+use crate::Address;
+
+pub(crate) type Result<T> = std::result::Result<T, Failure>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    pub cause: Cause,
+    /// A phrase for the user. It never holds a password.
+    pub reason: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// The server has not answered, or has answered with an error.
+    Outage,
+    /// The server is known to serve nobody: its port is closed, or it is starting or stopping.
+    Down,
+    /// A concurrent operation has won. The connection is still good.
+    Conflict,
+    /// The client's settings are probably wrong, as with a refused password. A server that is still being set up can cause this too.
+    Denied,
+    /// The client's settings are certainly wrong, so that trying again is useless.
+    Mistake,
+    /// The login has expired, and the operation can be repeated after a new one.
+    Expired,
+    Redirected(Box<Redirect>),
+}
+
+/// A server's advice to repeat an operation elsewhere.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Redirect {
+    pub(crate) to: Address,
+    /// The path of an HTTP redirect.
+    pub(crate) path: Option<String>,
+    /// Redis Cluster is still migrating the key's slot, so the advice holds for this operation only.
+    pub(crate) is_migrating: bool,
+}
+
+impl Cause {
+    pub(crate) fn because(self, reason: impl Into<String>) -> Failure {
+        Failure { cause: self, reason: reason.into() }
+    }
+}
+
+impl Failure {
+    /// A reply that does not follow the protocol, which usually means that the port belongs to another kind of server.
+    pub(crate) fn garbled(protocol: &str) -> Failure {
+        Cause::Denied.because(format!("the reply is not in the protocol of {protocol}"))
+    }
+
+    pub(crate) fn at(self, server: &Address) -> Failure {
+        Failure { reason: format!("{server}: {}", self.reason), ..self }
+    }
+
+    /// Joins the failures of several servers. A denial takes precedence, because the user has to act on it.
+    pub(crate) fn of_all(mut failures: Vec<Failure>) -> Failure {
+        failures.sort_by_key(|failure| (failure.cause != Cause::Denied, failure.reason.clone()));
+        let reasons: Vec<&str> = failures.iter().map(|failure| failure.reason.as_str()).collect();
+        match failures.first() {
+            Some(first) => first.cause.clone().because(reasons.join("; ")),
+            None => Cause::Mistake.because("the client has no servers"),
+        }
+    }
+}
+
+/// Decodes text that a server has sent.
+pub(crate) fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}

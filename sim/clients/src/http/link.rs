@@ -1,0 +1,135 @@
+//! Exchanges messages of HTTP/1.1 over one connection, without TLS.
+
+use crate::Address;
+use crate::failure::{Failure, Result, text};
+use crate::io::{Connection, Io};
+
+/// A request. `Host` and `Content-Length` are added when it is sent.
+#[derive(Clone, Default)]
+pub struct Message {
+    pub method: String,
+    pub path: String,
+    pub headers: Vec<(String, String)>,
+    pub body: String,
+}
+
+impl Message {
+    pub(super) fn has_header(&self, name: &str) -> bool {
+        self.headers.iter().any(|(own, _)| own.eq_ignore_ascii_case(name))
+    }
+}
+
+pub(crate) struct Response {
+    pub(crate) status: u16,
+    /// The names are in lower case.
+    headers: Vec<(String, String)>,
+    pub(crate) body: String,
+}
+
+impl Response {
+    pub(super) fn header(&self, name: &str) -> Option<&str> {
+        self.headers.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The status and the beginning of the body, on one line.
+    pub(crate) fn summary(&self) -> String {
+        let body: String = self.body.chars().take(120).collect();
+        let words: Vec<&str> = body.split_whitespace().collect();
+        format!("status {} `{}`", self.status, words.join(" "))
+    }
+}
+
+pub(crate) struct Link {
+    pub(crate) connection: Connection,
+    pub(super) server: Address,
+    /// The server has announced that it closes the connection.
+    is_closing: bool,
+}
+
+fn garbled() -> Failure {
+    Failure::garbled("HTTP")
+}
+
+impl Link {
+    pub(crate) async fn open(io: &Io, to: &Address) -> Result<Link> {
+        Ok(Link { connection: io.connect(to, b"").await?, server: to.clone(), is_closing: false })
+    }
+
+    pub(crate) fn is_usable(&self) -> bool {
+        !self.is_closing && self.connection.is_usable()
+    }
+
+    pub(crate) async fn exchange(&mut self, message: &Message) -> Result<Response> {
+        let Message { method, path, headers, body } = message;
+        let host = (!message.has_header("host")).then(|| ("Host".to_owned(), self.server.to_string()));
+        let length = ("Content-Length".to_owned(), body.len().to_string());
+        let length = (!body.is_empty() || method != "GET").then_some(length);
+        let headers = host.iter().chain(headers).chain(&length);
+        let headers: String = headers.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+        self.connection.send(format!("{method} {path} HTTP/1.1\r\n{headers}\r\n{body}").into_bytes());
+        let mut response = self.head().await?;
+        while response.status < 200 {
+            response = self.head().await?;
+        }
+        if method != "HEAD" && ![204, 304].contains(&response.status) {
+            response.body = text(&self.body(&response).await?);
+        }
+        Ok(response)
+    }
+
+    async fn line(&self) -> Result<String> {
+        let parse = |input: &[u8]| {
+            let end = input.iter().position(|byte| *byte == b'\n')?;
+            Some((text(&input[..end]).trim_end().to_owned(), end + 1))
+        };
+        self.connection.read(parse).await
+    }
+
+    /// Reads fields up to the empty line that ends them.
+    async fn fields(&self) -> Result<Vec<(String, String)>> {
+        let mut fields = Vec::new();
+        loop {
+            let line = self.line().await?;
+            if line.is_empty() {
+                return Ok(fields);
+            }
+            let (name, value) = line.split_once(':').ok_or_else(garbled)?;
+            fields.push((name.to_ascii_lowercase(), value.trim().to_owned()));
+        }
+    }
+
+    async fn head(&mut self) -> Result<Response> {
+        let line = self.line().await?;
+        let status = line.strip_prefix("HTTP/1.").and_then(|rest| rest.split(' ').nth(1)?.parse().ok());
+        let (status, headers) = (status.ok_or_else(garbled)?, self.fields().await?);
+        let response = Response { status, headers, body: String::new() };
+        self.is_closing = match response.header("connection") {
+            Some(options) => options.to_ascii_lowercase().contains("close"),
+            None => line.starts_with("HTTP/1.0"),
+        };
+        Ok(response)
+    }
+
+    async fn body(&self, response: &Response) -> Result<Vec<u8>> {
+        if response.header("transfer-encoding").is_some_and(|coding| coding.eq_ignore_ascii_case("chunked")) {
+            return self.chunks().await;
+        }
+        match response.header("content-length") {
+            Some(length) => self.connection.read_exact(length.parse().map_err(|_| garbled())?).await,
+            None => self.connection.read_to_end().await,
+        }
+    }
+
+    async fn chunks(&self) -> Result<Vec<u8>> {
+        let mut body = Vec::new();
+        loop {
+            let line = self.line().await?;
+            let digits = line.split(';').next().unwrap_or_default().trim();
+            match usize::from_str_radix(digits, 16).map_err(|_| garbled())? {
+                0 => return self.fields().await.map(|_trailers| body),
+                length => body.extend(self.connection.read_exact(length).await?),
+            }
+            self.line().await?;
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Connects the protocols' async code with the driver, through buffers that both can reach.
+
+use crate::Address;
+use crate::failure::{Cause, Failure, Result};
+use sha2::{Digest, Sha256};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::io::ErrorKind;
+use std::rc::Rc;
+use std::task::Poll;
+use std::time::Duration;
+
+/// A server gets this long to accept a connection and a login. It is the smallest `connect_timeout` of libpq.
+const LOGIN_WITHIN: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ConnectionId(u64);
+
+/// What a client asks its driver to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    Connect(ConnectionId, Address),
+    Send(ConnectionId, Vec<u8>),
+    Close(ConnectionId),
+}
+
+/// What has happened to a connection.
+#[derive(Clone, Copy, Debug)]
+pub enum Event<'a> {
+    Connected,
+    Received(&'a [u8]),
+    /// The connection has ended or could not be made. `UnexpectedEof` is an orderly end, and `NotFound` an unknown host name.
+    Ended(ErrorKind),
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) now: Duration,
+    /// When the current request runs out of time.
+    pub(crate) deadline: Duration,
+    /// When the current wait ends without success.
+    pub(crate) limit: Option<Duration>,
+    /// A write was sent, and the server has not refused it.
+    pub(crate) is_in_doubt: bool,
+    pub(crate) effects: Vec<Effect>,
+    streams: BTreeMap<ConnectionId, Stream>,
+    connections: u64,
+    seed: u64,
+    nonces: u64,
+}
+
+#[derive(Default)]
+struct Stream {
+    is_connected: bool,
+    input: Vec<u8>,
+    end: Option<ErrorKind>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Io(pub(crate) Rc<RefCell<State>>);
+
+impl Io {
+    pub(crate) fn new(seed: u64) -> Io {
+        Io(Rc::new(RefCell::new(State { seed, ..State::default() })))
+    }
+
+    pub(crate) fn deliver(&self, id: ConnectionId, event: Event<'_>) {
+        let mut state = self.0.borrow_mut();
+        let Some(stream) = state.streams.get_mut(&id) else { return };
+        match event {
+            Event::Connected => stream.is_connected = true,
+            Event::Received(bytes) => stream.input.extend_from_slice(bytes),
+            Event::Ended(why) => _ = stream.end.get_or_insert(why),
+        }
+    }
+
+    /// Bytes that follow from the seed, and differ with each call.
+    pub(crate) fn nonce(&self) -> [u8; 32] {
+        let mut state = self.0.borrow_mut();
+        state.nonces += 1;
+        Sha256::digest([state.seed.to_le_bytes(), state.nonces.to_le_bytes()].concat()).into()
+    }
+
+    /// Limits the following waits to the time of one login. That may outlast the request, whose successor then has a connection.
+    pub(crate) fn allow_login(&self) {
+        let mut state = self.0.borrow_mut();
+        state.limit = Some(state.now + LOGIN_WITHIN);
+    }
+
+    /// Lets the following waits last until the request's deadline, or without a limit.
+    pub(crate) fn allow_answer(&self, is_unlimited: bool) {
+        let mut state = self.0.borrow_mut();
+        state.limit = (!is_unlimited).then_some(state.deadline);
+    }
+
+    pub(crate) fn check_deadline(&self) -> Result<()> {
+        let state = self.0.borrow();
+        match state.now < state.deadline {
+            true => Ok(()),
+            false => Err(Cause::Outage.because("the time was over before the operation could be sent")),
+        }
+    }
+
+    /// Opens a connection. `farewell` is sent when it is closed, so that the server does not log an error.
+    pub(crate) async fn connect(&self, to: &Address, farewell: &'static [u8]) -> Result<Connection> {
+        let id = {
+            let mut state = self.0.borrow_mut();
+            state.connections += 1;
+            let id = ConnectionId(state.connections);
+            state.streams.insert(id, Stream::default());
+            state.effects.push(Effect::Connect(id, to.clone()));
+            id
+        };
+        let connection = Connection { io: self.clone(), id, farewell };
+        connection.wait(|stream| stream.is_connected.then_some(())).await?;
+        Ok(connection)
+    }
+}
+
+/// A connection, which is closed when it is dropped.
+pub(crate) struct Connection {
+    io: Io,
+    id: ConnectionId,
+    farewell: &'static [u8],
+}
+
+impl Connection {
+    async fn wait<T>(&self, mut attempt: impl FnMut(&mut Stream) -> Option<T>) -> Result<T> {
+        poll_fn(|_| {
+            let mut state = self.io.0.borrow_mut();
+            let is_late = state.limit.is_some_and(|limit| limit <= state.now);
+            let stream = state.streams.get_mut(&self.id).expect("a stream lives as long as its connection");
+            match (attempt(stream), stream.end) {
+                (Some(found), _) => Poll::Ready(Ok(found)),
+                (None, Some(why)) => Poll::Ready(Err(ended(why))),
+                (None, None) if is_late => Poll::Ready(Err(Cause::Outage.because("no answer in time"))),
+                (None, None) => Poll::Pending,
+            }
+        })
+        .await
+    }
+
+    /// Whether a request can be sent. A server that speaks without being asked is about to close the connection.
+    pub(crate) fn is_usable(&self) -> bool {
+        let stream = &self.io.0.borrow().streams[&self.id];
+        stream.end.is_none() && stream.input.is_empty()
+    }
+
+    pub(crate) fn send(&self, bytes: Vec<u8>) {
+        self.io.0.borrow_mut().effects.push(Effect::Send(self.id, bytes));
+    }
+
+    /// Must precede the message that carries out an operation. It fails after the deadline, because the driver has by then
+    /// reported that the operation had no effect.
+    pub(crate) fn begin_operation(&self, is_write: bool) -> Result<()> {
+        self.io.check_deadline()?;
+        self.io.0.borrow_mut().is_in_doubt = is_write;
+        Ok(())
+    }
+
+    /// Records that the server has refused the operation in a way that rules out any effect.
+    pub(crate) fn rule_out_effect(&self) {
+        self.io.0.borrow_mut().is_in_doubt = false;
+    }
+
+    /// Reads one message. `parse` returns it with its length as soon as the input holds all of it.
+    pub(crate) async fn read<T>(&self, parse: impl Fn(&[u8]) -> Option<(T, usize)>) -> Result<T> {
+        self.wait(|stream| {
+            let (message, length) = parse(&stream.input)?;
+            stream.input.drain(..length);
+            Some(message)
+        })
+        .await
+    }
+
+    pub(crate) async fn read_exact(&self, length: usize) -> Result<Vec<u8>> {
+        self.read(|input| Some((input.get(..length)?.to_vec(), length))).await
+    }
+
+    pub(crate) async fn read_to_end(&self) -> Result<Vec<u8>> {
+        let is_complete = |stream: &Stream| stream.end == Some(ErrorKind::UnexpectedEof);
+        self.wait(|stream| is_complete(stream).then(|| std::mem::take(&mut stream.input))).await
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        let mut state = self.io.0.borrow_mut();
+        let stream = state.streams.remove(&self.id);
+        if stream.is_some_and(|stream| stream.is_connected && stream.end.is_none())
+            && !self.farewell.is_empty()
+        {
+            state.effects.push(Effect::Send(self.id, self.farewell.to_vec()));
+        }
+        state.effects.push(Effect::Close(self.id));
+    }
+}
+
+fn ended(why: ErrorKind) -> Failure {
+    match why {
+        ErrorKind::UnexpectedEof => Cause::Outage.because("the server closed the connection"),
+        ErrorKind::NotFound => Cause::Denied.because("the host name is unknown"),
+        ErrorKind::ConnectionRefused => Cause::Down.because("connection refused"),
+        other => Cause::Outage.because(other.to_string()),
+    }
+}

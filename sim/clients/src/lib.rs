@@ -1,0 +1,33 @@
+//! Clients for Redis, PostgreSQL, MySQL, etcd and HTTP that have no I/O, clock or randomness of their own.
+//!
+//! A [`Client`] carries out one [`Request`] at a time. Its driver calls [`Client::poll`], executes the [`Effect`]s, and
+//! reports [`Event`]s. The backend `binary` does so on the simulated network, and the tests do so on real sockets.
+//!
+//! The protocols are async code over the buffers in `io`. `router` chooses a server, and `session` selects its protocol.
+//!
+//! This crate is a part of `firedrill-engine` and has no stable interface of its own.
+
+#![forbid(unsafe_code)]
+
+mod client;
+mod etcd;
+mod failure;
+pub mod http;
+mod io;
+mod mysql;
+mod operation;
+mod postgresql;
+mod redis;
+mod router;
+mod session;
+mod settings;
+mod sql;
+
+#[cfg(test)]
+mod tests;
+
+pub use client::Client;
+pub use failure::{Cause, Failure};
+pub use io::{ConnectionId, Effect, Event};
+pub use operation::{Action, Operation, Reply, Request, Role};
+pub use settings::{Address, Login, Protocol, Settings};

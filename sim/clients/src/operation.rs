@@ -1,0 +1,99 @@
+//! Defines what a client can be asked, and what it replies.
+
+use crate::Address;
+
+#[derive(Clone, Debug)]
+pub enum Request {
+    /// Carries out the operation on the server that the client finds.
+    Perform(Operation),
+    /// Reads from this server's own copy, whatever its role.
+    ReadAt(Address, Operation),
+    /// Logs in at this server, and asks for its role.
+    Role(Address),
+}
+
+#[derive(Clone, Debug)]
+pub struct Operation {
+    pub key: String,
+    pub action: Action,
+}
+
+/// Values are not empty, and hold no comma.
+#[derive(Clone, Debug)]
+pub enum Action {
+    Append(String),
+    ReadList,
+    Write(String),
+    Read,
+    Cas { expected: Option<String>, value: String },
+    Remove,
+}
+
+impl Action {
+    /// The name that the manual uses.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Action::Append(_) => "append",
+            Action::ReadList => "read_list",
+            Action::Write(_) => "write",
+            Action::Read => "read",
+            Action::Cas { .. } => "cas",
+            Action::Remove => "remove",
+        }
+    }
+
+    pub(crate) fn is_write(&self) -> bool {
+        !matches!(self, Action::Read | Action::ReadList)
+    }
+
+    /// The reply to a read that has found these values, which are none if the key does not exist.
+    pub(crate) fn found(&self, values: Vec<String>) -> Reply {
+        match self {
+            Action::ReadList => Reply::List(values),
+            _ => Reply::Value(values.into_iter().next()),
+        }
+    }
+
+    /// The reply to a write that the server has accepted. Only a compare-and-set can have changed nothing.
+    pub(crate) fn written(&self, has_changed: bool) -> Reply {
+        match self {
+            Action::Cas { .. } if !has_changed => Reply::Mismatch,
+            _ => Reply::Done,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Reply {
+    Done,
+    /// A compare-and-set has found another value than it expected.
+    Mismatch,
+    Value(Option<String>),
+    List(Vec<String>),
+    /// The server's role, and its term if the protocol has terms.
+    Role(Role, Option<u64>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Primary,
+    /// A primary that accepts no writes at the moment.
+    ReadOnlyPrimary,
+    Replica,
+    /// A server that serves no data, for example because it has no quorum or is still loading.
+    Candidate,
+}
+
+impl Role {
+    pub const ALL: [Role; 4] = [Role::Primary, Role::ReadOnlyPrimary, Role::Replica, Role::Candidate];
+
+    /// The event of a description that means the same.
+    pub fn name(self) -> &'static str {
+        match self {
+            Role::Primary => "primary",
+            Role::ReadOnlyPrimary => "refuses_writes",
+            Role::Replica => "replica",
+            Role::Candidate => "candidate",
+        }
+    }
+}

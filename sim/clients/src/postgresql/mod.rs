@@ -1,0 +1,150 @@
+//! Speaks version 3.0 of PostgreSQL's protocol, with simple queries and without TLS.
+
+pub(crate) mod login;
+
+use crate::failure::{Failure, Result, text};
+use crate::io::{Connection, Io};
+use crate::session::Purpose;
+use crate::sql::{Answer, Database, Kind, Refusal, Rows};
+use crate::{Address, Role, Settings};
+
+const TERMINATE: &[u8] = b"X\0\0\0\x04";
+/// The database that every installation has.
+const DEFAULT_DATABASE: &str = "postgres";
+/// PostgreSQL itself allows no longer message.
+const MESSAGE_MAX: usize = 1 << 30;
+
+pub(crate) struct Session {
+    pub(crate) connection: Connection,
+}
+
+fn garbled() -> Failure {
+    Failure::garbled("PostgreSQL")
+}
+
+impl Session {
+    pub(crate) async fn open(
+        io: &Io,
+        settings: &Settings,
+        to: &Address,
+        purpose: Purpose,
+    ) -> Result<Session> {
+        let database = if settings.database.is_empty() { DEFAULT_DATABASE } else { &settings.database };
+        let open = async |database: &str| -> Result<std::result::Result<Session, Refusal>> {
+            io.allow_login();
+            let session = Session { connection: io.connect(to, TERMINATE).await? };
+            Ok(login::log_in(&session, &settings.login, database, io.nonce()).await?.map(|_| session))
+        };
+        match open(database).await? {
+            Err(refusal) if refusal.message.ends_with("(3D000)") && purpose == Purpose::Work => {
+                let create = format!("create database \"{}\"", database.replace('"', "\"\""));
+                match open(DEFAULT_DATABASE).await?.map_err(|_| refusal)?.query(&create).await? {
+                    Err(refusal) if refusal.kind != Kind::Duplicate => Err(refusal.into()),
+                    _ => Ok(open(database).await??),
+                }
+            }
+            opened => Ok(opened?),
+        }
+    }
+
+    /// The first message of a connection has no tag.
+    fn send(&self, tag: Option<u8>, body: &[u8]) {
+        let length = (body.len() as u32 + 4).to_be_bytes();
+        self.connection.send([tag.as_slice(), &length, body].concat());
+    }
+
+    async fn receive(&self) -> Result<(u8, Vec<u8>)> {
+        let header = self.connection.read_exact(5).await?;
+        let length = u32::from_be_bytes([header[1], header[2], header[3], header[4]]) as usize;
+        if !header[0].is_ascii_alphanumeric() || !(4..MESSAGE_MAX).contains(&length) {
+            return Err(garbled());
+        }
+        Ok((header[0], self.connection.read_exact(length - 4).await?))
+    }
+
+    /// Reads until the server is ready for the next statement, or has ended the session with an error.
+    async fn answer(&self) -> Result<Answer> {
+        let (mut result, mut error) = (Rows::default(), None);
+        loop {
+            match self.receive().await {
+                Ok((b'D', body)) => result.rows.push(row(&body).ok_or_else(garbled)?),
+                Ok((b'C', body)) => {
+                    let count = text(&body).trim_end_matches('\0').rsplit(' ').next().map(str::parse);
+                    result.affected = count.and_then(|count| count.ok()).unwrap_or(0);
+                }
+                Ok((b'E', body)) => error = Some(refusal(&body)),
+                Ok((b'Z', _)) => return Ok(error.map_or(Ok(result), Err)),
+                Ok(_) => {}
+                Err(failure) => return Err(error.map_or(failure, Failure::from)),
+            }
+        }
+    }
+
+    /// Asks what libpq checks for `target_session_attrs=read-write`.
+    pub(crate) async fn role(&mut self) -> Result<Role> {
+        let rows =
+            self.query("select pg_is_in_recovery(), current_setting('transaction_read_only')").await??.rows;
+        match rows.first().map(Vec::as_slice) {
+            Some([in_recovery, _]) if in_recovery == "t" => Ok(Role::Replica),
+            Some([_, read_only]) if read_only == "on" => Ok(Role::ReadOnlyPrimary),
+            Some([_, _]) => Ok(Role::Primary),
+            _ => Err(garbled()),
+        }
+    }
+}
+
+impl Database for Session {
+    const ON_DUPLICATE: &str = "on conflict (k) do update set v =";
+
+    fn connection(&self) -> &Connection {
+        &self.connection
+    }
+
+    fn table(&self) -> String {
+        "firedrill".to_owned()
+    }
+
+    async fn query(&mut self, statement: &str) -> Result<Answer> {
+        self.send(Some(b'Q'), &[statement.as_bytes(), b"\0"].concat());
+        self.answer().await
+    }
+
+    async fn create_table(&mut self) -> Result<Answer> {
+        self.query("create table if not exists firedrill (k text primary key, v text not null)").await
+    }
+}
+
+fn row(body: &[u8]) -> Option<Vec<String>> {
+    let (count, mut rest) = body.split_first_chunk()?;
+    let column = |_| {
+        let (length, after) = rest.split_first_chunk()?;
+        // `NULL` has the length -1.
+        let (value, after) =
+            after.split_at_checked(usize::try_from(i32::from_be_bytes(*length)).unwrap_or(0))?;
+        rest = after;
+        Some(text(value))
+    };
+    (0..u16::from_be_bytes(*count)).map(column).collect()
+}
+
+/// Reads an `ErrorResponse`. The codes are those of the manual's appendix "PostgreSQL Error Codes".
+fn refusal(body: &[u8]) -> Refusal {
+    let field = |tag: u8| {
+        body.split(|byte| *byte == 0)
+            .find_map(|field| field.strip_prefix(&[tag]))
+            .map(text)
+            .unwrap_or_default()
+    };
+    let code = field(b'C');
+    let kind = match code.as_str() {
+        "42P01" => Kind::NoTable,
+        "23505" | "42P04" | "42P07" | "42710" => Kind::Duplicate,
+        "40001" | "40P01" => Kind::Conflict,
+        "25006" => Kind::Unavailable,
+        "57P03" => Kind::Down,
+        _ if ["28", "3D", "3F", "42"].iter().any(|class| code.starts_with(class)) => Kind::Denied,
+        // A server that is stopped while it waits for a replica has committed, and a pooler may have lost its server.
+        _ => Kind::Other,
+    };
+    Refusal { kind, message: format!("{} ({code})", field(b'M')) }
+}

@@ -1,0 +1,190 @@
+//! Speaks RESP2 with a data node or a sentinel of Redis or Valkey.
+
+mod cluster;
+
+pub(crate) use cluster::Slots;
+
+use crate::failure::{Cause, Failure, Redirect, Result, text};
+use crate::io::{Connection, Io};
+use crate::session::Purpose;
+use crate::{Action, Address, Login, Operation, Protocol, Reply, Role, Settings};
+use redis_protocol::resp2::decode::decode;
+use redis_protocol::resp2::types::OwnedFrame as Frame;
+
+const CAS: &str = "if (redis.call('get', KEYS[1]) or '') ~= ARGV[1] then return 0 end redis.call('set', KEYS[1], ARGV[2]) return 1";
+
+/// The errors with which Redis refuses a command before it runs. A proxy may send others after it has passed the command on.
+const REFUSALS: [&str; 9] =
+    ["READONLY", "LOADING", "MASTERDOWN", "NOREPLICAS", "CLUSTERDOWN", "TRYAGAIN", "MISCONF", "OOM", "BUSY"];
+/// The same, for errors that point to the client's settings. `DENIED` is the protected mode.
+const DENIALS: [&str; 5] = ["NOAUTH", "WRONGPASS", "NOPERM", "WRONGTYPE", "DENIED"];
+
+pub(crate) struct Session {
+    pub(crate) connection: Connection,
+    server: Address,
+    follows_redirects: bool,
+}
+
+fn garbled() -> Failure {
+    Failure::garbled("Redis")
+}
+
+fn text_of(frame: &Frame) -> Option<String> {
+    match frame {
+        Frame::BulkString(bytes) | Frame::SimpleString(bytes) => Some(text(bytes)),
+        _ => None,
+    }
+}
+
+/// Asks a sentinel for the address of a group's primary.
+pub(crate) async fn primary_by_sentinel(
+    io: &Io,
+    sentinel: &Address,
+    login: &Login,
+    group: &str,
+) -> Result<Address> {
+    let session = Session::open(io, login, sentinel).await?;
+    match session.set_up(&["SENTINEL", "get-master-addr-by-name", group]).await? {
+        Frame::Array(parts) => {
+            let parts: Vec<String> = parts.iter().filter_map(text_of).collect();
+            parts.join(":").parse().map_err(|_| garbled())
+        }
+        _ => Err(Cause::Denied.because(format!("the sentinel does not monitor the `group` `{group}`"))),
+    }
+}
+
+impl Session {
+    async fn open(io: &Io, login: &Login, to: &Address) -> Result<Session> {
+        let connection = io.connect(to, b"").await?;
+        let session = Session { connection, server: to.clone(), follows_redirects: false };
+        match (login.user.as_str(), login.password.as_str()) {
+            ("", "") => {}
+            ("", password) => _ = session.set_up(&["AUTH", password]).await?,
+            (user, password) => _ = session.set_up(&["AUTH", user, password]).await?,
+        }
+        Ok(session)
+    }
+
+    pub(crate) async fn open_for_data(
+        io: &Io,
+        settings: &Settings,
+        to: &Address,
+        purpose: Purpose,
+    ) -> Result<Session> {
+        let mut session = Session::open(io, &settings.login, to).await?;
+        session.follows_redirects = matches!(settings.protocol, Protocol::RedisCluster);
+        if !settings.database.is_empty() {
+            session.set_up(&["SELECT", &settings.database]).await?;
+        }
+        // Without this command, a replica in a cluster redirects reads to its primary.
+        if session.follows_redirects && purpose == Purpose::Inspection {
+            session.set_up(&["READONLY"]).await?;
+        }
+        Ok(session)
+    }
+
+    async fn exchange(&self, words: &[&str]) -> Result<Frame> {
+        let arguments: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+        self.connection.send(format!("*{}\r\n{arguments}", words.len()).into_bytes());
+        let parse =
+            |input: &[u8]| decode(input).map_or(Some((None, 0)), |it| it.map(|(it, end)| (Some(it), end)));
+        self.connection.read(parse).await?.ok_or_else(garbled)
+    }
+
+    async fn call(&self, words: &[&str]) -> Result<Frame> {
+        match self.exchange(words).await? {
+            Frame::Error(message) => Err(self.failure(message)),
+            frame => Ok(frame),
+        }
+    }
+
+    /// Calls a command that a server refuses with a plain `ERR` if the client's settings do not suit it.
+    async fn set_up(&self, words: &[&str]) -> Result<Frame> {
+        self.call(words).await.map_err(|failure| match failure.reason.starts_with("ERR ") {
+            // The error for an unknown command quotes the arguments, which may be a password.
+            true => Cause::Denied.because(failure.reason.split(", with args").next().unwrap_or_default()),
+            false => failure,
+        })
+    }
+
+    fn failure(&self, message: String) -> Failure {
+        let code = message.split(' ').next().unwrap_or_default();
+        let cause = match cluster::redirect(&message, &self.server) {
+            Some(redirect) if self.follows_redirects => Cause::Redirected(Box::new(redirect)),
+            Some(_) => {
+                self.connection.rule_out_effect();
+                return Cause::Mistake.because(format!("{message}, so use the protocol `redis-cluster`"));
+            }
+            None if DENIALS.contains(&code) => Cause::Denied,
+            None if REFUSALS.contains(&code) => Cause::Outage,
+            None => return Cause::Outage.because(message),
+        };
+        self.connection.rule_out_effect();
+        cause.because(message)
+    }
+
+    pub(crate) async fn perform(&self, operation: &Operation, redirect: Option<&Redirect>) -> Result<Reply> {
+        let (key, action) = (operation.key.as_str(), &operation.action);
+        let words = match action {
+            Action::Append(value) => vec!["RPUSH", key, value],
+            Action::ReadList => vec!["LRANGE", key, "0", "-1"],
+            Action::Write(value) => vec!["SET", key, value],
+            Action::Read => vec!["GET", key],
+            Action::Cas { expected, value } => {
+                vec!["EVAL", CAS, "1", key, expected.as_deref().unwrap_or(""), value]
+            }
+            Action::Remove => vec!["DEL", key],
+        };
+        if redirect.is_some_and(|redirect| redirect.is_migrating) {
+            self.call(&["ASKING"]).await?;
+        }
+        self.connection.begin_operation(action.is_write())?;
+        let values = match self.call(&words).await? {
+            reply if action.is_write() => return Ok(action.written(reply != Frame::Integer(0))),
+            Frame::Null => Vec::new(),
+            Frame::Array(items) => items,
+            value => vec![value],
+        };
+        Ok(action.found(values.iter().map(text_of).collect::<Option<_>>().ok_or_else(garbled)?))
+    }
+
+    pub(crate) async fn is_primary(&self) -> Result<bool> {
+        let Frame::Array(parts) = self.set_up(&["ROLE"]).await? else { return Err(garbled()) };
+        Ok(parts.first().and_then(text_of).is_some_and(|role| role == "master"))
+    }
+
+    /// A sentinel serves no data, and so is a candidate.
+    pub(crate) async fn role(&self) -> Result<Role> {
+        let info = text_of(&self.call(&["INFO"]).await?).ok_or_else(garbled)?;
+        let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name));
+        Ok(match (field("role:"), field("loading:")) {
+            (Some("slave"), _) => Role::Replica,
+            (Some("master"), Some("0")) => {
+                let good = field("min_slaves_good_slaves:").and_then(|count| count.parse().ok());
+                let is_clustered = field("cluster_enabled:") == Some("1");
+                if self.refuses_writes(good, is_clustered).await? {
+                    Role::ReadOnlyPrimary
+                } else {
+                    Role::Primary
+                }
+            }
+            _ => Role::Candidate,
+        })
+    }
+
+    /// `INFO` shows the number of good replicas only if the server requires some.
+    async fn refuses_writes(&self, good_replicas: Option<u64>, is_clustered: bool) -> Result<bool> {
+        if let Some(good) = good_replicas {
+            // A server may hide its configuration, but it requires at least one replica.
+            let required = match self.exchange(&["CONFIG", "GET", "min-replicas-to-write"]).await? {
+                Frame::Array(pair) => pair.last().and_then(text_of).and_then(|count| count.parse().ok()),
+                _ => None,
+            };
+            if good < required.unwrap_or(1) {
+                return Ok(true);
+            }
+        }
+        let is_down = |info: Frame| text_of(&info).is_some_and(|info| info.contains("cluster_state:fail"));
+        Ok(is_clustered && is_down(self.call(&["CLUSTER", "INFO"]).await?))
+    }
+}

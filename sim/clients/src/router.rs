@@ -1,0 +1,209 @@
+//! Chooses the server for each request as the protocol's usual library does, and keeps the sessions.
+
+use crate::failure::{Cause, Failure, Redirect, Result};
+use crate::io::Io;
+use crate::redis::{self, Slots};
+use crate::session::{Purpose, Session};
+use crate::{Address, Login, Operation, Protocol, Reply, Request, Settings};
+use std::collections::BTreeMap;
+
+/// An operation is sent this many times at most, after redirects and expired logins.
+const ATTEMPTS: usize = 5;
+
+pub(crate) struct Router {
+    settings: Settings,
+    io: Io,
+    /// The sessions of the workload, and those that only inspect a server.
+    sessions: BTreeMap<(Address, bool), Session>,
+    /// The server that gets the operations until one fails.
+    current: Option<Address>,
+    /// The map of a Redis Cluster. It is empty until it is needed, and after a failure.
+    slots: Slots,
+}
+
+fn place(server: &Address, purpose: Purpose) -> (Address, bool) {
+    (server.clone(), purpose == Purpose::Work)
+}
+
+impl Router {
+    pub(crate) fn new(settings: Settings, io: Io) -> Router {
+        Router { settings, io, sessions: BTreeMap::new(), current: None, slots: Slots::default() }
+    }
+
+    pub(crate) async fn answer(&mut self, request: &Request) -> Result<Reply> {
+        match request {
+            Request::Perform(operation) => self.perform(operation, None).await,
+            Request::ReadAt(server, operation) => self.perform(operation, Some(server)).await,
+            Request::Role(server) => self.role(server).await,
+        }
+    }
+
+    async fn role(&mut self, server: &Address) -> Result<Reply> {
+        let mut session = self.take_session(server, Purpose::Inspection).await?;
+        self.io.allow_answer(false);
+        let role = session.role().await?;
+        self.sessions.insert(place(server, Purpose::Inspection), session);
+        Ok(role)
+    }
+
+    async fn take_session(&mut self, server: &Address, purpose: Purpose) -> Result<Session> {
+        match self.sessions.remove(&place(server, purpose)).filter(Session::is_usable) {
+            Some(session) => Ok(session),
+            None => Session::open(&self.io, &self.settings, server, purpose).await,
+        }
+    }
+
+    async fn perform(&mut self, operation: &Operation, only: Option<&Address>) -> Result<Reply> {
+        let purpose = if only.is_some() { Purpose::Inspection } else { Purpose::Work };
+        let (mut redirect, mut attempts) = (None::<Box<Redirect>>, 0);
+        loop {
+            let server = match redirect.as_ref().map(|redirect| &redirect.to).or(only) {
+                Some(server) => server.clone(),
+                None => self.find_server(&operation.key).await?,
+            };
+            let failure = match self.attempt((&server, purpose), operation, redirect.as_deref()).await {
+                Ok(reply) => return Ok(reply),
+                Err(failure) => failure.at(&server),
+            };
+            attempts += 1;
+            match failure.cause {
+                Cause::Redirected(to) if attempts < ATTEMPTS => {
+                    if !to.is_migrating {
+                        self.slots = Slots::default();
+                    }
+                    redirect = Some(to);
+                }
+                Cause::Expired if attempts < ATTEMPTS => {}
+                _ => return Err(failure),
+            }
+        }
+    }
+
+    async fn attempt(
+        &mut self,
+        (server, purpose): (&Address, Purpose),
+        operation: &Operation,
+        redirect: Option<&Redirect>,
+    ) -> Result<Reply> {
+        // A search that has outlasted its request leaves the session to the next request.
+        self.io.check_deadline()?;
+        let mut session = self.take_session(server, purpose).await.inspect_err(|_| self.leave(server))?;
+        let answer = match self.io.check_deadline() {
+            Ok(()) => {
+                self.io.allow_answer(self.settings.keeps_sessions && purpose == Purpose::Work);
+                session.perform(operation, redirect).await
+            }
+            Err(late) => Err(Failure { cause: Cause::Conflict, ..late }),
+        };
+        match answer.as_ref().map_err(|failure| &failure.cause) {
+            Ok(_) | Err(Cause::Conflict | Cause::Redirected(_)) => {
+                self.sessions.insert(place(server, purpose), session);
+            }
+            Err(Cause::Expired) => {}
+            Err(_) => self.leave(server),
+        }
+        answer
+    }
+
+    /// Makes the next operation search again. libpq always begins with its first host, and other libraries go on to the next.
+    fn leave(&mut self, server: &Address) {
+        let server = self.current.take().unwrap_or_else(|| server.clone());
+        self.sessions.remove(&place(&server, Purpose::Work));
+        self.slots = Slots::default();
+        if !matches!(self.settings.protocol, Protocol::Postgresql) {
+            self.settings.servers.sort_by_key(|other| *other == server);
+        }
+    }
+
+    async fn find_server(&mut self, key: &str) -> Result<Address> {
+        if matches!(self.settings.protocol, Protocol::RedisCluster) {
+            return self.owner_of(key).await;
+        }
+        let is_usable = |server: &Address| {
+            self.sessions.get(&place(server, Purpose::Work)).is_some_and(Session::is_usable)
+        };
+        if let Some(server) = self.current.clone().filter(is_usable) {
+            return Ok(server);
+        }
+        self.current.take().and_then(|server| self.sessions.remove(&place(&server, Purpose::Work)));
+        let server = match self.settings.protocol.clone() {
+            Protocol::RedisSentinel { group, login } => {
+                let server = self.ask_sentinels(&group, &login).await?;
+                self.join_primary(&server).await.map(|()| server)?
+            }
+            _ => self.search_primary().await?,
+        };
+        Ok(self.current.insert(server).clone())
+    }
+
+    async fn search_primary(&mut self) -> Result<Address> {
+        let mut failures = Vec::new();
+        for (at, server) in self.settings.servers.clone().into_iter().enumerate() {
+            match self.join_primary(&server).await {
+                Ok(()) if matches!(self.settings.protocol, Protocol::Postgresql) => return Ok(server),
+                Ok(()) => {
+                    self.settings.servers.rotate_left(at);
+                    return Ok(server);
+                }
+                Err(failure) => failures.push(failure),
+            }
+        }
+        Err(Failure::of_all(failures))
+    }
+
+    /// Opens a session, and keeps it if the server takes writes.
+    async fn join_primary(&mut self, server: &Address) -> Result<()> {
+        let session = self.take_session(server, Purpose::Work).await;
+        let mut session = session.map_err(|failure| failure.at(server))?;
+        // A Redis library with one address does not ask for the role, and a proxy may not know that command.
+        let has_no_choice =
+            matches!(self.settings.protocol, Protocol::Redis) && self.settings.servers.len() == 1;
+        self.io.allow_login();
+        if !has_no_choice && !session.takes_writes().await.map_err(|failure| failure.at(server))? {
+            return Err(Cause::Outage.because("it is read-only").at(server));
+        }
+        self.sessions.insert(place(server, Purpose::Work), session);
+        Ok(())
+    }
+
+    /// The sentinel that answers is asked first the next time, as the guidelines for Sentinel clients say.
+    async fn ask_sentinels(&mut self, group: &str, login: &Login) -> Result<Address> {
+        let mut failures = Vec::new();
+        for sentinel in self.settings.servers.clone() {
+            self.io.allow_login();
+            match redis::primary_by_sentinel(&self.io, &sentinel, login, group).await {
+                Ok(primary) => {
+                    self.settings.servers.sort_by_key(|other| *other != sentinel);
+                    return Ok(primary);
+                }
+                Err(failure) => failures.push(failure.at(&sentinel)),
+            }
+        }
+        Err(Failure::of_all(failures))
+    }
+
+    async fn owner_of(&mut self, key: &str) -> Result<Address> {
+        if let Some(owner) = self.slots.owner_of(key) {
+            return Ok(owner);
+        }
+        let mut failures = Vec::new();
+        for node in self.settings.servers.clone() {
+            match self.load_slots(&node, key).await {
+                Ok(owner) => return Ok(owner),
+                Err(failure) => failures.push(failure.at(&node)),
+            }
+            self.leave(&node);
+        }
+        Err(Failure::of_all(failures))
+    }
+
+    async fn load_slots(&mut self, node: &Address, key: &str) -> Result<Address> {
+        let session = self.take_session(node, Purpose::Work).await?;
+        if let Session::Redis(redis) = &session {
+            self.io.allow_login();
+            self.slots = redis.slots().await?;
+        }
+        self.sessions.insert(place(node, Purpose::Work), session);
+        self.slots.owner_of(key).ok_or_else(|| Cause::Outage.because("no node serves the key's slot"))
+    }
+}

@@ -1,0 +1,86 @@
+//! Describes what a client speaks, with whom, and as which user.
+
+use crate::http::Api;
+use std::fmt;
+use std::rc::Rc;
+use std::str::FromStr;
+
+#[derive(Clone)]
+pub struct Settings {
+    pub protocol: Protocol,
+    /// The servers in the order in which they are tried. For [`Protocol::RedisSentinel`] they are the sentinels.
+    pub servers: Vec<Address>,
+    pub login: Login,
+    /// The database of PostgreSQL or MySQL, or the number of a Redis database. An empty text selects the default.
+    pub database: String,
+    /// The client waits for an answer without a time limit, and so does not give up its connection.
+    pub keeps_sessions: bool,
+}
+
+impl Settings {
+    /// Settings without servers, for the protocol's default user and database.
+    pub fn new(protocol: Protocol) -> Settings {
+        let (login, database) = (Login::default(), String::new());
+        Settings { protocol, servers: Vec::new(), login, database, keeps_sessions: false }
+    }
+}
+
+#[derive(Clone)]
+pub enum Protocol {
+    Redis,
+    /// The sentinels know the primary by the name `group`, and have a login of their own.
+    RedisSentinel {
+        group: String,
+        login: Login,
+    },
+    RedisCluster,
+    Postgresql,
+    Mysql,
+    Etcd,
+    Http(Rc<Api>),
+}
+
+/// An empty user selects the protocol's default. The type has no `Debug`, so that no log can show a password.
+#[derive(Clone, Default)]
+pub struct Login {
+    pub user: String,
+    pub password: String,
+}
+
+impl Login {
+    pub(crate) fn user_or<'a>(&'a self, default: &'a str) -> &'a str {
+        if self.user.is_empty() { default } else { &self.user }
+    }
+}
+
+/// A host name or an IP address, with a port.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Address {
+    pub host: String,
+    pub port: u16,
+}
+
+impl FromStr for Address {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Address, String> {
+        let parse = || {
+            let (host, port) = text.rsplit_once(':')?;
+            let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+            let is_name = host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-._".contains(letter));
+            let is_host = (is_name && !host.is_empty()) || host.parse::<std::net::IpAddr>().is_ok();
+            let port = port.parse().ok().filter(|port| *port != 0 && is_host)?;
+            Some(Address { host: host.to_owned(), port })
+        };
+        parse().ok_or_else(|| format!("`{text}` is not an address of the form `host:port`"))
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.host.contains(':') {
+            true => write!(f, "[{}]:{}", self.host, self.port),
+            false => write!(f, "{}:{}", self.host, self.port),
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Carries out operations in SQL. A key is one row of the table `firedrill`, and a list is a text with commas.
+
+use crate::failure::{Cause, Failure, Result};
+use crate::io::Connection;
+use crate::{Action, Operation, Reply};
+
+/// The result of a statement that has succeeded. `NULL` is an empty text.
+#[derive(Debug, Default)]
+pub(crate) struct Rows {
+    pub(crate) rows: Vec<Vec<String>>,
+    pub(crate) affected: u64,
+}
+
+/// An error with which a server has answered a statement.
+#[derive(Debug)]
+pub(crate) struct Refusal {
+    pub(crate) kind: Kind,
+    pub(crate) message: String,
+}
+
+/// The kinds of errors. All but the last mean that the statement had no effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    NoTable,
+    /// The row, the table or the database exists already.
+    Duplicate,
+    Conflict,
+    Denied,
+    /// The server does not take this statement in its present state, for example because it is read-only.
+    Unavailable,
+    /// The server is starting or stopping.
+    Down,
+    Other,
+}
+
+impl From<Refusal> for Failure {
+    fn from(Refusal { kind, message }: Refusal) -> Failure {
+        let cause = match kind {
+            Kind::Conflict | Kind::Duplicate => Cause::Conflict,
+            Kind::Denied => Cause::Denied,
+            Kind::Down => Cause::Down,
+            Kind::NoTable | Kind::Unavailable | Kind::Other => Cause::Outage,
+        };
+        cause.because(message)
+    }
+}
+
+/// What a server has answered.
+pub(crate) type Answer = std::result::Result<Rows, Refusal>;
+
+pub(crate) trait Database {
+    /// What follows an `insert` to make it an update, before the new content of the column `v`.
+    const ON_DUPLICATE: &str;
+
+    fn connection(&self) -> &Connection;
+    fn table(&self) -> String;
+    /// Runs one statement in a transaction of its own.
+    async fn query(&mut self, statement: &str) -> Result<Answer>;
+    async fn create_table(&mut self) -> Result<Answer>;
+}
+
+fn quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
+fn statement<D: Database>(table: &str, Operation { key, action }: &Operation) -> String {
+    let (key, on_duplicate) = (quoted(key), D::ON_DUPLICATE);
+    let insert = |value: &str| format!("insert into {table} (k, v) values ({key}, {})", quoted(value));
+    match action {
+        Action::Read | Action::ReadList => format!("select v from {table} where k = {key}"),
+        Action::Append(value) => {
+            format!("{} {on_duplicate} concat({table}.v, ',', {})", insert(value), quoted(value))
+        }
+        Action::Write(value) => format!("{} {on_duplicate} {}", insert(value), quoted(value)),
+        Action::Cas { expected: None, value } => insert(value),
+        Action::Cas { expected: Some(expected), value } => {
+            format!("update {table} set v = {} where k = {key} and v = {}", quoted(value), quoted(expected))
+        }
+        Action::Remove => format!("delete from {table} where k = {key}"),
+    }
+}
+
+async fn execute<D: Database>(database: &mut D, operation: &Operation) -> Result<Answer> {
+    database.connection().begin_operation(operation.action.is_write())?;
+    let answer = database.query(&statement::<D>(&database.table(), operation)).await?;
+    if answer.as_ref().is_err_and(|refusal| refusal.kind != Kind::Other) {
+        database.connection().rule_out_effect();
+    }
+    Ok(answer)
+}
+
+pub(crate) async fn perform(database: &mut impl Database, operation: &Operation) -> Result<Reply> {
+    let (action, mut answer) = (&operation.action, execute(database, operation).await?);
+    if action.is_write() && answer.as_ref().is_err_and(|refusal| refusal.kind == Kind::NoTable) {
+        // Another client may create the table at the same moment.
+        match database.create_table().await? {
+            Err(refusal) if refusal.kind != Kind::Duplicate => return Err(refusal.into()),
+            _ => answer = execute(database, operation).await?,
+        }
+    }
+    match (answer, action) {
+        (Ok(Rows { affected, .. }), _) if action.is_write() => Ok(action.written(affected > 0)),
+        (Ok(Rows { rows, .. }), _) => {
+            let values = rows.iter().flatten().flat_map(|list| list.split(','));
+            Ok(action.found(values.map(str::to_owned).collect()))
+        }
+        (Err(Refusal { kind: Kind::NoTable, .. }), Action::Read | Action::ReadList) => {
+            Ok(action.found(Vec::new()))
+        }
+        (Err(Refusal { kind: Kind::Duplicate, .. }), Action::Cas { expected: None, .. }) => {
+            Ok(Reply::Mismatch)
+        }
+        (Err(refusal), _) => Err(refusal.into()),
+    }
+}
