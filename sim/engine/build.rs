@@ -30,6 +30,7 @@ fn build_id(here: &Path) -> u64 {
         "checkers",
         "reports",
         "sim/worlds",
+        "sim/clients",
         "sim/binary",
     ] {
         collect(&root.join(member).join("src"), "rs", &mut files);

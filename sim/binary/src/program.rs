@@ -99,6 +99,8 @@ pub enum Query {
     Exchange { port: u16, request: Vec<u8>, is_complete: fn(&[u8]) -> bool },
     /// Runs a command on the program's node. Its reply is its standard output.
     Command(Command),
+    /// Logs in with a built-in client, and asks for the role. The reply is the role's name, followed by the term if there is one.
+    Role { port: u16, settings: firedrill_clients::Settings },
     /// Asks nothing: each line of the program's output is a reply. Only readiness can be told in this way.
     Log,
 }
@@ -146,6 +148,8 @@ pub struct Program {
     pub capabilities: Vec<Capability>,
     /// It reads the operations of the load from its input, and prints their outcomes.
     pub is_client: bool,
+    /// A client that runs in the supervisor, in the place of the command.
+    pub built_in: Option<firedrill_clients::Settings>,
 }
 
 impl Program {
@@ -169,6 +173,7 @@ impl Program {
             blocks_writes_after: None,
             capabilities: Vec::new(),
             is_client: false,
+            built_in: None,
         }
     }
 }

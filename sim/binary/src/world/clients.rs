@@ -1,4 +1,4 @@
-//! Clients that are programs. Each gets one operation at a time as a JSON line on its input, and answers with one line.
+//! Gives clients one operation at a time. A program gets it as a JSON line on its input, and answers with one line.
 
 use super::{BinaryWorld, Purpose, Task};
 use crate::linux::{JobId, SECOND};
@@ -44,7 +44,7 @@ pub(super) struct Order {
 
 impl Values {
     /// A value as clients store it: its number, padded with dots to the size that the workload asks for.
-    fn text(self, value: Value) -> String {
+    pub(super) fn text(self, value: Value) -> String {
         format!("{value:.<width$}", width = self.bytes.min(u16::MAX.into()))
             + &".".repeat(self.bytes.saturating_sub(u16::MAX.into()))
     }
@@ -53,7 +53,7 @@ impl Values {
         let read = if self.are_lists { "read_list" } else { "read" };
         let (name, Key(key), mut fields) = match *op {
             Op::Read { key } => (read, key, json!({})),
-            Op::ReadAt { key, .. } => (read, key, json!({ "node": node })),
+            Op::ReadAt { key, node: address } => (read, key, json!({ "node": node, "port": address.port() })),
             Op::Append { key, value, .. } => ("append", key, json!({ "value": self.text(value) })),
             Op::Write { key, value, .. } => ("write", key, json!({ "value": self.text(value) })),
             Op::Cas { key, from, to } => {
@@ -103,10 +103,11 @@ impl BinaryWorld {
     /// The name of a node for the start of a sentence. A scenario does not name its clients, so they are described.
     pub(super) fn name_in_messages(&self, node: usize) -> String {
         let member = &self.shared.members[node];
+        let client = if self.runs_built_in(node) { "the built-in client" } else { "the client program" };
         match (self.programs.get(&node).is_some_and(|real| real.client.is_some()), member.class) {
             (false, _) => member.name.clone(),
-            (true, NodeClass::Service) => "the client program for the final reads".to_owned(),
-            (true, _) => format!("the client program of {}", member.name),
+            (true, NodeClass::Service) => format!("{client} for the final reads"),
+            (true, _) => format!("{client} of {}", member.name),
         }
     }
 
@@ -127,20 +128,40 @@ impl BinaryWorld {
     }
 
     fn send_next(&mut self, node: usize) {
-        let now = self.shared.linux.now();
-        let (Some(job), client) = (self.real(node).job, self.client(node)) else { return };
+        let (now, job) = (self.shared.linux.now(), self.real(node).job);
+        if job.is_none() && !self.runs_built_in(node) {
+            return;
+        }
+        let client = self.client(node);
         // An operation that has used up half its time would mostly run into its deadline, and so would all behind it.
         let is_fresh = |request: &Request| 2 * now <= request.asked + request.deadline;
         let next = client.waiting.iter().position(is_fresh).filter(|_| client.sent.is_none());
         let Some(request) = next.and_then(|at| client.waiting.remove(at)) else { return };
+        match job {
+            Some(job) => self.write_operation(job, &request),
+            None => self.begin_operation(node, &request.op, request.deadline),
+        }
+        self.mark_received(node);
+        self.client(node).sent = Some(request);
+    }
+
+    fn write_operation(&mut self, job: JobId, request: &Request) {
+        let now = self.shared.linux.now();
         let target =
             if let Op::ReadAt { node, .. } = request.op { self.shared.member_at(node) } else { None };
         let seconds = ((request.deadline - now) / 1_000_000).max(1) as f64 / 1e3;
         let line =
             self.values.line(&request.op, target.map(|at| self.shared.members[at].name.as_str()), seconds);
         self.shared.linux.write_input(job, format!("{line}\n").as_bytes());
+    }
+
+    pub(super) fn open_operation(&mut self, node: usize) -> Option<Op> {
+        self.client(node).sent.as_ref().map(|sent| sent.op.clone())
+    }
+
+    /// Notes what a client has received so far, so that the sender of the next bytes can be told.
+    pub(super) fn mark_received(&mut self, node: usize) {
         self.client(node).received = self.received_from_data_nodes(node).collect();
-        self.client(node).sent = Some(request);
     }
 
     fn received_from_data_nodes(&self, client: usize) -> impl Iterator<Item = (u16, u64)> {
@@ -149,7 +170,9 @@ impl BinaryWorld {
         };
         let carried = self.shared.linux.net.carried();
         carried
-            .filter(move |((from, to), _)| usize::from(*to) == client && is_data(*from))
+            .filter(move |((from, to), _)| {
+                Self::node_of(*to) == Some(NodeIndex(client as u16)) && is_data(*from)
+            })
             .map(|((from, _), bytes)| (from, bytes))
     }
 
@@ -182,11 +205,12 @@ impl BinaryWorld {
 
     /// Gives up the operations whose time is over. One that was never sent has certainly failed.
     pub(super) fn meet_deadlines(&mut self, node: usize) {
+        let outcome = if self.is_without_effect(node) { Outcome::Fail } else { Outcome::Unknown };
         let (now, client) = (self.shared.linux.now(), self.client(node));
         let mut late = Vec::new();
         if let Some(sent) = client.sent.as_mut().filter(|sent| sent.deadline <= now && !sent.is_completed) {
             sent.is_completed = true;
-            late.push((sent.id, Outcome::Unknown(Failure::Timeout)));
+            late.push((sent.id, outcome(Failure::Timeout)));
         }
         client.waiting.retain(|request| {
             late.extend((request.deadline <= now).then_some((request.id, Outcome::Fail(Failure::Timeout))));
@@ -196,10 +220,11 @@ impl BinaryWorld {
     }
 
     pub(super) fn read_answer(&mut self, node: usize, line: &str) {
-        let (values, sent) = (self.values, self.client(node).sent.take());
-        let Some((outcome, reason)) = sent.as_ref().and_then(|sent| values.outcome(&sent.op, line)) else {
+        let (values, op) = (self.values, self.open_operation(node));
+        let Some((outcome, reason)) = op.as_ref().and_then(|op| values.outcome(op, line)) else {
+            self.client(node).sent = None;
             let shown = without_passwords(&line.chars().take(200).collect::<String>());
-            let expected = match sent.as_ref().map(|sent| &sent.op) {
+            let expected = match &op {
                 None => "it was not asked anything, and its log belongs on its standard error",
                 Some(Op::Cas { .. }) => "a `cas` is answered with `ok true`, `ok false`, `fail` or `unknown`",
                 Some(op) if op.is_write() => "a write is answered with `ok`, `fail` or `unknown`",
@@ -212,6 +237,12 @@ impl BinaryWorld {
             };
             return self.fail(node, &format!("printed `{shown}`, which is no answer: {expected}"));
         };
+        self.accept_answer(node, outcome, reason, line.starts_with("ok"));
+    }
+
+    /// Completes the open operation, unless its deadline has done so, and sends the next.
+    pub(super) fn accept_answer(&mut self, node: usize, outcome: Outcome, reason: &str, is_ok: bool) {
+        let sent = self.client(node).sent.take();
         if reason != std::mem::replace(&mut self.client(node).last_reason, reason.to_owned())
             && !reason.is_empty()
         {
@@ -224,7 +255,6 @@ impl BinaryWorld {
         }
         if let Some(sent) = sent.filter(|sent| !sent.is_completed) {
             // An error that a client reports may be a refusal, so it does not show that the node took the operation.
-            let is_ok = line.starts_with("ok");
             self.complete_by(node, sent.id, outcome, self.answerer(node, &sent.op).filter(|_| is_ok));
         }
         self.send_next(node);

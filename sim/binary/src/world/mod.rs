@@ -1,6 +1,7 @@
 //! The world that the harness drives. Real programs (`programs`) and models such as the load's clients (`models`) share the
 //! simulated Linux's network and clocks. `faults` maps the harness's actions onto them.
 
+mod built_in;
 mod clients;
 mod dns;
 mod faults;
@@ -80,6 +81,7 @@ enum Task {
     /// An operation of this client program may have run out of time.
     Deadline(usize),
     GiveUpOrder(JobId),
+    Drive(built_in::User),
 }
 
 /// What a job is for.
@@ -97,6 +99,7 @@ pub(crate) struct BinaryWorld {
     shared: Shared,
     programs: BTreeMap<usize, RealNode>,
     models: Box<dyn Models>,
+    built_in: built_in::BuiltIn,
     name_servers: dns::NameServers,
     queries: BTreeMap<monitors::Key, monitors::Asked>,
     jobs: BTreeMap<JobId, Purpose>,
@@ -219,6 +222,7 @@ impl BinaryWorld {
             shared: Shared { linux, hosts, members, names, happenings: Vec::new(), notes: settings.notes },
             programs,
             models,
+            built_in: built_in::BuiltIn::new(settings),
             queries: BTreeMap::new(),
             jobs: BTreeMap::new(),
             tasks: BTreeMap::new(),
@@ -290,6 +294,7 @@ impl BinaryWorld {
             Task::Inspect(number) => self.inspect_world(number),
             Task::Deadline(node) => self.meet_deadlines(node),
             Task::GiveUpOrder(job) => self.finish_order(job, None),
+            Task::Drive(user) => self.drive(user),
         }
     }
 
@@ -340,6 +345,9 @@ impl BinaryWorld {
                 }
             }
             Event::Socket(Change { socket, owner }) => match owner & !owner::INDEX {
+                owner::MODEL | owner::MONITOR if self.built_in.user_of(socket).is_some() => {
+                    self.built_in.user_of(socket).into_iter().for_each(|user| self.drive(user))
+                }
                 owner::MODEL => {
                     self.models.socket_changed(&mut self.shared, usize::from(owner & owner::INDEX), socket)
                 }
@@ -477,7 +485,13 @@ impl ProgramWorld for BinaryWorld {
     fn report(&self) -> Report {
         let linux = &self.shared.linux;
         Report {
-            problems: linux.problems().iter().cloned().chain(self.useless_status()).collect(),
+            problems: linux
+                .problems()
+                .iter()
+                .cloned()
+                .chain(self.useless_status())
+                .chain(self.denied_operation())
+                .collect(),
             loaded: linux.host_files().loaded.into_iter().collect(),
             read: linux.host_files().read.into_iter().collect(),
             deviations: linux.deviations(),

@@ -318,7 +318,7 @@ impl<S: System> Model<S> {
     }
 }
 
-fn look_up(world: &Shared, node: usize, name: &str) -> LookedUp {
+pub(super) fn look_up(world: &Shared, node: usize, name: &str) -> LookedUp {
     let host = world.members[node].host;
     let (meaning, took) = world.names.look_up(host, &world.hosts[usize::from(host.0)].zone, name);
     let ip = match meaning {

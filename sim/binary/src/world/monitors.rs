@@ -1,8 +1,10 @@
 //! Polls running programs to learn whether they are ready, and to read state that their logs do not show.
 
+use super::built_in::User;
 use super::{BinaryWorld, Purpose, Task, owner};
 use crate::Query;
 use crate::linux::JobId;
+use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::shared::net::SocketId;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -15,12 +17,18 @@ const REPLY_MAX: usize = 1 << 20;
 /// One asking of one monitor.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
-    node: usize,
+    pub(super) node: usize,
     /// The start of the program that is asked.
     starts: u32,
     /// `None` is the check of readiness.
-    monitor: Option<usize>,
+    pub(super) monitor: Option<usize>,
     round: u64,
+}
+
+impl Key {
+    pub(super) fn of_all_rounds(self) -> Key {
+        Key { round: 0, ..self }
+    }
 }
 
 pub(super) struct Asked {
@@ -37,6 +45,8 @@ pub(super) struct Status {
     reply: Option<String>,
     /// The beginning of what commands printed as errors, or before they failed.
     complaint: Option<String>,
+    /// What a built-in client has last learned when it checked readiness.
+    last_check: Option<String>,
 }
 
 fn first_line(text: &str) -> Option<String> {
@@ -51,10 +61,14 @@ enum Way {
         is_complete: fn(&[u8]) -> bool,
     },
     Job(JobId),
+    /// A built-in client is asking, or has answered.
+    BuiltIn {
+        has_answered: bool,
+    },
 }
 
 impl BinaryWorld {
-    fn query_of(&self, key: Key) -> Option<(&Query, Duration)> {
+    pub(super) fn query_of(&self, key: Key) -> Option<(&Query, Duration)> {
         let real =
             self.programs.get(&key.node).filter(|real| real.job.is_some() && real.starts == key.starts)?;
         match key.monitor {
@@ -90,6 +104,7 @@ impl BinaryWorld {
     pub(super) fn end_monitors(&mut self, node: usize) {
         let open: Vec<Key> = self.queries.keys().copied().filter(|key| key.node == node).collect();
         open.into_iter().for_each(|key| _ = self.close_query(key));
+        self.stop_role_clients(node);
     }
 
     pub(super) fn ask(&mut self, key: Key) {
@@ -108,6 +123,10 @@ impl BinaryWorld {
                 // A dial that cannot begin gets no answer, and is given up later.
                 let _ = net.connect(socket, to);
                 Way::Socket { socket, request: Some(request), is_complete }
+            }
+            Query::Role { port, settings } => {
+                self.ask_for_role(key, (port, settings), PATIENCE);
+                Way::BuiltIn { has_answered: false }
             }
             Query::Log => return,
             Query::Command(command) => match self.shared.linux.start_job(key.node, &command, false) {
@@ -190,10 +209,35 @@ impl BinaryWorld {
         self.finish_query(key, Some(succeeded));
     }
 
+    /// A built-in client has got a reply, or has failed for this reason.
+    pub(super) fn finish_role_query(&mut self, key: Key, reply: Result<String, String>) {
+        let (Ok(text) | Err(text)) = &reply;
+        let (text, status) = (without_passwords(text), &mut self.real(key.node).status);
+        match (key.monitor, &reply) {
+            (None, Ok(_)) => status.last_check = Some(format!("got the reply `{text}`")),
+            (None, Err(_)) => status.last_check = Some(format!("failed with `{text}`")),
+            // The first attempts fail only because the server is still starting, so the last reason is kept.
+            (Some(_), Err(_)) => status.complaint = Some(text.clone()),
+            (Some(_), Ok(_)) => {}
+        }
+        if let Some(asked) = self.queries.get_mut(&key) {
+            *asked = Asked { way: Way::BuiltIn { has_answered: true }, reply: text.into_bytes() };
+            self.finish_query(key, Some(reply.is_ok()));
+        }
+    }
+
+    /// A sentence to append to the message about a node that is not ready, if a built-in client knows why.
+    pub(super) fn last_check(&self, node: usize) -> String {
+        let check = self.programs[&node].status.last_check.as_ref();
+        check.map(|result| format!(". The last check {result}")).unwrap_or_default()
+    }
+
     fn close_query(&mut self, key: Key) -> Option<Vec<u8>> {
         let Asked { way, reply } = self.queries.remove(&key)?;
         match way {
             Way::Socket { socket, .. } => self.shared.linux.net.close(socket),
+            Way::BuiltIn { has_answered: true } => {}
+            Way::BuiltIn { has_answered: false } => self.stop_built_in(User::Monitor(key.of_all_rounds())),
             Way::Job(job) => {
                 self.jobs.remove(&job);
                 self.shared.linux.kill(key.node, Some(job));

@@ -31,7 +31,7 @@ pub(super) struct RealNode {
     /// The role that it has announced last.
     pub(super) role: Option<Role>,
     /// It was asked to end, so that its end is no reason to start it again.
-    is_ending: bool,
+    pub(super) is_ending: bool,
     last_ip: Option<Ipv4Addr>,
     /// The variables of its last start.
     environment: BTreeMap<String, String>,
@@ -74,6 +74,9 @@ impl BinaryWorld {
     }
 
     pub(super) fn start_program(&mut self, node: usize, data: Data) {
+        if let Some(settings) = self.real(node).program.built_in.clone() {
+            return self.start_load_client(node, settings);
+        }
         if data != Data::Kept {
             self.replace_disk(node, data);
         }
@@ -116,6 +119,7 @@ impl BinaryWorld {
     pub(super) fn stop_program(&mut self, node: usize) {
         self.end_monitors(node);
         self.forget_sent(node);
+        self.stop_built_in(super::built_in::User::Load(node));
         let Some(job) = self.real(node).job.take() else { return };
         if self.real(node).program.leaves_children {
             return self.shared.linux.kill_leader(job);

@@ -45,7 +45,10 @@ impl BinaryWorld {
             }
         }
         if let Some(node) = self.await_all(&first, |real| real.is_ready) {
-            self.fail(node, &format!("did not become ready within {} s", STEP_WITHIN / SECOND));
+            self.fail(
+                node,
+                &format!("did not become ready within {} s{}", STEP_WITHIN / SECOND, self.last_check(node)),
+            );
         }
         self.form_cluster(&first);
         // A scenario describes a deployment that has been running, so a power loss does not take back its first start.
@@ -102,7 +105,11 @@ impl BinaryWorld {
         if let Some(node) = self.await_all(nodes, |real| real.is_ready) {
             self.fail(
                 node,
-                &format!("was ready, but did not pass the check `formed` within {} s", STEP_WITHIN / SECOND),
+                &format!(
+                    "was ready, but did not pass the check `formed` within {} s{}",
+                    STEP_WITHIN / SECOND,
+                    self.last_check(node)
+                ),
             );
         }
     }

@@ -24,6 +24,8 @@ pub(in crate::systems) struct ClientSetting<'a> {
     pub(in crate::systems) installed: &'a [Installed],
     /// Each as `host:port`. Every client gets them in another order.
     pub(in crate::systems) servers: Vec<String>,
+    /// The arbiters that have a port, in the same form.
+    pub(in crate::systems) arbiters: Vec<String>,
     pub(in crate::systems) more: Vec<(&'static str, String)>,
 }
 
@@ -145,17 +147,23 @@ impl ClientProgram {
         match self {
             ClientProgram::Shipped(library) => OwnClient { library: Some(*library), ..OwnClient::default() },
             ClientProgram::Own(own) => own.clone(),
+            ClientProgram::BuiltIn(_) => unreachable!("callers treat a built-in client first"),
         }
     }
 
     /// Finds mistakes without looking at this machine.
-    pub(in crate::systems) fn check(&self, variables: &Variables) -> Result<(), Mistake> {
-        let own = self.spelled_out();
+    pub(in crate::systems) fn check(&self, setting: &ClientSetting<'_>) -> Result<(), Mistake> {
+        if let ClientProgram::BuiltIn(client) = self {
+            return client.settings_in_turn(setting, 0).map(drop);
+        }
+        let (own, variables) = (self.spelled_out(), &setting.variables);
         variables.files(&own.files)?;
         let command = variables.command(&own.command, &variables.environment(&own.environment)?);
         match command.map_err(|it| it.below(&["command"]))?.words.is_empty() == own.library.is_some() {
             true => Ok(()),
-            false => Err(Mistake::new("a client needs either a `command` or a `library`")),
+            false => {
+                Err(Mistake::new("a client needs either a `command` or a `library`, or else a `protocol`"))
+            }
         }
     }
 
@@ -166,6 +174,14 @@ impl ClientProgram {
         nodes: impl Iterator<Item = usize>,
         setting: &ClientSetting<'_>,
     ) -> Result<(), String> {
+        if let ClientProgram::BuiltIn(client) = self {
+            for (turn, node) in nodes.enumerate() {
+                let built_in = Some(client.settings_in_turn(setting, turn)?);
+                programs
+                    .insert(node, Program { is_client: true, built_in, ..Program::new(Command::default()) });
+            }
+            return Ok(());
+        }
         let own = self.spelled_out();
         for (turn, node) in nodes.enumerate() {
             let mut servers = setting.servers.clone();

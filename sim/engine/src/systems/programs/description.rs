@@ -1,5 +1,8 @@
 //! Defines how a scenario describes a system of real programs.
 
+pub use super::built_in_description::{
+    BuiltInClient, ClientOperation, HttpPattern, HttpRequest, HttpResponse, Protocol,
+};
 use crate::units::Span;
 use firedrill_protocols::settings;
 use schemars::JsonSchema;
@@ -128,7 +131,7 @@ settings! {
         events: BTreeMap<Event, String> = BTreeMap::new(),
     }
 
-    /// A query to a process, sent from the process's own machine. It has one of `command`, `http` and `send`.
+    /// A query to a process, sent from the process's own machine. It has one of `command`, `http`, `send` and `protocol`.
     #[non_exhaustive]
     pub struct Question {
         /// A command, which must succeed. Its output is the reply.
@@ -141,7 +144,20 @@ settings! {
         /// empty text only connects.
         #[serde(skip_serializing_if = "Option::is_none")]
         send: Option<String> = None,
-        /// The port for `http` and `send`. The default is that of the process.
+        /// A protocol in which Firedrill logs in and asks for the role. The reply is `primary`, `refuses_writes`, `replica` or
+        /// `candidate`, and `status` needs no `events`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        protocol: Option<Protocol> = None,
+        /// The user for `protocol`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        user: Option<String> = None,
+        /// The password for `protocol`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        password: Option<String> = None,
+        /// The database for `protocol`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        database: Option<String> = None,
+        /// The port for `http`, `send` and `protocol`. The default is that of the process.
         #[serde(skip_serializing_if = "Option::is_none")]
         port: Option<u16> = None,
         /// The time from a reply to the next query.
@@ -225,6 +241,8 @@ pub enum ClientProgram {
     Shipped(ShippedClient),
     /// Your own client, or a shipped client with additional environment variables.
     Own(OwnClient),
+    /// A client that is built into Firedrill, and needs nothing installed.
+    BuiltIn(Box<BuiltInClient>),
 }
 
 /// A client that comes with Firedrill, by the library that it uses.
@@ -286,6 +304,9 @@ impl<'de> Deserialize<'de> for ClientProgram {
         let value = serde_json::Value::deserialize(deserializer)?;
         let read = match value.is_string() {
             true => serde_json::from_value(value).map(ClientProgram::Shipped),
+            false if value.get("protocol").is_some() => {
+                serde_json::from_value(value).map(ClientProgram::BuiltIn)
+            }
             false => serde_json::from_value(value).map(ClientProgram::Own),
         };
         read.map_err(serde::de::Error::custom)

@@ -4,8 +4,11 @@
 //! `description` defines the file format, `templates` fills in names and addresses, and `processes` and `client` turn
 //! the result into the programs of a world.
 
+mod built_in;
+mod built_in_description;
 pub(super) mod client;
 pub mod description;
+mod http_requests;
 mod mistake;
 mod observations;
 mod processes;

@@ -1,6 +1,7 @@
 //! Turns a process's log lines and replies into the roles and steps that the checks read.
 
-use super::description::{Event, Question, Ready, Status};
+use super::built_in::Fill;
+use super::description::{Event, ProcessRole, Question, Ready, Status};
 use super::mistake::Mistake;
 use crate::systems::log_notes::failover_blocked;
 use crate::world::Log;
@@ -13,6 +14,9 @@ use std::sync::Arc;
 /// Makes the command of a question.
 pub(super) type MakeCommand<'a> = &'a dyn Fn(&super::description::Command) -> Result<Command, Mistake>;
 
+/// The two ways to fill the templates of a question.
+type Templates<'a> = (MakeCommand<'a>, Fill<'a>);
+
 #[derive(Clone)]
 pub(super) struct Patterns {
     events: Arc<[(Event, Regex)]>,
@@ -20,7 +24,7 @@ pub(super) struct Patterns {
     me: SocketAddrV4,
 }
 
-fn regex(pattern: &str, key: &str) -> Result<Regex, Mistake> {
+pub(super) fn regex(pattern: &str, key: &str) -> Result<Regex, Mistake> {
     let wrong =
         |error| Mistake::new(format!("`{pattern}` is not a regular expression: {error}")).below(&[key]);
     Regex::new(pattern).map_err(wrong)
@@ -112,19 +116,45 @@ fn observations_of(event: Event, me: SocketAddrV4) -> Vec<Observation> {
     }
 }
 
+/// Reads the reply of a built-in client, which is the name of a role and perhaps a term.
+fn facts_of_role(reply: &str, me: SocketAddrV4, process: ProcessRole) -> Vec<(Shard, Observation)> {
+    use firedrill_clients::Role as Told;
+    let (name, term) = reply.split_once(' ').unwrap_or((reply, ""));
+    let Some(told) = Told::ALL.into_iter().find(|role| role.name() == name) else { return Vec::new() };
+    let event = match (told, process) {
+        (Told::Primary | Told::ReadOnlyPrimary, ProcessRole::Data) => Event::Primary,
+        (Told::Replica, ProcessRole::Data) => Event::Replica,
+        (Told::Candidate, ProcessRole::Data) => Event::Candidate,
+        (Told::Primary | Told::ReadOnlyPrimary, _) => Event::Leader,
+        (Told::Replica | Told::Candidate, _) => Event::Follower,
+    };
+    let facts = observations_of(event, me).into_iter().map(|fact| match fact {
+        Observation::Writable(_) => Observation::Writable(told == Told::Primary),
+        other => other,
+    });
+    term.parse().ok().map(Observation::Epoch).into_iter().chain(facts).map(|fact| (Shard(0), fact)).collect()
+}
+
 impl Question {
     /// `None` if it asks nothing.
-    fn query(&self, own_port: Option<u16>, make: MakeCommand<'_>) -> Result<Option<Query>, Mistake> {
+    fn query(&self, own_port: Option<u16>, (make, fill): Templates<'_>) -> Result<Option<Query>, Mistake> {
         if self.every.0 < std::time::Duration::from_millis(1) {
             return Err(Mistake::new("`every` must be at least 1ms").below(&["every"]));
         }
         let port = || {
-            self.port
-                .or(own_port)
-                .ok_or_else(|| Mistake::new("`http` and `send` need a `port`, here or in the process"))
+            self.port.or(own_port).ok_or_else(|| {
+                Mistake::new("`protocol`, `http` and `send` need a `port`, here or in the process")
+            })
         };
+        let settings = self.client_settings(fill)?;
         Ok(Some(match (&self.command, &self.http, &self.send) {
-            (None, None, None) => return Ok(None),
+            (None, None, None) => match settings {
+                Some(settings) => Query::Role { port: port()?, settings },
+                None => return Ok(None),
+            },
+            _ if settings.is_some() => {
+                return Err(Mistake::new("a question with `protocol` has no `command`, `http` or `send`"));
+            }
             (Some(command), None, None) => {
                 Query::Command(make(command).map_err(|it| it.below(&["command"]))?)
             }
@@ -144,16 +174,15 @@ impl Question {
 }
 
 impl Ready {
-    pub(super) fn monitor(&self, port: Option<u16>, make: MakeCommand<'_>) -> Result<Monitor<bool>, Mistake> {
+    pub(super) fn monitor(&self, port: Option<u16>, make: Templates<'_>) -> Result<Monitor<bool>, Mistake> {
         let (pattern, is_http) = (
             self.matches.as_deref().map(|it| regex(it, "matches")).transpose()?,
             self.question.http.is_some(),
         );
         let log = || {
-            pattern
-                .as_ref()
-                .map(|_| Query::Log)
-                .ok_or_else(|| Mistake::new("`ready` needs `command`, `http`, `send` or `matches`"))
+            pattern.as_ref().map(|_| Query::Log).ok_or_else(|| {
+                Mistake::new("`ready` needs `command`, `http`, `send` or `matches`, or else a `protocol`")
+            })
         };
         let query = self.question.query(port, make)?.map_or_else(log, Ok)?;
         let read = move |succeeded: bool, reply: &str| {
@@ -168,13 +197,24 @@ impl Ready {
 impl Status {
     pub(super) fn monitor(
         &self,
-        (port, me): (Option<u16>, SocketAddrV4),
-        make: MakeCommand<'_>,
+        (port, me, role): (Option<u16>, SocketAddrV4, ProcessRole),
+        make: Templates<'_>,
     ) -> Result<Monitor<Vec<(Shard, Observation)>>, Mistake> {
-        let query = self
-            .question
-            .query(port, make)?
-            .ok_or_else(|| Mistake::new("`status` needs `command`, `http` or `send`"))?;
+        let query = self.question.query(port, make)?.ok_or_else(|| {
+            Mistake::new("`status` needs `command`, `http` or `send`, or else a `protocol`")
+        })?;
+        if self.question.protocol.is_some() {
+            self.question.check_tells_role(role)?;
+            if !self.events.is_empty() {
+                return Err(
+                    Mistake::new("`protocol` tells the role itself: leave `events` out").below(&["events"])
+                );
+            }
+            let read = move |succeeded: bool, reply: &str| {
+                facts_of_role(if succeeded { reply } else { "" }, me, role)
+            };
+            return Ok(Monitor { query, every: self.question.every.0, read: Box::new(read) });
+        }
         let patterns = Patterns::new(&self.events, me).map_err(|it| it.below(&["events"]))?;
         if self.events.is_empty() {
             return Err(Mistake::new("`status` needs `events`, such as {\"primary\": \"Mode: leader\"}"));
@@ -197,7 +237,10 @@ mod tests {
     fn roles(mut status: serde_json::Value, succeeded: bool, reply: &str) -> Vec<Role> {
         status["events"] = serde_json::json!({"primary": "leader", "replica": "follower"});
         let status: Status = serde_json::from_value(status).unwrap();
-        let monitor = status.monitor((Some(1), "10.1.0.0:1".parse().unwrap()), &|_| Ok(Command::default()));
+        let monitor = status.monitor(
+            (Some(1), "10.1.0.0:1".parse().unwrap(), ProcessRole::Data),
+            (&|_| Ok(Command::default()), &|_| Ok(String::new())),
+        );
         let facts = (monitor.unwrap().read)(succeeded, reply).into_iter();
         facts
             .filter_map(|(_, fact)| if let Observation::Role(role) = fact { Some(role) } else { None })

@@ -1,7 +1,7 @@
 //! Validates a description and turns it into the programs of a world.
 
 use super::client::ClientSetting;
-use super::description::{Capability, Command, Event, ProcessRole};
+use super::description::{Capability, Command, Event, ProcessRole, Status};
 use super::mistake::Mistake;
 use super::observations::{MakeCommand, Patterns};
 use super::templates::Variables;
@@ -140,14 +140,17 @@ impl Config {
                 "the system needs a `client`, as \"etcd\" or {\"command\": \"python3 client.py\", \"files\": ...}",
             )
         })?;
-        client.check(&variables).map_err(|mistake| mistake.below(&["client"]))
+        client.check(&self.client_setting(&layout, &[])).map_err(|mistake| mistake.below(&["client"]))
     }
 
     /// Whether some process can say that it is the primary.
     pub(crate) fn recognises_primary(&self) -> bool {
         let has = |events: &BTreeMap<Event, String>| events.contains_key(&Event::Primary);
         self.instances().iter().any(|it| {
-            has(&it.process.log) || it.process.status.as_ref().is_some_and(|status| has(&status.events))
+            let asks =
+                |status: &Status| status.question.protocol.is_some() && it.process.role == ProcessRole::Data;
+            has(&it.process.log)
+                || it.process.status.as_ref().is_some_and(|status| has(&status.events) || asks(status))
         })
     }
 
@@ -189,18 +192,9 @@ impl Config {
         let environment = Installed::search_path(&installed);
         let mut programs = self.servers_of(layout, &environment)?;
         programs.values_mut().for_each(|program| installed.iter().for_each(|needed| needed.show_to(program)));
-        let instances = self.instances();
-        let data = instances.iter().filter(|it| it.process.role == ProcessRole::Data);
-        let servers =
-            data.map(|it| format!("{}:{}", it.name(), it.process.port.unwrap_or_default())).collect();
-        let setting = ClientSetting {
-            variables: self.variables(layout),
-            installed: &installed,
-            servers,
-            more: Vec::new(),
-        };
+        let setting = self.client_setting(layout, &installed);
         let client = self.client.as_ref().expect("a description without mistakes has one");
-        client.add_to(&mut programs, instances.len()..layout.processes.len(), &setting)?;
+        client.add_to(&mut programs, self.instances().len()..layout.processes.len(), &setting)?;
         let software = self.software_and_release(&installed, &setting.variables)?;
         Ok(RealPrograms {
             software,
@@ -214,6 +208,20 @@ impl Config {
                 ..Deployment::default()
             },
         })
+    }
+
+    fn client_setting<'a>(&self, layout: &Layout<OwnCode>, installed: &'a [Installed]) -> ClientSetting<'a> {
+        let addresses = |role: ProcessRole| {
+            let instances = self.instances().into_iter().filter(|it| it.process.role == role);
+            instances.filter_map(|it| Some(format!("{}:{}", it.name(), it.process.port?))).collect()
+        };
+        ClientSetting {
+            variables: self.variables(layout),
+            installed,
+            servers: addresses(ProcessRole::Data),
+            arbiters: addresses(ProcessRole::Arbiter),
+            more: Vec::new(),
+        }
     }
 
     fn software_and_release(&self, installed: &[Installed], variables: &Variables) -> Result<String, String> {
@@ -284,6 +292,7 @@ fn program_of(
     };
     let environment = environment_with(&variables)?;
     let make = |command: &Command| variables.command(command, &environment);
+    let fill = |template: &str| variables.fill(template);
     let first = make(&process.command).map_err(in_field("command"))?;
     if first.words.is_empty() {
         return Err(Mistake::new("the `command` is missing or empty").below(&["command"]));
@@ -292,16 +301,19 @@ fn program_of(
     program.files = variables.files(&process.files)?;
     program.set_up = commands_of(&process.set_up, "set_up", &make)?;
     program.once = commands_of(&process.once, "once", &make)?;
-    let formed = process.formed.as_ref().map(|formed| formed.monitor(process.port, &make));
+    let formed = process.formed.as_ref().map(|formed| formed.monitor(process.port, (&make, &fill)));
     program.formed = formed.transpose().map_err(in_field("formed"))?;
     program.pre_stop = process.pre_stop.as_ref().map(make).transpose().map_err(in_field("pre_stop"))?;
     program.ready = process
         .ready
         .as_ref()
-        .map(|ready| ready.monitor(process.port, &make))
+        .map(|ready| ready.monitor(process.port, (&make, &fill)))
         .transpose()
         .map_err(in_field("ready"))?;
-    let status = process.status.as_ref().map(|status| status.monitor((process.port, me), &make));
+    let status = process
+        .status
+        .as_ref()
+        .map(|status| status.monitor((process.port, me, process.role), (&make, &fill)));
     program.monitors.extend(status.transpose().map_err(in_field("status"))?);
     let patterns = Patterns::new(&process.log, me).map_err(in_field("log"))?;
     program.log = Box::new(move || patterns.log());

@@ -175,7 +175,7 @@ pub(in crate::systems) fn add_clients<S: System>(
 ) -> Result<(), String> {
     let Some(client) = &wanted.client else { return Ok(()) };
     let setting = ClientSetting { servers, more, ..ClientSetting::default() };
-    client.check(&setting.variables).map_err(|why| format!("real.client: {why}"))?;
+    client.check(&setting).map_err(|why| format!("real.client: {why}"))?;
     let nodes = (0..layout.processes.len()).filter(|node| layout.processes[*node].class.is_client());
     client.add_to(&mut real.deployment.programs, nodes, &setting)?;
     real.software += &format!(" with {}", serde_json::json!(client).as_str().unwrap_or("a real client"));

@@ -1,0 +1,122 @@
+//! Lets built-in clients carry out the operations of the workload, the probes and the final reads.
+
+use super::User;
+use crate::Values;
+use crate::linux::SECOND;
+use crate::world::{BinaryWorld, owner};
+use firedrill_checkers::record::NodeClass;
+use firedrill_clients::{Action, Address, Cause, Failure, Operation, Reply, Request, Settings};
+use firedrill_protocols::contract::{self, Key, Op, Outcome};
+use firedrill_worlds::secrets::without_passwords;
+use std::collections::BTreeMap;
+
+/// A run without a fault ends early if an operation has been denied for this long. A new user may take a moment to replicate.
+const DENIED_FOR: u64 = 10 * SECOND;
+
+/// For each kind of operation that has never succeeded, when it was first denied and why it was last. `None` is a success.
+#[derive(Default)]
+pub(super) struct Denials(BTreeMap<&'static str, Option<(u64, String)>>);
+
+impl Values {
+    fn operation(self, op: &Op) -> Operation {
+        let (Key(key), action) = match *op {
+            Op::Read { key } | Op::ReadAt { key, .. } => {
+                (key, if self.are_lists { Action::ReadList } else { Action::Read })
+            }
+            Op::Append { key, value, .. } => (key, Action::Append(self.text(value))),
+            Op::Write { key, value, .. } => (key, Action::Write(self.text(value))),
+            Op::Cas { key, from, to } => {
+                (key, Action::Cas { expected: from.map(|from| self.text(from)), value: self.text(to) })
+            }
+            Op::Remove { key } => (key, Action::Remove),
+            Op::Command { .. } => unreachable!("commands run on their node"),
+        };
+        Operation { key: format!("k{key}"), action }
+    }
+}
+
+/// Fails with a text that is no value of the workload.
+fn outcome_of(reply: Reply) -> Result<Outcome, String> {
+    let number = |text: String| text.trim_end_matches('.').parse().map_err(|_| text);
+    Ok(match reply {
+        Reply::Done => Outcome::Done,
+        Reply::Mismatch => Outcome::Fail(contract::Failure::Rejected),
+        Reply::Value(value) => Outcome::Value(value.map(number).transpose()?),
+        Reply::List(values) => Outcome::List(values.into_iter().map(number).collect::<Result<_, _>>()?),
+        Reply::Role(..) => unreachable!("the load asks for no role"),
+    })
+}
+
+impl BinaryWorld {
+    pub(in crate::world) fn start_load_client(&mut self, node: usize, mut settings: Settings) {
+        // One server that hangs must not keep the final reads from the others.
+        settings.keeps_sessions &= self.shared.members[node].class != NodeClass::Service;
+        self.start_built_in(User::Load(node), settings, (node, owner::MODEL | node as u16));
+    }
+
+    pub(in crate::world) fn runs_built_in(&self, node: usize) -> bool {
+        self.built_in.drivers.contains_key(&User::Load(node))
+    }
+
+    /// Whether a client's open operation has certainly had no effect, and never will. That is never known of a program.
+    pub(in crate::world) fn is_without_effect(&self, node: usize) -> bool {
+        self.built_in.drivers.get(&User::Load(node)).is_some_and(|driver| !driver.client.may_have_written())
+    }
+
+    pub(in crate::world) fn begin_operation(&mut self, node: usize, op: &Op, deadline: u64) {
+        let operation = self.values.operation(op);
+        let request = match op {
+            Op::ReadAt { node: address, .. } => {
+                let name = self.shared.member_at(*address).map(|at| self.shared.members[at].name.clone());
+                let host = name.unwrap_or_else(|| address.ip().to_string());
+                Request::ReadAt(Address { host, port: address.port() }, operation)
+            }
+            _ => Request::Perform(operation),
+        };
+        self.begin_request(User::Load(node), request, deadline);
+    }
+
+    pub(super) fn take_answer(&mut self, node: usize, answer: Result<Reply, Failure>) {
+        let Some(op) = self.open_operation(node) else { return };
+        let name = self.values.operation(&op).action.name();
+        let (outcome, reason) = match answer.map(outcome_of) {
+            Ok(Ok(outcome)) => {
+                self.built_in.denials.0.insert(name, None);
+                return self.accept_answer(node, outcome, "", true);
+            }
+            Ok(Err(text)) => {
+                let shown = without_passwords(&text.chars().take(100).collect::<String>());
+                return self.fail(node, &format!("has read `{shown}`, which no client has written"));
+            }
+            Err(Failure { cause: Cause::Mistake, reason }) => {
+                return self.fail(node, &format!("cannot work with {}", without_passwords(&reason)));
+            }
+            Err(Failure { cause, reason }) => {
+                if cause == Cause::Denied && !matches!(op, Op::ReadAt { .. }) {
+                    self.note_denial(name, &reason);
+                }
+                let outcome = if self.is_without_effect(node) { Outcome::Fail } else { Outcome::Unknown };
+                (outcome(contract::Failure::Other), reason)
+            }
+        };
+        self.accept_answer(node, outcome, &reason, false);
+    }
+
+    fn note_denial(&mut self, name: &'static str, reason: &str) {
+        let now = self.shared.linux.now();
+        if let Some((since, last)) = self.built_in.denials.0.entry(name).or_insert(Some((now, String::new())))
+        {
+            *last = without_passwords(reason);
+            self.is_over |= !self.has_had_fault && now - *since >= DENIED_FOR;
+        }
+    }
+
+    /// Says why the run is no evidence if the servers have denied an operation that never succeeded.
+    pub(in crate::world) fn denied_operation(&self) -> Option<String> {
+        let (name, (_, reason)) =
+            self.built_in.denials.0.iter().find_map(|(name, denial)| Some((name, denial.as_ref()?)))?;
+        Some(format!(
+            "no `{name}` of the built-in client ever succeeded. Check the fields of `client` against this error: {reason}"
+        ))
+    }
+}

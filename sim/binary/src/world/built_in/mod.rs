@@ -1,0 +1,101 @@
+//! Runs the clients of `firedrill-clients` inside the supervisor, so that they cost no process.
+//!
+//! `sockets` connects one client with the simulated network, `load` lets clients carry out the workload, and `roles` lets
+//! them answer the queries of monitors.
+
+mod load;
+mod roles;
+mod sockets;
+
+use super::{BinaryWorld, Task, monitors};
+use firedrill_clients::{Client, Request, Settings};
+use firedrill_protocols::contract::{Random, stream};
+use firedrill_worlds::shared::net::SocketId;
+use sockets::Driver;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const PURPOSE_NONCES: u16 = 71;
+/// A client that is paused looks this often whether it may go on.
+const PAUSE_STEP: u64 = 10_000_000;
+
+/// What a client works for.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum User {
+    /// The client is this node of the layout.
+    Load(usize),
+    /// The client asks for a monitor. The key stands for all its rounds.
+    Monitor(monitors::Key),
+}
+
+pub(super) struct BuiltIn {
+    drivers: BTreeMap<User, Driver>,
+    /// The round that each monitor is in, and when its client began.
+    rounds: BTreeMap<User, (monitors::Key, u64)>,
+    denials: load::Denials,
+    seed: u64,
+    started: u32,
+    user_timeout: Option<Duration>,
+}
+
+impl BuiltIn {
+    pub(super) fn new(settings: &firedrill_worlds::kernel::Settings) -> BuiltIn {
+        BuiltIn {
+            drivers: BTreeMap::new(),
+            rounds: BTreeMap::new(),
+            denials: load::Denials::default(),
+            seed: settings.seed,
+            started: 0,
+            user_timeout: settings.tcp_user_timeout,
+        }
+    }
+
+    pub(super) fn user_of(&self, socket: SocketId) -> Option<User> {
+        self.drivers.iter().find(|(_, driver)| driver.has(socket)).map(|(user, _)| *user)
+    }
+}
+
+impl BinaryWorld {
+    /// Starts a client on the machine of a node. Its sockets get this owner.
+    fn start_built_in(&mut self, user: User, settings: Settings, (node, owner): (usize, u16)) {
+        let all = &mut self.built_in;
+        all.started += 1;
+        let seed = stream(all.seed, PURPOSE_NONCES, node as u32, all.started).between(0, u64::MAX);
+        all.drivers.insert(user, Driver::new(Client::new(settings, seed), (node, owner), all.user_timeout));
+    }
+
+    pub(super) fn stop_built_in(&mut self, user: User) {
+        self.built_in.rounds.remove(&user);
+        if let Some(driver) = self.built_in.drivers.remove(&user) {
+            driver.close(&mut self.shared);
+        }
+    }
+
+    fn begin_request(&mut self, user: User, request: Request, deadline: u64) {
+        if let Some(driver) = self.built_in.drivers.get_mut(&user) {
+            driver.client.begin(request, Duration::from_nanos(deadline));
+            // The answer must not come before the caller has recorded the request.
+            self.plan(self.shared.linux.now(), Task::Drive(user));
+        }
+    }
+
+    /// Lets a client go on after a change of its sockets, or when its time has come.
+    pub(super) fn drive(&mut self, user: User) {
+        let Some(driver) = self.built_in.drivers.get_mut(&user) else { return };
+        if let User::Load(node) = user
+            && self.shared.linux.is_paused(node)
+        {
+            self.shared.linux.count_pause_effect(node);
+            return self.plan(self.shared.linux.now() + PAUSE_STEP, Task::Drive(user));
+        }
+        let progress = driver.advance(&mut self.shared);
+        progress.wake_at.into_iter().for_each(|at| self.plan(at, Task::Drive(user)));
+        match (user, progress.answer) {
+            (User::Load(node), Some(answer)) => self.take_answer(node, answer),
+            // The node that answers is the one that sends something after the last request.
+            (User::Load(node), None) if progress.has_sent => self.mark_received(node),
+            (User::Monitor(_), Some(answer)) => self.take_role(user, answer),
+            (_, None) => {}
+        }
+    }
+}

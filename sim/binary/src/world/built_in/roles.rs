@@ -1,0 +1,54 @@
+//! Lets built-in clients answer the queries of monitors. A reply is the name of a role, followed by the term if there is one.
+
+use super::User;
+use crate::linux::SECOND;
+use crate::world::{BinaryWorld, monitors, owner};
+use firedrill_clients::{Address, Cause, Failure, Reply, Request, Role, Settings};
+use std::time::Duration;
+
+/// A login for each query would cost the server much CPU time. But an open session delays a "smart" shutdown of PostgreSQL, so
+/// none is kept for longer than this.
+const SESSION_MAX: u64 = 5 * SECOND;
+
+impl BinaryWorld {
+    pub(in crate::world) fn ask_for_role(
+        &mut self,
+        key: monitors::Key,
+        (port, settings): (u16, Settings),
+        patience: Duration,
+    ) {
+        let (user, now) = (User::Monitor(key.of_all_rounds()), self.shared.linux.now());
+        if !self.built_in.drivers.contains_key(&user) {
+            self.start_built_in(user, settings, (key.node, owner::MONITOR));
+        }
+        self.built_in.rounds.entry(user).or_insert((key, now)).0 = key;
+        let server = Address { host: self.shared.ip_of(key.node).to_string(), port };
+        self.begin_request(user, Request::Role(server), now + patience.as_nanos() as u64);
+    }
+
+    pub(super) fn take_role(&mut self, user: User, answer: Result<Reply, Failure>) {
+        let (key, since) = self.built_in.rounds[&user];
+        let next_round =
+            self.query_of(key).map(|(_, every)| self.shared.linux.now() + every.as_nanos() as u64);
+        let real = self.real(key.node);
+        let has_had_role = key.monitor.is_some_and(|at| !real.seen[at].is_empty());
+        if key.monitor.is_none() || real.is_ending || next_round.is_none_or(|at| at > since + SESSION_MAX) {
+            self.stop_built_in(user);
+        }
+        let reply = match answer {
+            Ok(Reply::Role(role, Some(term))) => Ok(format!("{} {term}", role.name())),
+            Ok(Reply::Role(role, None)) => Ok(role.name().to_owned()),
+            Ok(other) => unreachable!("a request for a role was answered with {other:?}"),
+            // A supervisor such as Patroni goes on running when it has stopped its server.
+            Err(Failure { cause: Cause::Down, .. }) if has_had_role => Ok(Role::Candidate.name().to_owned()),
+            Err(failure) => Err(failure.reason),
+        };
+        self.finish_role_query(key, reply);
+    }
+
+    pub(in crate::world) fn stop_role_clients(&mut self, node: usize) {
+        let is_of_node = |user: &&User| matches!(user, User::Monitor(key) if key.node == node);
+        let users: Vec<User> = self.built_in.drivers.keys().filter(is_of_node).copied().collect();
+        users.into_iter().for_each(|user| self.stop_built_in(user));
+    }
+}

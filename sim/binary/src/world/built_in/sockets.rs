@@ -1,0 +1,176 @@
+//! Executes the effects of one built-in client on the simulated network, and reports what happens to its sockets.
+
+use crate::world::{Shared, models};
+use firedrill_clients::{Address, Client, ConnectionId, Effect, Event, Failure, Reply};
+use firedrill_protocols::contract::LookedUp;
+use firedrill_worlds::shared::net::{Net, Options, SocketId};
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+pub(super) struct Driver {
+    pub(super) client: Client,
+    /// The node on whose machine the client runs, and the owner of its sockets.
+    node: usize,
+    owner: u16,
+    user_timeout: Option<Duration>,
+    links: BTreeMap<ConnectionId, Link>,
+    planned_wake: Option<u64>,
+}
+
+struct Link {
+    socket: SocketId,
+    stage: Stage,
+    /// The bytes that the socket has not taken yet.
+    output: Vec<u8>,
+}
+
+enum Stage {
+    /// The look-up of the name ends at this time, with an address or without one.
+    Resolving(u64, Option<SocketAddr>),
+    Connecting,
+    Open,
+    Ended,
+}
+
+/// What a call of [`Driver::advance`] has brought.
+#[derive(Default)]
+pub(super) struct Progress {
+    pub(super) answer: Option<Result<Reply, Failure>>,
+    pub(super) has_sent: bool,
+    /// A time at which the client must go on, and which no earlier call has returned.
+    pub(super) wake_at: Option<u64>,
+}
+
+impl Driver {
+    pub(super) fn new(client: Client, (node, owner): (usize, u16), user_timeout: Option<Duration>) -> Driver {
+        Driver { client, node, owner, user_timeout, links: BTreeMap::new(), planned_wake: None }
+    }
+
+    pub(super) fn has(&self, socket: SocketId) -> bool {
+        self.links.values().any(|link| link.socket == socket)
+    }
+
+    pub(super) fn advance(&mut self, world: &mut Shared) -> Progress {
+        let (now, mut progress) = (world.linux.now(), Progress::default());
+        loop {
+            for (id, link) in &mut self.links {
+                if let Err(why) =
+                    link.serve(&mut world.linux.net, now, &mut |event| self.client.deliver(*id, event))
+                {
+                    link.stage = Stage::Ended;
+                    self.client.deliver(*id, Event::Ended(why));
+                }
+            }
+            progress.answer = progress.answer.or(self.client.poll(Duration::from_nanos(now)));
+            let effects = self.client.take_effects();
+            if effects.is_empty() {
+                break;
+            }
+            progress.has_sent |= effects.iter().any(|effect| matches!(effect, Effect::Send(..)));
+            effects.into_iter().for_each(|effect| self.execute(world, effect));
+        }
+        let look_ups = self.links.values().filter_map(|link| match link.stage {
+            Stage::Resolving(until, _) => Some(until),
+            _ => None,
+        });
+        let next = look_ups.chain(self.client.wake_at().map(|at| at.as_nanos() as u64)).min();
+        progress.wake_at = next.filter(|_| std::mem::replace(&mut self.planned_wake, next) != next);
+        progress
+    }
+
+    fn execute(&mut self, world: &mut Shared, effect: Effect) {
+        match effect {
+            Effect::Connect(id, to) => {
+                let (stage, net) = (resolve(world, self.node, &to), &mut world.linux.net);
+                let socket = net.tcp_socket(world.members[self.node].host, self.owner);
+                net.set_options(
+                    socket,
+                    Options { no_delay: true, user_timeout: self.user_timeout, ..Options::default() },
+                );
+                self.links.insert(id, Link { socket, stage, output: Vec::new() });
+            }
+            Effect::Send(id, bytes) => {
+                self.links.get_mut(&id).into_iter().for_each(|link| link.output.extend(&bytes))
+            }
+            Effect::Close(id) => {
+                self.links.remove(&id).into_iter().for_each(|link| link.close(&mut world.linux.net))
+            }
+        }
+    }
+
+    pub(super) fn close(mut self, world: &mut Shared) {
+        self.client.close().into_iter().for_each(|effect| {
+            if let Effect::Send(id, farewell) = effect {
+                self.links.get_mut(&id).into_iter().for_each(|link| link.output.extend(&farewell));
+            }
+        });
+        self.links.into_values().for_each(|link| link.close(&mut world.linux.net));
+    }
+}
+
+/// Looks a name up as a program on that machine would. The name of a process also leads to its machine.
+fn resolve(world: &Shared, node: usize, Address { host, port }: &Address) -> Stage {
+    if let Ok(ip) = host.parse::<IpAddr>() {
+        return Stage::Resolving(0, Some((ip, *port).into()));
+    }
+    let LookedUp { ip, took } = models::look_up(world, node, host);
+    let is_answered = world.names.outage_of(world.members[node].host) == (false, false);
+    let process = || {
+        let at = world.members.iter().position(|member| member.name == *host)?;
+        (is_answered && !world.names.known().0.contains(host.as_str())).then(|| world.ip_of(at))
+    };
+    Stage::Resolving(
+        world.linux.now() + took.as_nanos() as u64,
+        ip.or_else(process).map(|ip| (ip, *port).into()),
+    )
+}
+
+impl Link {
+    /// Takes the connection as far as it can go now. An error ends it.
+    fn serve(&mut self, net: &mut Net, now: u64, tell: &mut dyn FnMut(Event<'_>)) -> Result<(), ErrorKind> {
+        if let Stage::Resolving(until, address) = self.stage
+            && until <= now
+        {
+            net.connect(self.socket, address.ok_or(ErrorKind::NotFound)?)?;
+            self.stage = Stage::Connecting;
+        }
+        if matches!(self.stage, Stage::Connecting) && unless_blocked(net.connected(self.socket))?.is_some() {
+            self.stage = Stage::Open;
+            tell(Event::Connected);
+        }
+        if !matches!(self.stage, Stage::Open) {
+            return Ok(());
+        }
+        while let Some(bytes) = unless_blocked(net.receive(self.socket))? {
+            if bytes.is_empty() {
+                return Err(ErrorKind::UnexpectedEof);
+            }
+            tell(Event::Received(bytes));
+            net.consume(self.socket, usize::MAX);
+        }
+        self.flush(net)
+    }
+
+    fn flush(&mut self, net: &mut Net) -> Result<(), ErrorKind> {
+        if !self.output.is_empty() {
+            let taken = unless_blocked(net.send(self.socket, &self.output))?;
+            self.output.drain(..taken.unwrap_or(0));
+        }
+        Ok(())
+    }
+
+    fn close(mut self, net: &mut Net) {
+        // A farewell that cannot be sent is of no consequence.
+        let _ = self.flush(net);
+        net.close(self.socket);
+    }
+}
+
+fn unless_blocked<T>(result: Result<T, ErrorKind>) -> Result<Option<T>, ErrorKind> {
+    match result {
+        Err(ErrorKind::WouldBlock) => Ok(None),
+        other => other.map(Some),
+    }
+}
