@@ -6,10 +6,10 @@ import json
 import os
 from typing import Any
 
-from operations import SERVERS, Operation, Refused, serve
+from operations import SERVERS, Operation, Refused, serve, servers_for
 
 API = os.environ.get("API", "v3")
-connections: dict[str, http.client.HTTPConnection] = {}
+connections: dict[tuple[str, int], http.client.HTTPConnection] = {}
 
 
 def encoded(text: str) -> str:
@@ -17,8 +17,8 @@ def encoded(text: str) -> str:
 
 
 def call(op: Operation, method: str, request: dict[str, Any]) -> dict[str, Any]:
-    host, port = next(server for server in SERVERS if op.get("node") in (None, server[0]))
-    connection = connections.setdefault(host, http.client.HTTPConnection(host, port))
+    host, port = servers_for(op)[0]
+    connection = connections.setdefault((host, port), http.client.HTTPConnection(host, port))
     connection.timeout, is_sent = op["timeout"], False
     try:
         if connection.sock is None:

@@ -8,16 +8,16 @@ const options = { username: USERNAME || undefined, password: PASSWORD || undefin
 const CAS = "if (redis.call('get', KEYS[1]) or '') ~= ARGV[1] then return 0 end redis.call('set', KEYS[1], ARGV[2]) return 1";
 const clients = new Map();
 
-function connect(node) {
-  if (node) return new Redis({ ...servers.find((server) => server.host === node), ...options });
+function connect(node, port) {
+  if (node) return new Redis({ host: node, port, ...options });
   if (MODE === "cluster") return new Redis.Cluster(servers, { redisOptions: options });
   if (MODE === "sentinel") return new Redis({ sentinels: servers, name: GROUP, ...options });
   return new Redis({ ...servers[0], ...options });
 }
 
-async function perform({ op, node, key, value, expected }) {
+async function perform({ op, node, port, key, value, expected }) {
   // Without a listener, the library prints every error of a connection.
-  if (!clients.has(node)) clients.set(node, connect(node).on("error", () => {}));
+  if (!clients.has(node)) clients.set(node, connect(node, port).on("error", () => {}));
   const client = clients.get(node);
   switch (op) {
     case "read":

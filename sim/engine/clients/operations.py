@@ -11,6 +11,11 @@ Operation = dict[str, Any]
 SERVERS = [(host, int(port)) for host, port in (server.split(":") for server in os.environ["SERVERS"].split(","))]
 
 
+def servers_for(op: Operation) -> list[tuple[str, int]]:
+    """A final read goes to its node, even if SERVERS names only a proxy."""
+    return [(op["node"], op["port"])] if "node" in op else SERVERS
+
+
 class Refused(Exception):
     """The operation has certainly not taken effect."""
 

@@ -6,7 +6,7 @@ import select
 from typing import Any
 
 import psycopg2
-from operations import SERVERS, Operation, Refused, serve
+from operations import Operation, Refused, serve, servers_for
 
 TABLE = "create table if not exists drill (key text primary key, items text[] not null)"
 INSERT = "insert into drill values (%(key)s, array[%(value)s]) on conflict (key) do "
@@ -21,9 +21,9 @@ STATEMENTS = {
 connections: dict[str | None, Any] = {}
 
 
-def connect(node: str | None) -> Any:
-    hosts, ports = zip(*(server for server in SERVERS if node in (None, server[0])))
-    wanted = "any" if node else "read-write"
+def connect(op: Operation) -> Any:
+    hosts, ports = zip(*servers_for(op))
+    wanted = "any" if "node" in op else "read-write"
     places = {"host": ",".join(hosts), "port": ",".join(map(str, ports)), "target_session_attrs": wanted}
     connection = psycopg2.connect(os.environ.get("DSN", "user=postgres"), connect_timeout=2, sslmode="disable", **places)
     connection.autocommit = True
@@ -41,7 +41,7 @@ def perform(op: Operation) -> Any:
     node, name = op.get("node"), op["op"]
     try:
         psycopg2.extensions.set_wait_callback(None)
-        connection = connections.pop(node, None) or connect(node)
+        connection = connections.pop(node, None) or connect(op)
     except psycopg2.Error as error:
         raise Refused(error) from error
     psycopg2.extensions.set_wait_callback(wait)

@@ -5,7 +5,7 @@ import os
 from typing import Any
 
 import redis
-from operations import SERVERS, Operation, Refused, serve
+from operations import SERVERS, Operation, Refused, serve, servers_for
 
 OPTIONS = {"decode_responses": True, **json.loads(os.environ.get("OPTIONS", "{}"))}
 LOGIN = {name.lower(): os.environ[name] for name in ("USERNAME", "PASSWORD") if os.environ.get(name)}
@@ -13,10 +13,10 @@ CAS = "if (redis.call('get', KEYS[1]) or '') ~= ARGV[1] then return 0 end redis.
 clients: dict[str | None, Any] = {}
 
 
-def connect(node: str | None) -> Any:
+def connect(op: Operation) -> Any:
     mode = os.environ.get("MODE", "single")
-    if node is not None or mode == "single":
-        host, port = next(server for server in SERVERS if node in (None, server[0]))
+    if "node" in op or mode == "single":
+        host, port = servers_for(op)[0]
         return redis.Redis(host, port, **LOGIN, **OPTIONS)
     if mode == "cluster":
         nodes = [redis.cluster.ClusterNode(*server) for server in SERVERS]
@@ -28,7 +28,7 @@ def perform(op: Operation) -> Any:
     node, key = op.get("node"), op["key"]
     if node not in clients:
         try:
-            clients[node] = connect(node)
+            clients[node] = connect(op)
         except Exception as error:
             raise Refused(error) from error
     client = clients[node]

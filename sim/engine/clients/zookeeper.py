@@ -6,16 +6,17 @@ from typing import Any
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
-from operations import SERVERS, Operation, Refused, serve
+from operations import Operation, Refused, serve, servers_for
 
 logging.disable(logging.WARNING)
 clients: dict[str | None, KazooClient] = {}
 is_live: dict[str | None, Any] = {}
 
 
-def connected(node: str | None, seconds: float) -> KazooClient:
+def connected(op: Operation, seconds: float) -> KazooClient:
+    node = op.get("node")
     if node not in clients:
-        hosts = ",".join(f"{host}:{port}" for host, port in SERVERS if node in (None, host))
+        hosts = ",".join(f"{host}:{port}" for host, port in servers_for(op))
         retry = {"max_tries": -1, "max_delay": 1}
         clients[node] = KazooClient(hosts, float(os.environ.get("SESSION", "10")), randomize_hosts=False, connection_retry=retry)
         is_live[node] = clients[node].start_async()
@@ -26,7 +27,7 @@ def connected(node: str | None, seconds: float) -> KazooClient:
 
 def perform(op: Operation) -> Any:
     seconds, path, name = op["timeout"], "/" + op["key"], op["op"]
-    client = connected(op.get("node"), seconds)
+    client = connected(op, seconds)
     if "node" not in op and os.environ.get("READS") != "local":
         client.sync_async("/").get(timeout=seconds)
     # A write succeeds only if nobody has changed the node since it was read, so it is safe to try again.
