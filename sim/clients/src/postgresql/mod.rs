@@ -72,6 +72,7 @@ impl Session {
                     let count = text(&body).trim_end_matches('\0').rsplit(' ').next().map(str::parse);
                     result.affected = count.and_then(|count| count.ok()).unwrap_or(0);
                 }
+                Ok((b'E', body)) if field(&body, b'V') == "FATAL" => return Ok(Err(refusal(&body))),
                 Ok((b'E', body)) => error = Some(refusal(&body)),
                 Ok((b'Z', _)) => return Ok(error.map_or(Ok(result), Err)),
                 Ok(_) => {}
@@ -127,15 +128,13 @@ fn row(body: &[u8]) -> Option<Vec<String>> {
     (0..u16::from_be_bytes(*count)).map(column).collect()
 }
 
+fn field(error: &[u8], tag: u8) -> String {
+    error.split(|byte| *byte == 0).find_map(|field| field.strip_prefix(&[tag])).map(text).unwrap_or_default()
+}
+
 /// Reads an `ErrorResponse`. The codes are those of the manual's appendix "PostgreSQL Error Codes".
 fn refusal(body: &[u8]) -> Refusal {
-    let field = |tag: u8| {
-        body.split(|byte| *byte == 0)
-            .find_map(|field| field.strip_prefix(&[tag]))
-            .map(text)
-            .unwrap_or_default()
-    };
-    let code = field(b'C');
+    let code = field(body, b'C');
     let kind = match code.as_str() {
         "42P01" => Kind::NoTable,
         "23505" | "42P04" | "42P07" | "42710" => Kind::Duplicate,
@@ -146,5 +145,5 @@ fn refusal(body: &[u8]) -> Refusal {
         // A server that is stopped while it waits for a replica has committed, and a pooler may have lost its server.
         _ => Kind::Other,
     };
-    Refusal { kind, message: format!("{} ({code})", field(b'M')) }
+    Refusal { kind, message: format!("{} ({code})", field(body, b'M')) }
 }

@@ -1,1 +1,31 @@
-//! Tests the clients.
+//! Tests the clients against scripted servers, and in ignored tests against the real ones beside their real libraries.
+
+mod http;
+mod logins;
+mod outcomes;
+#[cfg(unix)]
+mod real;
+mod routing;
+mod script;
+
+use crate::{Action, Login, Operation, Protocol, Request, Settings};
+
+fn settings(protocol: Protocol, servers: &[&str]) -> Settings {
+    Settings { servers: servers.iter().map(|it| it.parse().unwrap()).collect(), ..Settings::new(protocol) }
+}
+
+fn login(user: &str, password: &str) -> Login {
+    Login { user: user.to_owned(), password: password.to_owned() }
+}
+
+fn operation(action: Action) -> Operation {
+    Operation { key: "k1".to_owned(), action }
+}
+
+fn write() -> Request {
+    Request::Perform(operation(Action::Write("7".to_owned())))
+}
+
+fn read_list() -> Request {
+    Request::Perform(operation(Action::ReadList))
+}

@@ -1,0 +1,168 @@
+//! Tests that replies are read in any pieces, and that a write counts as failed only if it certainly had no effect.
+
+use super::script::{End, Step, accept, answer, end, mysql, play, postgresql, response};
+use super::{operation, read_list, settings, write};
+use crate::{Action, Cause, Protocol, Reply, Request, Role, Settings};
+
+/// Each protocol with the steps up to its first operation.
+fn opened(name: &str) -> (Settings, Vec<Step>) {
+    let (protocol, steps) = match name {
+        "redis" => (Protocol::Redis, vec![accept("a:1")]),
+        "postgresql" => (Protocol::Postgresql, postgresql::session("a:1", "f")),
+        "mysql" => (Protocol::Mysql, mysql::session("a:1", "OFF")),
+        _ => (Protocol::Etcd, vec![accept("a:1")]),
+    };
+    (settings(protocol, &["a:1"]), steps)
+}
+
+fn after(name: &str, request: Request, steps: &[Step]) -> End {
+    let (settings, opening) = opened(name);
+    end(&settings, request, &[&opening, steps].concat())
+}
+
+#[test]
+fn a_list_is_read_from_replies_that_are_split_at_every_byte() {
+    let pairs = r#"{"header":{},"kvs":[{"value":"Mg==","create_revision":"10"},{"value":"MQ==","create_revision":"9"}]}"#;
+    for (name, reply) in [
+        ("redis", b"*2\r\n$1\r\n1\r\n$1\r\n2\r\n".to_vec()),
+        ("postgresql", postgresql::row(&["1,2"])),
+        ("mysql", mysql::rows(&[&["1,2"]])),
+        ("etcd", response(200, pairs).into_bytes()),
+    ] {
+        let list = Reply::List(vec!["1".to_owned(), "2".to_owned()]);
+        assert_eq!(after(name, read_list(), &[answer("", reply)]), End::Ok(list), "{name}");
+    }
+}
+
+#[test]
+fn only_errors_that_rule_out_an_effect_fail_a_write() {
+    let of_postgresql = |code| postgresql::ready(&[postgresql::error(code)]);
+    let of_etcd =
+        |status, message| response(status, &format!(r#"{{"message":"etcdserver: {message}"}}"#)).into_bytes();
+    for (name, certain, uncertain) in [
+        ("redis", b"-READONLY replica\r\n".to_vec(), b"-ERR Connection timed out\r\n".to_vec()),
+        ("postgresql", of_postgresql("25006"), of_postgresql("08P01")),
+        ("mysql", mysql::error(1, 1290), mysql::error(1, 3101)),
+        ("etcd", of_etcd(403, "permission denied"), of_etcd(503, "request timed out")),
+    ] {
+        assert!(matches!(after(name, write(), &[answer("", certain)]), End::Failed(_)), "{name}");
+        assert!(matches!(after(name, write(), &[answer("", uncertain)]), End::Unknown(_)), "{name}");
+    }
+}
+
+#[test]
+fn a_write_without_an_answer_is_unknown_and_one_without_a_connection_has_failed() {
+    for name in ["redis", "postgresql", "mysql", "etcd"] {
+        assert!(matches!(after(name, write(), &[answer("", "")]), End::Unknown(_)), "{name}");
+        assert!(matches!(after(name, write(), &[Step::Last("", Vec::new())]), End::Unknown(_)), "{name}");
+        assert!(matches!(end(&opened(name).0, write(), &[Step::Refuse("a:1")]), End::Failed(_)), "{name}");
+    }
+    // PostgreSQL has committed when it is stopped while it waits for a synchronous replica.
+    let End::Unknown(failure) =
+        after("postgresql", write(), &[Step::Last("insert", postgresql::error("57P01"))])
+    else {
+        panic!("the outcome is not unknown");
+    };
+    assert_eq!(failure.reason, "a:1: refused (57P01)");
+}
+
+#[test]
+fn a_client_that_keeps_its_session_waits_without_a_limit() {
+    let (settings, opening) = opened("postgresql");
+    let script = [opening, vec![answer("insert", "")]].concat();
+    assert_eq!(end(&Settings { keeps_sessions: true, ..settings }, write(), &script), End::Waiting);
+}
+
+#[test]
+fn a_write_creates_what_is_missing_and_a_read_does_not() {
+    let steps = [
+        answer("insert", mysql::error(1, 1146)),
+        answer("create table", mysql::error(1, 1049)),
+        answer("create database if not exists `firedrill`", mysql::ok(1, 1)),
+        answer("create table", mysql::ok(1, 0)),
+        answer("insert", mysql::ok(1, 1)),
+    ];
+    assert_eq!(after("mysql", write(), &steps), End::Ok(Reply::Done));
+    assert_eq!(
+        after("mysql", read_list(), &[answer("select", mysql::error(1, 1146))]),
+        End::Ok(Reply::List(Vec::new()))
+    );
+    // The statement that is left open is not the write.
+    assert!(matches!(after("mysql", write(), &[steps[0].clone(), answer("create", "")]), End::Failed(_)));
+}
+
+#[test]
+fn a_compare_and_set_tells_a_mismatch() {
+    let cas = |expected: Option<&str>| {
+        Request::Perform(operation(Action::Cas {
+            expected: expected.map(str::to_owned),
+            value: "2".to_owned(),
+        }))
+    };
+    let updated =
+        |count: u8| postgresql::ready(&[postgresql::message(b'C', format!("UPDATE {count}\0").as_bytes())]);
+    for (name, swapped, mismatch) in [
+        ("redis", b":1\r\n".to_vec(), b":0\r\n".to_vec()),
+        ("postgresql", updated(1), updated(0)),
+        ("mysql", mysql::ok(1, 1), mysql::ok(1, 0)),
+        (
+            "etcd",
+            response(200, r#"{"header":{},"succeeded":true}"#).into(),
+            response(200, r#"{"header":{}}"#).into(),
+        ),
+    ] {
+        assert_eq!(after(name, cas(Some("1")), &[answer("", swapped)]), End::Ok(Reply::Done), "{name}");
+        assert_eq!(after(name, cas(Some("1")), &[answer("", mismatch)]), End::Ok(Reply::Mismatch), "{name}");
+    }
+    assert_eq!(
+        after("mysql", cas(None), &[answer("insert", mysql::error(1, 1062))]),
+        End::Ok(Reply::Mismatch)
+    );
+}
+
+#[test]
+fn the_reply_of_another_protocol_is_a_denial() {
+    for (protocol, script) in [
+        (Protocol::Postgresql, vec![accept("a:1"), answer("", "-ERR unknown command\r\n")]),
+        (Protocol::Mysql, vec![Step::Accept("a:1", b"SSH-2.0-OpenSSH\r\n".to_vec())]),
+        (Protocol::Redis, vec![accept("a:1"), answer("", response(400, ""))]),
+        (Protocol::Etcd, vec![accept("a:1"), answer("", "-ERR unknown command\r\n")]),
+    ] {
+        let End::Failed(failure) = end(&settings(protocol, &["a:1"]), read_list(), &script) else { panic!() };
+        assert!(
+            failure.cause == Cause::Denied && failure.reason.contains("not in the protocol"),
+            "{failure:?}"
+        );
+    }
+}
+
+#[test]
+fn mysql_has_roles_with_group_replication_and_with_galera() {
+    let role = |variables: &[&[&str]], details: &[&[&str]]| {
+        let steps = vec![answer("variables", mysql::rows(variables)), answer("", mysql::rows(details))];
+        let request = Request::Role("a:1".parse().unwrap());
+        match play(&settings(Protocol::Mysql, &[]), &[request], &[mysql::login("a:1"), steps].concat())
+            .remove(0)
+        {
+            End::Ok(Reply::Role(role, _)) => role,
+            other => panic!("{other:?}"),
+        }
+    };
+    let group = |read_only, states: [&str; 3]| {
+        let variables: [&[&str]; 2] = [&["read_only", read_only], &["group_replication_group_name", "g"]];
+        role(&variables, &[&[states[0], "1"], &[states[1], "0"], &[states[2], "0"]])
+    };
+    assert_eq!(group("OFF", ["ONLINE", "ONLINE", "UNREACHABLE"]), Role::Primary);
+    assert_eq!(group("OFF", ["ONLINE", "UNREACHABLE", "UNREACHABLE"]), Role::ReadOnlyPrimary);
+    assert_eq!(group("ON", ["ONLINE", "ONLINE", "ONLINE"]), Role::Replica);
+    assert_eq!(group("ON", ["RECOVERING", "ONLINE", "ONLINE"]), Role::Candidate);
+    let galera = |component, index| {
+        let status: [&[&str]; 3] =
+            [&["wsrep_ready", "ON"], &["wsrep_cluster_status", component], &["wsrep_local_index", index]];
+        role(&[&["read_only", "OFF"], &["wsrep_on", "ON"]], &status)
+    };
+    assert_eq!(
+        [galera("Primary", "0"), galera("Primary", "1"), galera("non-Primary", "0")],
+        [Role::Primary, Role::Replica, Role::Candidate]
+    );
+}

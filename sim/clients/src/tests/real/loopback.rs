@@ -1,0 +1,75 @@
+//! Drives a client on real sockets, which it opens to this machine only.
+
+#![expect(clippy::disallowed_methods, reason = "real servers run in real time")]
+
+use crate::{Address, Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
+use std::collections::BTreeMap;
+use std::io::{ErrorKind, Read, Write};
+use std::net::{Ipv4Addr, TcpStream};
+use std::time::{Duration, Instant};
+
+/// The client's clock runs this much slower than real time, so that a login does not time out on a busy machine.
+const SLOWNESS: u32 = 30;
+
+pub(super) struct Loopback {
+    client: Client,
+    streams: BTreeMap<ConnectionId, TcpStream>,
+    start: Instant,
+}
+
+impl Loopback {
+    pub(super) fn new(settings: Settings) -> Loopback {
+        Loopback { client: Client::new(settings, 1), streams: BTreeMap::new(), start: Instant::now() }
+    }
+
+    pub(super) fn may_have_written(&self) -> bool {
+        self.client.may_have_written()
+    }
+
+    pub(super) fn ask(&mut self, request: Request) -> Result<Reply, Failure> {
+        self.client.begin(request, self.start.elapsed() / SLOWNESS + Duration::from_secs(2));
+        loop {
+            self.receive();
+            let answer = self.client.poll(self.start.elapsed() / SLOWNESS);
+            self.client.take_effects().into_iter().for_each(|effect| self.execute(effect));
+            match answer {
+                Some(answer) => return answer,
+                None => std::thread::sleep(Duration::from_millis(1)),
+            }
+        }
+    }
+
+    fn receive(&mut self) {
+        for (id, stream) in &mut self.streams {
+            let mut bytes = Vec::new();
+            stream.set_nonblocking(true).unwrap();
+            let end = stream
+                .read_to_end(&mut bytes)
+                .map_or_else(|error| error.kind(), |_| ErrorKind::UnexpectedEof);
+            self.client.deliver(*id, Event::Received(&bytes));
+            if end != ErrorKind::WouldBlock {
+                self.client.deliver(*id, Event::Ended(end));
+            }
+        }
+    }
+
+    fn execute(&mut self, effect: Effect) {
+        match effect {
+            Effect::Connect(id, Address { host, port }) => {
+                assert_eq!(host, "127.0.0.1");
+                let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port));
+                self.client.deliver(
+                    id,
+                    stream.as_ref().map_or_else(|error| Event::Ended(error.kind()), |_| Event::Connected),
+                );
+                self.streams.extend(stream.map(|stream| (id, stream)));
+            }
+            // An error shows again when the stream is read.
+            Effect::Send(id, bytes) => {
+                let stream = self.streams.get_mut(&id).unwrap();
+                let _ = stream.set_nonblocking(false).and_then(|()| stream.write_all(&bytes));
+            }
+            Effect::Close(id) => _ = self.streams.remove(&id),
+        }
+    }
+}
