@@ -1,5 +1,7 @@
 //! Ends connections in order, by a reset or by a timeout, and keeps closed sockets for as long as Linux does.
 
+use super::addresses::Hop;
+use super::neighbours::Parcel;
 use super::sockets::State;
 use super::stream::Path;
 use super::timers::Alarm;
@@ -49,7 +51,7 @@ impl Net {
             self.fail(id, ErrorKind::ConnectionReset);
         }
         let Ok(socket) = self.socket(id) else { return };
-        socket.remote = None;
+        socket.forget_peer();
         if matches!(socket.state, State::Datagram(_)) {
             return;
         }
@@ -151,7 +153,13 @@ impl Net {
     pub(super) fn send_reset(&mut self, from: SocketId, to: SocketId, path: Path) {
         let stream = self.stream(from).filter(|stream| stream.peer == Some(to));
         let behind = stream.map_or(0, |stream| stream.last_arrival);
-        if let Some(at) = self.hosts_of(path).and_then(|hosts| self.arrival(hosts, HEADER_BYTES)) {
+        let hosts = match self.follow(path) {
+            Hop::Known(taken) => taken.hosts,
+            Hop::Unresolved(ip) => return self.hold(path.hosts.0, ip, Parcel::Reset(from, to, path)),
+            Hop::Nowhere => return,
+        };
+        let is_there = hosts == path.hosts && !self.lacks(hosts.1, path.ips.1.into());
+        if let Some(at) = self.arrival(hosts, HEADER_BYTES).filter(|_| is_there) {
             self.schedule(at.max(behind), Event::Reset { from: Some(from), to });
         }
     }

@@ -1,6 +1,8 @@
 //! Opens TCP connections. An unanswered request is retried at Linux's intervals, a port without a listener
 //! refuses the connection, and a listener whose backlog is full does not answer.
 
+use super::addresses::{Hop, destination};
+use super::neighbours::Parcel;
 use super::sockets::{Protocol, Socket, State};
 use super::stream::{Path, Stream};
 use super::timers::Alarm;
@@ -9,7 +11,7 @@ use crate::world::HostIndex;
 use firedrill_node::driver::Retries;
 use std::collections::VecDeque;
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// Linux's default `somaxconn`.
 const BACKLOG_MAX: usize = 4_096;
@@ -52,7 +54,7 @@ impl Net {
     /// # Errors
     /// The socket is in use, no port is free, or it is bound to loopback and the peer is not there.
     pub fn connect(&mut self, id: SocketId, to: SocketAddr) -> Result<()> {
-        let to = if to.ip().is_unspecified() { (Ipv4Addr::LOCALHOST, to.port()).into() } else { to };
+        let to = destination(to);
         if matches!(self.socket(id)?.state, State::Stream(_) | State::Listening { .. }) {
             return Err(ErrorKind::InvalidInput);
         }
@@ -67,17 +69,26 @@ impl Net {
         Ok(())
     }
 
-    /// The address from which a socket sends to `to`.
-    pub(super) fn source_address(&mut self, id: SocketId, to: SocketAddr) -> Result<SocketAddr> {
-        let local = self.bind_any(id)?;
-        let own = self.host(self.sockets[id].host).ip;
-        match local.ip() {
-            ip if ip.is_loopback() && !to.ip().is_loopback() && to.ip() != own => {
-                Err(ErrorKind::InvalidInput)
-            }
-            ip if !ip.is_unspecified() => Ok(local),
-            _ if to.ip().is_loopback() => Ok((Ipv4Addr::LOCALHOST, local.port()).into()),
-            _ => Ok(SocketAddr::new(own, local.port())),
+    /// The address from which a socket sends to `to`. The socket gets a port if it has none.
+    ///
+    /// # Errors
+    /// No port is free, or the socket's address cannot reach `to`.
+    pub fn source_address(&mut self, id: SocketId, to: SocketAddr) -> Result<SocketAddr> {
+        let (local, to) = (self.bind_any(id)?, destination(to).ip());
+        let (socket, ip) = (&self.sockets[id], local.ip());
+        let (host, binds_freely) =
+            (socket.host, socket.ip.binds_freely || self.allows_nonlocal_binds(socket.host));
+        let is_open = ip.is_unspecified() || self.is_for_many(host, ip);
+        if socket.ip.is_ipv6 && ip.is_ipv4() != to.is_ipv4() && !socket.covers(to) {
+            Err(ErrorKind::NetworkUnreachable)
+        } else if is_open {
+            Ok(SocketAddr::new(self.source_towards(host, to), local.port()))
+        } else if ip.is_loopback() && !self.holds(host, to) && !to.is_multicast() {
+            Err(ErrorKind::InvalidInput)
+        } else if self.lacks(host, ip) || binds_freely && !self.holds(host, ip) {
+            Err(ErrorKind::NetworkUnreachable)
+        } else {
+            Ok(local)
         }
     }
 
@@ -90,7 +101,7 @@ impl Net {
         match &socket.state {
             State::Stream(stream) if stream.connecting && stream.broken => {
                 socket.state = State::Unconnected;
-                socket.remote = None;
+                socket.forget_peer();
                 Err(socket.error.take().unwrap_or(ErrorKind::ConnectionAborted))
             }
             State::Stream(stream) if stream.connecting => Err(ErrorKind::WouldBlock),
@@ -102,7 +113,7 @@ impl Net {
     /// Two sockets of one machine that are connected to each other and use no port, as Unix sockets are.
     pub fn socket_pair(&mut self, host: HostIndex, owner: u16) -> [SocketId; 2] {
         let ends = [(); 2].map(|()| self.tcp_socket(host, owner));
-        let path = self.path(host, host);
+        let path = self.path((host, host), [Ipv4Addr::LOCALHOST.into(); 2]);
         for (end, peer) in [(ends[0], ends[1]), (ends[1], ends[0])] {
             let mut stream = Stream::between(peer, path);
             stream.is_unix = true;
@@ -112,28 +123,27 @@ impl Net {
         ends
     }
 
-    fn path(&self, from: HostIndex, to: HostIndex) -> Path {
-        Path { hosts: (from, to), addressing: (self.host(from).addressing, self.host(to).addressing) }
+    fn path(&self, hosts: (HostIndex, HostIndex), ips: [IpAddr; 2]) -> Path {
+        let ips = ips.map(|ip| if let IpAddr::V4(ip) = ip { ip } else { Ipv4Addr::UNSPECIFIED }).into();
+        Path { hosts, addressing: (self.host(hosts.0).addressing, self.host(hosts.1).addressing), ips }
     }
 
     /// The socket's machine and the address that it dials, while it waits for an answer.
-    fn dialling(&self, id: SocketId) -> Option<(HostIndex, SocketAddr)> {
+    pub(super) fn dialling(&self, id: SocketId) -> Option<(HostIndex, SocketAddr)> {
         let socket = self.sockets.get(id)?;
         let waits = matches!(&socket.state, State::Stream(stream) if stream.connecting && !stream.broken);
         Some((socket.host, socket.remote.filter(|_| waits)?))
     }
 
     pub(super) fn send_syn(&mut self, id: SocketId, attempt: u8) {
-        let Some((own, to)) = self.dialling(id) else { return };
+        if self.dialling(id).is_none() {
+            return;
+        }
         let deadline = self.user_timeout(id).zip(self.stream(id)).map(|(limit, stream)| stream.heard + limit);
         if attempt >= SYN_ATTEMPTS + self.syn_linear_timeouts || deadline.is_some_and(|at| at <= self.now) {
             return self.fail(id, ErrorKind::TimedOut);
         }
-        if let Some(host) = self.route(own, to)
-            && let Some(at) = self.arrival((own, host), HEADER_BYTES)
-        {
-            self.schedule(at, Event::Syn { from: id, host, sent: self.now });
-        }
+        self.post_syn(id);
         let again = Retries::of_dials(self.syn_linear_timeouts).after(attempt, self.now);
         self.set_alarm(
             id,
@@ -142,18 +152,53 @@ impl Net {
         );
     }
 
+    pub(super) fn post_syn(&mut self, id: SocketId) {
+        let Some((own, to)) = self.dialling(id) else { return };
+        if self.sockets[id].local.is_some_and(|from| self.lacks(own, from.ip())) {
+            return;
+        }
+        match self.next_hop(own, to) {
+            Hop::Known(host) => {
+                if let Some(at) = self.arrival((own, host), HEADER_BYTES) {
+                    self.schedule(at, Event::Syn { from: id, host, sent: self.now });
+                }
+            }
+            Hop::Unresolved(ip) => self.hold(own, ip, Parcel::Syn(id)),
+            Hop::Nowhere => {}
+        }
+    }
+
+    /// Whether an answer to a connection request goes to the machine that has asked. It may not if that uses a floating address.
+    fn finds_way_back(&mut self, from: SocketId, host: HostIndex, sent: u64) -> bool {
+        let Some(ip) = self.sockets[from].local.and_then(|source| self.as_floating(source.ip())) else {
+            return true;
+        };
+        match self.resolve(host, ip) {
+            Hop::Known(holder) => holder == self.sockets[from].host,
+            Hop::Unresolved(ip) => {
+                self.hold(host, ip, Parcel::SynAck(from, sent));
+                false
+            }
+            Hop::Nowhere => false,
+        }
+    }
+
     pub(super) fn syn_arrives(&mut self, from: SocketId, host: HostIndex, sent: u64) {
         let Some((origin, to)) = self.dialling(from) else { return };
-        if !self.is_running(host) || self.route(origin, to) != Some(host) {
+        let is_meant = self.holds(host, to.ip()) || self.route(origin, to) == Some(host);
+        if !self.is_running(host) || !is_meant || !self.finds_way_back(from, host, sent) {
             return;
         }
         let Some(answered) = self.arrival((host, origin), HEADER_BYTES) else { return };
         let round_trip = answered - sent;
+        let source = self.sockets[from].local.expect("a socket that dials has an address");
+        // An earlier request to a floating address may have reached another machine.
+        let has_moved = |socket: &Socket| socket.host != host && self.as_floating(to.ip()).is_some();
+        let earlier = self.stream(from).and_then(|stream| stream.peer);
         let mut accepted =
-            self.stream(from).and_then(|stream| stream.peer).filter(|it| self.sockets.contains_key(*it));
+            earlier.filter(|it| self.sockets.get(*it).is_some_and(|socket| !has_moved(socket)));
         if accepted.is_none() {
             let listens = |socket: &Socket| matches!(socket.state, State::Listening { .. });
-            let source = self.sockets[from].local.expect("a socket that dials has an address");
             let Some(listener) = self.receiver((host, Protocol::Tcp), (source, to), listens) else {
                 self.schedule(answered, Event::Reset { from: None, to: from });
                 return;
@@ -161,7 +206,8 @@ impl Net {
             accepted = self.enqueue(listener, from, answered, round_trip);
         }
         if let Some(accepted) = accepted {
-            let (path, window) = (self.path(origin, host), self.options(accepted).receive_buffer);
+            let (path, window) =
+                (self.path((origin, host), [source.ip(), to.ip()]), self.options(accepted).receive_buffer);
             let stream = self.stream_mut(from).expect("the socket is dialling");
             (stream.peer, stream.path) = (Some(accepted), Some(path));
             self.schedule(answered, Event::SynAck { from: accepted, to: from, window, round_trip });
@@ -176,7 +222,7 @@ impl Net {
         answered: u64,
         round_trip: u64,
     ) -> Option<SocketId> {
-        let Socket { host, owner, options, state: State::Listening { backlog, ref waiting }, .. } =
+        let Socket { host, owner, options, ip, state: State::Listening { backlog, ref waiting }, .. } =
             self.sockets[listener]
         else {
             return None;
@@ -184,14 +230,24 @@ impl Net {
         if waiting.len() >= backlog {
             return None;
         }
-        let Socket { host: origin, local: remote, remote: dialled, .. } = self.sockets[from];
-        let own = |to: SocketAddr| SocketAddr::new(self.host(host).ip, to.port());
-        let local = dialled.map(|to| if to.ip().is_loopback() { to } else { own(to) });
-        let mut stream = Stream::between(from, self.path(host, origin));
+        let (origin, (source, to)) = (self.sockets[from].host, self.endpoints(from)?);
+        // A service's address stands for the machine's own.
+        let own = if self.holds(host, to.ip()) { to.ip() } else { self.address_of(host) };
+        let (local, remote) = (Some(SocketAddr::new(own, to.port())), Some(source));
+        let mut stream = Stream::between(from, self.path((host, origin), [own, source.ip()]));
         (stream.last_arrival, stream.was_accepted) = (answered, true);
         let state = State::Stream(Box::new(stream));
-        let accepted =
-            self.sockets.insert(Socket { host, owner, local, remote, options, error: None, state });
+        let accepted = self.sockets.insert(Socket {
+            host,
+            owner,
+            local,
+            remote,
+            bound: None,
+            options,
+            ip,
+            error: None,
+            state,
+        });
         self.establish(accepted, self.options(from).receive_buffer, round_trip);
         match options.defer_accept {
             Some(limit) => {
@@ -228,6 +284,9 @@ impl Net {
             }
         } else if self.dialling(to).is_some_and(|(host, _)| self.is_running(host)) {
             self.establish(to, window, round_trip);
+            if let Some(path) = self.stream(to).and_then(|stream| stream.path) {
+                self.confirm(path.hosts.0, path.ips.1);
+            }
             self.changed(to);
         }
     }

@@ -6,11 +6,18 @@
 //! `sockets` creates and binds sockets, and `datagram` is UDP. A TCP connection is opened by `connect`, used through `stream` and
 //! ended by `closing`. Each of its ends has a `sender` with its `congestion` window and a `receiver`, which only decide;
 //! `segments` and `timers` carry their decisions out. All times are microseconds of true time.
+//!
+//! `addresses` decides where a packet goes. For an address that can move, it asks the machine's cache of `neighbours`, which
+//! learns from the ARP packets in `frames`.
 
+mod addresses;
 mod closing;
 mod congestion;
 mod connect;
 mod datagram;
+mod frames;
+mod listing;
+mod neighbours;
 mod receiver;
 mod segments;
 mod sender;
@@ -20,7 +27,11 @@ mod stream;
 mod tests;
 mod timers;
 
-pub use sockets::{Keepalive, Options, Readiness};
+pub use addresses::{PREFIX, host_bits};
+pub use datagram::Datagram;
+pub use listing::{Listed, TcpState};
+pub use neighbours::NeighbourState;
+pub use sockets::{IpOptions, Keepalive, Options, Protocol, Readiness};
 
 use super::network::Network;
 use crate::shared::network::Latency;
@@ -29,10 +40,10 @@ use crate::world::{Degradation, FaultId, HostIndex, Pair};
 use bytes::Bytes;
 use segments::Segment;
 use slotmap::SlotMap;
-use sockets::{Protocol, Socket, State};
+use sockets::{Socket, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 
 slotmap::new_key_type! {
     /// A socket. The id of a socket that is gone is never valid again.
@@ -69,7 +80,11 @@ enum Power {
 }
 
 struct Host {
-    ip: IpAddr,
+    ip: Ipv4Addr,
+    /// The addresses that programs have added, with the lengths of their prefixes.
+    added: Vec<(Ipv4Addr, u8)>,
+    allows_nonlocal_binds: bool,
+    neighbours: BTreeMap<Ipv4Addr, neighbours::Neighbour>,
     /// Counts changes of the address. A connection works only while both ends have the address that it began with.
     addressing: u32,
     power: Power,
@@ -107,10 +122,16 @@ enum Event {
     },
     Datagram {
         socket: SocketId,
-        from: SocketAddr,
-        to: SocketAddr,
         host: HostIndex,
-        bytes: Bytes,
+        datagram: Box<Datagram>,
+    },
+    Frame {
+        host: HostIndex,
+        frame: Bytes,
+    },
+    NeighbourTimer {
+        host: HostIndex,
+        ip: Ipv4Addr,
     },
     /// A UDP socket learns that no socket is bound to this address.
     PortUnreachable {
@@ -129,6 +150,8 @@ pub struct Net {
     hosts: Vec<Host>,
     /// Virtual addresses, each of which leads to a machine whatever address that has now.
     services: BTreeMap<SocketAddr, HostIndex>,
+    /// All addresses that a program has ever added to a machine.
+    floating: BTreeSet<Ipv4Addr>,
     sockets: SlotMap<SocketId, Socket>,
     events: BTreeMap<EventKey, Event>,
     scheduled: u64,
@@ -171,7 +194,10 @@ impl Net {
             links.set_latency(*pair, *latency);
         }
         let host = |ip: &Ipv4Addr| Host {
-            ip: IpAddr::V4(*ip),
+            ip: *ip,
+            added: Vec::new(),
+            allows_nonlocal_binds: false,
+            neighbours: BTreeMap::new(),
             addressing: 0,
             power: Power::On,
             ports: BTreeMap::new(),
@@ -187,6 +213,7 @@ impl Net {
             syn_linear_timeouts: settings.syn_linear_timeouts,
             hosts: addresses.iter().map(host).collect(),
             services: BTreeMap::new(),
+            floating: BTreeSet::new(),
             sockets: SlotMap::with_key(),
             events: BTreeMap::new(),
             scheduled: 0,
@@ -259,20 +286,6 @@ impl Net {
         self.host(host).arrivals
     }
 
-    pub fn address_of(&self, host: HostIndex) -> IpAddr {
-        self.host(host).ip
-    }
-
-    /// The machine that has this address now.
-    pub fn host_at(&self, ip: IpAddr) -> Option<HostIndex> {
-        self.hosts.iter().position(|host| host.ip == ip).map(|at| HostIndex(at as u16))
-    }
-
-    /// Lets an address lead to a machine even after the machine has moved, as a Kubernetes Service does.
-    pub fn add_service(&mut self, address: SocketAddr, host: HostIndex) {
-        self.services.insert(address, host);
-    }
-
     fn host(&self, host: HostIndex) -> &Host {
         &self.hosts[usize::from(host.0)]
     }
@@ -283,14 +296,6 @@ impl Net {
 
     fn is_running(&self, host: HostIndex) -> bool {
         self.host(host).power == Power::On
-    }
-
-    /// The machine that a packet from `from` to this address goes to.
-    fn route(&self, from: HostIndex, to: SocketAddr) -> Option<HostIndex> {
-        if to.ip().is_loopback() {
-            return Some(from);
-        }
-        self.services.get(&to).copied().or_else(|| self.host_at(to.ip()))
     }
 
     fn schedule(&mut self, at: u64, event: Event) -> EventKey {
@@ -307,9 +312,12 @@ impl Net {
             }
             Event::Segment(segment) => self.segment_arrives(*segment),
             Event::Reset { from, to } => self.reset_arrives(from, to),
-            Event::Datagram { socket, from, to, host, bytes } => {
-                self.datagram_arrives(socket, from, to, host, bytes)
+            Event::Datagram { socket, host, datagram } => self.datagram_arrives(socket, host, &datagram),
+            Event::Frame { host, frame } => self.frame_arrives(host, &frame),
+            Event::NeighbourTimer { host, .. } if !self.is_running(host) => {
+                self.host_mut(host).overdue.push(event)
             }
+            Event::NeighbourTimer { host, ip } => self.run_neighbour_timer(host, ip),
             Event::PortUnreachable { socket, address } => self.port_unreachable(socket, address),
             Event::Timer(id) => match self.sockets.get(id).map(|socket| socket.host) {
                 Some(host) if !self.is_running(host) => self.host_mut(host).overdue.push(event),
@@ -379,12 +387,15 @@ impl Net {
         self.effects.get(&fault).copied().unwrap_or(0)
     }
 
-    /// The machine forgets all its sockets and tells no peer. The bytes that it had in flight are lost.
+    /// The machine forgets all its sockets and added addresses, and tells no peer. The bytes that it had in flight are lost.
     pub fn lose_power(&mut self, host: HostIndex) {
         let machine = self.host_mut(host);
         machine.power = Power::Off;
         machine.ports.clear();
         machine.overdue.clear();
+        machine.added.clear();
+        machine.neighbours.clear();
+        machine.allows_nonlocal_binds = false;
         self.events
             .retain(|_, event| !matches!(event, Event::Segment(segment) if segment.path.hosts.0 == host));
         let lost = self.sockets.iter().filter(|(_, socket)| socket.host == host);
@@ -419,7 +430,7 @@ impl Net {
     /// Gives the machine another address. Packets of its old connections reach nobody from now on.
     pub fn readdress(&mut self, host: HostIndex, to: Ipv4Addr) {
         let machine = self.host_mut(host);
-        machine.ip = IpAddr::V4(to);
+        machine.ip = to;
         machine.addressing += 1;
         machine.closed_ports.clear();
         let is_orphan = |socket: &Socket| matches!(&socket.state, State::Stream(stream) if stream.closed);

@@ -3,6 +3,8 @@
 //! A cut or a loss stops the packets that are sent after it began. Packets with bytes keep their order. Bare acknowledgements
 //! travel independently, because otherwise each of them could hold up the bytes behind it.
 
+use super::addresses::Hop;
+use super::neighbours::Parcel;
 use super::receiver::{Acknowledgement, Payload};
 use super::sender::{Piece, Tail};
 use super::sockets::{Socket, State};
@@ -35,9 +37,30 @@ pub(super) enum Content {
 
 impl Net {
     /// The machines of a connection, unless one of them has moved to another address or the sending one does not run.
-    pub(super) fn hosts_of(&self, Path { hosts, addressing }: Path) -> Option<Pair> {
+    fn hosts_of(&self, Path { hosts, addressing, ips }: Path) -> Option<Pair> {
         let has_moved = addressing != (self.host(hosts.0).addressing, self.host(hosts.1).addressing);
-        (!has_moved && self.is_running(hosts.0)).then_some(hosts)
+        (!has_moved && self.is_running(hosts.0) && !self.lacks(hosts.0, ips.0.into())).then_some(hosts)
+    }
+
+    /// The path that a connection's next packet takes. A floating address may lead to another machine than it did at first.
+    pub(super) fn follow(&mut self, path: Path) -> Hop<Path> {
+        if !self.floating.contains(&path.ips.1) {
+            return self.hosts_of(path).map(|_| path).into();
+        }
+        let (from, addressing) = (path.hosts.0, path.addressing.0);
+        if self.hosts_of(Path { hosts: (from, from), addressing: (addressing, addressing), ..path }).is_none()
+        {
+            return Hop::Nowhere;
+        }
+        match self.resolve(from, path.ips.1) {
+            Hop::Known(to) => Hop::Known(Path {
+                hosts: (from, to),
+                addressing: (addressing, self.host(to).addressing),
+                ..path
+            }),
+            Hop::Unresolved(ip) => Hop::Unresolved(ip),
+            Hop::Nowhere => Hop::Nowhere,
+        }
     }
 
     /// Sends what the windows and the socket's options allow, and an acknowledgement that is due. Then it sets the timer.
@@ -103,18 +126,27 @@ impl Net {
         let (owner, acknowledgement) =
             (*owner, stream.receiver.acknowledgement(options.receive_buffer.max(1)));
         let Some((to, path)) = stream.peer.zip(stream.path) else { return };
-        let Some(hosts) = self.hosts_of(path) else { return };
-        let arrival = match &content {
+        self.post_segment(Box::new(Segment { from, to, path, owner, acknowledgement, content }));
+    }
+
+    pub(super) fn post_segment(&mut self, mut segment: Box<Segment>) {
+        match self.follow(segment.path) {
+            Hop::Known(path) => segment.path = path,
+            Hop::Unresolved(ip) => return self.hold(segment.path.hosts.0, ip, Parcel::Segment(segment)),
+            Hop::Nowhere => return,
+        }
+        let hosts = segment.path.hosts;
+        let arrival = match &segment.content {
             Content::Bytes(payload) => self.arrival(hosts, payload.bytes.len().max(HEADER_BYTES)).map(|at| {
-                let stream = self.stream_mut(from).expect("it is sending");
-                stream.last_arrival = stream.last_arrival.max(at);
-                stream.last_arrival
+                self.stream_mut(segment.from).map_or(at, |stream| {
+                    stream.last_arrival = stream.last_arrival.max(at);
+                    stream.last_arrival
+                })
             }),
             Content::Nothing | Content::Probe => self.uncounted_arrival(hosts, HEADER_BYTES),
         };
         if let Some(at) = arrival {
-            let segment = Segment { from, to, path, owner, acknowledgement, content };
-            self.schedule(at, Event::Segment(Box::new(segment)));
+            self.schedule(at, Event::Segment(segment));
         }
     }
 
@@ -123,7 +155,10 @@ impl Net {
         if self.hosts_of(path.reversed()).is_none() {
             return;
         }
-        let Some(stream) = self.stream_mut(to).filter(|stream| !stream.broken && stream.peer == Some(from))
+        // The new holder of a floating address knows nothing of the old holder's connections.
+        let is_here = self.sockets.get(to).is_some_and(|socket| socket.host == path.hosts.1);
+        let Some(stream) =
+            self.stream_mut(to).filter(|stream| is_here && !stream.broken && stream.peer == Some(from))
         else {
             return self.send_reset(to, from, path.reversed());
         };
@@ -132,7 +167,10 @@ impl Net {
         }
         let before = (stream.sender.is_done(), stream.receiver.has_ended);
         stream.heard = now;
+        let unacknowledged = stream.sender.unacknowledged();
         stream.sender.acknowledge(&acknowledgement, now);
+        let makes_progress =
+            stream.sender.unacknowledged() < unacknowledged || matches!(content, Content::Nothing);
         match content {
             Content::Nothing => {}
             Content::Probe => stream.receiver.acknowledge_at = Some(now),
@@ -145,6 +183,9 @@ impl Net {
                 return self.fail(to, ErrorKind::ConnectionReset);
             }
             Content::Bytes(payload) => self.deliver(owner, to, payload),
+        }
+        if makes_progress {
+            self.confirm(path.hosts.1, path.ips.0);
         }
         self.announce_room(to);
         self.transmit(to);

@@ -7,7 +7,7 @@ use super::{Net, Result, SocketId};
 use crate::world::HostIndex;
 use std::collections::VecDeque;
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -17,9 +17,32 @@ const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 const DATAGRAM_BUFFER: usize = 212_992;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Protocol {
+#[non_exhaustive]
+pub enum Protocol {
     Tcp,
     Udp,
+    /// The IP packets with this protocol number.
+    Raw(u8),
+    /// Ethernet frames, for a packet socket.
+    Frames,
+}
+
+/// The settings that decide which addresses a socket can use, and which packets it receives. Accepted sockets inherit them.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct IpOptions {
+    /// The socket has the family IPv6. The network still knows its IPv4 addresses as such, and not as mapped ones.
+    pub is_ipv6: bool,
+    /// `IPV6_V6ONLY`.
+    pub is_ipv6_only: bool,
+    /// `IP_FREEBIND`: it can be bound to an address that its machine does not have.
+    pub binds_freely: bool,
+    /// `IP_MULTICAST_ALL` is off, so the groups that other sockets have joined do not count.
+    pub hears_only_own_groups: bool,
+    /// A filter rejects every datagram.
+    pub drops_all: bool,
+    /// The type of the frames that a packet socket receives.
+    pub frame_type: u16,
 }
 
 /// The socket options that change what the network does. Accepted sockets inherit their listener's.
@@ -104,7 +127,10 @@ pub(super) struct Socket {
     pub(super) owner: u16,
     pub(super) local: Option<SocketAddr>,
     pub(super) remote: Option<SocketAddr>,
+    /// The address that it was bound to. A connection can give it a more specific one for its duration.
+    pub(super) bound: Option<IpAddr>,
     pub(super) options: Options,
+    pub(super) ip: IpOptions,
     /// The error that the next call reports, once.
     pub(super) error: Option<ErrorKind>,
     pub(super) state: State,
@@ -122,8 +148,29 @@ pub(super) enum State {
 }
 
 impl Socket {
-    fn protocol(&self) -> Protocol {
-        if matches!(self.state, State::Datagram(_)) { Protocol::Udp } else { Protocol::Tcp }
+    pub(super) fn protocol(&self) -> Protocol {
+        if let State::Datagram(inbox) = &self.state { inbox.protocol } else { Protocol::Tcp }
+    }
+
+    /// Whether its local address includes this one.
+    pub(super) fn covers(&self, ip: IpAddr) -> bool {
+        self.local.is_some_and(|local| self.would_cover(local.ip(), ip))
+    }
+
+    fn would_cover(&self, local: IpAddr, ip: IpAddr) -> bool {
+        match local {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => ip.is_ipv4(),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => ip.is_ipv6() || !self.ip.is_ipv6_only,
+            _ => local == ip,
+        }
+    }
+
+    /// Drops the peer, and the local address that was chosen for that peer.
+    pub(super) fn forget_peer(&mut self) {
+        self.remote = None;
+        if let Some((local, bound)) = self.local.as_mut().zip(self.bound) {
+            local.set_ip(bound);
+        }
     }
 
     fn is_listening(&self) -> bool {
@@ -137,9 +184,28 @@ impl Net {
         self.socket_in(State::Unconnected, host, owner)
     }
 
-    /// A new UDP socket.
+    /// A new UDP socket. Even at its machine's own address it receives broadcasts, and the groups that it has joined.
     pub fn udp_socket(&mut self, host: HostIndex, owner: u16) -> SocketId {
-        self.socket_in(State::Datagram(Inbox::default()), host, owner)
+        let mut inbox = Inbox::new(Protocol::Udp);
+        inbox.is_wildcard = true;
+        let id = self.socket_in(State::Datagram(inbox), host, owner);
+        self.sockets[id].ip.hears_only_own_groups = true;
+        id
+    }
+
+    /// A new socket that follows all of Linux's rules. Raw and packet sockets have no port, and receive from the start.
+    pub fn open(&mut self, host: HostIndex, owner: u16, protocol: Protocol, ip: IpOptions) -> SocketId {
+        let state = if protocol == Protocol::Tcp {
+            State::Unconnected
+        } else {
+            State::Datagram(Inbox::new(protocol))
+        };
+        let id = self.socket_in(state, host, owner);
+        self.sockets[id].ip = ip;
+        if matches!(protocol, Protocol::Raw(_) | Protocol::Frames) {
+            self.occupy(id, (Ipv4Addr::UNSPECIFIED, 0).into());
+        }
+        id
     }
 
     fn socket_in(&mut self, state: State, host: HostIndex, owner: u16) -> SocketId {
@@ -147,7 +213,17 @@ impl Net {
         if matches!(state, State::Datagram(_)) {
             (options.send_buffer, options.receive_buffer) = (DATAGRAM_BUFFER, DATAGRAM_BUFFER);
         }
-        self.sockets.insert(Socket { host, owner, local: None, remote: None, options, error: None, state })
+        self.sockets.insert(Socket {
+            host,
+            owner,
+            local: None,
+            remote: None,
+            bound: None,
+            options,
+            ip: IpOptions::default(),
+            error: None,
+            state,
+        })
     }
 
     /// Sockets of a machine that lost power are gone, although their users may still hold their ids.
@@ -173,6 +249,18 @@ impl Net {
         if options.send_buffer > before.send_buffer {
             self.announce_room(id);
         }
+    }
+
+    pub fn protocol(&self, id: SocketId) -> Option<Protocol> {
+        self.sockets.get(id).map(Socket::protocol)
+    }
+
+    pub fn ip_options(&self, id: SocketId) -> IpOptions {
+        self.sockets.get(id).map(|socket| socket.ip).unwrap_or_default()
+    }
+
+    pub fn set_ip_options(&mut self, id: SocketId, options: IpOptions) {
+        self.socket(id).into_iter().for_each(|socket| socket.ip = options);
     }
 
     pub fn local_address(&self, id: SocketId) -> Option<SocketAddr> {
@@ -210,11 +298,19 @@ impl Net {
     pub fn bind(&mut self, id: SocketId, wanted: SocketAddr) -> Result<SocketAddr> {
         let socket = self.socket(id)?;
         let (host, protocol, ip) = (socket.host, socket.protocol(), wanted.ip());
-        if socket.local.is_some() {
+        let (has_port, binds_freely) =
+            (matches!(protocol, Protocol::Tcp | Protocol::Udp), socket.ip.binds_freely);
+        if socket.local.is_some() && has_port || socket.remote.is_some() {
             return Err(ErrorKind::InvalidInput);
         }
-        if !(ip.is_unspecified() || ip.is_loopback() || ip == self.host(host).ip) {
+        let binds_freely = binds_freely || ip.is_ipv4() && self.allows_nonlocal_binds(host);
+        if !(ip.is_unspecified() || self.holds(host, ip) || self.is_for_many(host, ip) || binds_freely) {
             return Err(ErrorKind::AddrNotAvailable);
+        }
+        if !has_port {
+            let (socket, address) = (&mut self.sockets[id], SocketAddr::new(ip, 0));
+            (socket.local, socket.bound) = (Some(address), Some(ip));
+            return Ok(address);
         }
         let port = match wanted.port() {
             0 => self.free_port(host, protocol)?,
@@ -222,15 +318,23 @@ impl Net {
             port => port,
         };
         let address = SocketAddr::new(ip, port);
-        self.sockets[id].local = Some(address);
-        self.host_mut(host).ports.entry((protocol, port)).or_default().push(id);
+        self.occupy(id, address);
         Ok(address)
+    }
+
+    fn occupy(&mut self, id: SocketId, address: SocketAddr) {
+        let socket = &mut self.sockets[id];
+        (socket.local, socket.bound) = (Some(address), Some(address.ip()));
+        let (host, key) = (socket.host, (socket.protocol(), address.port()));
+        self.host_mut(host).ports.entry(key).or_default().push(id);
     }
 
     /// Gives the socket a free port unless it has one, and returns its address.
     pub(super) fn bind_any(&mut self, id: SocketId) -> Result<SocketAddr> {
-        match self.socket(id)?.local {
+        let socket = self.socket(id)?;
+        match socket.local {
             Some(local) => Ok(local),
+            None if socket.ip.is_ipv6 => self.bind(id, (Ipv6Addr::UNSPECIFIED, 0).into()),
             None => self.bind(id, (Ipv4Addr::UNSPECIFIED, 0).into()),
         }
     }
@@ -246,7 +350,7 @@ impl Net {
         let Options { reuse_address, reuse_port, .. } = socket.options;
         let conflicts = |other: &Socket| {
             let ip = other.local.map_or(wanted.ip(), |local| local.ip());
-            let overlaps = ip == wanted.ip() || ip.is_unspecified() || wanted.ip().is_unspecified();
+            let overlaps = other.would_cover(ip, wanted.ip()) || socket.would_cover(wanted.ip(), ip);
             let shares = reuse_address && other.options.reuse_address && !other.is_listening()
                 || reuse_port && other.options.reuse_port;
             overlaps && !shares
@@ -275,10 +379,8 @@ impl Net {
         accepts: impl Fn(&Socket) -> bool,
     ) -> Option<SocketId> {
         // A service's address stands for the machine's own.
-        let ip = if to.ip().is_loopback() { to.ip() } else { self.host(host).ip };
-        let receives = |socket: &Socket| {
-            accepts(socket) && socket.local.is_some_and(|at| at.ip().is_unspecified() || at.ip() == ip)
-        };
+        let ip = if self.holds(host, to.ip()) { to.ip() } else { self.address_of(host) };
+        let receives = |socket: &Socket| accepts(socket) && socket.covers(ip);
         let users = self.host(host).ports.get(&(protocol, to.port()))?;
         let receivers = users.iter().copied().filter(|id| receives(&self.sockets[*id]));
         let newest = receivers.clone().next_back()?;

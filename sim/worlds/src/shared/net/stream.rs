@@ -9,9 +9,12 @@ use super::timers::Alarm;
 use super::{EventKey, Net, Result, SocketId};
 use crate::world::Pair;
 use std::io::ErrorKind;
+use std::net::Ipv4Addr;
 
 /// The bytes of a stream in one packet on loopback.
 const LOOPBACK_PACKET_SIZE: usize = 65_483;
+/// The header of IPv6 is this much longer than that of IPv4.
+const IPV6_EXTRA: usize = 20;
 /// The limits of Linux's automatic tuning in `tcp_wmem` and `tcp_rmem`.
 const SEND_BUFFER_MAX: usize = 4 << 20;
 const RECEIVE_BUFFER_MAX: usize = 6 << 20;
@@ -21,11 +24,17 @@ const RECEIVE_BUFFER_MAX: usize = 6 << 20;
 pub(super) struct Path {
     pub(super) hosts: Pair,
     pub(super) addressing: (u32, u32),
+    /// The addresses of both ends, which matter if one of them floats. They are unspecified for IPv6.
+    pub(super) ips: (Ipv4Addr, Ipv4Addr),
 }
 
 impl Path {
     pub(super) fn reversed(self) -> Path {
-        Path { hosts: (self.hosts.1, self.hosts.0), addressing: (self.addressing.1, self.addressing.0) }
+        Path {
+            hosts: (self.hosts.1, self.hosts.0),
+            addressing: (self.addressing.1, self.addressing.0),
+            ips: (self.ips.1, self.ips.0),
+        }
     }
 
     fn is_local(self) -> bool {
@@ -117,7 +126,8 @@ impl Net {
 
     /// Opens one end of a connection with what the handshake has shown: the peer's window and the round trip.
     pub(super) fn establish(&mut self, id: SocketId, window: usize, round_trip: u64) {
-        let between_machines = self.packet_size();
+        let is_ipv6 = self.sockets[id].remote.is_some_and(|peer| peer.is_ipv6());
+        let between_machines = self.packet_size() - if is_ipv6 { IPV6_EXTRA } else { 0 };
         let Socket { options, state: State::Stream(stream), .. } = &mut self.sockets[id] else { return };
         let packet_size =
             if stream.path.is_some_and(Path::is_local) { LOOPBACK_PACKET_SIZE } else { between_machines };

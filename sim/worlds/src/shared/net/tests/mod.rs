@@ -2,6 +2,7 @@
 
 mod acknowledgements;
 mod closing;
+mod floating;
 mod random;
 
 use super::*;
@@ -16,7 +17,7 @@ fn server() -> SocketAddr {
     ([10, 1, 0, 1], 7).into()
 }
 
-/// Two machines, 1 ms apart, and a listener on the second.
+/// Three machines, 1 ms apart, and a listener on the second.
 fn listening(backlog: usize) -> (Net, SocketId) {
     let latency = |micros| Latency::constant(Duration::from_micros(micros));
     let settings = Settings {
@@ -32,7 +33,7 @@ fn listening(backlog: usize) -> (Net, SocketId) {
         record_messages: false,
         notes: false,
     };
-    let mut net = Net::new(&settings, &[[10, 1, 0, 0].into(), [10, 1, 0, 1].into()]);
+    let mut net = Net::new(&settings, &[[10, 1, 0, 0].into(), [10, 1, 0, 1].into(), [10, 1, 0, 2].into()]);
     let listener = net.tcp_socket(B, 1);
     net.bind(listener, (Ipv4Addr::UNSPECIFIED, 7).into()).unwrap();
     net.listen(listener, backlog).unwrap();
