@@ -1,8 +1,9 @@
 //! Programs reach neither the host's network nor its files, and end with the supervisor.
 
 use crate::stage::{Stage, compiled, program};
+use firedrill_binary::Capability;
 use std::io::{BufRead, BufReader, ErrorKind};
-use std::net::{TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -13,6 +14,7 @@ fn try_to_escape(port: u16, folder: &Path) -> Stage {
     let mut escaping =
         program(&compiled("odd", &[]), &["escape", &port.to_string(), file.to_str().unwrap(), path]);
     escaping.mounts.push((folder.to_owned(), folder.to_owned()));
+    escaping.capabilities = vec![Capability::NetAdmin, Capability::NetRaw];
     let mut stage = Stage::new(vec![escaping], 1);
     stage.until(1_000).when("waiting");
     stage
@@ -47,13 +49,23 @@ fn a_program_reaches_no_socket_and_changes_no_file_of_the_host() {
     let (tcp, udp) = std::iter::repeat_with(|| TcpListener::bind("127.0.0.1:0").unwrap())
         .find_map(|tcp| UdpSocket::bind(tcp.local_addr().unwrap()).ok().map(|udp| (tcp, udp)))
         .unwrap();
+    let port = tcp.local_addr().unwrap().port();
+    let [group, broadcast] = [[239, 77, 0, 77], [127, 255, 255, 255]].map(Ipv4Addr::from);
+    let for_many = [group, broadcast].map(|ip| UdpSocket::bind((ip, port)).unwrap());
+    for_many[0].join_multicast_v4(&group, &Ipv4Addr::LOCALHOST).unwrap();
     let unix = UnixListener::bind(folder.path().join("socket")).unwrap();
-    let stage = try_to_escape(tcp.local_addr().unwrap().port(), folder.path());
+    let stage = try_to_escape(port, folder.path());
 
     let results: Vec<String> =
         stage.lines().iter().map(|line| line.rsplit(' ').next().unwrap().to_owned()).collect();
-    // The connection is refused, the datagram vanishes, IPv6 and the host's socket do not exist, and the file is a copy.
-    assert_eq!(results, ["111", "1", "97", "2", "3", "text'", "0", "waiting"]);
+    // The connection is refused, the address, the packets and the datagrams stay inside, IPv6 and the host's socket do not
+    // exist, and the file is a copy.
+    assert_eq!(results, ["111", "1", "32", "1", "28", "1", "1", "97", "2", "3", "text'", "0", "waiting"]);
+    assert!(!std::fs::read_to_string("/proc/net/fib_trie").unwrap_or_default().contains("127.77.0.77"));
+    for socket in &for_many {
+        socket.set_nonblocking(true).unwrap();
+        assert_eq!(socket.recv(&mut [0]).unwrap_err().kind(), ErrorKind::WouldBlock);
+    }
     stage.when("text 'few text'");
     [tcp.set_nonblocking(true), udp.set_nonblocking(true), unix.set_nonblocking(true)]
         .into_iter()

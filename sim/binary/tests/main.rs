@@ -9,6 +9,7 @@ mod engines;
 mod faults;
 mod generated;
 mod machine;
+mod network;
 mod real_ext4;
 mod real_tcp;
 mod repetition;

@@ -1,7 +1,7 @@
 //! Compiles the test programs, and runs them in a world or natively.
 
 use firedrill_binary::{Command, Deployment, Program, ProgramWorld};
-use firedrill_checkers::record::{Life, NodeClass, SimTime};
+use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_protocols::contract::{Observation, Shard};
 use firedrill_protocols::raft::service::Service;
 use firedrill_worlds::kernel::{Latency, Settings};
@@ -66,6 +66,8 @@ pub struct Stage {
     pub world: Box<dyn ProgramWorld>,
     /// What was printed, and when in milliseconds.
     pub said: Vec<(u64, String)>,
+    /// Which node has gained or lost which floating address.
+    pub addresses: Vec<(NodeIndex, std::net::Ipv4Addr, bool)>,
     running: usize,
 }
 
@@ -128,6 +130,7 @@ impl Stage {
         Stage {
             world: firedrill_binary::start(layout, &settings, None, deployment).unwrap(),
             said: Vec::new(),
+            addresses: Vec::new(),
             running: 0,
         }
     }
@@ -142,6 +145,9 @@ impl Stage {
                     Happening::Alarm(tag) => is_done |= tag == millis,
                     Happening::Observed { fact: Observation::Note(line), .. } => {
                         self.said.push((self.world.now().0 / 1_000, line))
+                    }
+                    Happening::Address { node, address, is_held } => {
+                        self.addresses.push((node, address, is_held))
                     }
                     Happening::Life { life: Life::Up, .. } => self.running += 1,
                     Happening::Life { life: Life::Exited | Life::Killed | Life::HostLost, .. } => {

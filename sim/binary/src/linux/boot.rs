@@ -11,6 +11,7 @@ const PID_JITTER: i32 = 3;
 impl Linux {
     /// Cuts a machine's power, and returns whether it had any.
     pub fn lose_power(&mut self, host: HostIndex) -> bool {
+        self.remove_added_addresses(host);
         self.net.lose_power(host);
         let machine = &mut self.machines[usize::from(host.0)];
         machine.tune(self.now);

@@ -114,6 +114,7 @@ impl Linux {
             files: Default::default(),
             pipes: Default::default(),
             discarded: Default::default(),
+            added_addresses: Vec::new(),
             jobs: BTreeMap::new(),
             last_job: 0,
             runnable: Default::default(),

@@ -13,7 +13,7 @@ use linux_raw_sys::general::{
 };
 use linux_raw_sys::net::SOCK_DGRAM;
 use rustix::io::{Errno, Result};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub const READABLE: u32 = POLLIN | POLLRDNORM;
 pub const WRITABLE: u32 = POLLOUT | POLLWRNORM;
@@ -62,9 +62,9 @@ pub enum Kind {
     Pipe(Ends),
     Unix(UnixSocket),
     Tcp(SocketId),
-    Udp(SocketId),
-    /// A routing socket, and the replies that wait in it.
-    Netlink(VecDeque<Vec<u8>>),
+    /// A socket for UDP, raw IP or Ethernet frames.
+    Datagram(SocketId),
+    Netlink(super::calls::NetlinkSocket),
     Epoll(Epoll),
     /// An eventfd.
     Counter {
@@ -125,6 +125,8 @@ pub enum UnixName {
 /// The options of a socket that the network does not keep.
 #[derive(Clone, Default)]
 pub struct SocketOptions {
+    /// The type that `socket` was called with. Unix sockets keep their own.
+    pub socket_type: u32,
     pub receive_timeout: u64,
     pub send_timeout: u64,
     /// `connect` was called, and has not yet reported its result.
@@ -132,7 +134,11 @@ pub struct SocketOptions {
     /// The directions that `shutdown` has ended, unless it is a TCP socket.
     pub read_shut: bool,
     pub write_shut: bool,
-    /// Options that change nothing here and are only read back, by level and name.
+    /// The interface that a packet socket is bound to, or 0.
+    pub interface: u32,
+    /// The multicast groups that it has joined, each with an interface.
+    pub groups: BTreeSet<(std::net::IpAddr, u32)>,
+    /// The other options as they were set, by level and name.
     pub stored: BTreeMap<(u32, u32), Vec<u8>>,
 }
 
@@ -155,7 +161,7 @@ impl OpenFile {
     }
 
     pub fn is_socket(&self) -> bool {
-        matches!(self.kind, Kind::Unix(_) | Kind::Tcp(_) | Kind::Udp(_) | Kind::Netlink(_))
+        matches!(self.kind, Kind::Unix(_) | Kind::Tcp(_) | Kind::Datagram(_) | Kind::Netlink(_))
     }
 
     /// The inode that this file keeps alive.
@@ -174,11 +180,11 @@ impl OpenFile {
     }
 
     /// What `/proc/self/fd` shows for it.
-    pub fn name(&self) -> Vec<u8> {
+    pub fn name(&self, id: FileId) -> Vec<u8> {
         match &self.kind {
             Kind::Regular { path, .. } => path.clone(),
             Kind::Pipe(_) | Kind::Output { .. } => b"pipe:[1]".to_vec(),
-            _ if self.is_socket() => b"socket:[1]".to_vec(),
+            _ if self.is_socket() => format!("socket:[{}]", super::fs::proc_net::socket_inode(id)).into(),
             _ => b"anon_inode:[other]".to_vec(),
         }
     }
@@ -248,7 +254,7 @@ impl Linux {
             self.nodes[node].tree.release(inode);
         }
         match file.kind {
-            Kind::Tcp(socket) | Kind::Udp(socket) => self.net.close(socket),
+            Kind::Tcp(socket) | Kind::Datagram(socket) => self.net.close(socket),
             Kind::Pipe(ends) => self.close_ends(ends),
             Kind::Unix(socket) => {
                 self.nodes[node].unix_listeners.retain(|_, listener| *listener != id);
@@ -349,7 +355,7 @@ impl Linux {
             |(reads, writes)| when(reads, READABLE | POLLRDHUP) | when(reads && writes, POLLHUP);
         let file = &self.files[id];
         match &file.kind {
-            Kind::Tcp(socket) | Kind::Udp(socket) => {
+            Kind::Tcp(socket) | Kind::Datagram(socket) => {
                 let ready = self.net.readiness(*socket);
                 when(ready.readable, READABLE)
                     | when(ready.writable, WRITABLE)
@@ -379,7 +385,7 @@ impl Linux {
                     | when(!is_connected && *socket_type != SOCK_DGRAM, POLLHUP)
                     | when(input.is_some_and(|pipe| pipe.was_reset), POLLERR)
             }
-            Kind::Netlink(replies) => WRITABLE | when(!replies.is_empty(), READABLE),
+            Kind::Netlink(socket) => WRITABLE | when(!socket.datagrams.is_empty(), READABLE),
             Kind::Counter { value, .. } => when(*value < COUNTER_MAX, WRITABLE) | when(*value > 0, READABLE),
             Kind::Timer(timer) => when(timer.expirations > 0 || timer.is_cancelled, READABLE),
             Kind::Signals { mask } => when(self.pending_in_process(process) & mask != 0, READABLE),
@@ -395,7 +401,7 @@ impl Linux {
     pub(super) fn channels_of(&self, id: FileId, process: ProcessId) -> Vec<Channel> {
         let file = &self.files[id];
         match (&file.kind, file.ends()) {
-            (Kind::Tcp(socket) | Kind::Udp(socket), _) => vec![Channel::Socket(*socket)],
+            (Kind::Tcp(socket) | Kind::Datagram(socket), _) => vec![Channel::Socket(*socket)],
             (Kind::Counter { .. }, _) => vec![Channel::File(id), Channel::CounterRoom(id)],
             (Kind::Process(id), _) => vec![Channel::End(*id)],
             (Kind::Signals { .. }, _) => vec![Channel::Signals(process)],

@@ -20,6 +20,7 @@ mod exec;
 mod fast_path;
 mod files;
 pub mod fs;
+mod interfaces;
 mod job_control;
 mod pipes;
 mod processes;
@@ -99,6 +100,7 @@ pub struct Linux {
     pipes: SlotMap<PipeId, Pipe>,
     /// The files of discarded messages that are being released.
     discarded: VecDeque<FileId>,
+    added_addresses: Vec<interfaces::InterfaceAddress>,
     jobs: BTreeMap<JobId, control::Job>,
     last_job: u64,
     runnable: VecDeque<ThreadId>,

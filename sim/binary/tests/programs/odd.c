@@ -1,7 +1,10 @@
 // Programs that do what a simulation must notice, prevent or repeat. The first argument chooses one.
 #include "check.h"
 #include <linux/filter.h>
+#include <linux/if_ether.h>
+#include <linux/rtnetlink.h>
 #include <linux/seccomp.h>
+#include <netpacket/packet.h>
 #include <netdb.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
@@ -36,12 +39,29 @@ static void differ(void) {
     TEXT(buffer, read(open("/proc/self/stat", O_RDONLY), buffer, 999));
 }
 
+// Uses the privileged kinds of sockets, multicast and broadcast. Even if they were real, nothing would leave the machine.
+static void escape_with_privileges(struct sockaddr_in at) {
+    struct { struct nlmsghdr header; struct ifaddrmsg body; struct rtattr local; in_addr_t ip; } address = {
+        {sizeof address, RTM_NEWADDR, NLM_F_REQUEST | NLM_F_CREATE}, {AF_INET, 32, 0, RT_SCOPE_HOST, 1}, {8, IFA_LOCAL}, inet_addr("127.77.0.77"),
+    };
+    T(send(socket(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE), &address, sizeof address, 0));
+    T(sendto(socket(AF_INET, SOCK_RAW, 253), "x", 1, 0, (void *)&at, sizeof at));
+    int frames = socket(AF_PACKET, SOCK_DGRAM, 0), udp = socket(AF_INET, SOCK_DGRAM, 0);
+    struct sockaddr_ll own = {AF_PACKET, htons(ETH_P_ARP), 2};
+    bind(frames, (void *)&own, sizeof own), getsockname(frames, (void *)&own, &(socklen_t){sizeof own});
+    T(sendto(frames, buffer, 28, 0, (void *)&own, sizeof own));
+    setsockopt(udp, SOL_SOCKET, SO_BROADCAST, &(int){1}, sizeof(int)), setsockopt(udp, IPPROTO_IP, IP_MULTICAST_IF, &at.sin_addr, 4);
+    T((at.sin_addr.s_addr = inet_addr("239.77.0.77"), sendto(udp, "x", 1, 0, (void *)&at, sizeof at)));
+    T((at.sin_addr.s_addr = inet_addr("127.255.255.255"), sendto(udp, "x", 1, 0, (void *)&at, sizeof at)));
+}
+
 // Tries to reach a port and a Unix socket of the host, and to change one of its files and folders.
 static void escape(int port, char *file, char *socket_path) {
     struct sockaddr_in at = {AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}};
     struct sockaddr local = {AF_UNIX};
     T(connect(socket(AF_INET, SOCK_STREAM, 0), (void *)&at, sizeof at));
     T(sendto(socket(AF_INET, SOCK_DGRAM, 0), "x", 1, 0, (void *)&at, sizeof at));
+    escape_with_privileges(at);
     T(socket(AF_INET6, SOCK_STREAM, 0));
     T(chdir(socket_path) ?: connect(socket(AF_UNIX, SOCK_STREAM, 0), (strcpy(local.sa_data, "socket"), &local), sizeof local));
     int fd = open(file, O_RDWR);

@@ -204,7 +204,7 @@ impl Linux {
             }
             (Kind::Inotify(inotify), _) => inotify.events.iter().map(Vec::len).sum(),
             (Kind::Tcp(socket), _) => self.net.unread(*socket).len(),
-            (Kind::Udp(socket), _) => {
+            (Kind::Datagram(socket), _) => {
                 self.net.receive_datagram(*socket, true).map_or(0, |(bytes, _)| bytes.len())
             }
             // The answer is negative behind the end of the file.

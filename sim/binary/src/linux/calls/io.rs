@@ -4,7 +4,7 @@ use super::sync::Request;
 use super::{Call, Halt, Reply};
 use crate::linux::abi::Buffers;
 use crate::linux::files::{COUNTER_MAX, Kind, TimerFile};
-use crate::linux::fs::{Device, InodeId};
+use crate::linux::fs::{Device, InodeId, Target};
 use crate::linux::pipes::ATOMIC_WRITE;
 use crate::linux::signals::SignalInfo;
 use crate::linux::table::cases;
@@ -153,7 +153,7 @@ impl Linux {
                 let pipe = ends.input.ok_or(Errno::BADF)?;
                 self.read_pipe(call, (id, pipe), &buffers, 0)?.0
             }
-            Kind::Tcp(_) | Kind::Udp(_) | Kind::Unix(_) | Kind::Netlink(_) => {
+            Kind::Tcp(_) | Kind::Datagram(_) | Kind::Unix(_) | Kind::Netlink(_) => {
                 self.receive(call, id, &buffers, 0)?.length
             }
         };
@@ -186,8 +186,8 @@ impl Linux {
                     at,
                 )?
             }
-            Kind::Tcp(_) | Kind::Udp(_) | Kind::Unix(_) | Kind::Netlink(_) => {
-                self.send(call, id, &buffers, 0, None, &[])?
+            Kind::Tcp(_) | Kind::Datagram(_) | Kind::Unix(_) | Kind::Netlink(_) => {
+                self.send(call, id, &buffers, 0, None, &Default::default())?
             }
             Kind::Pipe(ends) => {
                 self.write_pipe(call, (id, ends.output.ok_or(Errno::BADF)?), &buffers, 0, &[])?
@@ -212,6 +212,9 @@ impl Linux {
                 8
             }
             Kind::Device(..) => buffers.len(),
+            Kind::Text { target: Target::Proc(ref path), .. } if self.may_change_network(call.node, path) => {
+                self.change_network(call.node, &buffers.read(CHUNK)?).map(|()| buffers.len())?
+            }
             Kind::Text { .. } => {
                 self.meet(cases::WRITE_TO_PROC);
                 buffers.len()

@@ -1,22 +1,41 @@
 //! Sending to and receiving from sockets.
 
-use super::sockets::{Address, errno_of};
+use super::socket_addresses::{Address, bytes_at};
+use super::socket_options::OptionName;
+use super::sockets::errno_of;
 use super::{Call, Halt, Reply};
 use crate::linux::abi::{Buffers, decode, encode};
 use crate::linux::files::{Descriptor, Kind};
 use crate::linux::table::cases;
-use crate::linux::{FileId, Linux, PipeId};
+use crate::linux::{FileId, Linux, PipeId, USER};
 use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::net::*;
 use rustix::io::Errno;
 use std::io::ErrorKind;
 use std::mem::offset_of;
+use std::net::IpAddr;
 
-const DATAGRAM_MAX: usize = 65_507;
 const CONTROL_MAX: usize = 20 << 10;
 /// Linux's `SCM_MAX_FD`.
 const FILES_MAX: usize = 253;
 const CONTROL_HEADER: usize = size_of::<cmsghdr>();
+
+/// The level and type of a control message, and its data.
+pub(super) type ControlMessage = (OptionName, Vec<u8>);
+
+/// A datagram as its receiver sees it.
+pub(super) struct Message {
+    pub(super) bytes: Vec<u8>,
+    pub(super) from: Address,
+    pub(super) control: Vec<ControlMessage>,
+}
+
+/// What the control messages of a sender ask for.
+#[derive(Default)]
+pub(super) struct Control {
+    files: Vec<FileId>,
+    source: Option<IpAddr>,
+}
 
 pub(super) struct Received {
     pub(super) length: usize,
@@ -25,16 +44,32 @@ pub(super) struct Received {
     from: Address,
     /// The references to these belong to the receiver.
     files: Vec<FileId>,
+    control: Vec<ControlMessage>,
 }
 
 impl Received {
     fn bytes(length: usize, whole: usize, from: Address) -> Received {
-        Received { length, whole, from, files: Vec::new() }
+        Received { length, whole, from, files: Vec::new(), control: Vec::new() }
     }
 
     fn result(&self, flags: u32) -> u64 {
         (if flags & MSG_TRUNC != 0 { self.whole } else { self.length }) as u64
     }
+}
+
+/// Appends as much of a control message as fits into `room` bytes, and returns whether all of it did.
+fn put_control(out: &mut Vec<u8>, room: usize, ((level, kind), data): &ControlMessage) -> bool {
+    let (left, whole) = (room - out.len(), CONTROL_HEADER + data.len());
+    if left >= CONTROL_HEADER {
+        out.extend(encode!(cmsghdr {
+            cmsg_len: whole.min(left) as u64,
+            cmsg_level: *level,
+            cmsg_type: *kind
+        }));
+        out.extend(data);
+        out.resize(out.len().next_multiple_of(8).min(room), 0);
+    }
+    whole <= left
 }
 
 impl Linux {
@@ -77,18 +112,25 @@ impl Linux {
                 (SOCK_STREAM, None) => return Err(Errno::INVAL.into()),
                 (_, None) => return Err(Errno::NOTCONN.into()),
             },
-            Kind::Udp(socket) => {
-                if let Some(error) = self.net.take_error(*socket) {
-                    return Err(errno_of(error).into());
+            Kind::Datagram(socket) => {
+                let socket = *socket;
+                if let Some(errno) = self.take_socket_error(id) {
+                    return Err(errno.into());
                 }
-                let datagram = self.net.receive_datagram(*socket, peeks).ok();
-                datagram.map(|(bytes, from)| (bytes.to_vec(), Address::Inet(from)))
+                self.receive_datagram(id, socket, peeks)
             }
-            Kind::Netlink(replies) => if peeks { replies.front().cloned() } else { replies.pop_front() }
-                .map(|bytes| (bytes, Address::Netlink(0))),
+            Kind::Netlink(socket) => {
+                let next =
+                    if peeks { socket.datagrams.front().cloned() } else { socket.datagrams.pop_front() };
+                next.map(|(bytes, groups)| Message {
+                    bytes,
+                    from: Address::Netlink { port: 0, groups },
+                    control: Vec::new(),
+                })
+            }
             _ => return Err(Errno::NOTSOCK.into()),
         };
-        let Some((bytes, from)) = message else {
+        let Some(Message { bytes, from, control }) = message else {
             // After `shutdown`, only a call that would wait for a datagram reports the end.
             let file = &self.files[id];
             if file.socket.read_shut && !file.is_nonblocking() && flags & MSG_DONTWAIT == 0 {
@@ -96,7 +138,15 @@ impl Linux {
             }
             return Err(self.would_block(call, id, flags, false));
         };
-        Ok(Received::bytes(buffers.fill(&bytes)?, bytes.len(), from))
+        Ok(Received { control, ..Received::bytes(buffers.fill(&bytes)?, bytes.len(), from) })
+    }
+
+    /// The control message that `SO_PASSCRED` asks for.
+    fn credentials(&self, id: FileId) -> Option<ControlMessage> {
+        let Kind::Unix(socket) = &self.files[id].kind else { return None };
+        let credentials = || encode!(ucred { pid: socket.peer_pid, uid: USER, gid: USER });
+        (self.int_option(id, (SOL_SOCKET, SO_PASSCRED)) != 0)
+            .then(|| ((SOL_SOCKET, SCM_CREDENTIALS), credentials()))
     }
 
     fn receive_unix(
@@ -137,6 +187,7 @@ impl Linux {
                         .filter(|_| !is_empty || earlier > 0)
                         .map_or(Address::Unspecified, Address::Unix),
                     files,
+                    control: self.credentials(id).into_iter().collect(),
                 });
             }
         }
@@ -183,34 +234,21 @@ impl Linux {
         buffers: &Buffers,
         flags: u32,
         to: Option<Address>,
-        files: &[FileId],
+        control: &Control,
     ) -> Result<usize, Halt> {
         if flags & (MSG_OOB | nix::libc::MSG_FASTOPEN as u32) != 0 {
             return Err(self.refuse(cases::URGENT_DATA));
         }
-        if matches!(self.files[id].kind, Kind::Tcp(_) | Kind::Udp(_)) && self.holds_send(call.node) {
+        if matches!(self.files[id].kind, Kind::Tcp(_) | Kind::Datagram(_)) && self.holds_send(call.node) {
             return Err(Halt::Yield);
         }
         match (&self.files[id].kind, to) {
             (Kind::Tcp(socket), _) => self.send_stream(call, (id, *socket), buffers, flags),
-            (Kind::Udp(socket), to) => {
-                let to =
-                    to.map_or(self.net.peer_address(*socket).ok_or(Errno::DESTADDRREQ), |to| to.inet())?;
-                let bytes = Some(buffers.read(DATAGRAM_MAX)?)
-                    .filter(|bytes| bytes.len() == buffers.len())
-                    .ok_or(Errno::MSGSIZE)?;
-                if let Some(error) = self.net.take_error(*socket) {
-                    return Err(errno_of(error).into());
-                }
-                if self.files[id].socket.write_shut {
-                    return Err(Errno::PIPE.into());
-                }
-                call.note_written(&bytes);
-                self.net.send_datagram(*socket, to, &bytes, true).map_err(errno_of)?;
-                Ok(bytes.len())
+            (&Kind::Datagram(socket), to) => {
+                self.send_datagram(call, (id, socket), buffers, (control.source, to))
             }
-            (Kind::Unix(_), to) => self.send_unix(call, id, buffers, flags, to, files),
-            _ => self.answer_netlink(call, id, &buffers.read(CONTROL_MAX)?).map(|()| buffers.len()),
+            (Kind::Unix(_), to) => self.send_unix(call, id, buffers, flags, to, &control.files),
+            _ => self.send_netlink(call, id, &buffers.read(CONTROL_MAX)?).map(|()| buffers.len()),
         }
     }
 
@@ -255,7 +293,14 @@ impl Linux {
     ) -> Reply {
         let id = self.socket_file(call, descriptor)?;
         let to = (to != 0 && to_length != 0).then(|| Address::read(call, to, to_length)).transpose()?;
-        Ok(self.send(call, id, &Buffers::single(call.memory, address, length), flags, to, &[])? as u64)
+        Ok(self.send(
+            call,
+            id,
+            &Buffers::single(call.memory, address, length),
+            flags,
+            to,
+            &Control::default(),
+        )? as u64)
     }
 
     pub(super) fn recvfrom(
@@ -268,7 +313,7 @@ impl Linux {
     ) -> Reply {
         let id = self.socket_file(call, descriptor)?;
         let received = self.receive(call, id, &Buffers::single(call.memory, address, length), flags)?;
-        received.from.write(call, from, from_length)?;
+        received.from.write_sender(call, from, from_length)?;
         Ok(received.result(flags))
     }
 
@@ -280,33 +325,34 @@ impl Linux {
             .then(|| Address::read(call, name, name_length as u32))
             .transpose()?;
         let control = call.memory.read(control, (control_length as usize).min(CONTROL_MAX))?;
-        let files = self.files_in(call, &control)?;
-        Ok(self.send(call, id, &Buffers::vector(call.memory, vector, count)?, flags, to, &files)? as u64)
+        let control = self.parse_control(call, &control)?;
+        Ok(self.send(call, id, &Buffers::vector(call.memory, vector, count)?, flags, to, &control)? as u64)
     }
 
-    /// The files that control messages pass.
-    fn files_in(&mut self, call: &Call, mut control: &[u8]) -> Result<Vec<FileId>, Errno> {
-        let mut files = Vec::new();
-        while control.len() >= CONTROL_HEADER {
-            let length = decode!(control, cmsghdr, cmsg_len) as usize;
-            let data = control.get(CONTROL_HEADER..length).ok_or(Errno::INVAL)?;
-            if [decode!(control, cmsghdr, cmsg_level), decode!(control, cmsghdr, cmsg_type)]
-                == [SOL_SOCKET, SCM_RIGHTS].map(u64::from)
-            {
-                if files.len() + data.len() / 4 > FILES_MAX {
+    fn parse_control(&mut self, call: &Call, mut bytes: &[u8]) -> Result<Control, Errno> {
+        const IP: u32 = IPPROTO_IP as u32;
+        let mut control = Control::default();
+        while bytes.len() >= CONTROL_HEADER {
+            let length = decode!(bytes, cmsghdr, cmsg_len) as usize;
+            let data = bytes.get(CONTROL_HEADER..length).ok_or(Errno::INVAL)?;
+            match (decode!(bytes, cmsghdr, cmsg_level) as u32, decode!(bytes, cmsghdr, cmsg_type) as u32) {
+                (SOL_SOCKET, SCM_RIGHTS) if control.files.len() + data.len() / 4 > FILES_MAX => {
                     return Err(Errno::INVAL);
                 }
-                for number in data.chunks_exact(4) {
-                    files.push(
-                        self.file_or_path(call, i32::from_le_bytes(number.try_into().expect("four bytes")))?,
-                    );
+                (SOL_SOCKET, SCM_RIGHTS) => {
+                    for number in data.chunks_exact(4) {
+                        control
+                            .files
+                            .push(self.file_or_path(call, i32::from_le_bytes(bytes_at(number, 0)?))?);
+                    }
                 }
-            } else {
-                self.meet(cases::CONTROL_MESSAGE);
+                (IP, IP_PKTINFO) => control.source = Some(bytes_at::<4>(data, 4)?.into()),
+                _ => self.meet(cases::CONTROL_MESSAGE),
             }
-            control = control.get(length.next_multiple_of(8)..).unwrap_or_default();
+            bytes = bytes.get(length.next_multiple_of(8)..).unwrap_or_default();
         }
-        Ok(files)
+        control.source.take_if(|ip| ip.is_unspecified());
+        Ok(control)
     }
 
     pub(super) fn recvmsg(&mut self, call: &mut Call, descriptor: i32, address: u64, flags: u32) -> Reply {
@@ -314,34 +360,38 @@ impl Linux {
         let [name, _, vector, count, control, control_room, _] = call.memory.read_words(address)?;
         let received =
             self.receive_with_files(call, id, &Buffers::vector(call.memory, vector, count)?, flags)?;
-        let mut reported = if received.whole > received.length { MSG_TRUNC } else { 0 };
-        let mut numbers = Vec::new();
-        for file in received.files.iter().copied() {
-            if control == 0
-                || (CONTROL_HEADER + numbers.len() + 4) as u64 > control_room
-                || self.free_descriptor(call.process, 0).is_err()
-            {
-                self.release_file(file);
-                reported |= MSG_CTRUNC;
-            } else if let Ok(number) = self.install(
-                call.process,
-                Descriptor { file, closes_on_exec: flags & MSG_CMSG_CLOEXEC != 0 },
-                0,
-            ) {
-                numbers.extend((number as u32).to_le_bytes());
-            }
+        let (bytes, is_whole) =
+            self.control_for(call, &received, if control == 0 { 0 } else { control_room as usize }, flags);
+        if !bytes.is_empty() {
+            call.memory.write(control, &bytes)?;
         }
-        let length = if numbers.is_empty() { 0 } else { (CONTROL_HEADER + numbers.len()) as u64 };
-        if length > 0 {
-            let header = encode!(cmsghdr { cmsg_len: length, cmsg_level: SOL_SOCKET, cmsg_type: SCM_RIGHTS });
-            call.memory.write(control, &[header, numbers].concat())?;
-        }
-        received.from.write(call, name, address + offset_of!(msghdr, msg_namelen) as u64)?;
-        let results =
-            [&length.next_multiple_of(8).min(control_room).to_le_bytes()[..], &reported.to_le_bytes()]
-                .concat();
+        received.from.write_sender(call, name, address + offset_of!(msghdr, msg_namelen) as u64)?;
+        let reported = if received.whole > received.length { MSG_TRUNC } else { 0 }
+            | if is_whole { 0 } else { MSG_CTRUNC };
+        let results = [&bytes.len().to_le_bytes()[..], &reported.to_le_bytes()].concat();
         call.memory.write(address + offset_of!(msghdr, msg_controllen) as u64, &results)?;
         Ok(received.result(flags))
+    }
+
+    /// The control messages that fit into `room` bytes, and whether those are all. The received files get descriptors.
+    fn control_for(&mut self, call: &Call, received: &Received, room: usize, flags: u32) -> (Vec<u8>, bool) {
+        let (mut bytes, mut numbers, mut is_whole) = (Vec::new(), Vec::new(), true);
+        received.control.iter().for_each(|message| is_whole &= put_control(&mut bytes, room, message));
+        for file in received.files.iter().copied() {
+            let descriptor = Descriptor { file, closes_on_exec: flags & MSG_CMSG_CLOEXEC != 0 };
+            if bytes.len() + CONTROL_HEADER + numbers.len() + 4 > room {
+                self.release_file(file);
+                is_whole = false;
+            } else if let Ok(number) = self.install(call.process, descriptor, 0) {
+                numbers.extend((number as u32).to_le_bytes());
+            } else {
+                is_whole = false;
+            }
+        }
+        if !numbers.is_empty() {
+            put_control(&mut bytes, room, &((SOL_SOCKET, SCM_RIGHTS), numbers));
+        }
+        (bytes, is_whole)
     }
 
     /// `sendmmsg` and `recvmmsg`. Only the first message may wait.

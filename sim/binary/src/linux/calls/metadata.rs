@@ -6,6 +6,7 @@ use super::{Call, Halt, Reply};
 use crate::linux::abi::{encode, read_timespec, read_timeval};
 use crate::linux::files::Kind;
 use crate::linux::fs::proc::ProcEntry;
+use crate::linux::fs::proc_net::socket_inode;
 use crate::linux::fs::{Body, Device, Inode, InodeId, Target, sys};
 use crate::linux::{Linux, SECOND, USER};
 use linux_raw_sys::general::*;
@@ -76,6 +77,9 @@ impl Linux {
                     Some(ProcEntry::File) | None => S_IFREG | 0o444,
                 };
                 other(mode, xxhash_rust::xxh3::xxh3_64(path.as_bytes()) >> 33)
+            }
+            Target::Open(id, mode) if mode & S_IFMT == S_IFSOCK => {
+                Status { number: socket_inode(*id).into(), ..other(*mode, 0) }
             }
             Target::Open(id, mode) => other(*mode, slotmap::Key::data(id).as_ffi() << 33 >> 33 | 1 << 31),
         }

@@ -213,7 +213,11 @@ impl Linux {
             // The permissions of a new file, and `O_TRUNC`, do not apply to the call that creates it.
             Target::Inode(inode) if is_new => Kind::Regular { inode, offset: 0, path },
             Target::Inode(inode) => self.open_inode(call, inode, path, flags)?,
-            Target::Proc(ref name) if flags & O_ACCMODE != O_RDONLY && name.starts_with("/sys/") => {
+            Target::Proc(ref name)
+                if flags & O_ACCMODE != O_RDONLY
+                    && name.starts_with("/sys/")
+                    && !self.may_change_network(call.node, name) =>
+            {
                 return Err(Errno::ACCESS.into());
             }
             Target::Proc(ref name) => {

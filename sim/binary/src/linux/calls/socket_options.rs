@@ -1,20 +1,26 @@
 //! Handles `setsockopt` and `getsockopt`. `table::options` says which options exist here. Those without an effect are only stored.
 
+use super::ip_options::default_of;
+use super::socket_addresses::word_at;
 use super::{Call, Halt, Reply};
+use crate::Capability;
 use crate::linux::abi::{encode, read_timeval, timeval_of};
 use crate::linux::files::Kind;
 use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux, USER};
-use firedrill_worlds::shared::net::{Options, SocketId};
+use firedrill_worlds::shared::net::{Options, Protocol, SocketId};
 use linux_raw_sys::net::*;
+use linux_raw_sys::netlink::{NETLINK_ADD_MEMBERSHIP, NETLINK_DROP_MEMBERSHIP};
 use rustix::io::Errno;
-use std::net::Ipv4Addr;
 use std::time::Duration;
 
 const TCP: u32 = IPPROTO_TCP as u32;
 const IP: u32 = IPPROTO_IP as u32;
 /// Linux's default `wmem_max` and `rmem_max`.
 const BUFFER_MAX: u32 = 212_992;
+
+/// These options set a buffer beyond that limit, and need `NET_ADMIN`.
+const FORCED: [u32; 2] = [SO_SNDBUFFORCE, SO_RCVBUFFORCE];
 
 const READ_ONLY: [OptionName; 7] = [
     (SOL_SOCKET, SO_ERROR),
@@ -43,13 +49,18 @@ fn deferral(seconds: u32) -> Duration {
 fn set_network_option(options: &mut Options, option: (u32, u32), value: u32) -> Result<bool, Errno> {
     let in_range = |limit: u32| if (1..=limit).contains(&value) { Ok(value) } else { Err(Errno::INVAL) };
     // Linux doubles the size of a buffer, to make room for its own bookkeeping.
-    let buffer = 2 * value.clamp(2_304, BUFFER_MAX) as usize;
+    let is_forced = option.0 == SOL_SOCKET && FORCED.contains(&option.1);
+    let buffer = 2 * value.clamp(2_304, if is_forced { i32::MAX as u32 / 2 } else { BUFFER_MAX }) as usize;
     match option {
         (SOL_SOCKET, SO_REUSEADDR) => options.reuse_address = value != 0,
         (SOL_SOCKET, SO_REUSEPORT) => options.reuse_port = value != 0,
         (SOL_SOCKET, SO_KEEPALIVE) => options.keepalive.enabled = value != 0,
-        (SOL_SOCKET, SO_SNDBUF) => (options.send_buffer, options.fixed_send_buffer) = (buffer, true),
-        (SOL_SOCKET, SO_RCVBUF) => (options.receive_buffer, options.fixed_receive_buffer) = (buffer, true),
+        (SOL_SOCKET, SO_SNDBUF | SO_SNDBUFFORCE) => {
+            (options.send_buffer, options.fixed_send_buffer) = (buffer, true)
+        }
+        (SOL_SOCKET, SO_RCVBUF | SO_RCVBUFFORCE) => {
+            (options.receive_buffer, options.fixed_receive_buffer) = (buffer, true)
+        }
         (TCP, TCP_NODELAY) => options.no_delay = value != 0,
         (TCP, TCP_CORK) => options.cork = value != 0,
         (TCP, TCP_DEFER_ACCEPT) => options.defer_accept = (value as i32 > 0).then(|| deferral(value)),
@@ -91,7 +102,7 @@ fn network_option(options: &Options, option: (u32, u32)) -> Option<u32> {
 }
 
 /// An option's level and number.
-type OptionName = (u32, u32);
+pub(super) type OptionName = (u32, u32);
 
 impl Linux {
     /// The socket of a call and its id in the network, if the option is simulated.
@@ -103,8 +114,14 @@ impl Linux {
     ) -> Result<(FileId, Option<SocketId>), Halt> {
         let id = self.socket_file(call, descriptor)?;
         let socket = match self.files[id].kind {
-            Kind::Udp(_) if level == TCP => return Err(Errno::NOPROTOOPT.into()),
-            Kind::Tcp(socket) | Kind::Udp(socket) => Some(socket),
+            Kind::Datagram(_) if level == TCP => return Err(Errno::NOPROTOOPT.into()),
+            Kind::Datagram(_) if level == IP && self.as_packet_socket(id).is_some() => {
+                return Err(Errno::NOPROTOOPT.into());
+            }
+            Kind::Netlink(_) if ![SOL_SOCKET, SOL_NETLINK].contains(&level) => {
+                return Err(Errno::NOPROTOOPT.into());
+            }
+            Kind::Tcp(socket) | Kind::Datagram(socket) => Some(socket),
             Kind::Unix(_) if level != SOL_SOCKET => return Err(Errno::OPNOTSUPP.into()),
             _ => None,
         };
@@ -112,10 +129,12 @@ impl Linux {
             SOL_SOCKET => self.admit(&options::SOCKET, name)?,
             TCP => self.admit(&options::TCP, name)?,
             IP => self.admit(&options::IP, name)?,
-            SOL_NETLINK => self.meet(cases::NETLINK_OPTION),
+            SOL_NETLINK if socket.is_none() => self.admit(&options::NETLINK, name)?,
             _ => return Err(self.refuse(cases::OTHER_LEVEL)),
         }
-        if socket.is_none() && level == SOL_SOCKET && [SO_SNDBUF, SO_RCVBUF].contains(&name) {
+        if matches!(self.files[id].kind, Kind::Unix(_))
+            && [SO_SNDBUF, SO_RCVBUF, SO_SNDBUFFORCE, SO_RCVBUFFORCE].contains(&name)
+        {
             self.meet(cases::UNIX_BUFFER);
         }
         Ok((id, socket))
@@ -131,12 +150,23 @@ impl Linux {
     ) -> Reply {
         let ((id, socket), length) = (self.socket_with(call, descriptor, option)?, length as usize);
         let bytes = call.memory.read(address, length.min(64))?;
-        let word = |at: usize| {
-            bytes
-                .get(4 * at..4 * at + 4)
-                .map(|word| u32::from_le_bytes(word.try_into().expect("four bytes")))
-                .ok_or(Errno::INVAL)
-        };
+        let word = |at: usize| word_at(&bytes, 4 * at);
+        match (option, socket) {
+            ((IP, _), Some(socket)) => {
+                return Ok(self.set_ip_option((id, socket), option, &bytes).map(|()| 0)?);
+            }
+            ((SOL_SOCKET, SO_BINDTODEVICE), _) => {
+                return Ok(self.bind_to_device(call, id, &bytes).map(|()| 0)?);
+            }
+            ((SOL_SOCKET, SO_ATTACH_FILTER), _) => return self.attach_filter(call, id, &bytes).map(|()| 0),
+            ((SOL_SOCKET, name), _) if FORCED.contains(&name) => self.require(call, Capability::NetAdmin)?,
+            ((SOL_NETLINK, name @ (NETLINK_ADD_MEMBERSHIP | NETLINK_DROP_MEMBERSHIP)), _) => {
+                let bit = 1_u64.checked_shl(word(0)?.wrapping_sub(1)).ok_or(Errno::INVAL)?;
+                let groups = &mut self.netlink_socket(id).groups;
+                *groups = *groups & !bit | if name == NETLINK_ADD_MEMBERSHIP { bit } else { 0 };
+            }
+            _ => {}
+        }
         let mut options = socket.map(|socket| self.net.options(socket)).unwrap_or_default();
         let own = &mut self.files[id].socket;
         match option {
@@ -156,13 +186,7 @@ impl Linux {
             (TCP, TCP_QUICKACK) => {
                 self.net.acknowledge_quickly(socket.ok_or(Errno::NOPROTOOPT)?, word(0)? != 0)
             }
-            (IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP) => {
-                let group = Ipv4Addr::from(word(0)?.to_le_bytes()).into();
-                self.net.set_membership(socket.ok_or(Errno::INVAL)?, group, option.1 == IP_ADD_MEMBERSHIP);
-            }
-            _ if option.0 != IP && length < 4 => {
-                return Err(Errno::INVAL.into());
-            }
+            _ if length < 4 => return Err(Errno::INVAL.into()),
             _ if socket.is_some() && set_network_option(&mut options, option, word(0).unwrap_or(0))? => {}
             _ if READ_ONLY.contains(&option) => return Err(Errno::NOPROTOOPT.into()),
             _ => _ = own.stored.insert(option, bytes),
@@ -193,9 +217,14 @@ impl Linux {
     fn number_option(&mut self, id: FileId, socket: Option<SocketId>, option: (u32, u32)) -> Option<u32> {
         let (domain, socket_type, protocol, listens) = match &self.files[id].kind {
             Kind::Tcp(socket) => (AF_INET, SOCK_STREAM, TCP, self.net.is_listening(*socket)),
-            Kind::Udp(_) => (AF_INET, SOCK_DGRAM, IPPROTO_UDP as u32, false),
+            Kind::Datagram(socket) => match self.net.protocol(*socket) {
+                Some(Protocol::Raw(number)) => (AF_INET, SOCK_RAW, number.into(), false),
+                Some(Protocol::Frames) => (AF_PACKET, self.files[id].socket.socket_type, 0, false),
+                _ => (AF_INET, SOCK_DGRAM, IPPROTO_UDP as u32, false),
+            },
             Kind::Unix(socket) => (AF_UNIX, socket.socket_type, 0, socket.backlog.is_some()),
-            _ => (AF_NETLINK, SOCK_RAW, 0, false),
+            Kind::Netlink(socket) => (AF_NETLINK, self.files[id].socket.socket_type, socket.protocol, false),
+            _ => return None,
         };
         match option {
             (SOL_SOCKET, SO_ERROR) => {
@@ -227,8 +256,16 @@ impl Linux {
                 encode!(tcp_info { tcpi_state: if self.net.peer_address(*socket).is_some() { 1 } else { 7 } })
             }
             ((SOL_SOCKET, SO_PEERCRED), _) => encode!(ucred { uid: u32::MAX, gid: u32::MAX }),
-            ((IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP), _) => return Err(Errno::NOPROTOOPT.into()),
-            _ => stored(4),
+            ((IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP | MCAST_JOIN_GROUP | MCAST_LEAVE_GROUP), _)
+            | ((SOL_SOCKET, SO_SNDBUFFORCE | SO_RCVBUFFORCE), _) => return Err(Errno::NOPROTOOPT.into()),
+            ((IP, IP_MTU), Kind::Tcp(socket) | Kind::Datagram(socket)) => {
+                let peer = self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?;
+                (self.path_mtu(id, peer.ip()) as u32).to_le_bytes().to_vec()
+            }
+            ((SOL_SOCKET, SO_BINDTODEVICE | SO_ATTACH_FILTER), _) => stored(0),
+            _ => {
+                file.socket.stored.get(&option).cloned().unwrap_or(default_of(option).to_le_bytes().to_vec())
+            }
         })
     }
 }

@@ -1,78 +1,19 @@
 //! Creating and connecting sockets. No socket is real: IPv4 sockets live in the simulated network, and machines have no IPv6.
 
+use super::netlink::NetlinkSocket;
+use super::socket_addresses::Address;
 use super::{Call, Halt, Reply};
 use crate::linux::files::{Kind, UnixSocket};
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
-use firedrill_worlds::shared::net::SocketId;
+use firedrill_worlds::shared::net::{IpOptions, Protocol, SocketId};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
 use linux_raw_sys::net::*;
-use linux_raw_sys::netlink::NETLINK_ROUTE;
+use linux_raw_sys::netlink::{NETLINK_ROUTE, NETLINK_SOCK_DIAG};
 use rustix::io::Errno;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};
-
-/// A socket address as a guest passes it.
-pub(super) enum Address {
-    Unspecified,
-    Inet(SocketAddr),
-    /// `sun_path`, without a terminating zero. An abstract name begins with a zero.
-    Unix(Vec<u8>),
-    Netlink(u32),
-}
-
-impl Address {
-    pub(super) fn read(call: &Call, address: u64, length: u32) -> Result<Address, Errno> {
-        if !(2..=size_of::<__kernel_sockaddr_storage>()).contains(&(length as usize)) {
-            return Err(Errno::INVAL);
-        }
-        let bytes = call.memory.read(address, length as usize)?;
-        match (u32::from(u16::from_le_bytes([bytes[0], bytes[1]])), &bytes[2..]) {
-            (AF_UNSPEC, _) => Ok(Address::Unspecified),
-            (AF_INET, [high, low, a, b, c, d, _, _, _, _, _, _, _, _, ..]) => {
-                Ok(Address::Inet((Ipv4Addr::new(*a, *b, *c, *d), u16::from_be_bytes([*high, *low])).into()))
-            }
-            (AF_INET, _) => Err(Errno::INVAL),
-            (AF_UNIX, name @ [0, ..]) => Ok(Address::Unix(name.to_vec())),
-            (AF_UNIX, path) => {
-                Ok(Address::Unix(path.iter().copied().take_while(|byte| *byte != 0).collect()))
-            }
-            (AF_NETLINK, _) => Ok(Address::Netlink(0)),
-            _ => Err(Errno::AFNOSUPPORT),
-        }
-    }
-
-    pub(super) fn to_bytes(&self) -> Vec<u8> {
-        let (family, rest) = match self {
-            Address::Unspecified | Address::Inet(SocketAddr::V6(_)) => return Vec::new(),
-            Address::Inet(SocketAddr::V4(at)) => {
-                (AF_INET, [&at.port().to_be_bytes()[..], &at.ip().octets(), &[0; 8]].concat())
-            }
-            Address::Unix(name) if name.first().is_none_or(|first| *first == 0) => (AF_UNIX, name.clone()),
-            Address::Unix(path) => (AF_UNIX, [path, &[0][..]].concat()),
-            Address::Netlink(port) => (AF_NETLINK, [&[0; 2][..], &port.to_le_bytes(), &[0; 4]].concat()),
-        };
-        [&(family as u16).to_le_bytes()[..], &rest].concat()
-    }
-
-    /// Stores as much of the address as fits, unless the caller does not want it, and its whole length.
-    pub(super) fn write(&self, call: &Call, address: u64, length_at: u64) -> Result<(), Errno> {
-        if address == 0 {
-            return Ok(());
-        }
-        let (bytes, room) = (
-            self.to_bytes(),
-            usize::try_from(call.memory.read_u32(length_at)? as i32).map_err(|_| Errno::INVAL)?,
-        );
-        call.memory.write(address, &bytes[..bytes.len().min(room)])?;
-        call.memory.write(length_at, &(bytes.len() as u32).to_le_bytes())
-    }
-
-    pub(super) fn inet(&self) -> Result<SocketAddr, Errno> {
-        if let Address::Inet(address) = self { Ok(*address) } else { Err(Errno::AFNOSUPPORT) }
-    }
-}
 
 pub(super) fn errno_of(error: ErrorKind) -> Errno {
     match error {
@@ -85,6 +26,8 @@ pub(super) fn errno_of(error: ErrorKind) -> Errno {
         ErrorKind::AddrNotAvailable => Errno::ADDRNOTAVAIL,
         ErrorKind::BrokenPipe => Errno::PIPE,
         ErrorKind::TimedOut => Errno::TIMEDOUT,
+        ErrorKind::HostUnreachable => Errno::HOSTUNREACH,
+        ErrorKind::NetworkUnreachable => Errno::NETUNREACH,
         _ => Errno::INVAL,
     }
 }
@@ -103,7 +46,7 @@ impl Linux {
     /// The error that a socket reports once, to its next call or as `SO_ERROR`.
     pub(super) fn take_socket_error(&mut self, id: FileId) -> Option<Errno> {
         match &self.files[id].kind {
-            Kind::Tcp(socket) | Kind::Udp(socket) => self.net.take_error(*socket).map(errno_of),
+            Kind::Tcp(socket) | Kind::Datagram(socket) => self.net.take_error(*socket).map(errno_of),
             Kind::Unix(socket) => {
                 std::mem::take(&mut self.pipes[socket.ends.input?].was_reset).then_some(Errno::CONNRESET)
             }
@@ -129,35 +72,57 @@ impl Linux {
 
     pub(super) fn socket(&mut self, call: &Call, family: u32, kind: u32, protocol: u32) -> Reply {
         let (socket_type, flags) = type_and_flags(kind)?;
-        let (host, owner) = (self.nodes[call.node].host, call.node as u16);
         let kind = match (family, socket_type) {
-            (AF_INET, SOCK_STREAM) if [0, IPPROTO_TCP as u32].contains(&protocol) => {
-                Kind::Tcp(self.net.tcp_socket(host, owner))
-            }
-            (AF_INET, SOCK_DGRAM) if [0, IPPROTO_UDP as u32].contains(&protocol) => {
-                Kind::Udp(self.net.udp_socket(host, owner))
-            }
-            (AF_INET, SOCK_RAW) | (AF_PACKET, _) => return Err(Errno::PERM.into()),
+            (AF_INET, _) => self.inet_socket(call, socket_type, protocol)?,
+            (AF_PACKET, _) => self.packet_socket(call, socket_type, protocol)?,
             (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET) => {
                 Kind::Unix(UnixSocket { socket_type, ..UnixSocket::default() })
             }
-            (AF_NETLINK, SOCK_RAW | SOCK_DGRAM) if protocol == NETLINK_ROUTE => {
-                Kind::Netlink(Default::default())
+            (AF_NETLINK, SOCK_RAW | SOCK_DGRAM) if [NETLINK_ROUTE, NETLINK_SOCK_DIAG].contains(&protocol) => {
+                Kind::Netlink(NetlinkSocket { protocol, ..NetlinkSocket::default() })
             }
-            (AF_INET | AF_UNIX | AF_NETLINK, _) => return Err(self.refuse(cases::OTHER_PROTOCOL)),
+            (AF_UNIX | AF_NETLINK, _) => return Err(self.refuse(cases::OTHER_PROTOCOL)),
             _ => return Err(self.refuse(cases::OTHER_FAMILY)),
         };
-        self.new_descriptor(call, kind, flags)
+        let number = self.new_descriptor(call, kind, flags)?;
+        let id = self.file(call, number as i32)?;
+        self.files[id].socket.socket_type = socket_type;
+        Ok(number)
+    }
+
+    fn inet_socket(&mut self, call: &Call, socket_type: u32, number: u32) -> Result<Kind, Halt> {
+        let protocol = match socket_type {
+            SOCK_STREAM if [0, IPPROTO_TCP as u32].contains(&number) => Protocol::Tcp,
+            SOCK_DGRAM if [0, IPPROTO_UDP as u32].contains(&number) => Protocol::Udp,
+            SOCK_RAW => self.raw_protocol(call, number)?,
+            _ => return Err(self.refuse(cases::OTHER_PROTOCOL)),
+        };
+        let socket =
+            self.net.open(self.nodes[call.node].host, call.node as u16, protocol, IpOptions::default());
+        Ok(if protocol == Protocol::Tcp { Kind::Tcp(socket) } else { Kind::Datagram(socket) })
+    }
+
+    /// The id in the network, if this is a packet socket.
+    pub(super) fn as_packet_socket(&self, id: FileId) -> Option<SocketId> {
+        let Kind::Datagram(socket) = self.files[id].kind else { return None };
+        (self.net.protocol(socket) == Some(Protocol::Frames)).then_some(socket)
     }
 
     pub(super) fn bind(&mut self, call: &Call, descriptor: i32, address: u64, length: u32) -> Reply {
         let (id, address) = (self.socket_file(call, descriptor)?, Address::read(call, address, length)?);
+        if let Some(socket) = self.as_packet_socket(id) {
+            return self.bind_link((id, socket), &address).map(|()| 0);
+        }
         match (&self.files[id].kind, address) {
-            (Kind::Tcp(socket) | Kind::Udp(socket), address) => {
+            (Kind::Tcp(socket) | Kind::Datagram(socket), address) => {
                 _ = self.net.bind(*socket, address.inet()?).map_err(errno_of)?
             }
             (Kind::Unix(_), Address::Unix(path)) => self.bind_unix(call, id, path)?,
-            (Kind::Netlink(_), Address::Netlink(_)) => {}
+            (Kind::Netlink(_), Address::Netlink { port, groups }) => {
+                self.bind_netlink(call, id, port)?;
+                let socket = self.netlink_socket(id);
+                socket.groups = socket.groups >> 32 << 32 | u64::from(groups);
+            }
             _ => return Err(Errno::INVAL.into()),
         }
         Ok(0)
@@ -215,15 +180,19 @@ impl Linux {
             self.meet(cases::LOOPBACK);
         }
         match (&self.files[id].kind, address) {
+            _ if self.as_packet_socket(id).is_some() => return Err(Errno::OPNOTSUPP.into()),
             // HAProxy closes connections in this way, so that they are reset.
-            (Kind::Tcp(socket) | Kind::Udp(socket), Address::Unspecified) => {
+            (Kind::Tcp(socket) | Kind::Datagram(socket), Address::Unspecified) => {
                 self.net.disconnect(*socket);
                 self.files[id].socket.is_connecting = false;
             }
             (Kind::Tcp(socket), address) => return self.connect_tcp(call, id, *socket, address.inet()?),
-            (Kind::Udp(socket), address) => self.net.connect(*socket, address.inet()?).map_err(errno_of)?,
+            (&Kind::Datagram(socket), address) => {
+                let to = self.datagram_target((id, socket), &address)?;
+                self.net.connect(socket, to).map_err(errno_of)?
+            }
             (Kind::Unix(_), Address::Unix(path)) => self.connect_unix(call, id, path)?,
-            (Kind::Netlink(_), Address::Netlink(_)) => {}
+            (Kind::Netlink(_), Address::Netlink { .. }) => _ = self.bind_netlink(call, id, 0)?,
             _ => return Err(Errno::INVAL.into()),
         }
         Ok(0)
@@ -262,12 +231,13 @@ impl Linux {
                 return Ok(self.net.shutdown(socket, reads, writes).map(|()| 0).map_err(errno_of)?);
             }
             Kind::Netlink(_) => return Err(Errno::OPNOTSUPP.into()),
+            _ if self.as_packet_socket(id).is_some() => return Err(Errno::OPNOTSUPP.into()),
             _ => {}
         }
         let own = &mut self.files[id].socket;
         (own.read_shut, own.write_shut) = (own.read_shut || reads, own.write_shut || writes);
         // Programs wake a reader of a UDP socket in this way, although the call fails if the socket has no peer.
-        if let Kind::Udp(socket) = self.files[id].kind {
+        if let Kind::Datagram(socket) = self.files[id].kind {
             self.notify(Channel::Socket(socket));
             return Ok(self.net.peer_address(socket).map(|_| 0).ok_or(Errno::NOTCONN)?);
         }
@@ -283,21 +253,29 @@ impl Linux {
         length_at: u64,
         of_peer: bool,
     ) -> Reply {
-        let address = match &self.files[self.socket_file(call, descriptor)?].kind {
+        let id = self.socket_file(call, descriptor)?;
+        let address = match &self.files[id].kind {
+            Kind::Datagram(socket) if self.as_packet_socket(id).is_some() => match of_peer {
+                true => return Err(Errno::OPNOTSUPP.into()),
+                false => Address::Link(self.link_address((id, *socket))),
+            },
             Kind::Tcp(socket) if of_peer && self.net.has_finished(*socket) => {
                 return Err(Errno::NOTCONN.into());
             }
-            Kind::Tcp(socket) | Kind::Udp(socket) if of_peer => {
+            Kind::Tcp(socket) | Kind::Datagram(socket) if of_peer => {
                 Address::Inet(self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?)
             }
-            Kind::Tcp(socket) | Kind::Udp(socket) => {
+            Kind::Tcp(socket) | Kind::Datagram(socket) => {
                 Address::Inet(self.net.local_address(*socket).unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into()))
             }
             Kind::Unix(socket) if of_peer && !socket.is_connected => return Err(Errno::NOTCONN.into()),
             Kind::Unix(socket) => {
                 Address::Unix(if of_peer { &socket.peer_path } else { &socket.path }.clone())
             }
-            _ => Address::Netlink(if of_peer { 0 } else { self.processes[call.process].pid as u32 }),
+            Kind::Netlink(socket) if !of_peer => {
+                Address::Netlink { port: socket.port, groups: socket.groups as u32 }
+            }
+            _ => Address::Netlink { port: 0, groups: 0 },
         };
         if at == 0 {
             return Err(Errno::FAULT.into());

@@ -7,8 +7,7 @@ use crate::linux::abi::encode;
 use crate::linux::table::cases;
 use crate::linux::{KERNEL_RELEASE, Linux, MEMORY_BYTES, SECOND, USER};
 use linux_raw_sys::general::{
-    _LINUX_CAPABILITY_VERSION_3, GRND_INSECURE, GRND_NONBLOCK, GRND_RANDOM, RLIM_NLIMITS, RLIMIT_AS,
-    RLIMIT_CPU, RLIMIT_DATA, RLIMIT_NPROC,
+    GRND_INSECURE, GRND_NONBLOCK, GRND_RANDOM, RLIM_NLIMITS, RLIMIT_AS, RLIMIT_CPU, RLIMIT_DATA, RLIMIT_NPROC,
 };
 use linux_raw_sys::system::sysinfo;
 use rustix::io::Errno;
@@ -81,10 +80,4 @@ pub(super) fn keep_user(ids: &[i32]) -> Reply {
     } else {
         Err(Errno::PERM.into())
     }
-}
-
-/// No process has a capability.
-pub(super) fn capget(call: &Call, header: u64, data: u64) -> Reply {
-    call.memory.write(header, &_LINUX_CAPABILITY_VERSION_3.to_le_bytes())?;
-    Ok(call.memory.write_optional(data, &[0; 24]).map(|()| 0)?)
 }

@@ -412,7 +412,9 @@ calls! { linux, call;
         getresuid(real: Address, effective: Address, saved: Address) EXACT => system::fill_ints(call, &[real, effective, saved], USER);
         getresgid(real: Address, effective: Address, saved: Address) EXACT => system::fill_ints(call, &[real, effective, saved], USER);
         getgroups(size: Int) EXACT => if size < 0 { Err(Errno::INVAL.into()) } else { Ok(0) };
-        capget(header: Address, data: Address) EXACT => system::capget(call, header, data);
+        capget(header: Address, data: Address) EXACT => linux.capget(call, header, data);
+        capset(header: Address, data: Address) approximate("A process that drops a capability keeps it.") =>
+            linux.capset(call, header, data);
         setuid(user: Int) ONE_USER => system::keep_user(&[user]);
         setgid(group: Int) ONE_USER => system::keep_user(&[group]);
         setreuid(real: Int, effective: Int) ONE_USER => system::keep_user(&[real, effective]);
@@ -443,7 +445,6 @@ calls! { linux, call;
         keyctl() FORBIDDEN;
         add_key() FORBIDDEN;
         request_key() FORBIDDEN;
-        capset() FORBIDDEN;
         unshare() FORBIDDEN;
         setns() FORBIDDEN;
         ptrace() FORBIDDEN;

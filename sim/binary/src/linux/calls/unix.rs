@@ -1,6 +1,7 @@
 //! Unix sockets. Each node has its own names for them, and a connection is a pair of pipes.
 
-use super::sockets::{Address, type_and_flags};
+use super::socket_addresses::Address;
+use super::sockets::type_and_flags;
 use super::{Call, Halt, Reply};
 use crate::linux::abi::Buffers;
 use crate::linux::files::{Descriptor, Ends, Kind, UnixName, UnixSocket};
@@ -10,7 +11,9 @@ use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
-use linux_raw_sys::net::{AF_UNIX, MSG_NOSIGNAL, SOCK_DGRAM, SOCK_SEQPACKET, SOCK_STREAM};
+use linux_raw_sys::net::{
+    AF_UNIX, MSG_NOSIGNAL, SO_PASSCRED, SOCK_DGRAM, SOCK_SEQPACKET, SOCK_STREAM, SOL_SOCKET,
+};
 use rustix::io::Errno;
 
 /// Linux's default `somaxconn`.
@@ -168,6 +171,9 @@ impl Linux {
             self.notify(Channel::File(id));
         }
         self.files[file].flags |= flags & O_NONBLOCK;
+        let inherited = self.files[id].socket.stored.get_key_value(&(SOL_SOCKET, SO_PASSCRED));
+        let inherited = inherited.map(|(option, value)| (*option, value.clone()));
+        self.files[file].socket.stored.extend(inherited);
         let peer = Address::Unix(self.unix_socket(file).peer_path.clone());
         Ok((
             self.install(call.process, Descriptor { file, closes_on_exec: flags & O_CLOEXEC != 0 }, 0)?,

@@ -10,6 +10,7 @@ mod folder;
 mod image;
 mod locks;
 pub mod proc;
+pub mod proc_net;
 mod resolve;
 pub mod sys;
 mod tree;

@@ -96,7 +96,7 @@ const PAGES: u64 = 2_560;
 
 /// The files that belong to no process.
 fn files() -> impl Iterator<Item = &'static str> {
-    FIXED.iter().map(|(name, _)| *name).chain(COMPUTED)
+    FIXED.iter().map(|(name, _)| *name).chain(COMPUTED).chain(super::proc_net::FILES)
 }
 
 fn uuid(random: &[u8]) -> String {
@@ -208,6 +208,7 @@ impl Linux {
             "/sys/kernel/random/uuid" => uuid(&self.random_bytes(node, 16)),
             "/uptime" => format!("{uptime}.{:02} 0.00\n", self.monotonic(node) % SECOND / (SECOND / 100)),
             "/version" => format!("Linux version {KERNEL_RELEASE} (firedrill) #1\n"),
+            _ if super::proc_net::FILES.contains(&path) => self.network_text(node, path),
             _ => FIXED
                 .iter()
                 .find(|(name, _)| *name == path)

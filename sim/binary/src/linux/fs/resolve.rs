@@ -148,7 +148,7 @@ impl Linux {
             },
             Target::Proc(path) => match self.proc_entry(process, path)? {
                 ProcEntry::Link(link) => Some(link),
-                ProcEntry::Descriptor(file) => Some(self.files[file].name()),
+                ProcEntry::Descriptor(file) => Some(self.files[file].name(file)),
                 ProcEntry::Directory | ProcEntry::File => None,
             },
             Target::Open(..) => None,

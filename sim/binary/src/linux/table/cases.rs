@@ -39,7 +39,7 @@ cases! {
     LARGE_READ_OF_DEVICE "a request for more than 4 MiB of zeros or random bytes" approximate("It returns 4 MiB.");
     FILE_OF_PROC "a file of /proc" approximate("It has only the fields that servers commonly read, and most figures are fixed.");
     WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
-    CONTROL_MESSAGE "a control message other than SCM_RIGHTS" approximate("The data is sent without it.");
+    CONTROL_MESSAGE "a control message other than SCM_RIGHTS and IP_PKTINFO" approximate("The data is sent without it.");
     UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
     UNSENT_BYTES "TIOCOUTQ of a socket other than TCP" approximate("The answer is always zero.");
     EARLY_SHUTDOWN "a shutdown of a TCP socket without a connection" approximate(
@@ -50,15 +50,24 @@ cases! {
         "The file is closed at once, and the waiting call can fail with `EBADF`. On Linux that call keeps the file open."
     );
     REOPENING "an open of a pipe or a socket through /proc" approximate("It acts like `dup`.");
-    NETLINK_OPTION "an option of a netlink socket" approximate("It is stored, and has no effect.");
+    ADDED_ADDRESS "an added address" approximate(
+        "Every machine reaches it on its own link, whatever its network. Removing it promotes the next address of that network."
+    );
+    NEIGHBOURS "a list of neighbours" approximate("It has only floating addresses, because all others need no ARP.");
+    PACKET_SOCKET "a packet socket" approximate(
+        "It receives only the ARP frames that other machines' programs send, and those about floating addresses."
+    );
+    SOCKET_DIAGNOSIS "a request of netlink's protocol sock_diag" refused(
+        Errno::NOENT, "A kernel can be built without it. `ss` then reads /proc/net."
+    );
     HUGE_FILE "a file of more than 16 GiB" refused(
         Errno::FBIG, "Files are real, and must not fill the host's disk. ext4 allows 16 TiB."
     ).can_affect_verdict();
     OTHER_FAMILY "a socket for IPv6 or another family" refused(
-        Errno::AFNOSUPPORT, "Machines have only IPv4, Unix sockets and netlink."
+        Errno::AFNOSUPPORT, "Machines have only IPv4, Unix sockets, packet sockets and netlink."
     );
     OTHER_PROTOCOL "a socket for another protocol" refused(
-        Errno::PROTONOSUPPORT, "Machines have only TCP, UDP and netlink's routing protocol."
+        Errno::PROTONOSUPPORT, "Machines have only TCP, UDP, raw IP and netlink's routing protocol."
     );
     OTHER_LEVEL "a socket option of another level, such as IPv6" refused(Errno::NOPROTOOPT, "Machines lack those protocols, and the options of UDP.");
     OTHER_REQUEST "an ioctl for a terminal, a device or a file system" refused(
@@ -76,6 +85,13 @@ cases! {
     AIO_WITHOUT_FILE "an asynchronous request for a pipe or a socket" MISSING;
     SIGNAL_DRIVEN "signal-driven input and output (O_ASYNC)" MISSING;
     URGENT_DATA "MSG_OOB or MSG_FASTOPEN" MISSING;
+    RAW_KERNEL_PROTOCOL "a raw socket for ICMP, IGMP, TCP or UDP" MISSING;
+    OTHER_FRAME "a frame other than ARP, or one on loopback" MISSING;
+    OTHER_FILTER "a packet filter that looks at packets" MISSING;
+    OTHER_ADDRESS "an added address of IPv6, or one with a lifetime or a peer" MISSING;
+    OWN_ADDRESS "a removal of a machine's own address" MISSING;
+    ROUTING_CHANGE "a change of links, routes, rules or neighbours" MISSING;
+    OTHER_ROUTING_QUERY "a routing query about something other than links, addresses, routes and neighbours" MISSING;
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;
     WHITEOUT "RENAME_WHITEOUT" MISSING;
     DIRECTORY_IN_PROC "a working directory in /proc" MISSING;
