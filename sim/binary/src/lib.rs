@@ -58,7 +58,7 @@ pub struct Deployment {
     pub cpu_features: Vec<String>,
     /// The missing calls and options that may fail without making the run inconclusive, among [`refusal_names`].
     pub accepted_refusals: Vec<String>,
-    /// The places at which threads are made to sleep, because they would spin there.
+    /// The loops that have ended earlier attempts of this run.
     pub busy_loops: Vec<BusyLoop>,
     /// Lets every call stop the guest. A run is the same either way.
     pub without_fast_path: bool,
@@ -71,6 +71,8 @@ pub struct BusyLoop {
     pub file: String,
     pub offset: u64,
     pub function: Option<String>,
+    /// Threads sleep there. Otherwise they do so only after one has proved never to leave the loop.
+    pub is_certain: bool,
 }
 
 impl std::fmt::Display for BusyLoop {
@@ -82,7 +84,7 @@ impl std::fmt::Display for BusyLoop {
 
 impl BusyLoop {
     /// A run is repeated for at most this many loops.
-    pub const MAX: usize = 6;
+    pub const MAX: usize = 12;
 }
 
 /// What client programs store under a key.
@@ -113,6 +115,8 @@ pub struct Report {
     pub hanging: Vec<String>,
     /// The busy loop that has ended the run. A run that knows it gets further.
     pub busy_loop: Option<BusyLoop>,
+    /// The loops that count their turns, and in which threads were made to sleep.
+    pub slept_in: Vec<BusyLoop>,
     /// How each inspection ended, if it did, and what it printed.
     pub inspections: Vec<(Option<Exit>, String)>,
     /// The programs and libraries that were loaded.

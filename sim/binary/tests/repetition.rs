@@ -79,16 +79,16 @@ fn a_busy_loop_that_counts_ends_the_first_run_and_the_next_one_gets_past_it_repe
     let problems = first.finish().problems();
     assert!(problems.contains("at /opt/test/program+0x") && problems.contains(" in `main`"), "{problems}");
     let found = first.world.report().busy_loop.unwrap();
-    let again = || {
-        let mut stage = Stage::with(
-            programs(),
-            1,
-            Deployment { busy_loops: vec![found.clone()], ..Deployment::default() },
-        );
-        assert_eq!((stage.finish().problems(), stage.world.report().crashes.len()), (String::new(), 0));
+    let again = |busy_loops| {
+        let mut stage = Stage::with(programs(), 1, Deployment { busy_loops, ..Deployment::default() });
+        assert_eq!((stage.finish().problems(), stage.lines()), (String::new(), vec!["done".to_owned()]));
+        assert_eq!(stage.world.report().slept_in.len(), 1);
         stage.digest()
     };
-    assert_eq!(again(), again());
+    assert_eq!(again(vec![found]), again(Vec::new()), "a later run needs no restart, and is the same");
+    // The loop ends by itself here, so knowing it must change nothing.
+    let mut bounded = Stage::new(vec![program(&compiled("odd", &[]), &["count", "1000"])], 1);
+    assert_eq!((bounded.finish().lines().len(), bounded.world.report().slept_in.len()), (1, 0));
 }
 
 #[test]

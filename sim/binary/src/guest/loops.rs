@@ -15,16 +15,8 @@ pub const FLAGS: u64 = 0x8d5;
 const STACK_POINTER: usize = 4;
 /// No instruction that is followed reads or writes more bytes at once.
 const ACCESS_MAX: usize = 16;
-/// A loop that touches more addresses than this works its way through memory.
-const ADDRESSES_MAX: usize = 64;
-
-pub enum Activity {
-    /// The thread has returned to the same registers and memory, so only another thread can end its loop.
-    Spins(Spin),
-    /// The loop with the instruction at this address tests a value that stays the same, and otherwise only counts its turns.
-    Counts(u64),
-    Computes,
-}
+/// Three turns of a loop that counts must fit into this many instructions.
+const COUNTING_STEPS: usize = 20_000;
 
 /// A thread that stands at one chosen instruction of a loop which changes nothing. Its state is therefore the same, however
 /// many turns it has made.
@@ -57,6 +49,7 @@ struct Follower<'a> {
     memory: BTreeMap<u64, Vec<u8>>,
     /// The operands of each comparison, at each of its turns.
     comparisons: BTreeMap<u64, Vec<Vec<u8>>>,
+    has_missed_changes: bool,
 }
 
 /// The general registers, in the order in which instructions number them.
@@ -75,28 +68,59 @@ pub fn step_over(tracee: &mut Tracee, address: u64, original: u8) -> io::Result<
     Ok(has_stepped)
 }
 
-/// Follows a thread for at most `steps` instructions, and stops before one that needs the supervisor.
-pub fn follow(tracee: &mut Tracee, steps: usize, hidden: Hidden<'_>) -> io::Result<Activity> {
-    let (instructions, states, memory, comparisons) = Default::default();
-    let mut it = Follower { tracee, hidden, instructions, states, memory, comparisons };
-    let mut vectors = Vec::new();
+/// Follows a thread for at most `steps` instructions, to see whether it returns to the same registers and memory. Only another
+/// thread can end such a loop.
+pub fn find_spin(tracee: &mut Tracee, steps: usize, hidden: Hidden<'_>) -> io::Result<Option<Spin>> {
+    let (mut it, mut vectors) = (Follower::new(tracee, hidden), Vec::new());
     for step in 0..steps {
         // The thread may not have reached its loop yet, so the state to compare with is renewed, as in Brent's algorithm.
         if step == 0 || step >= 8 && step.is_power_of_two() {
-            (it.states, it.memory, it.comparisons) = Default::default();
+            (it.states, it.memory) = Default::default();
             vectors = it.tracee.vector_registers()?;
         }
-        if !it.step()? {
-            return Ok(Activity::Computes);
+        if !it.step()? || it.has_missed_changes {
+            break;
         }
         if it.state() == it.states[0]
             && is_unchanged(it.tracee.memory(), &it.memory)
             && it.tracee.vector_registers()? == vectors
         {
-            return it.settle();
+            return it.settle().map(Some);
         }
     }
-    Ok(it.counting_loop().map_or(Activity::Computes, Activity::Counts))
+    Ok(None)
+}
+
+/// Finds a loop that tests a value which stays the same, and otherwise only counts: each turn changes the same registers and memory
+/// by the same amounts. Returns its first instruction in the outermost function, which is the same wherever the thread was.
+pub fn find_counting_loop(tracee: &mut Tracee, hidden: Hidden<'_>) -> io::Result<Option<u64>> {
+    let (mut it, mut visits) = (Follower::new(tracee, hidden), BTreeMap::<_, u32>::new());
+    for _ in 0..COUNTING_STEPS {
+        if !it.step()? {
+            return Ok(None);
+        }
+    }
+    it.states.iter().for_each(|state| {
+        *visits.entry((Reverse(state.general[STACK_POINTER]), state.address)).or_default() += 1
+    });
+    let Some(((_, head), _)) = visits.into_iter().find(|(_, count)| *count >= 3) else { return Ok(None) };
+    let mut turns = Vec::new();
+    for _ in 0..2 * COUNTING_STEPS {
+        if it.state().address == head {
+            turns.push(it.values());
+        }
+        if turns.len() == 3 || !it.step()? {
+            break;
+        }
+    }
+    let [first, second, third] = &turns[..] else { return Ok(None) };
+    let changes = |from: &[u128], to: &[u128]| -> Vec<u128> {
+        from.iter().zip(to).map(|(from, to)| to.wrapping_sub(*from)).collect()
+    };
+    let only_counts = first.len() == third.len() && changes(first, second) == changes(second, third);
+    let is_constant =
+        |turns: &Vec<Vec<u8>>| turns.len() >= 3 && turns.iter().all(|values| *values == turns[0]);
+    Ok((only_counts && it.comparisons.values().any(is_constant)).then_some(head))
 }
 
 /// The bytes at an address, or fewer at the end of a mapping.
@@ -128,8 +152,17 @@ fn number_of(register: Register) -> Option<usize> {
     }
 }
 
+/// Whether an instruction needs the supervisor, or would notice that it is executed alone.
+fn is_special(instruction: &Instruction) -> bool {
+    use Mnemonic::*;
+    matches!(
+        instruction.mnemonic(),
+        INVALID | Syscall | Sysenter | Int | Int1 | Int3 | Rdtsc | Rdtscp | Pushfq | Popfq | Xbegin
+    )
+}
+
 /// Whether all that an instruction reads and writes is in the registers and at the addresses that are compared.
-fn can_follow(instruction: &Instruction) -> bool {
+fn is_understood(instruction: &Instruction) -> bool {
     use Mnemonic::*;
     let is_known = |operand| match instruction.op_kind(operand) {
         OpKind::Register => {
@@ -139,30 +172,25 @@ fn can_follow(instruction: &Instruction) -> bool {
         OpKind::Memory => instruction.memory_index() <= Register::R15,
         kind => kind < OpKind::MemorySegSI,
     };
-    let is_special = matches!(
-        instruction.mnemonic(),
-        INVALID
-            | Syscall
-            | Sysenter
-            | Int
-            | Int1
-            | Int3
-            | Rdtsc
-            | Rdtscp
-            | Pushfq
-            | Popfq
-            | Xbegin
-            | Xsave
-            | Xsave64
-            | Xsavec
-            | Xsavec64
-            | Fxsave
-            | Fxsave64
-    );
-    !is_special && (0..instruction.op_count()).all(is_known)
+    !matches!(instruction.mnemonic(), Xsave | Xsave64 | Xsavec | Xsavec64 | Fxsave | Fxsave64)
+        && (0..instruction.op_count()).all(is_known)
 }
 
-impl Follower<'_> {
+impl<'a> Follower<'a> {
+    fn new(tracee: &'a mut Tracee, hidden: Hidden<'a>) -> Follower<'a> {
+        let (instructions, states, memory, comparisons) = Default::default();
+        Follower { tracee, hidden, instructions, states, memory, comparisons, has_missed_changes: false }
+    }
+
+    /// The general registers, and all memory that has been touched.
+    fn values(&mut self) -> Vec<u128> {
+        let (registers, memory) = (self.state().general.map(u128::from), self.tracee.memory());
+        let number = |address: &u64| {
+            bytes_at(memory, *address).iter().rfold(0, |high, byte| high << 8 | u128::from(*byte))
+        };
+        registers.into_iter().chain(self.memory.keys().map(number)).collect()
+    }
+
     fn state(&mut self) -> State {
         let registers = self.tracee.registers();
         State {
@@ -199,9 +227,10 @@ impl Follower<'_> {
     fn step(&mut self) -> io::Result<bool> {
         let state = self.state();
         let (instruction, memory) = (self.instruction_at(state.address), self.tracee.memory());
-        if !can_follow(&instruction) {
+        if is_special(&instruction) {
             return Ok(false);
         }
+        self.has_missed_changes |= !is_understood(&instruction);
         let operand = self.operand_of(&instruction, &state);
         let pushes = matches!(instruction.mnemonic(), Mnemonic::Push | Mnemonic::Call);
         for address in operand.into_iter().chain(pushes.then(|| state.general[STACK_POINTER].wrapping_sub(8)))
@@ -229,7 +258,7 @@ impl Follower<'_> {
 
     /// Moves the thread to the instruction of its loop that is chosen wherever the thread was interrupted: a `pause`, or else
     /// the first instruction in the outermost function.
-    fn settle(mut self) -> io::Result<Activity> {
+    fn settle(mut self) -> io::Result<Spin> {
         let rank = |(_, state): &(usize, &State)| {
             let is_pause = self.instructions[&state.address].mnemonic() == Mnemonic::Pause;
             (!is_pause, Reverse(state.general[STACK_POINTER]), (*state).clone())
@@ -241,23 +270,6 @@ impl Follower<'_> {
             self.step()?;
         }
         let memory = self.memory.keys().map(|at| (*at, bytes_at(self.tracee.memory(), *at))).collect();
-        Ok(Activity::Spins(Spin { address: self.state().address, length, memory }))
-    }
-
-    /// The first instruction in the outermost function of a loop whose registers change by the same amounts in every turn.
-    fn counting_loop(&self) -> Option<u64> {
-        let mut visits = BTreeMap::<u64, Vec<[u64; 16]>>::new();
-        self.states.iter().for_each(|state| visits.entry(state.address).or_default().push(state.general));
-        let repeated = visits.iter().filter(|(_, visits)| visits.len() >= 3);
-        let (address, visits) =
-            repeated.min_by_key(|(address, visits)| (Reverse(visits[0][STACK_POINTER]), **address))?;
-        let changes = |turn: &[[u64; 16]]| -> [u64; 16] {
-            std::array::from_fn(|at| turn[1][at].wrapping_sub(turn[0][at]))
-        };
-        let last = &visits[visits.len() - 3..];
-        let is_constant =
-            |turns: &Vec<Vec<u8>>| turns.len() >= 3 && turns.iter().all(|values| *values == turns[0]);
-        let waits = self.memory.len() <= ADDRESSES_MAX && self.comparisons.values().any(is_constant);
-        (waits && changes(&last[..2]) == changes(&last[1..])).then_some(*address)
+        Ok(Spin { address: self.state().address, length, memory })
     }
 }

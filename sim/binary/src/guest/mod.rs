@@ -80,6 +80,27 @@ impl Supervisor {
         parent.fork(&mut self.page, tracee::Sharing::Process)
     }
 
+    /// A process that goes on as this thread would, and cannot change the given shared memory or the supervisor's page. It must be
+    /// killed.
+    pub fn isolated_copy(
+        &mut self,
+        tracee: &mut Tracee,
+        shared: &[std::ops::Range<u64>],
+    ) -> io::Result<Tracee> {
+        let mut copy = self.fork(tracee, false)?;
+        let page = layout::SHARED..layout::SHARED + layout::SHARED_SIZE as u64;
+        let read_only = |range: &std::ops::Range<u64>| {
+            NativeCall::new(
+                syscalls::Sysno::mprotect,
+                &[range.start, range.end - range.start, linux_raw_sys::general::PROT_READ.into()],
+            )
+        };
+        let calls: Vec<NativeCall> = shared.iter().chain([&page]).map(read_only).collect();
+        // The stub faults when it stores the result of the last call in the page.
+        let _ = copy.native(&mut self.page, &[], &calls);
+        Ok(copy)
+    }
+
     /// Lets a thread run until its next stop.
     pub fn run(&mut self, tracee: &mut Tracee) -> io::Result<Stop> {
         self.timestamps.arm();

@@ -5,7 +5,8 @@
 //! - A loop that changes nothing is noticed by the watchdog. The thread then sleeps in a state that does not depend on how long
 //!   it has spun. Its place is remembered for all later runs, which only saves their wait for the watchdog.
 //! - A loop that counts its turns has by then reached a number that depends on the host. The run ends, and is repeated with a
-//!   breakpoint there. Other runs must not use that place, because they would depend on this one.
+//!   breakpoint there. That place is remembered too, but a run must not depend on earlier ones. Its breakpoint therefore has no
+//!   effect until a copy of the process has shown that the thread would never leave the loop.
 //!
 //! Any other thread is taken to compute, and goes on.
 
@@ -14,63 +15,74 @@ use super::table::cases;
 use super::traps::Trap;
 use super::{Linux, ProcessId, SECOND, ThreadId};
 use crate::BusyLoop;
-use crate::guest::loops::{self, Activity, BREAKPOINT};
-use crate::guest::{Stop, function_at};
+use crate::guest::layout::field;
+use crate::guest::loops::{self, BREAKPOINT};
+use crate::guest::{Stop, Tracee, function_at};
 use linux_raw_sys::general::SIGTRAP;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 /// A thread is followed for this many instructions.
 const STEPS: usize = 4_000;
-/// A loop that has only counted for this much CPU time is taken to wait.
-const COUNTS_FOR: u64 = SECOND;
+/// The watchdog's alarms, about four in a CPU second, at which a loop that only counts is taken to wait.
+const COUNTING_ALARMS: RangeInclusive<u32> = 4..=6;
 /// No server computes this long without a system call, so the thread must wait in a way that was not recognised.
 const COMPUTES_FOR: u64 = 600 * SECOND;
-/// A remembered place that a thread passes this often without spinning loses its breakpoint.
+/// A thread that passes a remembered place this often, with no time passing, either waits there or loses the breakpoint.
 const PASSES_MAX: u32 = 64;
 
-/// The offsets of the loops that change nothing, in each file of the host.
-static REMEMBERED: Mutex<BTreeMap<PathBuf, BTreeSet<u64>>> = Mutex::new(BTreeMap::new());
+/// Whether each known loop counts its turns, by the host's file and the offset there.
+static REMEMBERED: Mutex<BTreeMap<PathBuf, BTreeMap<u64, bool>>> = Mutex::new(BTreeMap::new());
 
-pub(super) fn remembered_spins(file: &Path) -> BTreeSet<u64> {
+pub(super) fn remembered_loops(file: &Path) -> BTreeMap<u64, bool> {
     REMEMBERED.lock().unwrap_or_else(PoisonError::into_inner).get(file).cloned().unwrap_or_default()
 }
 
+/// What has happened since a thread's last stop that the simulation has seen.
+#[derive(Default)]
+struct Stretch {
+    alarms: u32,
+    cpu_at_first_alarm: Option<u64>,
+    /// The passes through each remembered place, at this virtual time.
+    passes: (u64, BTreeMap<u64, u32>),
+    /// The breakpoints that are taken out until its end.
+    lifted: Vec<u64>,
+}
+
 impl Linux {
-    /// Runs a real thread to its next stop. [`Stop::Busy`] means that it spins. Nothing else that happens here may be visible in
-    /// the simulation, because it depends on the host's speed and on earlier runs.
+    /// Runs a real thread to its next stop. [`Stop::Busy`] means that it waits in a loop. Nothing else that happens here may be
+    /// visible in the simulation, because it depends on the host's speed and on earlier runs.
     pub(super) fn run_real_thread(&mut self, id: ThreadId) -> io::Result<Stop> {
         if let Some(spin) = self.threads[id].spin.take() {
-            let activity = match spin.goes_on(&mut self.threads[id].tracee) {
-                true => Activity::Spins(spin),
-                false => self.follow(id, 4 * spin.length + 16)?,
-            };
-            if self.keeps_spin(id, activity) {
+            if spin.goes_on(&mut self.threads[id].tracee) {
+                self.threads[id].spin = Some(spin);
+                return Ok(Stop::Busy);
+            } else if self.finds_spin(id, 4 * spin.length + 16)? {
                 return Ok(Stop::Busy);
             }
         }
-        let (mut busy_from, mut alarms, mut passes) = (None, 0_u32, 0);
-        loop {
-            let activity = match self.supervisor.run(&mut self.threads[id].tracee)? {
-                Stop::Busy => {
-                    alarms += 1;
-                    let used = self.threads[id].tracee.cpu_nanos().unwrap_or(u64::from(alarms) * SECOND / 4);
-                    self.judge_busy_thread(id, alarms, used - *busy_from.get_or_insert(used))?
-                }
-                stop @ Stop::Fault(fault) if fault.signal == SIGTRAP => {
-                    match self.pass_remembered(id, &mut passes)? {
-                        Some(activity) => activity,
-                        None => return Ok(stop),
-                    }
-                }
-                stop => return Ok(stop),
+        let mut stretch = Stretch::default();
+        let stop = loop {
+            let stop = self.supervisor.run(&mut self.threads[id].tracee)?;
+            let waits = match stop {
+                Stop::Busy => Some(self.judge_busy_thread(id, &mut stretch)?),
+                Stop::Fault(fault) if fault.signal == SIGTRAP => self.pass_remembered(id, &mut stretch)?,
+                _ => None,
             };
-            if self.keeps_spin(id, activity) {
-                return Ok(Stop::Busy);
+            match waits {
+                Some(false) => {}
+                Some(true) => break Stop::Busy,
+                None => break stop,
             }
-        }
+        };
+        stretch
+            .lifted
+            .iter()
+            .try_for_each(|address| self.threads[id].tracee.memory().poke(*address, &[BREAKPOINT]))?;
+        Ok(stop)
     }
 
     /// How long a spinning thread sleeps. It is longer the longer the thread spins, so that a long wait stays affordable.
@@ -80,41 +92,46 @@ impl Linux {
         self.sleeping_call(id, (busy_for / 100).clamp(10_000, 1_000_000))
     }
 
-    fn keeps_spin(&mut self, id: ThreadId, activity: Activity) -> bool {
-        let Activity::Spins(spin) = activity else { return false };
-        self.threads[id].spin = Some(spin);
-        true
-    }
-
-    fn follow(&mut self, id: ThreadId, steps: usize) -> io::Result<Activity> {
+    fn finds_spin(&mut self, id: ThreadId, steps: usize) -> io::Result<bool> {
         let thread = &mut self.threads[id];
         let traps = &self.processes[thread.process].traps;
-        let hidden =
-            |address| if let Some(Trap::Spin(byte)) = traps.get(&address) { Some(*byte) } else { None };
-        loops::follow(&mut thread.tracee, steps, &hidden)
+        thread.spin =
+            loops::find_spin(&mut thread.tracee, steps, &|address| traps.get(&address)?.hidden_byte())?;
+        Ok(thread.spin.is_some())
     }
 
-    /// Looks at a thread that the watchdog has stopped for this time, after so much CPU time.
-    fn judge_busy_thread(&mut self, id: ThreadId, alarms: u32, used: u64) -> io::Result<Activity> {
-        // Following costs a tenth of a second, which would slow a long computation down.
-        if alarms > 8 && !alarms.is_multiple_of(8) {
-            return Ok(Activity::Computes);
+    /// Looks at a thread that the watchdog has stopped, and tells whether it spins.
+    fn judge_busy_thread(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<bool> {
+        stretch.alarms += 1;
+        let (alarms, process) = (stretch.alarms, self.threads[id].process);
+        // Following a thread is slow, and must not hold up a long computation.
+        if alarms > *COUNTING_ALARMS.end() && !alarms.is_multiple_of(16) {
+            return Ok(false);
         }
-        let (activity, process) = (self.follow(id, STEPS)?, self.threads[id].process);
-        match &activity {
-            Activity::Spins(spin) => self.remember_spin(process, spin.address)?,
-            Activity::Counts(address) if used >= COUNTS_FOR => {
-                self.new_busy_loop = self.place_of(process, *address);
-                return Err(self.endless(process, *address, "waits in a loop that counts its turns"));
-            }
-            _ if used >= COMPUTES_FOR => {
-                let address = self.threads[id].tracee.registers().rip;
-                let what = format!("has computed for {} minutes", COMPUTES_FOR / SECOND / 60);
-                return Err(self.endless(process, address, &what));
-            }
-            _ => {}
+        self.finds_spin(id, STEPS)?;
+        if let Some(address) = self.threads[id].spin.as_ref().map(|spin| spin.address) {
+            self.remember(process, address, false);
+            return self.trap_spin(process, address).map(|()| true);
         }
-        Ok(activity)
+        let (tracee, traps) = (&mut self.threads[id].tracee, &self.processes[process].traps);
+        if alarms >= *COUNTING_ALARMS.start()
+            && let Some(address) =
+                loops::find_counting_loop(tracee, &|address| traps.get(&address)?.hidden_byte())?
+        {
+            // If the place had its breakpoint already, a copy of this process cannot show that the loop is endless.
+            let is_certain = stretch.lifted.contains(&address);
+            self.new_busy_loop =
+                self.place_of(process, address).map(|place| BusyLoop { is_certain, ..place });
+            self.remember(process, address, true);
+            return Err(self.endless(process, address, "waits in a loop that counts its turns"));
+        }
+        let used = tracee.cpu_nanos().unwrap_or(u64::from(alarms) * SECOND / 4);
+        if used - *stretch.cpu_at_first_alarm.get_or_insert(used) >= COMPUTES_FOR {
+            let (address, what) =
+                (tracee.registers().rip, format!("has computed for {} minutes", COMPUTES_FOR / SECOND / 60));
+            return Err(self.endless(process, address, &what));
+        }
+        Ok(false)
     }
 
     fn endless(&mut self, process: ProcessId, address: u64, what: &str) -> io::Error {
@@ -126,37 +143,89 @@ impl Linux {
         ))
     }
 
-    /// Takes a thread past the breakpoint of a remembered place, if that is where it has stopped.
-    fn pass_remembered(&mut self, id: ThreadId, passes: &mut u32) -> io::Result<Option<Activity>> {
-        let thread = &mut self.threads[id];
-        let (address, traps) =
-            (thread.tracee.registers().rip.wrapping_sub(1), &mut self.processes[thread.process].traps);
-        let Some(&Trap::Spin(original)) = traps.get(&address) else { return Ok(None) };
-        thread.tracee.registers().rip = address;
+    /// Takes a thread past the breakpoint of a remembered place, and tells whether it waits there. `None` if it has stopped elsewhere.
+    fn pass_remembered(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<Option<bool>> {
+        let (process, now) = (self.threads[id].process, self.supervisor.page.get(field::NOW));
+        let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
+        let (original, counts) = match self.processes[process].traps.get(&address).copied() {
+            Some(Trap::Spin(original)) => (original, false),
+            Some(Trap::Suspect(original)) if self.is_certain(process, address) => {
+                self.processes[process].traps.insert(address, Trap::BusyLoop(original));
+                return Ok(None);
+            }
+            Some(Trap::Suspect(original)) => (original, true),
+            _ => return Ok(None),
+        };
+        self.threads[id].tracee.registers().rip = address;
+        if std::mem::replace(&mut stretch.passes.0, now) != now {
+            stretch.passes.1.clear();
+        }
+        let passes = stretch.passes.1.entry(address).or_default();
         *passes += 1;
         match *passes {
+            PASSES_MAX.. if counts && self.never_leaves(id, address)? => {
+                let place = self.place_of(process, address);
+                self.busy_loops.extend(place.map(|place| BusyLoop { is_certain: true, ..place }));
+                return Ok(Some(true));
+            }
             PASSES_MAX.. => {
-                traps.remove(&address);
-                thread.tracee.memory().poke(address, &[original])?;
+                self.threads[id].tracee.memory().poke(address, &[original])?;
+                stretch.lifted.push(address);
             }
             // A thread that does not have to wait passes only once or twice.
-            4 | 32 => return self.follow(id, STEPS).map(Some),
-            _ => _ = loops::step_over(&mut thread.tracee, address, original)?,
+            4 | 32 if !counts => return self.finds_spin(id, STEPS).map(Some),
+            _ => _ = loops::step_over(&mut self.threads[id].tracee, address, original)?,
         }
-        Ok(Some(Activity::Computes))
+        Ok(Some(false))
     }
 
-    /// Sets a breakpoint in a loop that changes nothing, in this process and in all that load its file later. Generated code gets
-    /// none, because it may be replaced at any time.
-    fn remember_spin(&mut self, id: ProcessId, address: u64) -> io::Result<()> {
-        let Some((path, offset)) = self.code_at(id, address) else { return Ok(()) };
-        let Some(file) = self.real_file(id, &path) else { return Ok(()) };
-        if !file.starts_with(self.folder.path()) {
-            REMEMBERED.lock().unwrap_or_else(PoisonError::into_inner).entry(file).or_default().insert(offset);
+    fn is_certain(&self, id: ProcessId, address: u64) -> bool {
+        let Some((path, offset)) = self.code_at(id, address) else { return false };
+        self.busy_loops.iter().any(|it| it.is_certain && it.offset == offset && it.file.as_bytes() == path)
+    }
+
+    /// Whether a run without this breakpoint would find a loop that counts here. A copy of the thread's process tries that.
+    fn never_leaves(&mut self, id: ThreadId, address: u64) -> io::Result<bool> {
+        let (process, supervisor) = (&self.processes[self.threads[id].process], &mut self.supervisor);
+        let shared: Vec<_> =
+            process.shared_mappings.iter().map(|mapping| mapping.start..mapping.end).collect();
+        let mut copy = supervisor.isolated_copy(&mut self.threads[id].tracee, &shared)?;
+        let mut observe = || {
+            for (at, trap) in &process.traps {
+                trap.hidden_byte().into_iter().try_for_each(|byte| copy.memory().poke(*at, &[byte]))?;
+            }
+            for alarms in 1..=*COUNTING_ALARMS.end() {
+                if !matches!(supervisor.run(&mut copy)?, Stop::Busy) {
+                    break;
+                }
+                if COUNTING_ALARMS.contains(&alarms)
+                    && let Some(found) = loops::find_counting_loop(&mut copy, &|_| None)?
+                {
+                    return Ok(found == address);
+                }
+            }
+            Ok(false)
+        };
+        let result = observe();
+        Tracee::kill_process(&[&copy]);
+        result
+    }
+
+    /// Lets all processes that load the file of this instruction later have a breakpoint there.
+    fn remember(&mut self, id: ProcessId, address: u64, counts: bool) {
+        let Some((path, offset)) = self.code_at(id, address) else { return };
+        if let Some(file) = self.real_file(id, &path).filter(|file| !file.starts_with(self.folder.path())) {
+            let mut remembered = REMEMBERED.lock().unwrap_or_else(PoisonError::into_inner);
+            *remembered.entry(file).or_default().entry(offset).or_default() |= counts;
         }
-        let (memory, process) =
-            (self.memory_of(id).expect("a thread of it has run"), &mut self.processes[id]);
-        if !process.borrows_memory && !process.traps.contains_key(&address) {
+    }
+
+    /// Sets a breakpoint in a loop that changes nothing. Generated code gets none, because it may be replaced at any time.
+    fn trap_spin(&mut self, id: ProcessId, address: u64) -> io::Result<()> {
+        let (memory, is_of_file) =
+            (self.memory_of(id).expect("a thread of it has run"), self.code_at(id, address).is_some());
+        let process = &mut self.processes[id];
+        if is_of_file && !process.borrows_memory && !process.traps.contains_key(&address) {
             process.traps.insert(address, Trap::Spin(memory.read(address, 1)?[0]));
             memory.poke(address, &[BREAKPOINT])?;
         }
@@ -182,7 +251,12 @@ impl Linux {
     fn place_of(&mut self, id: ProcessId, address: u64) -> Option<BusyLoop> {
         let (path, offset) = self.code_at(id, address)?;
         let function = self.real_file(id, &path).and_then(|file| function_at(&file, offset));
-        Some(BusyLoop { file: String::from_utf8_lossy(&path).into_owned(), offset, function })
+        Some(BusyLoop {
+            file: String::from_utf8_lossy(&path).into_owned(),
+            offset,
+            function,
+            is_certain: false,
+        })
     }
 
     /// The place of an instruction, as ``/usr/bin/redis-server+0x1a2b in `IOThreadMain` ``.

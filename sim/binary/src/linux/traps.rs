@@ -18,8 +18,17 @@ pub enum Trap {
     Replaced(Site),
     /// It stands in place of this byte, in a loop that counts its turns.
     BusyLoop(u8),
+    /// The same, in a loop that has not yet proved to be endless in this run.
+    Suspect(u8),
     /// It stands in place of this byte, in a loop that changes nothing.
     Spin(u8),
+}
+
+impl Trap {
+    /// The byte in whose place it stands, if passing it has no effect on the run.
+    pub(super) fn hidden_byte(&self) -> Option<u8> {
+        if let Trap::Spin(byte) | Trap::Suspect(byte) = self { Some(*byte) } else { None }
+    }
 }
 
 impl Linux {
@@ -36,18 +45,18 @@ impl Linux {
         traps.retain(|address, _| !(start..end).contains(address));
         let mut new: Vec<(u64, Trap)> =
             sites.iter().map(|site| (start + site.offset, Trap::Replaced(*site))).collect();
-        for known in self
-            .busy_loops
-            .iter()
-            .filter(|it| it.file.as_bytes() == path && (offset..offset + end - start).contains(&it.offset))
-        {
-            let address = start + known.offset - offset;
-            new.push((address, Trap::BusyLoop(memory.read(address, 1)?[0])));
-        }
-        for known in super::busy::remembered_spins(real).range(offset..offset + end - start) {
+        // Each place gets one breakpoint, and that of a loop which counts also serves if the loop changes nothing.
+        let mut places = super::busy::remembered_loops(real);
+        places.extend(
+            self.busy_loops.iter().filter(|it| it.file.as_bytes() == path).map(|it| (it.offset, true)),
+        );
+        for (known, counts) in places.range(offset..offset + end - start) {
             let address = start + known - offset;
             if new.iter().all(|(taken, _)| *taken != address) {
-                new.push((address, Trap::Spin(memory.read(address, 1)?[0])));
+                new.push((
+                    address,
+                    if *counts { Trap::Suspect } else { Trap::Spin }(memory.read(address, 1)?[0]),
+                ));
             }
         }
         new.iter().try_for_each(|(address, _)| memory.poke(*address, &[BREAKPOINT]))?;
@@ -60,7 +69,7 @@ impl Linux {
         let (node, process) = (self.threads[id].node, self.threads[id].process);
         let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
         match self.processes[process].traps.get(&address).copied() {
-            None | Some(Trap::Spin(_)) => return Ok(false),
+            None | Some(Trap::Spin(_) | Trap::Suspect(_)) => return Ok(false),
             Some(Trap::Replaced(Site { length, effect: Effect::Cpuid, .. })) => {
                 let it = self.threads[id].tracee.registers();
                 [it.rax, it.rbx, it.rcx, it.rdx] =

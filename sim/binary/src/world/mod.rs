@@ -497,6 +497,7 @@ impl ProgramWorld for BinaryWorld {
             deviations: linux.deviations(),
             usage: linux.usage(),
             busy_loop: linux.new_busy_loop.clone(),
+            slept_in: linux.busy_loops.iter().filter(|it| it.is_certain).cloned().collect(),
             hanging: self.hanging_clients(),
             ..self.report.clone()
         }

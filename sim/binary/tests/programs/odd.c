@@ -129,7 +129,7 @@ int main(int count, char **words) {
     if (IS("spin") || IS("count")) {
         pthread_create(&(pthread_t){0}, 0, raise_flag, 0);
         if (IS("spin")) while (!flag) {}
-        else while (!flag) counter++;
+        else for (long limit = count > 2 ? atol(words[2]) : -1; !flag && counter != limit;) counter++;
     }
     if (IS("pause")) {
         pthread_create(&(pthread_t){0}, 0, raise_flag, 0);

@@ -131,7 +131,7 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     Inspected { output, failure }
 }
 
-/// A run begins again for each busy loop that counts its turns. It never uses those of other runs, because it would then depend on them.
+/// A run begins again for each busy loop that counts its turns. Later runs know that loop from the start.
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<'_>) -> Ran {
     let _listed = super::stoppable::begin(scenario, seed);
     loop {
@@ -139,7 +139,7 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<
         let is_new =
             |found: &BusyLoop| !extras.busy_loops.contains(found) && extras.busy_loops.len() < BusyLoop::MAX;
         let Some(found) = ran.report.busy_loop.take().filter(is_new) else {
-            let places = extras.busy_loops.iter().map(BusyLoop::to_string);
+            let places = ran.report.slept_in.iter().map(BusyLoop::to_string);
             ran.outcome.records.programs.get_or_insert_default().busy_loops = places.collect();
             if let Some(programs) = &mut ran.outcome.records.programs {
                 crate::systems::servers::add_releases(&scenario.system, programs);
