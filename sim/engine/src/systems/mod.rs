@@ -3,6 +3,7 @@
 
 mod agent;
 pub mod cluster;
+mod deployment;
 pub(crate) mod installed;
 mod layout;
 mod log_notes;
@@ -17,6 +18,7 @@ mod sentinel;
 #[doc(hidden)]
 pub mod servers;
 
+pub use deployment::{LinuxPrograms, RealPrograms};
 pub use firedrill_worlds::compiled::Worlds;
 pub use own::OwnCode;
 pub(crate) use redis_server::written_for;
@@ -153,19 +155,6 @@ pub struct Servers {
     pub persistence: Persistence,
     /// They look each other up by name.
     pub named: bool,
-}
-
-/// What runs on the backend `binary`.
-#[doc(hidden)]
-#[non_exhaustive]
-pub struct RealPrograms {
-    /// The software and its release, for results.
-    pub(crate) software: String,
-    /// How the configuration files differ from the user's.
-    pub(crate) changes: Vec<String>,
-    /// The first words of operators' commands that only the model takes.
-    pub(crate) modelled_commands: Vec<&'static str>,
-    pub(crate) deployment: firedrill_binary::Deployment,
 }
 
 /// A name in a scenario that refers to a part of the system. One that is not known is refused before the run.

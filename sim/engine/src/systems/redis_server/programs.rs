@@ -4,10 +4,10 @@ use super::own_files::{Merged, merged};
 use super::{Real, Release, bulk, field, parse, program, quoted};
 use crate::systems::RealPrograms;
 use crate::systems::installed::Installed;
-use crate::systems::log_notes::failover_blocked;
+use crate::systems::log_notes::{failover_blocked, with_every_line};
 use crate::systems::programs::client::ClientSetting;
 use crate::world::{Data, Layout, Log};
-use firedrill_binary::{Command, Deployment, Launch, Monitor, Program, Query, Start};
+use firedrill_binary::{Command, Launch, Monitor, Program, Query, Start};
 use firedrill_protocols::contract::{Observation, Shard, System};
 use firedrill_protocols::redis::access::Access;
 use firedrill_protocols::redis::settings::Durability;
@@ -141,15 +141,13 @@ impl Server {
             Launch { command: command.clone(), files: is_new.then_some(file).into_iter().collect() }
         });
         program.configuration.extend((!is_sentinel).then(|| CONFIG.to_owned()));
-        program.log = Box::new(move || with_every_line(log()));
+        program.log = Box::new(move || with_every_line(with_reasons(log()), message_of));
         self.installed.show_to(&mut program);
         program
     }
 
     pub(in crate::systems) fn deployment(&self, programs: BTreeMap<usize, Program>) -> RealPrograms {
-        let environment = Installed::search_path(std::slice::from_ref(&self.installed));
         RealPrograms {
-            software: self.software(),
             changes: self
                 .changes
                 .borrow()
@@ -157,7 +155,7 @@ impl Server {
                 .map(|(change, nodes)| format!("{}: {change}", nodes.join(", ")))
                 .collect(),
             modelled_commands: vec!["del", "eval"],
-            deployment: Deployment { programs, environment, ..Deployment::default() },
+            ..RealPrograms::new(self.software(), std::slice::from_ref(&self.installed), programs)
         }
     }
 }
@@ -254,16 +252,16 @@ fn blocks_failover(words: &str) -> bool {
         || (words.starts_with("Currently unable to failover") && !words.contains("Waiting the delay"))
 }
 
-/// Adds a note for each line of the log that has none, so that a timeline shows the server's own words.
-fn with_every_line(mut log: Log) -> Log {
+/// A line of the log without its process id, role, time and level.
+fn message_of(line: &str) -> String {
+    parse(line).map_or_else(|| line.trim().to_owned(), |(_, words)| words.join(" "))
+}
+
+/// Adds the notes that say why no failover takes place.
+fn with_reasons(mut log: Log) -> Log {
     Box::new(move |line| {
-        let mut facts = log(line);
-        let words = parse(line).map_or_else(|| line.trim().to_owned(), |(_, words)| words.join(" "));
-        let reason = blocks_failover(&words).then(|| failover_blocked(&words));
-        if !words.is_empty() && !facts.iter().any(|(_, fact)| matches!(fact, Observation::Note(_))) {
-            facts.push((Shard(0), Observation::Note(words)));
-        }
-        facts.extend(reason.map(|reason| (Shard(0), reason)));
+        let (mut facts, message) = (log(line), message_of(line));
+        facts.extend(blocks_failover(&message).then(|| (Shard(0), failover_blocked(&message))));
         facts
     })
 }
@@ -274,7 +272,7 @@ mod tests {
 
     #[test]
     fn the_reasons_of_sentinels_and_replicas_are_quoted_without_their_times() {
-        let mut log = with_every_line(Box::new(|_| Vec::new()));
+        let mut log = with_reasons(Box::new(|_| Vec::new()));
         let mut is_quoted = |text: &str| {
             log(&format!("71:X 22 Dec 2026 10:11:12.131 # {text}"))
                 .contains(&(Shard(0), failover_blocked(text)))

@@ -1,0 +1,50 @@
+//! Defines what every system hands to the backend `binary`, whether a description or the settings of a model produce it.
+
+use super::installed::Installed;
+use firedrill_binary::{Deployment, Program};
+use firedrill_protocols::contract::System;
+use std::collections::BTreeMap;
+
+/// The system of a deployment without a model. Its processes exchange bytes through the simulated Linux, so it has no messages,
+/// timers or records of ours.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct LinuxPrograms;
+
+impl System for LinuxPrograms {
+    const NAME: &'static str = "programs";
+    type Message = ();
+    type Kind = ();
+    type Timer = ();
+    type Record = ();
+
+    fn wire_size((): &()) -> usize {
+        0
+    }
+}
+
+/// What runs on the backend `binary`.
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct RealPrograms {
+    /// The software and its release, for results.
+    pub(crate) software: String,
+    /// How the configuration files differ from the user's.
+    pub(crate) changes: Vec<String>,
+    /// The first words of operators' commands that only the model takes.
+    pub(crate) modelled_commands: Vec<&'static str>,
+    pub(crate) deployment: firedrill_binary::Deployment,
+}
+
+impl RealPrograms {
+    /// A deployment of these programs, by the indices of their processes. Operators' commands find what is `installed`.
+    pub(super) fn new(software: String, installed: &[Installed], programs: BTreeMap<usize, Program>) -> Self {
+        let environment = Installed::search_path(installed);
+        RealPrograms {
+            software,
+            changes: Vec::new(),
+            modelled_commands: Vec::new(),
+            deployment: Deployment { programs, environment, ..Deployment::default() },
+        }
+    }
+}
