@@ -42,11 +42,7 @@ pub fn path_of(program: &str) -> Option<String> {
 
 /// Says so if the installed server of a Sentinel or cluster scenario is not the release that the scenario describes.
 pub fn other_release(scenario: &Scenario) -> Option<String> {
-    let wanted = match &scenario.system {
-        SystemConfig::Sentinel(it) => it.data.options.version.map_or(it.version, Release::from),
-        SystemConfig::Cluster(it) => it.version,
-        _ => return None,
-    };
+    let wanted = scenario.system.redis_release()?;
     difference(&wanted, &super::binary::programs_of(scenario).ok()?.software)
 }
 

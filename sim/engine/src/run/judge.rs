@@ -2,9 +2,8 @@
 
 use super::accounts;
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
 use firedrill_checkers::linear::{self, Overall};
-use firedrill_checkers::measure::{Linearizability, Measurement, Voters};
+use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::meter::{self, MeterOptions};
 use firedrill_checkers::record::{Records, SimTime};
 use firedrill_checkers::sessions;
@@ -41,12 +40,7 @@ fn asks_for_sessions(scenario: &Scenario) -> bool {
 
 /// Returns the measurement options for a scenario.
 pub fn meter_options(scenario: &Scenario) -> MeterOptions {
-    let voters = match &scenario.system {
-        SystemConfig::Sentinel(_) => Some(Voters::Sentinels),
-        SystemConfig::Cluster(_) => Some(Voters::Primaries),
-        SystemConfig::Memgraph(_) => Some(Voters::Coordinators),
-        _ => None,
-    };
+    let voters = scenario.system.voters();
     MeterOptions { deadline: SimTime(scenario.probe.deadline.micros()), voters, ..MeterOptions::default() }
 }
 

@@ -28,6 +28,7 @@ pub use layout::{Builder, Client, Network, SIMULATED};
 use crate::units::Span;
 use crate::view::View;
 use crate::world::{Layout, Zones};
+use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::{NodeClass, NodeIndex, SimTime};
 use firedrill_node::driver::Wire;
 use firedrill_protocols::contract::{Key, Shard, SocketAddrV4, System};
@@ -118,6 +119,12 @@ pub trait SystemUnderTest {
     #[doc(hidden)]
     fn exit_code_on_command(&self, words: &str) -> Option<u8> {
         let _ = words;
+        None
+    }
+
+    /// The kind of node that votes on failovers, if the checks can explain a missing failover from their steps.
+    #[doc(hidden)]
+    fn voters(&self) -> Option<Voters> {
         None
     }
 
@@ -258,23 +265,6 @@ impl SystemConfig {
         self.problems()
     }
 
-    /// The setting that would turn the servers' append-only file on, if they keep none.
-    pub fn log_setting_if_off(&self) -> Option<&'static str> {
-        match self {
-            SystemConfig::Cluster(cluster)
-                if !cluster.durability.persistence_of(*cluster.version).has_log() =>
-            {
-                Some("system.cluster.persistence")
-            }
-            SystemConfig::Sentinel(sentinel)
-                if !sentinel.data.durability.persistence_of(sentinel.version()).has_log() =>
-            {
-                Some("system.sentinel.data.persistence")
-            }
-            _ => None,
-        }
-    }
-
     /// Says that the model runs in the place of a release that it does not describe, if it does.
     pub fn stand_in(&self) -> Option<String> {
         whichever!(self, system => system.stand_in())
@@ -331,60 +321,9 @@ impl SystemConfig {
         }
     }
 
-    /// The same system with the usual program of its release, unless it names a program.
-    #[must_use]
-    pub fn with_usual_program(&self) -> SystemConfig {
-        let mut system = self.clone();
-        let version = match self {
-            SystemConfig::Sentinel(sentinel) => sentinel.version(),
-            SystemConfig::Cluster(cluster) => *cluster.version,
-            _ => return system,
-        };
-        system.run(self.program().unwrap_or(redis_server::programs::usual_program(version)));
-        system
-    }
-
-    /// Lets a real client library or real HAProxy run beside the real servers; false: this system has no such part.
-    pub fn run_with(&mut self, companion: &str) -> bool {
-        let library = serde_json::from_value(companion.into()).ok();
-        match (self, library) {
-            (SystemConfig::Sentinel(it), None) => it.real.haproxy = Some(companion.to_owned()),
-            (SystemConfig::Sentinel(it), client) => it.real.client = client,
-            (SystemConfig::Cluster(it), client @ Some(_)) => it.real.client = client,
-            _ => return false,
-        }
-        true
-    }
-
-    fn real(&self) -> Option<&redis_server::Real> {
-        match self {
-            SystemConfig::Sentinel(it) => Some(&it.real),
-            SystemConfig::Cluster(it) => Some(&it.real),
-            _ => None,
-        }
-    }
-
-    /// Whether real servers get the option that this entry of `not_simulated` is about.
-    pub(crate) fn real_servers_cover(&self, entry: &str) -> bool {
-        self.real().is_some_and(|real| real.covers.iter().any(|covered| covered == entry))
-    }
-
-    /// The companions that [`SystemConfig::run_with`] has set.
-    pub fn companions(&self) -> Vec<String> {
-        let Some(real) = self.real() else { return Vec::new() };
-        let client = serde_json::json!(real.client).as_str().map(str::to_owned);
-        client.into_iter().chain(real.haproxy.clone()).collect()
-    }
-
-    /// Removes the known bugs and the rules that are switched on in the model, and tells whether there were any.
-    pub fn remove_quirks(&mut self) -> bool {
-        let before = self.clone();
-        match self {
-            SystemConfig::Sentinel(it) => (it.quirks, it.data.options.quirks) = Default::default(),
-            SystemConfig::Cluster(it) => (it.quirks, it.rules) = Default::default(),
-            _ => {}
-        }
-        *self != before
+    /// The kind of node that votes on failovers, if that is known.
+    pub(crate) fn voters(&self) -> Option<Voters> {
+        whichever!(self, system => system.voters())
     }
 
     /// Whether its nodes can come back with another address.

@@ -9,6 +9,7 @@ use super::release::Release;
 use super::{Builder, Client, Mention, Network, Problem, RealPrograms, Servers, SystemUnderTest};
 use crate::units::Span;
 use crate::world::{HostIndex, Layout, Resolution};
+use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
 use firedrill_node::cluster_bus::ClusterWire;
 use firedrill_node::driver::Wire;
@@ -397,6 +398,10 @@ impl SystemUnderTest for Config {
 
     fn wire(&self) -> Option<Rc<dyn Wire<Cluster>>> {
         Some(Rc::new(ClusterWire))
+    }
+
+    fn voters(&self) -> Option<Voters> {
+        Some(Voters::Primaries)
     }
 
     fn follows_addresses(&self) -> bool {

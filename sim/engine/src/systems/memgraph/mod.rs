@@ -10,6 +10,7 @@ pub use settings::Config;
 use super::{Builder, Client, Mention, Network, Problem, SystemUnderTest};
 use crate::units::Span;
 use crate::world::{HostIndex, Layout};
+use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
 use firedrill_node::bolt::MemgraphWire;
 use firedrill_node::driver::Wire;
@@ -167,6 +168,10 @@ impl SystemUnderTest for Config {
     }
 
     /// An election, the first pings, and the promotion of the first MAIN.
+    fn voters(&self) -> Option<Voters> {
+        Some(Voters::Coordinators)
+    }
+
     fn follows_addresses(&self) -> bool {
         // Whoever restarts the pods knows them by address, and so does a load balancer.
         self.rolling_update.is_none() && !self.names.split_horizon

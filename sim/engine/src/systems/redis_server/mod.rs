@@ -18,6 +18,7 @@ pub(super) mod programs;
 mod real;
 mod release;
 mod scripts;
+mod system_config;
 
 pub use real::Real;
 use release::Release;

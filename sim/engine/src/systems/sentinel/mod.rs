@@ -7,6 +7,7 @@ use super::{
 };
 use crate::units::Span;
 use crate::world::{HostIndex, Layout, Machine, Program, Resolution};
+use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::NodeClass;
 use firedrill_node::driver::Wire;
 use firedrill_node::resp::RespWire;
@@ -492,6 +493,10 @@ impl SystemUnderTest for Config {
 
     fn programs(&self, layout: &Layout<SentinelSystem>) -> Result<RealPrograms, String> {
         self.real_programs(layout, self.run.as_deref().unwrap_or_default())
+    }
+
+    fn voters(&self) -> Option<Voters> {
+        Some(Voters::Sentinels)
     }
 
     fn follows_addresses(&self) -> bool {
