@@ -94,6 +94,15 @@ fn models_refuse_to_miss_their_own_names() {
     folder.says("run a.json", 9, &["`own_name_missing` needs real programs"]);
 }
 
+#[test]
+fn the_name_of_a_server_without_scenarios_leads_to_its_drills() {
+    let folder = Folder::new("only-described");
+    for name in ["mongodb", "mongodb/primary-killed"] {
+        folder.says(&format!("run {name} --real"), 9, &["firedrill new --system mongodb --out drills"]);
+    }
+    folder.says("run etcd/leader-kiled --real", 9, &["did you mean"]);
+}
+
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs {
     use super::*;

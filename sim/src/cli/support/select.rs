@@ -69,7 +69,10 @@ pub(crate) fn paths(cli: &Cli, names: &[String]) -> Result<Vec<PathBuf>, Failure
     }
     let mut paths = Vec::new();
     for name in names {
-        paths.extend(named(&cli.scenarios, name)?);
+        paths.extend(named(&cli.scenarios, name).map_err(|failure| match failure {
+            Failure::Nothing(_) => only_described(&cli.scenarios, name).unwrap_or(failure),
+            other => other,
+        })?);
     }
     // Named twice, by its folder and by itself: it is one scenario.
     let mut seen = std::collections::BTreeSet::new();
@@ -166,6 +169,16 @@ fn no_scenarios(name: &str, folder: &Path) -> Failure {
         false => name.to_owned(),
     };
     Failure::Nothing(what)
+}
+
+/// The advice for the name of a built-in server that has a description and no scenarios, such as `mysql`.
+fn only_described(root: &Path, name: &str) -> Option<Failure> {
+    let server = name.split('/').next()?;
+    (gallery::servers().contains(&server) && folder(&root.join(server)).is_empty()).then(|| {
+        Failure::Nothing(format!(
+            "`{name}`: `firedrill new --system {server} --out drills` writes the drills of that server"
+        ))
+    })
 }
 
 /// What one argument names: a file, a folder, a scenario by name, a pattern over names, or with `-` the standard input.
