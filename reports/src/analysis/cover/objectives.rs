@@ -207,7 +207,10 @@ fn other_reasons(s: &ScenarioSummary) -> String {
             Some("converged") => "nodes disagree at the end",
             Some("failovers" | "unwanted_failovers" | "false_failovers") => "unwanted failover",
             Some("linearizable") => "inconsistent reads",
-            Some(name) if name.starts_with("split_brain") => "two primaries",
+            Some(name) if name.starts_with("split_brain") => match s.split_brain.shared_address {
+                Some(_) => "two machines with one address",
+                None => "two primaries",
+            },
             _ if damage::required([&result.expect]).is_some() => "expected damage did not show",
             _ => return Some(format!("breaks {}", result.expect)),
         };
