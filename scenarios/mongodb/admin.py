@@ -1,6 +1,7 @@
 """Does what an operator would type into mongosh: `initiate` or `step-down`. Firedrill fills in the templates."""
 
 import sys
+import time
 
 import pymongo
 
@@ -12,5 +13,7 @@ if sys.argv[1] == "initiate":
     members = [{"_id": number, "host": host} for number, host in enumerate(MEMBERS)]
     settings = {"electionTimeoutMillis": ELECTION_TIMEOUT_MS}
     admin.command("replSetInitiate", {"_id": "drill", "members": members, "settings": settings})
+    while "primary" not in admin.command("hello"):
+        time.sleep(0.2)
 else:
     admin.command("replSetStepDown", 60)

@@ -92,7 +92,8 @@ def serve() -> None:
             print("ok", json.dumps(perform(connection, op)), flush=True)
         except (Refused, OSError, ValueError) as error:
             connection = None
-            print("fail" if isinstance(error, Refused) else "unknown", repr(error), flush=True)
+            has_no_effect = isinstance(error, Refused) or op["op"] == "read_list"
+            print("fail" if has_no_effect else "unknown", repr(error), flush=True)
 
 
 if sys.argv[1:] == ["create"]:

@@ -3,7 +3,8 @@ workload: queue
 # A follower stands for election after 4 to 9 s without a heartbeat, and a split vote costs another round.
 detection: 3s
 recovery: 20s
-rejoins: 15s
+# TCP resumes a route up to as long after a cut as the cut lasted, and the returning server then causes an election.
+rejoins: 45s
 switchover: /usr/bin/python3 client.py step-down
 unsafe_settings:
   drill: long-cut

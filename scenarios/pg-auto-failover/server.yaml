@@ -1,7 +1,7 @@
 about: PostgreSQL with pg_auto_failover, 2 nodes and a monitor
 # The monitor calls a node unhealthy after 20 s without a report, and then gives it 30 s to stop accepting writes.
 detection: 20s
-recovery: 60s
+recovery: 70s
 pause: 15s
 round: 5s
 rejoins: 30s

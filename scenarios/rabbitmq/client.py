@@ -27,7 +27,9 @@ def connect(host: str) -> Any:
 def read_all(channel: Any, key: str) -> list[str]:
     """Receives all messages without acknowledging them. They return to the queue when the channel closes."""
     reader, messages = channel.connection.channel(), []
-    while (body := reader.basic_get(QUEUE)[2]) is not None:
+    count = reader.queue_declare(QUEUE, passive=True).method.message_count
+    reader.basic_qos(prefetch_count=65_535)
+    for _, _, body in itertools.islice(reader.consume(QUEUE), count):
         messages.append(json.loads(body))
     reader.close()
     return [value for own, value in messages if own == key]
