@@ -6,7 +6,7 @@ mod kubernetes;
 mod programs;
 mod standard;
 
-pub(crate) use programs::is_standard;
+pub(crate) use programs::{applies, is_standard};
 
 use crate::deployment::pods::{NEW_POD_MS, Pods};
 use crate::deployment::{Deployment, Experiment, Kind};

@@ -33,6 +33,12 @@ pub(crate) fn is_standard(name: &str) -> bool {
     Standard::ALL.iter().any(|drill| drill.name() == name)
 }
 
+/// Whether a description has the part that the standard drill of this name strikes.
+pub(crate) fn applies(name: &str, programs: &Value, profile: &Profile) -> bool {
+    let drills = Drills { programs, profile, objectives: Objectives::default(), recovery: 0 };
+    Standard::ALL.into_iter().any(|drill| drill.name() == name && drills.target(drill).is_some())
+}
+
 /// Returns the load of every scenario, in words.
 pub(super) fn assumed_load(programs: &Value) -> String {
     let has_proxy = !programs["client"]["servers"].is_null();

@@ -7,6 +7,7 @@ pub(crate) mod profile;
 use crate::deployment::{Deployment, Kind};
 use crate::error::Error;
 use crate::input::Place;
+use crate::scenarios::applies;
 use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, SERVER};
 use firedrill_engine::scenario::decode;
 use firedrill_reports::text::plural;
@@ -47,7 +48,17 @@ impl Server {
         let file = if gallery::is_folder(path) { path.join(DEPLOYMENT) } else { path.to_owned() };
         let (system, beside) = (description::load(&file)?, file.with_file_name(SERVER));
         let profile = gallery::is_file(&beside).then(|| Profile::parse(&read(&beside)?, &Place::of(&beside)));
-        Ok(Server { system, profile: profile.transpose()? })
+        let profile = profile.transpose()?;
+        let lacking = profile.as_ref().and_then(|profile| {
+            profile.changed_drills().find(|name| !applies(name, &system["programs"], profile))
+        });
+        if let Some(name) = lacking {
+            let what = format!("the drill `{name}` does not apply to this description");
+            return Err(
+                Place::of(&beside).error(&what, "`firedrill manual servers` says what each drill needs")
+            );
+        }
+        Ok(Server { system, profile })
     }
 
     /// Returns the deployment that runs the description as it is.

@@ -113,6 +113,14 @@ impl Profile {
             .map_err(|error| place.error(&error.to_string(), HELP))
     }
 
+    /// Returns the names of the drills that it changes or builds on.
+    pub fn changed_drills(&self) -> impl Iterator<Item = &String> {
+        self.repairs
+            .keys()
+            .chain(self.drills.keys())
+            .chain(self.unsafe_settings.iter().map(|risk| &risk.drill))
+    }
+
     fn check(&self) -> Result<(), String> {
         let times = [self.detection, self.recovery, self.pause, self.rejoins, self.settles, self.round];
         if times.iter().any(|time| !(Duration::from_millis(1)..=TIME_MAX).contains(&time.0)) {
@@ -124,8 +132,7 @@ impl Profile {
                 "the changes must be fields of a scenario, and a `name` must be a plain word".to_owned()
             );
         }
-        let named = self.repairs.keys().chain(self.drills.keys()).chain(self.without.keys());
-        match named.chain(risk.map(|risk| &risk.drill)).find(|name| !is_standard(name)) {
+        match self.changed_drills().chain(self.without.keys()).find(|name| !is_standard(name)) {
             Some(name) => Err(format!("`{name}` is not a standard drill")),
             None => Ok(()),
         }
