@@ -58,9 +58,12 @@ fn a_program_reaches_no_socket_and_changes_no_file_of_the_host() {
 
     let results: Vec<String> =
         stage.lines().iter().map(|line| line.rsplit(' ').next().unwrap().to_owned()).collect();
-    // The connection is refused, the address, the packets and the datagrams stay inside, IPv6 and the host's socket do not
+    // The connections are refused, the address, the packets and the datagrams stay inside, the host's Unix socket does not
     // exist, and the file is a copy.
-    assert_eq!(results, ["111", "1", "32", "1", "28", "1", "1", "97", "2", "3", "text'", "0", "waiting"]);
+    assert_eq!(
+        results,
+        ["111", "1", "32", "1", "28", "1", "1", "111", "1", "2", "3", "text'", "0", "waiting"]
+    );
     assert!(!std::fs::read_to_string("/proc/net/fib_trie").unwrap_or_default().contains("127.77.0.77"));
     for socket in &for_many {
         socket.set_nonblocking(true).unwrap();

@@ -1,4 +1,4 @@
-//! Tests floating addresses, raw sockets, multicast and the lists of sockets with the cases of `programs/network.c`.
+//! Tests floating addresses, raw sockets, multicast, IPv6 and the lists of sockets with the cases of `programs/network.c`.
 //!
 //! Linux can run these only as root, so its answers are recorded in `programs/network`. The ignored test keeps them true, and
 //! writes them if `FIREDRILL_WRITE_ANSWERS` is set.
@@ -58,6 +58,7 @@ cases! {
     raw_and_packet_sockets_behave_as_on_linux: "raw",
     a_neighbour_entry_changes_as_on_linux: "neighbours",
     multicast_and_broadcast_behave_as_on_linux: "groups",
+    ipv6_behaves_as_on_linux: "ipv6",
     sockets_are_listed_as_on_linux: "lists",
 }
 

@@ -8,7 +8,7 @@ use nix::libc::{
     ARPHRD_ETHER, ARPHRD_LOOPBACK, IFF_BROADCAST, IFF_LOOPBACK, IFF_LOWER_UP, IFF_MULTICAST, IFF_RUNNING,
     IFF_UP, RT_SCOPE_HOST,
 };
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
 /// The indexes of the interfaces.
 pub const LOOPBACK: u32 = 1;
@@ -37,6 +37,13 @@ pub struct InterfaceAddress {
     pub flags: u32,
     /// The node that has added it, unless the machine has it from the start.
     pub added_by: Option<usize>,
+}
+
+/// The one IPv6 address of an interface.
+pub struct Ipv6Address {
+    pub interface: u32,
+    pub ip: Ipv6Addr,
+    pub prefix: u8,
 }
 
 impl InterfaceAddress {
@@ -83,6 +90,13 @@ impl Linux {
                 hardware: self.net.hardware_address_of(host),
                 broadcast: [0xff; 6],
             },
+        ]
+    }
+
+    pub(super) fn ipv6_addresses(&self, host: HostIndex) -> [Ipv6Address; 2] {
+        [
+            Ipv6Address { interface: LOOPBACK, ip: Ipv6Addr::LOCALHOST, prefix: 128 },
+            Ipv6Address { interface: ETHERNET, ip: self.net.ipv6_address_of(host), prefix: 64 },
         ]
     }
 

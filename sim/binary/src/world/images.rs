@@ -31,7 +31,11 @@ type Kernel<'a> = (&'a Cpu, &'a [String]);
 /// Writes the files that tell a machine its own name and address.
 pub(super) fn name_machine(tree: &mut Tree, host: &Host) {
     tree.put_file("/etc/hostname", format!("{}\n", host.name).as_bytes());
-    tree.put_file("/etc/hosts", format!("127.0.0.1 localhost\n{} {}\n", host.ip, host.name).as_bytes());
+    tree.put_file(
+        "/etc/hosts",
+        format!("127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n{} {}\n", host.ip, host.name)
+            .as_bytes(),
+    );
 }
 
 fn files_of(program: &Program) -> Tree {

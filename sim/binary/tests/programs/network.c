@@ -17,9 +17,18 @@
 #define SET(fd, level, name, value) setsockopt(fd, level, name, &(int){value}, sizeof(int))
 #define UDP socket(AF_INET, SOCK_DGRAM, 0)
 #define TCP socket(AF_INET, SOCK_STREAM, 0)
+#define UDP6 socket(AF_INET6, SOCK_DGRAM, 0)
+#define TCP6 socket(AF_INET6, SOCK_STREAM, 0)
+#define AT6(ip, port) six(ip, port), sizeof(struct sockaddr_in6)
 #define NEW (NLM_F_CREATE | NLM_F_EXCL)
 
 static int control, eth0;
+
+static void *six(char *ip, int port) {
+    static struct sockaddr_in6 address = {AF_INET6};
+    address.sin6_port = htons(port);
+    return inet_pton(AF_INET6, ip, &address.sin6_addr), &address;
+}
 
 static int get(int fd, int level, int name) {
     int value = -2;
@@ -137,6 +146,10 @@ static void peer(void) {
         case 'm': sendto(udp, "group", 5, 0, AT(GROUP, 5000)); break;
         case 'b': sendto(udp, "all", 3, 0, AT("255.255.255.255", 5000)), sendto(udp, "subnet", 6, 0, AT("10.1.255.255", 5000)); break;
         case 'f': sendto(udp, "floating", 8, 0, AT(FLOATING, 5000)); break;
+        case '4': command = connect(TCP, AT("10.1.0.0", 6000)) ? errno : 0; break;
+        case '6': command = connect(TCP6, AT6("fd00::a01:0", 6000)) ? errno : 0; break;
+        case 'u': sendto(UDP6, "six", 3, 0, AT6("fd00::a01:0", 5000)), usleep(50000), sendto(udp, "four", 4, 0, AT("10.1.0.0", 5000)); break;
+        case 'M': sendto(UDP6, "group", 5, 0, AT6("ff05::77", 5000)); break;
         case 'c': for (command = 0; events(group, 200); command++) recv(group, buffer, 99, 0); break;
     }
 }
@@ -367,12 +380,68 @@ static void lists(void) {
     T(((struct ucred *)CMSG_DATA(CMSG_FIRSTHDR(&message)))->pid == getpid());
 }
 
+static void show_accepted(int listener) {
+    int fd = accept(listener, 0, 0);
+    show_end(fd, getsockname), show_end(fd, getpeername);
+    T(get(fd, SOL_SOCKET, SO_DOMAIN));
+    setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger)), close(fd);
+}
+
+static void ipv6(void) {
+    int both = TCP6, only = TCP6, four = TCP, client = TCP6, udp = UDP6;
+    show_addresses(AF_INET6), show_end(both, getsockname);
+    T(bind(both, AT("0.0.0.0", 6000)));
+    T(bind(four, AT6("::", 6000)));
+    T(bind(both, AT6("fd00::a01:1", 6000)));
+    T(get(both, IPPROTO_IPV6, IPV6_V6ONLY));
+    T(bind(both, AT6("::", 6000)) ?: listen(both, 9));
+    T(SET(both, IPPROTO_IPV6, IPV6_V6ONLY, 1));
+    T(SET(four, IPPROTO_IPV6, IPV6_V6ONLY, 1));
+    T(bind(four, AT("127.0.0.1", 6000)));
+    show_line(both, "/proc/net/tcp6", 9, "123"), show_line(both, "/proc/net/tcp", 9, "123");
+    T(peer_does('4')), show_accepted(both);
+    T(peer_does('6')), show_accepted(both);
+    T(connect(TCP6, AT6("::1", 6000))), show_accepted(both);
+    T(connect(TCP6, AT6("::", 6000))), show_accepted(both);
+    T(connect(client, AT6("::ffff:10.1.0.1", 1000)));
+    show_end(client, getsockname), show_end(client, getpeername), show_line(client, "/proc/net/tcp6", 9, "23");
+    T(connect(TCP6, AT6("fd00::a01:1", 1000)));
+    T(close(both) ?: SET(only, IPPROTO_IPV6, IPV6_V6ONLY, 1));
+    T(bind(only, AT6("::ffff:10.1.0.0", 6000)));
+    T(bind(only, AT6("::", 6000)) ?: listen(only, 9));
+    T(peer_does('4'));
+    T(bind(four, AT("0.0.0.0", 6000)) ?: listen(four, 9));
+    T(peer_does('4')), show_accepted(four);
+    T(peer_does('6')), show_accepted(only);
+    client = TCP6;
+    T(SET(client, IPPROTO_IPV6, IPV6_V6ONLY, 1) ?: connect(client, AT6("::ffff:10.1.0.1", 1000)));
+
+    char space[64];
+    struct msghdr message = {0, 0, &(struct iovec){buffer, 8}, 1, space, sizeof space};
+    T(bind(udp, AT6("::", 5000)));
+    T((peer_does('u'), take(udp)));
+    T(take(udp));
+    T((SET(udp, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1), peer_does('u')));
+    for (int left = 2; left--;) T(recvmsg(udp, &message, 0)), show_bytes(CMSG_DATA(CMSG_FIRSTHDR(&message)), 16);
+    T((peer_does('M'), take(udp)));
+    struct ipv6_mreq group = {((struct sockaddr_in6 *)six("ff05::77", 0))->sin6_addr, eth0};
+    T(setsockopt(udp, IPPROTO_IPV6, IPV6_ADD_MEMBERSHIP, &group, sizeof group));
+    T((peer_does('M'), take(udp)));
+    T(sendto(udp, buffer, 65528, 0, AT6("::1", 9)));
+    T(sendto(udp, buffer, 65527, 0, AT6("::1", 9)));
+    // The C library finds the source for each address of a name in this way.
+    udp = UDP6;
+    T(connect(udp, AT6("fd00::a01:1", 9))), show_end(udp, getsockname);
+    T(connect(udp, &(struct sockaddr){AF_UNSPEC}, sizeof(struct sockaddr)));
+    T(connect(udp, AT("127.0.0.1", 9))), show_end(udp, getsockname);
+}
+
 int main(int count, char **words) {
     eth0 = if_nametoindex("eth0");
     if (!strcmp(words[1], "peer")) return peer(), 0;
     if (!strcmp(words[1], "hold")) return T(change(RTM_NEWADDR, NEW, FLOATING, 32, eth0)), pause();
     while (connect(control = TCP, AT("10.1.0.1", 1000))) close(control), usleep(50000);
 #define CASE(name) if (!strcmp(words[1], #name)) name();
-    CASE(unprivileged) CASE(addresses) CASE(raw) CASE(neighbours) CASE(groups) CASE(lists)
+    CASE(unprivileged) CASE(addresses) CASE(raw) CASE(neighbours) CASE(groups) CASE(lists) CASE(ipv6)
     return DONE;
 }

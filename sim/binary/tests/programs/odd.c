@@ -62,7 +62,10 @@ static void escape(int port, char *file, char *socket_path) {
     T(connect(socket(AF_INET, SOCK_STREAM, 0), (void *)&at, sizeof at));
     T(sendto(socket(AF_INET, SOCK_DGRAM, 0), "x", 1, 0, (void *)&at, sizeof at));
     escape_with_privileges(at);
-    T(socket(AF_INET6, SOCK_STREAM, 0));
+    struct sockaddr_in6 six = {AF_INET6, at.sin_port};
+    inet_pton(AF_INET6, "::ffff:127.0.0.1", &six.sin6_addr);
+    T(connect(socket(AF_INET6, SOCK_STREAM, 0), (void *)&six, sizeof six));
+    T(sendto(socket(AF_INET6, SOCK_DGRAM, 0), "x", 1, 0, (void *)&six, sizeof six));
     T(chdir(socket_path) ?: connect(socket(AF_UNIX, SOCK_STREAM, 0), (strcpy(local.sa_data, "socket"), &local), sizeof local));
     int fd = open(file, O_RDWR);
     T(pwrite(fd, "new", 3, 0));

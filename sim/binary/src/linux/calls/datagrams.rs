@@ -1,5 +1,6 @@
 //! Sends and receives on UDP sockets and raw IP sockets.
 
+use super::ip_options::{IP, IPV6};
 use super::messages::{ControlMessage, Message};
 use super::socket_addresses::{Address, bytes_at, octets};
 use super::sockets::errno_of;
@@ -15,9 +16,9 @@ use linux_raw_sys::net::*;
 use rustix::io::Errno;
 use std::net::{IpAddr, SocketAddr};
 
-const IP: u32 = IPPROTO_IP as u32;
 const PACKET_MAX: usize = 65_535;
 const IP_HEADER: usize = 20;
+const IPV6_HEADER: usize = 40;
 const UDP_HEADER: usize = 8;
 const DONT_FRAGMENT: u8 = 0x40;
 /// The simulation has no packets of ICMP, IGMP, TCP and UDP that a raw socket could see or answer.
@@ -49,13 +50,13 @@ fn complete_header(packet: &mut [u8], source: IpAddr) -> Result<(), Errno> {
 
 impl Linux {
     /// The protocol of a new raw socket.
-    pub(super) fn raw_protocol(&mut self, call: &Call, number: u32) -> Result<Protocol, Halt> {
+    pub(super) fn raw_protocol(&mut self, call: &Call, is_ipv6: bool, number: u32) -> Result<Protocol, Halt> {
         let number = u8::try_from(number).map_err(|_| Errno::INVAL)?;
         if number == 0 {
             return Err(Errno::PROTONOSUPPORT.into());
         }
         self.require(call, Capability::NetRaw)?;
-        self.admit_raw(number)
+        if is_ipv6 { Err(self.refuse(cases::RAW_KERNEL_PROTOCOL)) } else { self.admit_raw(number) }
     }
 
     fn admit_raw(&mut self, number: u8) -> Result<Protocol, Halt> {
@@ -75,7 +76,11 @@ impl Linux {
         (id, socket): (FileId, SocketId),
         to: &Address,
     ) -> Result<SocketAddr, Errno> {
-        let mut to = to.inet()?;
+        // Unlike TCP, a socket for UDP over IPv6 also takes a plain IPv4 address.
+        let mut to = match to.inet()? {
+            to @ SocketAddr::V4(_) => to,
+            _ => self.network_address(socket, to)?,
+        };
         if self.net.protocol(socket) != Some(Protocol::Udp) {
             to.set_port(0);
         }
@@ -94,11 +99,16 @@ impl Linux {
 
     /// The most bytes that one call can send. Larger packets are split and joined again, unless the program forbids that.
     fn datagram_limit(&self, id: FileId, protocol: Protocol, to: IpAddr) -> usize {
-        let discovery = self.int_option(id, (IP, IP_MTU_DISCOVER));
-        let stays_whole = [IP_PMTUDISC_DO, IP_PMTUDISC_PROBE, IP_PMTUDISC_INTERFACE].contains(&discovery);
-        let packet = if stays_whole { self.path_mtu(id, to) } else { PACKET_MAX };
+        let (option, header, largest) = match to {
+            IpAddr::V4(_) => ((IP, IP_MTU_DISCOVER), IP_HEADER, PACKET_MAX),
+            IpAddr::V6(_) => ((IPV6, IPV6_MTU_DISCOVER), IPV6_HEADER, PACKET_MAX + IPV6_HEADER),
+        };
+        let stays_whole = [IP_PMTUDISC_DO, IP_PMTUDISC_PROBE, IP_PMTUDISC_INTERFACE]
+            .contains(&self.int_option(id, option))
+            || to.is_ipv6() && self.int_option(id, (IPV6, IPV6_DONTFRAG)) != 0;
+        let packet = if stays_whole { self.path_mtu(id, to) } else { largest };
         match protocol {
-            Protocol::Udp => packet - IP_HEADER - UDP_HEADER,
+            Protocol::Udp => packet - header - UDP_HEADER,
             _ if self.includes_header(id, protocol) => self.path_mtu(id, to),
             _ => packet - IP_HEADER,
         }
@@ -167,8 +177,14 @@ impl Linux {
         if datagram.from.ip().is_loopback() || !datagram.to.ip().is_multicast() {
             return (true, !datagram.from.ip().is_loopback());
         }
-        let [loops_back, hops] =
-            [IP_MULTICAST_LOOP, IP_MULTICAST_TTL].map(|name| self.int_option(id, (IP, name)));
+        let options = match datagram.to {
+            SocketAddr::V4(_) => [(IP, IP_MULTICAST_LOOP), (IP, IP_MULTICAST_TTL)],
+            SocketAddr::V6(_) if self.int_option(id, (IPV6, IPV6_MULTICAST_IF)) == LOOPBACK => {
+                return (true, false);
+            }
+            SocketAddr::V6(_) => [(IPV6, IPV6_MULTICAST_LOOP), (IPV6, IPV6_MULTICAST_HOPS)],
+        };
+        let [loops_back, hops] = options.map(|option| self.int_option(id, option));
         (loops_back != 0, hops != 0)
     }
 
@@ -193,17 +209,25 @@ impl Linux {
         if datagram.protocol == Protocol::Frames {
             return Some(self.frame_message(id, &datagram.bytes));
         }
-        let control = self.packet_info(id, &datagram).into_iter().collect();
-        Some(Message { bytes: datagram.bytes.to_vec(), from: Address::Inet(datagram.from), control })
+        let (from, control) =
+            (self.seen_by(socket, Some(datagram.from)), self.packet_info((id, socket), &datagram));
+        Some(Message { bytes: datagram.bytes.to_vec(), from: Address::Inet(from), control })
     }
 
     /// Tells a program at which address a datagram has arrived, so that it can answer from there.
-    fn packet_info(&self, id: FileId, datagram: &Datagram) -> Option<ControlMessage> {
+    fn packet_info(&self, (id, socket): (FileId, SocketId), datagram: &Datagram) -> Vec<ControlMessage> {
         let (host, to) = (self.host_of_file(id), datagram.to.ip());
         let interface = if to.is_loopback() { LOOPBACK } else { ETHERNET }.to_le_bytes();
         let local =
             if self.net.holds(host, to) { to } else { self.net.source_towards(host, datagram.from.ip()) };
-        let is_wanted = self.int_option(id, (IP, IP_PKTINFO)) != 0;
-        is_wanted.then(|| ((IP, IP_PKTINFO), [&interface[..], &octets(local), &octets(to)].concat()))
+        let mut messages = Vec::new();
+        if self.int_option(id, (IPV6, IPV6_RECVPKTINFO)) != 0 {
+            let to = self.seen_by(socket, Some(datagram.to)).ip();
+            messages.push(((IPV6, IPV6_PKTINFO), [&octets(to), &interface[..]].concat()));
+        }
+        if to.is_ipv4() && self.int_option(id, (IP, IP_PKTINFO)) != 0 {
+            messages.push(((IP, IP_PKTINFO), [&interface[..], &octets(local), &octets(to)].concat()));
+        }
+        messages
     }
 }

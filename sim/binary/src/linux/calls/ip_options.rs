@@ -14,17 +14,23 @@ use linux_raw_sys::net::*;
 use rustix::io::Errno;
 use std::net::{IpAddr, Ipv4Addr};
 
-const IP: u32 = IPPROTO_IP as u32;
+pub(super) const IP: u32 = IPPROTO_IP as u32;
+pub(super) const IPV6: u32 = IPPROTO_IPV6 as u32;
 /// The instruction of a packet filter that returns a constant.
 const RETURN_CONSTANT: u16 = 6;
 
 /// The numbers that are not zero until a program sets them.
-const DEFAULTS: [(OptionName, u32); 5] = [
+const DEFAULTS: [(OptionName, u32); 10] = [
     ((IP, IP_TTL), 64),
     ((IP, IP_MTU_DISCOVER), IP_PMTUDISC_WANT),
     ((IP, IP_MULTICAST_TTL), 1),
     ((IP, IP_MULTICAST_LOOP), 1),
     ((IP, IP_MULTICAST_ALL), 1),
+    ((IPV6, IPV6_UNICAST_HOPS), 64),
+    ((IPV6, IPV6_MTU_DISCOVER), IPV6_PMTUDISC_WANT),
+    ((IPV6, IPV6_MULTICAST_HOPS), 1),
+    ((IPV6, IPV6_MULTICAST_LOOP), 1),
+    ((IPV6, IPV6_MULTICAST_ALL), 1),
 ];
 
 pub(super) fn default_of(option: OptionName) -> u32 {
@@ -94,6 +100,38 @@ impl Linux {
             IP_MTU => return Err(Errno::NOPROTOOPT),
             IP_FREEBIND => self.change_ip_options(socket, |options| options.binds_freely = value != 0),
             IP_MULTICAST_ALL => {
+                self.change_ip_options(socket, |options| options.hears_only_own_groups = value == 0)
+            }
+            _ => {}
+        }
+        self.files[id].socket.stored.insert(option, value.to_le_bytes().to_vec());
+        Ok(())
+    }
+
+    /// Sets an option of the level `IPPROTO_IPV6`.
+    pub(super) fn set_ipv6_option(
+        &mut self,
+        (id, socket): (FileId, SocketId),
+        option: OptionName,
+        bytes: &[u8],
+    ) -> Result<(), Errno> {
+        let (host, mut value) = (self.nodes[self.files[id].node].host, word_at(bytes, 0)?);
+        let interface = |index: u32| self.interface_at(host, if index == 0 { ETHERNET } else { index });
+        match option.1 {
+            IPV6_ADD_MEMBERSHIP | IPV6_DROP_MEMBERSHIP => {
+                let group = (bytes_at::<16>(bytes, 0)?.into(), interface(word_at(bytes, 16)?)?.index);
+                return self.change_membership((id, socket), group, option.1 == IPV6_ADD_MEMBERSHIP);
+            }
+            IPV6_MULTICAST_IF => _ = interface(value)?,
+            IPV6_UNICAST_HOPS | IPV6_MULTICAST_HOPS if value == u32::MAX => value = default_of(option),
+            IPV6_UNICAST_HOPS | IPV6_MULTICAST_HOPS if value > 255 => return Err(Errno::INVAL),
+            IPV6_V6ONLY if self.net.local_address(socket).is_some() => return Err(Errno::INVAL),
+            IPV6_V6ONLY => {
+                value = value.min(1);
+                self.change_ip_options(socket, |options| options.is_ipv6_only = value != 0);
+            }
+            IPV6_FREEBIND => self.change_ip_options(socket, |options| options.binds_freely = value != 0),
+            IPV6_MULTICAST_ALL => {
                 self.change_ip_options(socket, |options| options.hears_only_own_groups = value == 0)
             }
             _ => {}

@@ -1,5 +1,6 @@
 //! Sending to and receiving from sockets.
 
+use super::ip_options::{IP, IPV6};
 use super::socket_addresses::{Address, bytes_at};
 use super::socket_options::OptionName;
 use super::sockets::errno_of;
@@ -330,7 +331,6 @@ impl Linux {
     }
 
     fn parse_control(&mut self, call: &Call, mut bytes: &[u8]) -> Result<Control, Errno> {
-        const IP: u32 = IPPROTO_IP as u32;
         let mut control = Control::default();
         while bytes.len() >= CONTROL_HEADER {
             let length = decode!(bytes, cmsghdr, cmsg_len) as usize;
@@ -347,6 +347,9 @@ impl Linux {
                     }
                 }
                 (IP, IP_PKTINFO) => control.source = Some(bytes_at::<4>(data, 4)?.into()),
+                (IPV6, IPV6_PKTINFO) => {
+                    control.source = Some(IpAddr::from(bytes_at::<16>(data, 0)?).to_canonical())
+                }
                 _ => self.meet(cases::CONTROL_MESSAGE),
             }
             bytes = bytes.get(length.next_multiple_of(8)..).unwrap_or_default();

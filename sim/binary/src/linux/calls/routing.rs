@@ -7,7 +7,7 @@ use super::socket_addresses::{bytes_at, word_at};
 use super::{Call, Halt};
 use crate::linux::Linux;
 use crate::linux::abi::encode;
-use crate::linux::interfaces::{ETHERNET, Interface, InterfaceAddress, LOOPBACK};
+use crate::linux::interfaces::{ETHERNET, Interface, InterfaceAddress, Ipv6Address, LOOPBACK};
 use crate::linux::table::cases;
 use firedrill_worlds::shared::net::host_bits;
 use firedrill_worlds::world::HostIndex;
@@ -19,9 +19,9 @@ use linux_raw_sys::netlink::{
 use nix::libc::{
     IF_OPER_UNKNOWN, IF_OPER_UP, IFA_ADDRESS, IFA_BROADCAST, IFA_CACHEINFO, IFA_LABEL, IFA_LOCAL,
     IFLA_ADDRESS, IFLA_BROADCAST, IFLA_IFNAME, IFLA_MTU, IFLA_OPERSTATE, IFLA_TXQLEN, NDA_DST, NDA_LLADDR,
-    RT_SCOPE_LINK, RT_TABLE_MAIN, RTA_DST, RTA_OIF, RTA_PREFSRC, RTM_DELADDR, RTM_GETADDR, RTM_GETLINK,
-    RTM_GETNEIGH, RTM_GETROUTE, RTM_NEWADDR, RTM_NEWLINK, RTM_NEWNEIGH, RTM_NEWROUTE, RTN_LOCAL, RTN_UNICAST,
-    RTNLGRP_IPV4_IFADDR, RTPROT_BOOT, RTPROT_KERNEL,
+    RT_SCOPE_HOST, RT_SCOPE_LINK, RT_TABLE_MAIN, RTA_DST, RTA_OIF, RTA_PREFSRC, RTM_DELADDR, RTM_GETADDR,
+    RTM_GETLINK, RTM_GETNEIGH, RTM_GETROUTE, RTM_NEWADDR, RTM_NEWLINK, RTM_NEWNEIGH, RTM_NEWROUTE, RTN_LOCAL,
+    RTN_UNICAST, RTNLGRP_IPV4_IFADDR, RTPROT_BOOT, RTPROT_KERNEL,
 };
 use rustix::io::Errno;
 use std::net::Ipv4Addr;
@@ -69,6 +69,21 @@ fn address_message(address: &InterfaceAddress) -> Vec<u8> {
     .concat()
 }
 
+fn ipv6_address_message(&Ipv6Address { interface, ip, prefix }: &Ipv6Address) -> Vec<u8> {
+    [
+        encode!(ifaddrmsg {
+            ifa_family: AF_INET6,
+            ifa_prefixlen: prefix,
+            ifa_flags: IFA_F_PERMANENT,
+            ifa_scope: if ip.is_loopback() { RT_SCOPE_HOST } else { 0 },
+            ifa_index: interface
+        }),
+        attribute(IFA_ADDRESS, &ip.octets()),
+        attribute(IFA_CACHEINFO, &[FOREVER, [0; 8]].concat()),
+    ]
+    .concat()
+}
+
 /// The route to the network of an address, or the default route. All machines are on one link, so no route has a gateway.
 fn route_message(address: Option<&InterfaceAddress>) -> Vec<u8> {
     let (prefix, protocol) = address.map_or((0, RTPROT_BOOT), |it| (it.prefix, RTPROT_KERNEL));
@@ -108,10 +123,11 @@ impl Linux {
         Ok(match (request.kind, request.wants_list()) {
             (RTM_GETLINK, true) => (RTM_NEWLINK, self.interfaces(host).iter().map(link_message).collect()),
             (RTM_GETLINK, false) => (RTM_NEWLINK, vec![link_message(&self.named_link(host, request)?)]),
-            (RTM_GETADDR, true) => (
-                RTM_NEWADDR,
-                self.addresses(host).iter().filter(|_| wants_ipv4).map(address_message).collect(),
-            ),
+            (RTM_GETADDR, true) => {
+                let (ipv4, ipv6) = (self.addresses(host), self.ipv6_addresses(host));
+                let ipv6 = ipv6.iter().filter(|_| family != AF_INET).map(ipv6_address_message);
+                (RTM_NEWADDR, ipv4.iter().filter(|_| wants_ipv4).map(address_message).chain(ipv6).collect())
+            }
             (RTM_GETROUTE, true) if wants_ipv4 => (RTM_NEWROUTE, self.routes(host)),
             (RTM_GETROUTE, false) if family == AF_INET => {
                 (RTM_NEWROUTE, vec![self.route_for(host, request)?])

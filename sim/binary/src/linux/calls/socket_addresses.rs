@@ -1,10 +1,15 @@
 //! Reads and writes the addresses of sockets.
 
 use super::Call;
+use crate::linux::Linux;
+use firedrill_worlds::shared::net::SocketId;
 use linux_raw_sys::net::*;
 use nix::libc::ARPHRD_ETHER;
 use rustix::io::Errno;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+/// The size of `struct sockaddr_in6` without its scope, which old programs leave out.
+const IPV6_ADDRESS_MIN: usize = 24;
 
 /// A socket address as a guest passes it.
 pub(super) enum Address {
@@ -59,6 +64,8 @@ impl Address {
             (AF_UNSPEC, _) => Ok(Address::Unspecified),
             (AF_INET, _) if bytes.len() < size_of::<sockaddr_in>() => Err(Errno::INVAL),
             (AF_INET, _) => Ok(Address::Inet((Ipv4Addr::from(bytes_at(bytes, 4)?), port()?).into())),
+            (AF_INET6, _) if bytes.len() < IPV6_ADDRESS_MIN => Err(Errno::INVAL),
+            (AF_INET6, _) => Ok(Address::Inet((Ipv6Addr::from(bytes_at::<16>(bytes, 8)?), port()?).into())),
             (AF_UNIX, name @ [0, ..]) => Ok(Address::Unix(name.to_vec())),
             (AF_UNIX, path) => {
                 Ok(Address::Unix(path.iter().copied().take_while(|byte| *byte != 0).collect()))
@@ -80,7 +87,10 @@ impl Address {
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let (family, rest) = match self {
-            Address::Unspecified | Address::Inet(SocketAddr::V6(_)) => return Vec::new(),
+            Address::Unspecified => return Vec::new(),
+            Address::Inet(SocketAddr::V6(at)) => {
+                (AF_INET6, [&at.port().to_be_bytes()[..], &[0; 4], &at.ip().octets(), &[0; 4]].concat())
+            }
             Address::Inet(SocketAddr::V4(at)) => {
                 (AF_INET, [&at.port().to_be_bytes()[..], &at.ip().octets(), &[0; 8]].concat())
             }
@@ -115,6 +125,27 @@ impl Address {
 
     pub(super) fn inet(&self) -> Result<SocketAddr, Errno> {
         if let Address::Inet(address) = self { Ok(*address) } else { Err(Errno::AFNOSUPPORT) }
+    }
+}
+
+impl Linux {
+    /// The address in the network that a program means. The network knows a mapped address as one of IPv4.
+    pub(super) fn network_address(&self, socket: SocketId, address: &Address) -> Result<SocketAddr, Errno> {
+        match (address.inet()?, self.net.ip_options(socket).is_ipv6) {
+            (SocketAddr::V6(_), false) => Err(Errno::AFNOSUPPORT),
+            (SocketAddr::V4(_), true) => Err(Errno::INVAL),
+            (address, _) => Ok(SocketAddr::new(address.ip().to_canonical(), address.port())),
+        }
+    }
+
+    /// An address of the network as the program of this socket sees it. `None` stands for the unspecified address.
+    pub(in crate::linux) fn seen_by(&self, socket: SocketId, address: Option<SocketAddr>) -> SocketAddr {
+        match (address, self.net.ip_options(socket).is_ipv6) {
+            (Some(SocketAddr::V4(at)), true) => (at.ip().to_ipv6_mapped(), at.port()).into(),
+            (Some(address), _) => address,
+            (None, true) => (Ipv6Addr::UNSPECIFIED, 0).into(),
+            (None, false) => (Ipv4Addr::UNSPECIFIED, 0).into(),
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Handles `setsockopt` and `getsockopt`. `table::options` says which options exist here. Those without an effect are only stored.
 
-use super::ip_options::default_of;
+use super::ip_options::{IP, IPV6, default_of};
 use super::socket_addresses::word_at;
 use super::{Call, Halt, Reply};
 use crate::Capability;
@@ -15,7 +15,6 @@ use rustix::io::Errno;
 use std::time::Duration;
 
 const TCP: u32 = IPPROTO_TCP as u32;
-const IP: u32 = IPPROTO_IP as u32;
 /// Linux's default `wmem_max` and `rmem_max`.
 const BUFFER_MAX: u32 = 212_992;
 
@@ -129,6 +128,10 @@ impl Linux {
             SOL_SOCKET => self.admit(&options::SOCKET, name)?,
             TCP => self.admit(&options::TCP, name)?,
             IP => self.admit(&options::IP, name)?,
+            IPV6 if socket.is_some_and(|socket| self.net.ip_options(socket).is_ipv6) => {
+                self.admit(&options::IPV6, name)?
+            }
+            IPV6 => return Err(Errno::NOPROTOOPT.into()),
             SOL_NETLINK if socket.is_none() => self.admit(&options::NETLINK, name)?,
             _ => return Err(self.refuse(cases::OTHER_LEVEL)),
         }
@@ -154,6 +157,9 @@ impl Linux {
         match (option, socket) {
             ((IP, _), Some(socket)) => {
                 return Ok(self.set_ip_option((id, socket), option, &bytes).map(|()| 0)?);
+            }
+            ((IPV6, _), Some(socket)) => {
+                return Ok(self.set_ipv6_option((id, socket), option, &bytes).map(|()| 0)?);
             }
             ((SOL_SOCKET, SO_BINDTODEVICE), _) => {
                 return Ok(self.bind_to_device(call, id, &bytes).map(|()| 0)?);
@@ -230,6 +236,9 @@ impl Linux {
             (SOL_SOCKET, SO_ERROR) => {
                 Some(self.take_socket_error(id).map_or(0, |errno| errno.raw_os_error() as u32))
             }
+            (SOL_SOCKET, SO_DOMAIN) if socket.is_some_and(|socket| self.net.ip_options(socket).is_ipv6) => {
+                Some(AF_INET6)
+            }
             (SOL_SOCKET, SO_DOMAIN) => Some(domain),
             (SOL_SOCKET, SO_TYPE) => Some(socket_type),
             (SOL_SOCKET, SO_PROTOCOL) => Some(protocol),
@@ -257,6 +266,7 @@ impl Linux {
             }
             ((SOL_SOCKET, SO_PEERCRED), _) => encode!(ucred { uid: u32::MAX, gid: u32::MAX }),
             ((IP, IP_ADD_MEMBERSHIP | IP_DROP_MEMBERSHIP | MCAST_JOIN_GROUP | MCAST_LEAVE_GROUP), _)
+            | ((IPV6, IPV6_ADD_MEMBERSHIP | IPV6_DROP_MEMBERSHIP), _)
             | ((SOL_SOCKET, SO_SNDBUFFORCE | SO_RCVBUFFORCE), _) => return Err(Errno::NOPROTOOPT.into()),
             ((IP, IP_MTU), Kind::Tcp(socket) | Kind::Datagram(socket)) => {
                 let peer = self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?;

@@ -1,4 +1,4 @@
-//! Creating and connecting sockets. No socket is real: IPv4 sockets live in the simulated network, and machines have no IPv6.
+//! Creating and connecting sockets. No socket is real: those for IPv4 and IPv6 live in the simulated network.
 
 use super::netlink::NetlinkSocket;
 use super::socket_addresses::Address;
@@ -13,7 +13,7 @@ use linux_raw_sys::net::*;
 use linux_raw_sys::netlink::{NETLINK_ROUTE, NETLINK_SOCK_DIAG};
 use rustix::io::Errno;
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 
 pub(super) fn errno_of(error: ErrorKind) -> Errno {
     match error {
@@ -73,7 +73,7 @@ impl Linux {
     pub(super) fn socket(&mut self, call: &Call, family: u32, kind: u32, protocol: u32) -> Reply {
         let (socket_type, flags) = type_and_flags(kind)?;
         let kind = match (family, socket_type) {
-            (AF_INET, _) => self.inet_socket(call, socket_type, protocol)?,
+            (AF_INET | AF_INET6, _) => self.inet_socket(call, family == AF_INET6, socket_type, protocol)?,
             (AF_PACKET, _) => self.packet_socket(call, socket_type, protocol)?,
             (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET) => {
                 Kind::Unix(UnixSocket { socket_type, ..UnixSocket::default() })
@@ -90,15 +90,25 @@ impl Linux {
         Ok(number)
     }
 
-    fn inet_socket(&mut self, call: &Call, socket_type: u32, number: u32) -> Result<Kind, Halt> {
+    fn inet_socket(
+        &mut self,
+        call: &Call,
+        is_ipv6: bool,
+        socket_type: u32,
+        number: u32,
+    ) -> Result<Kind, Halt> {
         let protocol = match socket_type {
             SOCK_STREAM if [0, IPPROTO_TCP as u32].contains(&number) => Protocol::Tcp,
             SOCK_DGRAM if [0, IPPROTO_UDP as u32].contains(&number) => Protocol::Udp,
-            SOCK_RAW => self.raw_protocol(call, number)?,
+            SOCK_RAW => self.raw_protocol(call, is_ipv6, number)?,
             _ => return Err(self.refuse(cases::OTHER_PROTOCOL)),
         };
-        let socket =
-            self.net.open(self.nodes[call.node].host, call.node as u16, protocol, IpOptions::default());
+        if is_ipv6 {
+            self.meet(cases::IPV6_SOCKET);
+        }
+        let mut options = IpOptions::default();
+        options.is_ipv6 = is_ipv6;
+        let socket = self.net.open(self.nodes[call.node].host, call.node as u16, protocol, options);
         Ok(if protocol == Protocol::Tcp { Kind::Tcp(socket) } else { Kind::Datagram(socket) })
     }
 
@@ -115,7 +125,11 @@ impl Linux {
         }
         match (&self.files[id].kind, address) {
             (Kind::Tcp(socket) | Kind::Datagram(socket), address) => {
-                _ = self.net.bind(*socket, address.inet()?).map_err(errno_of)?
+                let at = self.network_address(*socket, &address)?;
+                if at.is_ipv4() && self.net.ip_options(*socket).is_ipv6_only {
+                    return Err(Errno::INVAL.into());
+                }
+                self.net.bind(*socket, at).map_err(errno_of)?;
             }
             (Kind::Unix(_), Address::Unix(path)) => self.bind_unix(call, id, path)?,
             (Kind::Netlink(_), Address::Netlink { port, groups }) => {
@@ -155,10 +169,9 @@ impl Linux {
         let (number, peer) = match self.files[id].kind {
             Kind::Tcp(listener) => match self.net.accept(listener) {
                 Ok(socket) => {
-                    let peer = self
-                        .net
-                        .endpoints(socket)
-                        .map_or(Address::Unspecified, |(_, peer)| Address::Inet(peer));
+                    let peer = self.net.endpoints(socket).map_or(Address::Unspecified, |(_, peer)| {
+                        Address::Inet(self.seen_by(socket, Some(peer)))
+                    });
                     let number = self.new_descriptor(call, Kind::Tcp(socket), flags | O_RDWR)?;
                     let accepted = self.file(call, number as i32)?;
                     self.files[accepted].socket = self.files[id].socket.clone();
@@ -176,7 +189,7 @@ impl Linux {
 
     pub(super) fn connect(&mut self, call: &mut Call, descriptor: i32, address: u64, length: u32) -> Reply {
         let (id, address) = (self.socket_file(call, descriptor)?, Address::read(call, address, length)?);
-        if address.inet().is_ok_and(|to| to.ip().is_loopback()) {
+        if address.inet().is_ok_and(|to| to.ip().to_canonical().is_loopback()) {
             self.meet(cases::LOOPBACK);
         }
         match (&self.files[id].kind, address) {
@@ -186,7 +199,9 @@ impl Linux {
                 self.net.disconnect(*socket);
                 self.files[id].socket.is_connecting = false;
             }
-            (Kind::Tcp(socket), address) => return self.connect_tcp(call, id, *socket, address.inet()?),
+            (Kind::Tcp(socket), address) => {
+                return self.connect_tcp(call, id, *socket, self.network_address(*socket, &address)?);
+            }
             (&Kind::Datagram(socket), address) => {
                 let to = self.datagram_target((id, socket), &address)?;
                 self.net.connect(socket, to).map_err(errno_of)?
@@ -262,11 +277,11 @@ impl Linux {
             Kind::Tcp(socket) if of_peer && self.net.has_finished(*socket) => {
                 return Err(Errno::NOTCONN.into());
             }
-            Kind::Tcp(socket) | Kind::Datagram(socket) if of_peer => {
-                Address::Inet(self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?)
-            }
+            Kind::Tcp(socket) | Kind::Datagram(socket) if of_peer => Address::Inet(
+                self.seen_by(*socket, Some(self.net.peer_address(*socket).ok_or(Errno::NOTCONN)?)),
+            ),
             Kind::Tcp(socket) | Kind::Datagram(socket) => {
-                Address::Inet(self.net.local_address(*socket).unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into()))
+                Address::Inet(self.seen_by(*socket, self.net.local_address(*socket)))
             }
             Kind::Unix(socket) if of_peer && !socket.is_connected => return Err(Errno::NOTCONN.into()),
             Kind::Unix(socket) => {

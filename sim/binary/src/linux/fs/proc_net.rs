@@ -2,7 +2,7 @@
 
 use crate::Capability;
 use crate::linux::files::{Kind, UnixSocket};
-use crate::linux::interfaces::InterfaceAddress;
+use crate::linux::interfaces::{Interface, InterfaceAddress, Ipv6Address};
 use crate::linux::{FileId, Linux, USER};
 use firedrill_worlds::shared::net::{Listed, Protocol, SocketId, host_bits};
 use firedrill_worlds::world::HostIndex;
@@ -11,11 +11,25 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 const NONLOCAL_BIND: &str = "/sys/net/ipv4/ip_nonlocal_bind";
-pub(super) const FILES: [&str; 8] =
-    ["/net/arp", "/net/dev", "/net/raw", "/net/route", "/net/tcp", "/net/udp", "/net/unix", NONLOCAL_BIND];
+pub(super) const FILES: [&str; 12] = [
+    "/net/arp",
+    "/net/dev",
+    "/net/if_inet6",
+    "/net/raw",
+    "/net/raw6",
+    "/net/route",
+    "/net/tcp",
+    "/net/tcp6",
+    "/net/udp",
+    "/net/udp6",
+    "/net/unix",
+    NONLOCAL_BIND,
+];
 
 const SOCKETS_HEADING: &str =
     "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
+const IPV6_SOCKETS_HEADING: &str = "  sl  local_address                         remote_address                        \
+    st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
 const UNIX_HEADING: &str = "Num       RefCount Protocol Flags    Type St Inode Path\n";
 const ROUTES_HEADING: &str =
     "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n";
@@ -37,10 +51,8 @@ fn hex(ip: impl Into<IpAddr>) -> String {
     bytes.chunks(4).flat_map(|word| word.iter().rev()).map(|byte| format!("{byte:02X}")).collect()
 }
 
-fn socket_line(at: usize, socket: &Listed, inode: u32) -> String {
-    let end = |end: SocketAddr| format!("{}:{:04X}", hex(end.ip()), end.port());
-    let (local, remote) =
-        (end(socket.local), end(socket.remote.unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into())));
+fn socket_line(at: usize, socket: &Listed, ends: [SocketAddr; 2], inode: u32) -> String {
+    let [local, remote] = ends.map(|end| format!("{}:{:04X}", hex(end.ip()), end.port()));
     let (state, queues) =
         (socket.state as u8, format!("{:08X}:{:08X}", socket.unacknowledged, socket.unread));
     let user = if inode == 0 { 0 } else { USER };
@@ -64,21 +76,34 @@ fn route_line(network: Ipv4Addr, prefix: u8) -> String {
 
 impl Linux {
     pub(super) fn network_text(&self, node: usize, path: &str) -> String {
-        let host = self.nodes[node].host;
+        let (host, is_ipv6) = (self.nodes[node].host, path.ends_with('6'));
         match path {
             "/net/arp" => self.arp_table(host),
             "/net/dev" => {
                 let line = |name: &str| format!("{name:>6}:{}\n", "       0".repeat(16));
                 DEVICES_HEADING.to_owned() + &self.interfaces(host).map(|it| line(it.name)).concat()
             }
-            "/net/raw" => self.socket_list(host, (1..=u8::MAX).map(Protocol::Raw)),
+            "/net/if_inet6" => {
+                let line = |(it, link): (&Ipv6Address, Interface)| {
+                    let scope = if it.ip.is_loopback() { 0x10 } else { 0 };
+                    format!(
+                        "{:032x} {:02x} {:02x} {scope:02x} 80 {:>8}\n",
+                        it.ip.to_bits(),
+                        it.interface,
+                        it.prefix,
+                        link.name
+                    )
+                };
+                self.ipv6_addresses(host).iter().zip(self.interfaces(host)).map(line).collect()
+            }
+            "/net/raw" | "/net/raw6" => self.socket_list(host, is_ipv6, (1..=u8::MAX).map(Protocol::Raw)),
             "/net/route" => {
                 let routed = self.addresses(host).into_iter().filter(InterfaceAddress::has_route);
                 let lines: String = routed.map(|it| route_line(it.network(), it.prefix)).collect();
                 format!("{ROUTES_HEADING}{}{lines}", route_line(Ipv4Addr::UNSPECIFIED, 0))
             }
-            "/net/tcp" => self.socket_list(host, [Protocol::Tcp]),
-            "/net/udp" => self.socket_list(host, [Protocol::Udp]),
+            "/net/tcp" | "/net/tcp6" => self.socket_list(host, is_ipv6, [Protocol::Tcp]),
+            "/net/udp" | "/net/udp6" => self.socket_list(host, is_ipv6, [Protocol::Udp]),
             "/net/unix" => {
                 let files = self.files.iter().filter(|(_, file)| self.nodes[file.node].host == host);
                 let lines = files.filter_map(|(id, file)| match &file.kind {
@@ -92,18 +117,26 @@ impl Linux {
     }
 
     /// A socket that no program holds, such as one in TIME_WAIT, has the inode 0. A raw socket shows its protocol as its port.
-    fn socket_list(&self, host: HostIndex, protocols: impl IntoIterator<Item = Protocol>) -> String {
+    fn socket_list(
+        &self,
+        host: HostIndex,
+        is_ipv6: bool,
+        protocols: impl IntoIterator<Item = Protocol>,
+    ) -> String {
         let inodes = self.files.iter().filter_map(|(id, file)| match file.kind {
             Kind::Tcp(socket) | Kind::Datagram(socket) => Some((socket, socket_inode(id))),
             _ => None,
         });
-        let (inodes, mut text): (BTreeMap<SocketId, u32>, _) = (inodes.collect(), SOCKETS_HEADING.to_owned());
+        let inodes: BTreeMap<SocketId, u32> = inodes.collect();
+        let mut text = if is_ipv6 { IPV6_SOCKETS_HEADING } else { SOCKETS_HEADING }.to_owned();
         let sockets = protocols.into_iter().flat_map(|protocol| self.net.list(host, protocol));
-        for (at, mut socket) in sockets.enumerate() {
+        for (at, mut socket) in sockets.filter(|it| self.net.ip_options(it.id).is_ipv6 == is_ipv6).enumerate()
+        {
             if let Some(Protocol::Raw(number)) = self.net.protocol(socket.id) {
                 socket.local.set_port(number.into());
             }
-            text += &socket_line(at, &socket, inodes.get(&socket.id).copied().unwrap_or(0));
+            let ends = [Some(socket.local), socket.remote].map(|end| self.seen_by(socket.id, end));
+            text += &socket_line(at, &socket, ends, inodes.get(&socket.id).copied().unwrap_or(0));
         }
         text
     }

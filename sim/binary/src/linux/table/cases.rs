@@ -39,7 +39,7 @@ cases! {
     LARGE_READ_OF_DEVICE "a request for more than 4 MiB of zeros or random bytes" approximate("It returns 4 MiB.");
     FILE_OF_PROC "a file of /proc" approximate("It has only the fields that servers commonly read, and most figures are fixed.");
     WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
-    CONTROL_MESSAGE "a control message other than SCM_RIGHTS and IP_PKTINFO" approximate("The data is sent without it.");
+    CONTROL_MESSAGE "a control message other than SCM_RIGHTS, IP_PKTINFO and IPV6_PKTINFO" approximate("The data is sent without it.");
     UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
     UNSENT_BYTES "TIOCOUTQ of a socket other than TCP" approximate("The answer is always zero.");
     EARLY_SHUTDOWN "a shutdown of a TCP socket without a connection" approximate(
@@ -54,6 +54,9 @@ cases! {
         "Every machine reaches it on its own link, whatever its network. Removing it promotes the next address of that network."
     );
     NEIGHBOURS "a list of neighbours" approximate("It has only floating addresses, because all others need no ARP.");
+    IPV6_SOCKET "a socket for IPv6" approximate(
+ "Machines have no link-local address and list no IPv6 routes, and names lead only to IPv4 addresses, except `localhost`."
+ );
     PACKET_SOCKET "a packet socket" approximate(
         "It receives only the ARP frames that other machines' programs send, and those about floating addresses."
     );
@@ -63,13 +66,13 @@ cases! {
     HUGE_FILE "a file of more than 16 GiB" refused(
         Errno::FBIG, "Files are real, and must not fill the host's disk. ext4 allows 16 TiB."
     ).can_affect_verdict();
-    OTHER_FAMILY "a socket for IPv6 or another family" refused(
-        Errno::AFNOSUPPORT, "Machines have only IPv4, Unix sockets, packet sockets and netlink."
+    OTHER_FAMILY "a socket for another family" refused(
+        Errno::AFNOSUPPORT, "Machines have only IPv4, IPv6, Unix sockets, packet sockets and netlink."
     );
     OTHER_PROTOCOL "a socket for another protocol" refused(
         Errno::PROTONOSUPPORT, "Machines have only TCP, UDP, raw IP and netlink's routing protocol."
     );
-    OTHER_LEVEL "a socket option of another level, such as IPv6" refused(Errno::NOPROTOOPT, "Machines lack those protocols, and the options of UDP.");
+    OTHER_LEVEL "a socket option of another level, such as UDP" refused(Errno::NOPROTOOPT, "Older kernels lack most of these options.");
     OTHER_REQUEST "an ioctl for a terminal, a device or a file system" refused(
         Errno::NOTTY, "There are no terminals and no block devices, and files have no attributes."
     );
@@ -85,7 +88,7 @@ cases! {
     AIO_WITHOUT_FILE "an asynchronous request for a pipe or a socket" MISSING;
     SIGNAL_DRIVEN "signal-driven input and output (O_ASYNC)" MISSING;
     URGENT_DATA "MSG_OOB or MSG_FASTOPEN" MISSING;
-    RAW_KERNEL_PROTOCOL "a raw socket for ICMP, IGMP, TCP or UDP" MISSING;
+    RAW_KERNEL_PROTOCOL "a raw socket for IPv6, ICMP, IGMP, TCP or UDP" MISSING;
     OTHER_FRAME "a frame other than ARP, or one on loopback" MISSING;
     OTHER_FILTER "a packet filter that looks at packets" MISSING;
     OTHER_ADDRESS "an added address of IPv6, or one with a lifetime or a peer" MISSING;
