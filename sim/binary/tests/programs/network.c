@@ -1,6 +1,7 @@
 // These cases need privileges or a second machine, so Linux runs them only in the namespaces of `network.sh`. The case runs at
 // 10.1.0.0, and tells a silent peer at 10.1.0.1 what to do.
 #include "check.h"
+#include <grp.h>
 #include <ifaddrs.h>
 #include <linux/capability.h>
 #include <linux/filter.h>
@@ -89,6 +90,16 @@ static int change(int type, int flags, char *ip, int prefix, int interface) {
     return -((struct nlmsgerr *)NLMSG_DATA(buffer))->error;
 }
 
+// Asks for a link to be up, and returns the error in the acknowledgement.
+static int set_up(int interface) {
+    struct { struct nlmsghdr header; struct ifinfomsg body; } request = {
+        {sizeof request, RTM_NEWLINK, NLM_F_REQUEST | NLM_F_ACK}, {.ifi_index = interface, .ifi_flags = IFF_UP, .ifi_change = IFF_UP},
+    };
+    int fd = socket(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
+    send(fd, &request, sizeof request, 0), recv(fd, buffer, sizeof buffer, 0), close(fd);
+    return -((struct nlmsgerr *)NLMSG_DATA(buffer))->error;
+}
+
 static void show_announcements(int fd) {
     while (recv(fd, buffer, sizeof buffer, MSG_DONTWAIT) > 0) {
         struct nlmsghdr *message = (void *)buffer;
@@ -159,6 +170,7 @@ static void show_capabilities(void) {
     struct __user_cap_data_struct sets[2];
     T(syscall(SYS_capget, &header, sets));
     T(sets[0].effective & (1 << CAP_NET_ADMIN | 1 << CAP_NET_RAW));
+    T(setgroups(1, &(gid_t){getgid()}));
     sets[0].effective = sets[0].permitted = 1 << CAP_NET_ADMIN | 1 << CAP_NET_RAW;
     T(syscall(SYS_capset, &header, sets));
 }
@@ -200,7 +212,11 @@ static void addresses(void) {
     show_capabilities();
     T(bind(news, (void *)&(struct sockaddr_nl){AF_NETLINK}, sizeof(struct sockaddr_nl)));
     T(SET(news, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, RTNLGRP_IPV4_IFADDR));
+    T(set_up(eth0));
+    T(set_up(99));
     T(bind(listener, AT(FLOATING, 8080)));
+    struct stat status;
+    T(stat("/proc/sys/net/ipv4/ip_nonlocal_bind", &status) ?: status.st_mode & 0777);
     T(write(open("/proc/sys/net/ipv4/ip_nonlocal_bind", O_WRONLY), "yes", 3));
     T(write(open("/proc/sys/net/ipv4/ip_nonlocal_bind", O_WRONLY), "1\n", 2));
     TEXT(buffer, read(open("/proc/sys/net/ipv4/ip_nonlocal_bind", O_RDONLY), buffer, 1));

@@ -3,7 +3,7 @@
 use super::socket_addresses::word_at;
 use super::{Call, Reply};
 use crate::Capability;
-use crate::linux::Linux;
+use crate::linux::{Linux, USER};
 use linux_raw_sys::general::{
     _LINUX_CAPABILITY_VERSION_1, _LINUX_CAPABILITY_VERSION_2, _LINUX_CAPABILITY_VERSION_3, CAP_NET_ADMIN,
     CAP_NET_RAW,
@@ -43,6 +43,17 @@ impl Linux {
         };
         let bytes = self.capability_words(call.node).map(u32::to_le_bytes)[..words].concat();
         Ok(call.memory.write_optional(data, &bytes).map(|()| 0)?)
+    }
+
+    /// A server that needs capabilities usually runs as root. keepalived calls this before each of its scripts, and if the call
+    /// fails, it takes the script for a success without running it.
+    pub(super) fn setgroups(&self, call: &Call, count: u32, groups: u64) -> Reply {
+        let is_privileged = !self.nodes[call.node].capabilities.is_empty();
+        match count {
+            0 if is_privileged => Ok(0),
+            1 if is_privileged && call.memory.read_u32(groups)? == USER => Ok(0),
+            _ => Err(Errno::PERM.into()),
+        }
     }
 
     pub(super) fn capset(&self, call: &Call, header: u64, data: u64) -> Reply {

@@ -20,8 +20,8 @@ use nix::libc::{
     IF_OPER_UNKNOWN, IF_OPER_UP, IFA_ADDRESS, IFA_BROADCAST, IFA_CACHEINFO, IFA_LABEL, IFA_LOCAL,
     IFLA_ADDRESS, IFLA_BROADCAST, IFLA_IFNAME, IFLA_MTU, IFLA_OPERSTATE, IFLA_TXQLEN, NDA_DST, NDA_LLADDR,
     RT_SCOPE_HOST, RT_SCOPE_LINK, RT_TABLE_MAIN, RTA_DST, RTA_OIF, RTA_PREFSRC, RTM_DELADDR, RTM_GETADDR,
-    RTM_GETLINK, RTM_GETNEIGH, RTM_GETROUTE, RTM_NEWADDR, RTM_NEWLINK, RTM_NEWNEIGH, RTM_NEWROUTE, RTN_LOCAL,
-    RTN_UNICAST, RTNLGRP_IPV4_IFADDR, RTPROT_BOOT, RTPROT_KERNEL,
+    RTM_GETLINK, RTM_GETNEIGH, RTM_GETROUTE, RTM_NEWADDR, RTM_NEWLINK, RTM_NEWNEIGH, RTM_NEWROUTE,
+    RTM_SETLINK, RTN_LOCAL, RTN_UNICAST, RTNLGRP_IPV4_IFADDR, RTPROT_BOOT, RTPROT_KERNEL,
 };
 use rustix::io::Errno;
 use std::net::Ipv4Addr;
@@ -142,6 +142,7 @@ impl Linux {
             (RTM_NEWADDR | RTM_DELADDR, _) if family != AF_INET => return Err(Errno::OPNOTSUPP.into()),
             (RTM_NEWADDR, _) => self.new_address(call, request).map(|()| (0, Vec::new()))?,
             (RTM_DELADDR, _) => self.delete_address(call, request).map(|()| (0, Vec::new()))?,
+            (RTM_NEWLINK | RTM_SETLINK, _) if self.keeps_link(host, request)? => (0, Vec::new()),
             (kind, _) if is_query(kind) => return Err(self.refuse(cases::OTHER_ROUTING_QUERY)),
             _ => return Err(self.refuse(cases::ROUTING_CHANGE)),
         })
@@ -166,6 +167,19 @@ impl Linux {
             }
             index => self.interface_at(host, index),
         }
+    }
+
+    /// Whether a request to change a link asks only for flags that the link has, as `ip link set eth0 up` does. `ip` also sends a
+    /// request for no link at all, to learn from the error that the kernel knows such requests.
+    fn keeps_link(&self, host: HostIndex, request: &Request) -> Result<bool, Errno> {
+        if request.body.len() > size_of::<ifinfomsg>() {
+            return Ok(false);
+        }
+        let (flags, changed) = (word_at(request.body, 8)?, word_at(request.body, 12)?);
+        let link = self.interface_at(host, word_at(request.body, 4)?)?;
+        // A request with flags and without a mask sets all flags.
+        let changed = if changed == 0 && flags != 0 { u32::MAX } else { changed };
+        Ok((flags ^ link.flags as u32) & changed == 0)
     }
 
     fn routes(&self, host: HostIndex) -> Vec<Vec<u8>> {

@@ -428,7 +428,9 @@ calls! { linux, call;
             linux.sysinfo(call, info);
         getcpu(cpu: Address, node: Address) approximate("Every thread is on core 0.") => system::fill_ints(call, &[cpu, node], 0);
         perf_event_open() NOT_BUILT_IN;
-        setgroups() ONLY_ROOT;
+        setgroups(count: Uint, groups: Address)
+            approximate("A process with a capability may ask for its own group, which changes nothing. All others get `EPERM`.") =>
+            linux.setgroups(call, count, groups);
         chroot() ONLY_ROOT;
         mount() ONLY_ROOT;
         umount2() ONLY_ROOT;
