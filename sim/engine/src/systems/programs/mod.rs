@@ -19,8 +19,7 @@ mod templates;
 pub use description::Config;
 pub(super) use mistake::path_step;
 
-use super::own::OwnCode;
-use super::{Builder, Client, Network, Problem, RealPrograms, SystemUnderTest, Visit};
+use super::{Builder, Client, LinuxPrograms, Network, Problem, RealPrograms, SystemUnderTest, Visit};
 use crate::units::Span;
 use crate::world::{Layout, Machine, Resolution};
 use description::{Process, ProcessRole};
@@ -66,9 +65,9 @@ impl Config {
 }
 
 impl SystemUnderTest for Config {
-    type System = OwnCode;
+    type System = LinuxPrograms;
 
-    fn layout(&self, network: Network, clients: &[Client]) -> Layout<OwnCode> {
+    fn layout(&self, network: Network, clients: &[Client]) -> Layout<LinuxPrograms> {
         let mut build = Builder::new(network);
         for instances in self.instances().chunk_by(|a, b| a.machine() == b.machine()) {
             let host = build.host(&instances[0].machine(), &format!("zone-{}", instances[0].number), "here");
@@ -97,7 +96,7 @@ impl SystemUnderTest for Config {
         build.build()
     }
 
-    fn programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, String> {
+    fn programs(&self, layout: &Layout<LinuxPrograms>) -> Result<RealPrograms, String> {
         self.real_programs(layout)
     }
 
@@ -122,6 +121,6 @@ impl SystemUnderTest for Config {
     }
 }
 
-fn no_model() -> Box<dyn Machine<OwnCode>> {
+fn no_model() -> Box<dyn Machine<LinuxPrograms>> {
     unreachable!("a program runs in the place of every process")
 }

@@ -3,7 +3,7 @@
 use super::built_in::Fill;
 use super::description::{Event, ProcessRole, Question, Ready, Status};
 use super::mistake::Mistake;
-use crate::systems::log_notes::failover_blocked;
+use crate::systems::log_notes::{failover_blocked, with_every_line};
 use crate::world::Log;
 use firedrill_binary::{Command, Monitor, Query};
 use firedrill_protocols::contract::{Mark, Observation, Role, Shard, SocketAddrV4};
@@ -73,7 +73,7 @@ impl Patterns {
     /// Reads a log, every line of which is a note too.
     pub(super) fn log(&self) -> Log {
         let (patterns, mut role) = (self.clone(), None);
-        Box::new(move |line| {
+        let events: Log = Box::new(move |line| {
             let mut facts = patterns.facts(line);
             // Some programs state their role in every round, which is no new promotion.
             let stated = facts
@@ -85,11 +85,9 @@ impl Patterns {
                     !matches!(fact, Observation::Role(_) | Observation::Mark { mark: Mark::Promoted, .. })
                 });
             }
-            facts.extend((!line.trim().is_empty()).then(|| {
-                (Shard(0), Observation::Note(line.replace('\t', "    ").chars().take(400).collect()))
-            }));
             facts
-        })
+        });
+        with_every_line(events, str::to_owned)
     }
 }
 

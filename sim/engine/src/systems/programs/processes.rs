@@ -7,11 +7,10 @@ use super::observations::{MakeCommand, Patterns};
 use super::templates::Variables;
 use super::{Config, Instance};
 use crate::systems::installed::{Installed, release_in};
-use crate::systems::own::OwnCode;
 use crate::systems::passwords::holds_password;
-use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest};
+use crate::systems::{LinuxPrograms, RealPrograms, SIMULATED, SystemUnderTest};
 use crate::world::Layout;
-use firedrill_binary::{Deployment, Launch, Program, Start};
+use firedrill_binary::{Launch, Program, Start};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_protocols::contract::SocketAddrV4;
 use serde_json::{Value, json};
@@ -155,7 +154,7 @@ impl Config {
     }
 
     /// The settings, and a list for each kind of process.
-    fn variables(&self, layout: &Layout<OwnCode>) -> Variables {
+    fn variables(&self, layout: &Layout<LinuxPrograms>) -> Variables {
         let mut variables = Variables(self.settings.clone().into_iter().collect());
         for kind in self.machines.values().flat_map(|group| group.processes.keys()) {
             variables.0.insert(variable_of(kind), json!([]));
@@ -170,7 +169,7 @@ impl Config {
 
     fn servers_of(
         &self,
-        layout: &Layout<OwnCode>,
+        layout: &Layout<LinuxPrograms>,
         path: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<usize, Program>, Mistake> {
         let shared = self.variables(layout);
@@ -186,7 +185,7 @@ impl Config {
         self.instances().iter().enumerate().map(program).collect()
     }
 
-    pub(super) fn real_programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, String> {
+    pub(super) fn real_programs(&self, layout: &Layout<LinuxPrograms>) -> Result<RealPrograms, String> {
         self.mistake().map_or(Ok(()), Err)?;
         let installed = self.installed()?;
         let environment = Installed::search_path(&installed);
@@ -196,21 +195,13 @@ impl Config {
         let client = self.client.as_ref().expect("a description without mistakes has one");
         client.add_to(&mut programs, self.instances().len()..layout.processes.len(), &setting)?;
         let software = self.software_and_release(&installed, &setting.variables)?;
-        Ok(RealPrograms {
-            software,
-            changes: Vec::new(),
-            modelled_commands: Vec::new(),
-            deployment: Deployment {
-                programs,
-                environment,
-                accepted_refusals: self.accept_refusals.clone(),
-                cpu_features: self.cpu_features.clone(),
-                ..Deployment::default()
-            },
-        })
+        let mut real = RealPrograms::new(software, &installed, programs);
+        real.deployment.accepted_refusals.clone_from(&self.accept_refusals);
+        real.deployment.cpu_features.clone_from(&self.cpu_features);
+        Ok(real)
     }
 
-    fn client_setting<'a>(&self, layout: &Layout<OwnCode>, installed: &'a [Installed]) -> ClientSetting<'a> {
+    fn client_setting<'a>(&self, layout: &Layout<LinuxPrograms>, installed: &'a [Installed]) -> ClientSetting<'a> {
         let addresses = |role: ProcessRole| {
             let instances = self.instances().into_iter().filter(|it| it.process.role == role);
             instances.filter_map(|it| Some(format!("{}:{}", it.name(), it.process.port?))).collect()
@@ -245,7 +236,7 @@ fn variable_of(name: &str) -> String {
     name.replace('-', "_")
 }
 
-fn own_variables(instance: &Instance<'_>, layout: &Layout<OwnCode>, at: usize) -> Value {
+fn own_variables(instance: &Instance<'_>, layout: &Layout<LinuxPrograms>, at: usize) -> Value {
     let ip = layout.address(NodeIndex(at as u16)).ip().to_string();
     json!({ "name": instance.name(), "machine": instance.machine(), "number": instance.number, "ip": ip, "port": instance.process.port })
 }
