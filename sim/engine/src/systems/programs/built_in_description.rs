@@ -68,6 +68,25 @@ pub struct BuiltInClient {
     pub requests: BTreeMap<ClientOperation, HttpRequest>,
 }
 
+/// Fails if a client mixes the fields of a program with those of a built-in client. That happens easily, because a scenario's
+/// `client` is merged into that of its deployment.
+pub(super) fn check_kind(client: &serde_json::Value) -> Result<(), String> {
+    let has_protocol = client.get("protocol").is_some();
+    let (kind, foreign) = match has_protocol {
+        true => ("with", "command library environment files"),
+        false => (
+            "without",
+            "servers user password database keeps_sessions group sentinel_user sentinel_password headers requests",
+        ),
+    };
+    match foreign.split(' ').find(|field| client.get(field).is_some()) {
+        Some(field) => Err(format!(
+            "a client {kind} a `protocol` has no `{field}`: leave it out, or set it to null if it comes from a deployment"
+        )),
+        None => Ok(()),
+    }
+}
+
 /// An operation that a client carries out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]

@@ -302,6 +302,7 @@ pub enum Event {
 impl<'de> Deserialize<'de> for ClientProgram {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let value = serde_json::Value::deserialize(deserializer)?;
+        super::built_in_description::check_kind(&value).map_err(serde::de::Error::custom)?;
         let read = match value.is_string() {
             true => serde_json::from_value(value).map(ClientProgram::Shipped),
             false if value.get("protocol").is_some() => {

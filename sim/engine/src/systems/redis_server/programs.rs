@@ -6,6 +6,7 @@ use crate::systems::RealPrograms;
 use crate::systems::installed::Installed;
 use crate::systems::log_notes::{failover_blocked, with_every_line};
 use crate::systems::programs::client::ClientSetting;
+use crate::systems::programs::description::ClientProgram;
 use crate::world::{Data, Layout, Log};
 use firedrill_binary::{Command, Launch, Monitor, Program, Query, Start};
 use firedrill_protocols::contract::{Observation, Shard, System};
@@ -176,7 +177,9 @@ pub(in crate::systems) fn add_clients<S: System>(
     client.check(&setting).map_err(|why| format!("real.client: {why}"))?;
     let nodes = (0..layout.processes.len()).filter(|node| layout.processes[*node].class.is_client());
     client.add_to(&mut real.deployment.programs, nodes, &setting)?;
-    real.software += &format!(" with {}", serde_json::json!(client).as_str().unwrap_or("a real client"));
+    let unnamed =
+        if matches!(client, ClientProgram::BuiltIn(_)) { "the built-in client" } else { "a real client" };
+    real.software += &format!(" with {}", serde_json::json!(client).as_str().unwrap_or(unnamed));
     Ok(())
 }
 
