@@ -1,1 +1,0 @@
-//! Tests the clients that are built into Firedrill.

@@ -1,0 +1,157 @@
+//! Tests the clients that are built into Firedrill. The server is this project's own `firedrill node`, so nothing needs to be
+//! installed. The tests in `servers` use real ones.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod servers;
+
+use crate::user::Folder;
+use serde_json::{Value, json};
+
+/// A folder with `a.json`, whose one server is killed and restarted. The patches are merged into the description of its
+/// programs, and into that of its process.
+fn folder(name: &str, programs: &Value, process: &Value) -> Folder {
+    let (folder, server) = (Folder::new(&format!("built-in-{name}")), env!("CARGO_BIN_EXE_firedrill"));
+    let node = r#"{"listen": "{{ ip }}:{{ port }}", "data": "/data", "role": {"data": {"persistence": "{{ keep }}", "requirepass": "{{ secret }}"} } }"#;
+    let mut own = json!({
+        "port": 6379, "command": "firedrill node --config node.json", "files": {"node.json": node},
+        "ready": {"protocol": "redis", "password": "{{ secret }}"},
+        "status": {"protocol": "redis", "password": "{{ secret }}", "every": "1s"},
+    });
+    firedrill::scenario::merge(&mut own, process);
+    let mut system = json!({
+        "needs": {server: "firedrill"}, "settings": {"keep": "log_always", "secret": "hunter2"},
+        "machines": {"db": {"processes": {"db": own}}}, "client": {"protocol": "redis", "password": "{{ secret }}"},
+    });
+    firedrill::scenario::merge(&mut system, programs);
+    let scenario = json!({
+        "name": "a", "system": {"programs": system}, "workload": {"append": {"clients": 1, "rate": "5/s"}},
+        "probe": {"every": "500ms", "deadline": "1s"}, "duration": "15s", "seeds": "1",
+        "faults": [{"crash": {"target": "primary", "at": "3s", "restart_after": "2s"}}],
+        "expect": ["rto.max <= 4s", "rpo.writes_max == 0", "linearizable"],
+    });
+    folder.write("a.json", &scenario.to_string());
+    folder
+}
+
+/// Merges a patch into the scenario `a.json`.
+fn change(folder: &Folder, patch: &Value) {
+    let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
+    firedrill::scenario::merge(&mut scenario, patch);
+    folder.write("a.json", &scenario.to_string());
+}
+
+#[test]
+fn a_server_with_a_log_passes_repeatably_and_one_without_loses_writes() {
+    let durable = folder("log", &json!({}), &json!({}));
+    let first = durable.run("run a.json --real --format jsonl", 0);
+    let digest = |printed: &str| {
+        let run: Value = serde_json::from_str(printed.lines().next().expect("a line")).expect("it is JSON");
+        run["trace_hash"].as_str().expect("a digest").to_owned()
+    };
+    assert_eq!(digest(&first), digest(&durable.run("run a.json --real --format jsonl", 0)));
+    let forgetful = folder("no-log", &json!({"settings": {"keep": "nothing"}}), &json!({}));
+    forgetful.says("run a.json --real", 1, &["rpo.writes_max"]);
+}
+
+#[test]
+fn a_client_follows_a_failover_through_the_arbiters_and_status_sees_it() {
+    let node = "firedrill node --listen {{ ip }}:{{ port }} --data /data --role";
+    let sentinel = json!({
+        "role": "arbiter", "port": 26379, "ready": {"protocol": "redis-sentinel"},
+        "command": format!("{node} sentinel --group shop --quorum 1 --down-after 1s --primary {}:6379", "{{ db[0].ip }}"),
+    });
+    let programs = json!({
+        "machines": {"db": {"count": 2}, "watch": {"processes": {"watch": sentinel}}}, "warmup": "11s",
+        "client": {"protocol": "redis-sentinel", "group": "shop", "password": null},
+    });
+    let command = format!("{node} data {}", "{% if number > 1 %}--follow {{ db[0].ip }}:6379{% endif %}");
+    let process = json!({"command": command, "ready": {"password": null}, "status": {"password": null}});
+    let folder = folder("sentinel", &programs, &process);
+    change(
+        &folder,
+        &json!({
+            "faults": [{"crash": {"target": "primary", "at": "13s", "forever": true}}], "duration": "20s",
+            "expect": ["rto.max <= 4s", "failovers == 1", "rpo.writes_max == 0"],
+        }),
+    );
+    folder.run("run a.json --real", 0);
+}
+
+#[test]
+fn a_wrong_password_or_host_is_named_wherever_it_is() {
+    let wrong = json!({"password": "swordfish", "every": "5s"});
+    for (name, programs, process, words) in [
+        (
+            "client",
+            json!({"client": {"password": "swordfish"}}),
+            json!({}),
+            ["of the built-in client", "db-1:6379: WRONGPASS"],
+        ),
+        (
+            "host",
+            json!({"client": {"servers": ["proxy:1"]}}),
+            json!({}),
+            ["of the built-in client", "proxy:1: the host name is unknown"],
+        ),
+        ("ready", json!({}), json!({"ready": wrong, "status": null}), ["did not become ready", "WRONGPASS"]),
+        (
+            "status",
+            json!({}),
+            json!({"status": wrong}),
+            ["the `status` of db-1 never succeeded", "WRONGPASS"],
+        ),
+    ] {
+        let folder = folder(&format!("wrong-{name}"), &programs, &process);
+        change(
+            &folder,
+            &json!({"faults": [{"crash": {"target": "db-1", "at": "9s", "restart_after": "1s"}}]}),
+        );
+        let said = folder.says("run a.json --real", 6, &words);
+        assert!(!said.contains("swordfish") && !said.contains("hunter2"), "{said}");
+    }
+}
+
+#[test]
+fn a_client_that_keeps_its_session_is_reported_if_it_waits_to_the_end() {
+    let lost = json!({"faults": [{"host_crash": {"target": "primary", "at": "2s", "forever": true}}]});
+    let hangs = |keeps_sessions: bool| {
+        let folder = folder("sessions", &json!({"client": {"keeps_sessions": keeps_sessions}}), &json!({}));
+        change(&folder, &lost);
+        folder.says("run a.json --real", 4, &[]).contains("a client hung")
+    };
+    assert_eq!((hangs(true), hangs(false)), (true, false));
+}
+
+#[test]
+fn a_mistake_in_the_description_of_a_client_is_explained() {
+    let http = |requests: Value| json!({"protocol": "http", "requests": requests});
+    for (client, words) in [
+        (json!({"protocol": "postgres"}), "postgresql"),
+        (json!({"library": "etcd"}), "a client with a `protocol` has no `library`"),
+        (json!({"protocol": null, "library": "etcd"}), "a client without a `protocol` has no `password`"),
+        (json!({"pasword": "a"}), "unknown field `pasword`"),
+        (json!({"servers": ["proxy"]}), "`proxy` is not an address of the form `host:port`"),
+        (json!({"group": "shop"}), "the protocol `redis` has no `group`"),
+        (json!({"database": "shop"}), "is a number"),
+        (json!({"user": "{{ usr }}"}), "unknown variable `usr`"),
+        (json!({"protocol": "redis-sentinel"}), "knows no sentinel"),
+        (json!({"protocol": "http"}), "needs `requests`"),
+        (http(json!({"read": {}})), "needs a `path`"),
+        (http(json!({"read": {"path": "/{{ value }}"}})), "unknown variable `value`"),
+        (http(json!({"read": {"path": "/", "value_at": "data.v"}})), "a JSON pointer begins with `/`"),
+        (http(json!({"write": {"path": "/", "absent": [404]}})), "`write` has no `absent`"),
+        (http(json!({"write": {"path": "/", "failed": [{"matches": "("}]}})), "not a regular expression"),
+        (http(json!({"cas": {"path": "/"}})), "needs `mismatch`"),
+    ] {
+        folder("bad-client", &json!({ "client": client }), &json!({})).says("validate a.json", 65, &[words]);
+    }
+    for (status, words) in [
+        (json!({"events": {"primary": "master"}}), "leave `events` out"),
+        (json!({"protocol": "redis-cluster"}), "one for each shard"),
+        (json!({"protocol": "http"}), "HTTP has no standard query"),
+        (json!({"command": "true"}), "has no `command`"),
+        (json!({"protocol": null, "command": "true"}), "need a `protocol`"),
+    ] {
+        folder("bad-status", &json!({}), &json!({ "status": status })).says("validate a.json", 65, &[words]);
+    }
+}
