@@ -106,9 +106,6 @@ fn needs(programs: &Value) -> Option<String> {
 
 fn read(path: &Path) -> Result<String, Error> {
     let shown = path.display().to_string();
-    if !gallery::is_file(path) {
-        return Err(Error::Missing(format!("there is no file {shown}")));
-    }
     let bytes =
         gallery::read(path).map_err(|error| Error::Missing(format!("cannot read {shown}: {error}")))?;
     Ok(decode(&bytes, &shown).map_err(|error| Error::BadInput(error.to_string()))?.replace("\r\n", "\n"))
