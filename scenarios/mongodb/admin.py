@@ -5,12 +5,12 @@ import time
 
 import pymongo
 
-MEMBERS = "{% for member in db %}{{ member.name }} {% endfor %}".split()
+MEMBERS = "{% for member in db %}{{ member.name }} {% endfor %}"
 ELECTION_TIMEOUT_MS = int("{{ election_timeout_ms }}")
 
 admin = pymongo.MongoClient("localhost", directConnection=True).admin
 if sys.argv[1] == "initiate":
-    members = [{"_id": number, "host": host} for number, host in enumerate(MEMBERS)]
+    members = [{"_id": number, "host": host} for number, host in enumerate(MEMBERS.split())]
     settings = {"electionTimeoutMillis": ELECTION_TIMEOUT_MS}
     admin.command("replSetInitiate", {"_id": "drill", "members": members, "settings": settings})
     while "primary" not in admin.command("hello"):

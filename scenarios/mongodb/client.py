@@ -14,7 +14,9 @@ def lists(node: str | None, timeout: float) -> Any:
     # The answer must be printed before the operation's time is over.
     limits = dict.fromkeys(["serverSelectionTimeoutMS", "connectTimeoutMS", "socketTimeoutMS"], timeout * 900)
     if node:
-        return pymongo.MongoClient(node, directConnection=True, readPreference="secondaryPreferred", **limits).drill.lists
+        return pymongo.MongoClient(
+            node, directConnection=True, readPreference="secondaryPreferred", **limits
+        ).drill.lists
     write_concern = os.environ["WRITE_CONCERN"]
     return pymongo.MongoClient(
         os.environ["SERVERS"].split(","),

@@ -62,7 +62,9 @@ def checked(reply: Any) -> Any:
 def read_all(connection: Connection, subject: str) -> list[str]:
     values, sequence = [], 1
     while True:
-        reply = connection.request("$JS.API.STREAM.MSG.GET.drill", json.dumps({"seq": sequence, "next_by_subj": subject}))
+        reply = connection.request(
+            "$JS.API.STREAM.MSG.GET.drill", json.dumps({"seq": sequence, "next_by_subj": subject})
+        )
         if reply.get("error", {}).get("err_code") == NO_MESSAGE:
             return values
         message = checked(reply)["message"]
