@@ -213,6 +213,8 @@ impl Copier<'_> {
         };
         let why = match keyword {
             _ if parent.starts_with("virtual_ipaddress") => return self.address(item),
+            // These blocks list names, which may look like keywords.
+            _ if is_listed("track_script group", parent) => return Some(words.join(" ")),
             _ if parent == "track_interface" => return replace("eth0", &format!("{keyword} is eth0")),
             "interface" if value != "eth0" => return replace("interface eth0", &format!("{value} is eth0")),
             "unicast_src_ip" | "mcast_src_ip" => return replace(&format!("{keyword} {{{{ ip }}}}"), keyword),
