@@ -8,6 +8,14 @@ switchover: ./group.sh switch
 repairs:
   volume-lost: ./group.sh join
   all-restart: ./group.sh reboot
+drills:
+  all-restart:
+    # With group_replication_start_on_boot, each server would first look for a group, and the operator would have to wait for that.
+    system:
+      programs:
+        machines: {db: {processes: {db: {command: mysqld --defaults-file=/data/my.cnf --super-read-only --persisted-globals-load=OFF}}}}
+warnings:
+  - the group does not form again by itself after all members were down, so all-restart includes an operator who reacts after 5 s
 unsafe_settings:
   drill: all-restart
   changes:

@@ -60,7 +60,8 @@ def checked(reply: Any) -> Any:
 
 
 def read_all(connection: Connection, subject: str) -> list[str]:
-    values, sequence = [], 1
+    values: list[str] = []
+    sequence = 1
     while True:
         reply = connection.request(
             "$JS.API.STREAM.MSG.GET.drill", json.dumps({"seq": sequence, "next_by_subj": subject})

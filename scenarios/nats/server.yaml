@@ -6,6 +6,8 @@ recovery: 20s
 # TCP resumes a route up to as long after a cut as the cut lasted, and the returning server then causes an election.
 rejoins: 45s
 switchover: /usr/bin/python3 client.py step-down
+warnings:
+  - JetStream acknowledges a message before it has synced it, so all-restart loses writes with the default settings
 unsafe_settings:
   drill: long-cut
   changes:
