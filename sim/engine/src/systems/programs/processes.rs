@@ -201,7 +201,11 @@ impl Config {
         Ok(real)
     }
 
-    fn client_setting<'a>(&self, layout: &Layout<LinuxPrograms>, installed: &'a [Installed]) -> ClientSetting<'a> {
+    fn client_setting<'a>(
+        &self,
+        layout: &Layout<LinuxPrograms>,
+        installed: &'a [Installed],
+    ) -> ClientSetting<'a> {
         let addresses = |role: ProcessRole| {
             let instances = self.instances().into_iter().filter(|it| it.process.role == role);
             instances.filter_map(|it| Some(format!("{}:{}", it.name(), it.process.port?))).collect()
