@@ -21,5 +21,5 @@ unsafe_settings:
     story: Without `synchronous_mode`, the writes that a lagging replica has not received are lost with the primary's machine.
     system: {programs: {settings: {synchronous_mode: false}}}
     faults:
-      - slow: {target: primary, from: replica, at: 3s, delay: 1s, for: 12s}
-      - host_crash: {target: primary, at: 8s..13s, restart_after: 45s}
+      - slow: {target: primary, from: replica, at: 10s, delay: 1s, for: 12s}
+      - host_crash: {target: primary, at: 14s..20s, restart_after: 45s}

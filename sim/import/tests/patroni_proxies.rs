@@ -99,7 +99,10 @@ fn the_copies_keep_the_checks_and_lead_to_the_simulated_machines() {
         project.output("deployment.json")["programs"]["client"]["servers"],
         json!(["10.1.0.200:5000"])
     );
-    assert_eq!(project.output("proxy-lost.json")["expect"][0], "rto.max <= 49s");
+    let drill = project.output("proxy-lost.json");
+    assert_eq!(drill["expect"][0], "rto.max <= 49s");
+    // The clients begin at 13 s, when HAProxy has found the primary.
+    assert_eq!(drill["faults"][0]["host_crash"]["at"], "14s..24s");
 }
 
 #[test]

@@ -77,7 +77,10 @@ impl Drills<'_> {
     /// Returns `None` if the description lacks the part that the drill strikes.
     fn scenario(&self, drill: Standard) -> Option<Value> {
         let (profile, target) = (self.profile, self.target(drill)?);
-        let (first, last) = (millis(profile.settles), millis(profile.settles) + millis(profile.round));
+        // The times of a scenario include the warm-up, and a fault needs writes before it.
+        let warmup = self.programs["warmup"].as_str().and_then(|time| time.parse().ok()).map_or(0, millis);
+        let first = millis(profile.settles).max(warmup + 1_000);
+        let last = first + millis(profile.round);
         let (span, mut lasts) = self.lengths(drill);
         let mut faults = vec![drill.fault(&target, &format!("{}..{}", ms(first), ms(last)), span)];
         let mut story = self.story(drill, span);
