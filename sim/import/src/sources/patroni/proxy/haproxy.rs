@@ -163,6 +163,7 @@ impl Copier<'_> {
                 () if keyword.ends_with("spread-checks") => {
                     copy.insert_str(GLOBAL.len(), &format!("    {}\n", keep(&entry, line, &words)));
                 }
+                () if keyword == "lua-load" => entry.reject("the script is not run"),
                 () if is_listed(OF_PROCESS, keyword) => self.changes.add(&entry, keyword, LEFT_OUT),
                 () => entry.reject("the copy has a `global` section of its own"),
             }
