@@ -69,6 +69,8 @@ pub struct Deployment {
 pub struct BusyLoop {
     /// The program or library, as the node sees it.
     pub file: String,
+    /// It tells the file from another build at the same path.
+    pub file_size: u64,
     pub offset: u64,
     pub function: Option<String>,
     /// Threads sleep there. Otherwise they do so only after one has proved never to leave the loop.

@@ -2,7 +2,7 @@
 //! for the thread: it only gets further, as it would have anyway.
 
 use super::{Memory, Tracee};
-use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
+use iced_x86::{Decoder, DecoderOptions, Instruction, MemorySize, Mnemonic, OpKind, Register};
 use nix::libc::user_regs_struct;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -48,7 +48,7 @@ struct Follower<'a> {
     /// What memory held when those instructions first touched it.
     memory: BTreeMap<u64, Vec<u8>>,
     /// The operands of each comparison, at each of its turns.
-    comparisons: BTreeMap<u64, Vec<Vec<u8>>>,
+    comparisons: BTreeMap<u64, Vec<[u64; 2]>>,
     has_missed_changes: bool,
 }
 
@@ -118,9 +118,35 @@ pub fn find_counting_loop(tracee: &mut Tracee, hidden: Hidden<'_>) -> io::Result
         from.iter().zip(to).map(|(from, to)| to.wrapping_sub(*from)).collect()
     };
     let only_counts = first.len() == third.len() && changes(first, second) == changes(second, third);
-    let is_constant =
-        |turns: &Vec<Vec<u8>>| turns.len() >= 3 && turns.iter().all(|values| *values == turns[0]);
-    Ok((only_counts && it.comparisons.values().any(is_constant)).then_some(head))
+    let mut comparisons = it.comparisons.values().filter(|turns| turns.len() >= 3);
+    let has_end = comparisons.clone().any(|turns| is_on_a_long_way(turns));
+    let waits = comparisons.any(|turns| turns.iter().all(|values| *values == turns[0]));
+    Ok((only_counts && waits && !has_end).then_some(head))
+}
+
+/// Whether the operands of a comparison approach each other, and will meet after a long computation. A loop that waits may count
+/// to a small bound again and again, or to one that it never reaches.
+fn is_on_a_long_way(turns: &[[u64; 2]]) -> bool {
+    let [before, now] = [2, 1].map(|back| turns[turns.len() - back]).map(|[one, other]| one.abs_diff(other));
+    before > now && (10_000_000..1 << 40).contains(&(now / (before - now)))
+}
+
+fn operand_bits(instruction: &Instruction) -> u32 {
+    let register = instruction.op0_register();
+    match instruction.memory_size() {
+        _ if register >= Register::RAX => 64,
+        _ if register >= Register::EAX => 32,
+        _ if register >= Register::AX => 16,
+        _ if register >= Register::AL => 8,
+        MemorySize::UInt8 => 8,
+        MemorySize::UInt16 => 16,
+        MemorySize::UInt32 => 32,
+        _ => 64,
+    }
+}
+
+fn number_at(memory: Memory, address: u64) -> u128 {
+    bytes_at(memory, address).iter().rfold(0, |high, byte| high << 8 | u128::from(*byte))
 }
 
 /// The bytes at an address, or fewer at the end of a mapping.
@@ -185,10 +211,7 @@ impl<'a> Follower<'a> {
     /// The general registers, and all memory that has been touched.
     fn values(&mut self) -> Vec<u128> {
         let (registers, memory) = (self.state().general.map(u128::from), self.tracee.memory());
-        let number = |address: &u64| {
-            bytes_at(memory, *address).iter().rfold(0, |high, byte| high << 8 | u128::from(*byte))
-        };
-        registers.into_iter().chain(self.memory.keys().map(number)).collect()
+        registers.into_iter().chain(self.memory.keys().map(|address| number_at(memory, *address))).collect()
     }
 
     fn state(&mut self) -> State {
@@ -240,12 +263,15 @@ impl<'a> Follower<'a> {
             }
         }
         if matches!(instruction.mnemonic(), Mnemonic::Cmp | Mnemonic::Test) {
-            let registers =
-                [instruction.op0_register(), instruction.op1_register()].into_iter().filter_map(number_of);
-            let mut values: Vec<u8> =
-                registers.flat_map(|number| state.general[number].to_le_bytes()).collect();
-            // A counter may lie right behind a flag, and the lowest byte shows whether the operand is one itself.
-            values.extend(operand.and_then(|address| bytes_at(memory, address).first().copied()));
+            let in_memory = operand.map_or(0, |address| number_at(memory, address) as u64);
+            let values = [0, 1].map(|at| match instruction.op_kind(at) {
+                OpKind::Register => {
+                    number_of(instruction.op_register(at)).map_or(0, |number| state.general[number])
+                }
+                OpKind::Memory => in_memory,
+                _ => instruction.immediate(at),
+            });
+            let values = values.map(|value| value & (u64::MAX >> (64 - operand_bits(&instruction))));
             self.comparisons.entry(state.address).or_default().push(values);
         }
         let address = state.address;
@@ -263,10 +289,17 @@ impl<'a> Follower<'a> {
             let is_pause = self.instructions[&state.address].mnemonic() == Mnemonic::Pause;
             (!is_pause, Reverse(state.general[STACK_POINTER]), (*state).clone())
         };
-        let (distance, _) =
-            self.states.iter().enumerate().min_by_key(rank).expect("a loop has an instruction");
-        let length = self.states.len();
-        for _ in 0..distance {
+        let (chosen, _) = self.states.iter().enumerate().min_by_key(rank).expect("a loop has an instruction");
+        let (chosen, length) = (self.states[chosen].clone(), self.states.len());
+        // The registers can be the same at several points of one turn, which then differ in memory.
+        let mut candidates = Vec::new();
+        for distance in 0..length {
+            if self.state() == chosen {
+                candidates.push((self.values(), self.tracee.vector_registers()?, distance));
+            }
+            self.step()?;
+        }
+        for _ in 0..candidates.into_iter().min().map_or(0, |(.., distance)| distance) {
             self.step()?;
         }
         let memory = self.memory.keys().map(|at| (*at, bytes_at(self.tracee.memory(), *at))).collect();

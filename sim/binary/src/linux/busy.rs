@@ -41,6 +41,10 @@ pub(super) fn remembered_loops(file: &Path) -> BTreeMap<u64, bool> {
     REMEMBERED.lock().unwrap_or_else(PoisonError::into_inner).get(file).cloned().unwrap_or_default()
 }
 
+pub(super) fn size_of_file(file: &Path) -> u64 {
+    file.metadata().map_or(0, |metadata| metadata.len())
+}
+
 /// What has happened since a thread's last stop that the simulation has seen.
 #[derive(Default)]
 struct Stretch {
@@ -119,7 +123,8 @@ impl Linux {
                 loops::find_counting_loop(tracee, &|address| traps.get(&address)?.hidden_byte())?
         {
             // If the place had its breakpoint already, a copy of this process cannot show that the loop is endless.
-            let is_certain = stretch.lifted.contains(&address);
+            let is_certain =
+                stretch.lifted.contains(&address) && matches!(traps.get(&address), Some(Trap::Suspect(_)));
             self.new_busy_loop =
                 self.place_of(process, address).map(|place| BusyLoop { is_certain, ..place });
             self.remember(process, address, true);
@@ -195,7 +200,9 @@ impl Linux {
                 trap.hidden_byte().into_iter().try_for_each(|byte| copy.memory().poke(*at, &[byte]))?;
             }
             for alarms in 1..=*COUNTING_ALARMS.end() {
-                if !matches!(supervisor.run(&mut copy)?, Stop::Busy) {
+                if !matches!(supervisor.run(&mut copy)?, Stop::Busy)
+                    || loops::find_spin(&mut copy, STEPS, &|_| None)?.is_some()
+                {
                     break;
                 }
                 if COUNTING_ALARMS.contains(&alarms)
@@ -250,13 +257,9 @@ impl Linux {
 
     fn place_of(&mut self, id: ProcessId, address: u64) -> Option<BusyLoop> {
         let (path, offset) = self.code_at(id, address)?;
-        let function = self.real_file(id, &path).and_then(|file| function_at(&file, offset));
-        Some(BusyLoop {
-            file: String::from_utf8_lossy(&path).into_owned(),
-            offset,
-            function,
-            is_certain: false,
-        })
+        let real = self.real_file(id, &path).unwrap_or_default();
+        let (file, function) = (String::from_utf8_lossy(&path).into_owned(), function_at(&real, offset));
+        Some(BusyLoop { file, file_size: size_of_file(&real), offset, function, is_certain: false })
     }
 
     /// The place of an instruction, as ``/usr/bin/redis-server+0x1a2b in `IOThreadMain` ``.

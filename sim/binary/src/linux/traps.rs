@@ -48,7 +48,10 @@ impl Linux {
         // Each place gets one breakpoint, and that of a loop which counts also serves if the loop changes nothing.
         let mut places = super::busy::remembered_loops(real);
         places.extend(
-            self.busy_loops.iter().filter(|it| it.file.as_bytes() == path).map(|it| (it.offset, true)),
+            self.busy_loops
+                .iter()
+                .filter(|it| it.file.as_bytes() == path && it.file_size == super::busy::size_of_file(real))
+                .map(|it| (it.offset, true)),
         );
         for (known, counts) in places.range(offset..offset + end - start) {
             let address = start + known - offset;

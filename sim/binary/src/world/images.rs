@@ -229,6 +229,7 @@ fn run_within(
         for event in events.drain(..) {
             match event {
                 Event::Output { bytes, is_error, .. } => output(is_error, &bytes),
+                Event::Abandoned => return Ok(None),
                 Event::Ended { job, exit } if job == started => ended = Some(exit),
                 _ => {}
             }

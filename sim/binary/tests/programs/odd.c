@@ -138,7 +138,13 @@ int main(int count, char **words) {
         pthread_create(&(pthread_t){0}, 0, raise_flag, 0);
         for (register long turns = 0; !flag && turns < 1L << 60; turns++) __builtin_ia32_pause();
     }
-    if (IS("compute")) for (volatile long turn = 0, turns = atol(words[2]); turn < turns; turn++) {}
+    if (IS("wrap")) {
+        static volatile unsigned char small;
+        pthread_create(&(pthread_t){0}, 0, raise_flag, 0);
+        while (!flag) small = (small + 1) & 15;
+        getppid(), write(open("/dev/null", O_WRONLY), buffer, small);
+    }
+    if (IS("compute")) for (volatile long turn = 0, turns = atol(words[2]); turn < turns && !flag; turn++) {}
     if (IS("differ")) differ();
     if (IS("escape")) escape(atoi(words[2]), words[3], words[4]);
     if (IS("confine")) confine(words + 2);
