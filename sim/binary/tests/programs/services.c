@@ -25,8 +25,8 @@ static void semaphores(void) {
     if (!child) _exit(semop(set, OP(0, -1, SEM_UNDO)) || semop(set, OP(1, 0, 0)));
     while (!semctl(set, 1, GETZCNT)) usleep(1000);
     T(semctl(set, 0, GETVAL));
+    T(semctl(set, 1, SETVAL, 0) ?: semop(set, OP(1, 1, 0)) ?: status_of(child));
     T(semctl(set, 1, SETVAL, 0));
-    T(status_of(child));
     T(semctl(set, 0, GETVAL));
     struct semid_ds status;
     T(semctl(set, 0, IPC_STAT, &status) ?: status.sem_nsems);

@@ -39,6 +39,7 @@ pub struct AioContexts {
 }
 
 struct Context {
+    size: u32,
     /// How many more requests it takes before events are read.
     room: u32,
     /// Each is a `struct io_event`.
@@ -59,7 +60,9 @@ impl Linux {
         if call.memory.read_words(result)? != [0] || size as i32 <= 0 {
             return Err(Errno::INVAL.into());
         }
-        if size > AIO_REQUESTS_MAX {
+        let processes = self.nodes[call.node].processes.values();
+        let contexts = processes.flat_map(|id| self.processes[*id].aio.contexts.values());
+        if size > AIO_REQUESTS_MAX - contexts.map(|context| context.size).sum::<u32>() {
             return Err(Errno::AGAIN.into());
         }
         // Libraries look for a ring of events at a context's address. Without its magic number, they make the system call.
@@ -67,7 +70,7 @@ impl Linux {
             [0, PAGE_SIZE, (PROT_READ | PROT_WRITE).into(), (MAP_PRIVATE | MAP_ANONYMOUS).into(), u64::MAX];
         let address = self.run_natively(call, Sysno::mmap, &arguments)?;
         // Linux doubles the size, and fills at least a page with events.
-        let context = Context { room: (2 * size).max(120), events: VecDeque::new() };
+        let context = Context { size, room: (2 * size).max(120), events: VecDeque::new() };
         self.processes[call.process].aio.contexts.insert(address, context);
         Ok(call.memory.write(result, &address.to_le_bytes()).map(|()| 0)?)
     }

@@ -163,6 +163,8 @@ impl Linux {
         let groups = &mut self.files[id].socket.groups;
         match joins {
             true if !group.is_multicast() => return Err(Errno::INVAL),
+            // This is the default of `net.ipv4.igmp_max_memberships`. For IPv6, Linux counts memory.
+            true if groups.len() >= if group.is_ipv4() { 20 } else { 256 } => return Err(Errno::NOBUFS),
             true if !groups.insert((group, interface)) => return Err(Errno::ADDRINUSE),
             false if !groups.remove(&(group, interface)) => return Err(Errno::ADDRNOTAVAIL),
             _ => {}

@@ -12,7 +12,9 @@ use crate::linux::fs::{Device, InodeId};
 use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux, USER};
 use linux_raw_sys::general::*;
-use nix::libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_SET, IPC_STAT, SHM_RDONLY, shmid_ds};
+use nix::libc::{
+    IPC_CREAT, IPC_EXCL, IPC_PRIVATE, IPC_RMID, IPC_SET, IPC_STAT, SHM_LOCK, SHM_RDONLY, SHM_UNLOCK, shmid_ds,
+};
 use rustix::io::Errno;
 use std::os::unix::ffi::OsStrExt;
 use syscalls::Sysno;
@@ -215,6 +217,10 @@ impl Linux {
     }
 
     pub(super) fn shmctl(&mut self, call: &Call, id: i32, command: i32, address: u64) -> Reply {
+        // These two have the numbers of other commands of `semctl`. Nothing is ever swapped, so they have nothing to do.
+        if [SHM_LOCK, SHM_UNLOCK].contains(&command) {
+            return Ok(self.segment(call, id).map(|_| 0)?);
+        }
         self.admit(&options::IPC, command as u32)?;
         let Segment { key, inode, size } = self.segment(call, id)?;
         match command {

@@ -1,6 +1,7 @@
 //! Sending to and receiving from sockets.
 
 use super::ip_options::{IP, IPV6};
+use super::netlink::NetlinkSocket;
 use super::socket_addresses::{Address, bytes_at};
 use super::socket_options::OptionName;
 use super::sockets::errno_of;
@@ -121,6 +122,9 @@ impl Linux {
                 self.receive_datagram(id, socket, peeks)
             }
             Kind::Netlink(socket) => {
+                if std::mem::take(&mut socket.has_overflowed) {
+                    return Err(Errno::NOBUFS.into());
+                }
                 let next =
                     if peeks { socket.datagrams.front().cloned() } else { socket.datagrams.pop_front() };
                 next.map(|(bytes, groups)| Message {
@@ -249,7 +253,11 @@ impl Linux {
                 self.send_datagram(call, (id, socket), buffers, (control.source, to))
             }
             (Kind::Unix(_), to) => self.send_unix(call, id, buffers, flags, to, &control.files),
-            _ => self.send_netlink(call, id, &buffers.read(CONTROL_MAX)?).map(|()| buffers.len()),
+            (_, Some(Address::Netlink { port, groups })) if port != 0 || groups != 0 => {
+                Err(Errno::PERM.into())
+            }
+            _ if buffers.len() > NetlinkSocket::BUFFER => Err(Errno::MSGSIZE.into()),
+            _ => self.send_netlink(call, id, &buffers.read(NetlinkSocket::BUFFER)?).map(|()| buffers.len()),
         }
     }
 

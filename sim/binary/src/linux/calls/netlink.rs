@@ -25,6 +25,21 @@ pub struct NetlinkSocket {
     pub(super) groups: u64,
     /// Each datagram has the bit of the group that it was sent to, or 0.
     pub datagrams: VecDeque<(Vec<u8>, u32)>,
+    /// A datagram was dropped, which the next receive reports.
+    pub(super) has_overflowed: bool,
+}
+
+impl NetlinkSocket {
+    /// Linux charges each datagram at least 768 bytes of the default buffer of 208 KiB.
+    const DATAGRAMS_MAX: usize = NetlinkSocket::BUFFER / 768;
+    pub(super) const BUFFER: usize = 208 << 10;
+
+    fn push(&mut self, bytes: Vec<u8>, group: u32) {
+        match self.datagrams.len() < NetlinkSocket::DATAGRAMS_MAX {
+            true => self.datagrams.push_back((bytes, group)),
+            false => self.has_overflowed = true,
+        }
+    }
 }
 
 pub(super) struct Request<'a> {
@@ -159,7 +174,7 @@ impl Linux {
                 Err(halt) => return Err(halt),
             };
             let replies = request.replies(&bytes[..length], result);
-            self.netlink_socket(id).datagrams.extend(replies.into_iter().map(|reply| (reply, 0)));
+            replies.into_iter().for_each(|reply| self.netlink_socket(id).push(reply, 0));
             self.notify(Channel::File(id));
             bytes = bytes.get(length.next_multiple_of(4)..).unwrap_or_default();
         }
@@ -195,7 +210,7 @@ impl Linux {
         let members: Vec<FileId> =
             self.netlink_sockets(call).filter(|(_, socket)| is_member(socket)).map(|(id, _)| id).collect();
         for id in members {
-            self.netlink_socket(id).datagrams.push_back((message.clone(), bit));
+            self.netlink_socket(id).push(message.clone(), bit);
             self.notify(Channel::File(id));
         }
     }

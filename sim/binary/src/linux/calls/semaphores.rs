@@ -30,6 +30,8 @@ struct Set {
     values: Vec<i32>,
     /// The process that has changed each value last.
     pids: Vec<i32>,
+    /// How often each value has been changed to zero.
+    zeros: Vec<u64>,
     /// What the end of a process adds to a value.
     undo: BTreeMap<(ProcessId, usize), i32>,
 }
@@ -40,6 +42,8 @@ pub(super) struct Awaited {
     set: i32,
     index: usize,
     for_zero: bool,
+    /// How often the value had become zero, if the call does nothing but wait for that.
+    zeros: Option<u64>,
 }
 
 /// A `struct sembuf`.
@@ -50,6 +54,11 @@ struct Operation {
 }
 
 impl Set {
+    fn store(&mut self, index: usize, value: i32) {
+        self.values[index] = value;
+        self.zeros[index] += u64::from(value == 0);
+    }
+
     /// Carries out all operations, or else none and returns the one that must wait.
     fn apply<'a>(
         &mut self,
@@ -65,7 +74,7 @@ impl Set {
                 new => *value = new,
             }
         }
-        changed.into_iter().for_each(|(index, value)| self.values[index] = value);
+        changed.into_iter().for_each(|(index, value)| self.store(index, value));
         for operation in operations.iter().filter(|operation| operation.flags & SEM_UNDO != 0) {
             let undo = self.undo.entry((process, operation.index)).or_default();
             *undo = undo.saturating_sub(operation.change);
@@ -89,7 +98,7 @@ impl Set {
             return Err(Errno::RANGE);
         }
         let range = first..first + values.len();
-        self.values[range.clone()].copy_from_slice(values);
+        range.clone().zip(values).for_each(|(index, value)| self.store(index, *value));
         self.pids[range.clone()].fill(pid);
         self.undo.retain(|(_, index), _| !range.contains(index));
         Ok(())
@@ -109,7 +118,17 @@ impl Linux {
             None if sets.len() == SETS_MAX => Err(Errno::NOSPC.into()),
             None => {
                 let (mode, values) = (flags as u16 & 0o777, vec![0; count]);
-                sets.insert(*next_id, Set { key, mode, pids: values.clone(), values, undo: BTreeMap::new() });
+                sets.insert(
+                    *next_id,
+                    Set {
+                        key,
+                        mode,
+                        pids: values.clone(),
+                        zeros: vec![0; count],
+                        values,
+                        undo: BTreeMap::new(),
+                    },
+                );
                 *next_id += 1;
                 Ok(*next_id as u64 - 1)
             }
@@ -143,6 +162,10 @@ impl Linux {
         if operations.iter().any(|operation| operation.index >= set.values.len()) {
             return Err(Errno::FBIG.into());
         }
+        // The value may have left zero again before this thread could run.
+        if call.semaphore.is_some_and(|it| it.zeros.is_some_and(|zeros| zeros != set.zeros[it.index])) {
+            return Ok(0);
+        }
         let Some(blocked) = set.apply(&operations, call.process)? else {
             operations
                 .iter()
@@ -151,7 +174,9 @@ impl Linux {
             return Ok(0);
         };
         if blocked.flags & IPC_NOWAIT == 0 {
-            call.semaphore = Some(Awaited { set: id, index: blocked.index, for_zero: blocked.change == 0 });
+            let zeros = (count == 1 && blocked.change == 0).then(|| set.zeros[blocked.index]);
+            call.semaphore =
+                Some(Awaited { set: id, index: blocked.index, for_zero: blocked.change == 0, zeros });
             call.fails_after_stop = true;
             self.wait(call, &[Channel::Semaphores(call.node, id)], timeout, OnSignal::Fail)?;
         }
@@ -173,11 +198,14 @@ impl Linux {
             GETVAL => return Ok(set.values[index?] as u64),
             GETPID => return Ok(set.pids[index?] as u64),
             GETNCNT | GETZCNT => {
-                let wanted = Some(Awaited { set: id, index: index?, for_zero: command == GETZCNT });
+                let wanted = Some((id, index?, command == GETZCNT));
                 let calls = self.threads.values().filter_map(|thread| thread.call.as_ref());
-                return Ok(
-                    calls.filter(|other| other.node == call.node && other.semaphore == wanted).count() as u64,
-                );
+                return Ok(calls
+                    .filter(|other| {
+                        other.node == call.node
+                            && other.semaphore.map(|it| (it.set, it.index, it.for_zero)) == wanted
+                    })
+                    .count() as u64);
             }
             GETALL => {
                 let bytes: Vec<u8> =
@@ -217,7 +245,7 @@ impl Linux {
         let (node, mut changed) = (self.processes[process].node, Vec::new());
         for (id, set) in &mut self.nodes[node].semaphores.sets {
             for (index, change) in set.take_undo(process) {
-                set.values[index] = set.values[index].saturating_add(change).clamp(0, VALUE_MAX);
+                set.store(index, set.values[index].saturating_add(change).clamp(0, VALUE_MAX));
                 changed.push(*id);
             }
         }

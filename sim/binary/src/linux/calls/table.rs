@@ -223,7 +223,7 @@ calls! { linux, call;
         inotify_init1(flags: Flags) EXACT => linux.inotify_init(call, flags);
         inotify_rm_watch(fd: Fd, watch: Int) EXACT => linux.remove_watch(call, fd, watch);
         inotify_add_watch(fd: Fd, path: Path, mask: Flags)
-            approximate("A watch ends with the last name of its file, even if that is still open. Listing a folder is no event.") =>
+            approximate("A watch ends with the last name of its file, even if that is still open. Listing a folder is no event, and of a file's hard links in one folder only the first is named.") =>
             linux.add_watch(call, fd, path, mask);
         fanotify_init() ONLY_ROOT;
         statx() OLD_KERNEL;

@@ -8,7 +8,6 @@ use linux_raw_sys::netlink::*;
 use linux_raw_sys::prctl::*;
 use nix::libc::{
     GETALL, GETNCNT, GETPID, GETVAL, GETZCNT, IPC_INFO, IPC_RMID, IPC_SET, IPC_STAT, SETALL, SETVAL,
-    SHM_LOCK, SHM_UNLOCK,
 };
 use rustix::io::Errno;
 
@@ -69,7 +68,7 @@ options! {
         GETVAL GETALL GETPID GETNCNT GETZCNT SETVAL SETALL => EXACT;
         IPC_RMID => approximate("A segment's id becomes invalid at once. On Linux it lasts until the last process has detached.");
         IPC_STAT IPC_SET => approximate("A segment or a set of semaphores has no times, and its permissions never change.");
-        IPC_INFO SHM_LOCK SHM_UNLOCK => MISSING;
+        IPC_INFO => MISSING;
     }
     SOCKET "the level `SOL_SOCKET`" NOPROTOOPT {
         SO_ERROR SO_REUSEADDR SO_REUSEPORT SO_KEEPALIVE SO_LINGER SO_SNDBUF SO_RCVBUF SO_RCVTIMEO_OLD SO_SNDTIMEO_OLD
