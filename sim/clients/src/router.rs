@@ -67,7 +67,8 @@ impl Router {
             };
             attempts += 1;
             match failure.cause {
-                Cause::Redirected(to) if attempts < ATTEMPTS => {
+                // A final read must show the node's own copy.
+                Cause::Redirected(to) if attempts < ATTEMPTS && only.is_none_or(|own| *own == to.to) => {
                     if !to.is_migrating {
                         self.slots = Slots::default();
                     }

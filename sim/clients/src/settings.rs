@@ -72,7 +72,12 @@ impl FromStr for Address {
             let port = port.parse().ok().filter(|port| *port != 0 && is_host)?;
             Some(Address { host: host.to_owned(), port })
         };
-        parse().ok_or_else(|| format!("`{text}` is not an address of the form `host:port`"))
+        parse().ok_or_else(|| match text.contains('@') {
+            true => {
+                "write the address as `host:port`, and put the login into `user` and `password`".to_owned()
+            }
+            false => format!("`{text}` is not an address of the form `host:port`"),
+        })
     }
 }
 

@@ -53,7 +53,8 @@ impl Session {
         let endpoint = api.get(name).ok_or_else(missing)?;
         let mut message = self.message(endpoint, operation)?;
         message.path = redirect.and_then(|redirect| redirect.path.clone()).unwrap_or(message.path);
-        self.link.connection.begin_operation(action.is_write())?;
+        // A read of a list may drain a queue.
+        self.link.connection.begin_operation(action.is_write() || matches!(action, Action::ReadList))?;
         let response = self.link.exchange(&message).await?;
         match endpoint.meaning_of(&response) {
             Some(Meaning::Ok | Meaning::Absent) if action.is_write() => Ok(Reply::Done),

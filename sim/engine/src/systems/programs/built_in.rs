@@ -102,6 +102,10 @@ impl BuiltInClient {
                 servers.push(text.parse().map_err(|why: String| place(Mistake::new(why)))?);
             }
         }
+        if servers.is_empty() && !self.servers.is_empty() {
+            let what = "these templates give no address: fill them, or leave `servers` out to connect to the data processes";
+            return Err(Mistake::new(what).below(&["servers"]));
+        }
         Ok(servers)
     }
 
