@@ -20,8 +20,8 @@ const LENGTH_DISTINCT: usize = 8;
 const LENGTH_MAX: usize = 256;
 
 /// Words that messages and scenarios contain anyway. To mask one would garble the text and show which word the password is.
-const VOCABULARY: &str = "auth cluster config consul coordinator database default etcd false haproxy hostname localhost master memgraph \
-    mymaster none null pass password patroni pika postgres postgresql primary redis replica replication right secret sentinel server \
+const VOCABULARY: &str = "auth cluster config consul coordinator database default etcd false haproxy hostname keepalived localhost master \
+    memgraph mymaster none null pass password patroni pika postgres postgresql primary redis replica replication right secret sentinel server \
     snapshots superuser true user valkey wrong";
 
 /// The passwords that the input contains.

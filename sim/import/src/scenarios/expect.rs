@@ -26,6 +26,8 @@ pub(super) enum Expect {
     NoFailover,
     /// There are never two primaries.
     OnePrimary,
+    /// Two machines hold the same address only for the moment in which one hands it back.
+    OneHolder,
     /// All nodes have the same data at the end.
     Converged,
 }
@@ -67,6 +69,7 @@ impl Objectives {
         let within =
             |metric: &str, assumed: u64| format!("{metric} <= {}", ms(self.rto_ms.unwrap_or(assumed)));
         match (expect, self.rpo_ms) {
+            (Expect::OneHolder, _) => "split_brain.ms <= 100ms".to_owned(),
             (Expect::Recovery, _) => within(recovery, self.assumed_recovery_ms),
             (Expect::RecoveryWithin(limit), _) => within(recovery, limit),
             (Expect::WriteGap, _) => within(gap, self.assumed_recovery_ms),

@@ -197,7 +197,8 @@ impl Drills<'_> {
         let lost = |writes: u64| LostWrites(if self.profile.asynchronous { writes } else { 0 });
         let pause = millis(self.profile.pause);
         let mut all = match drill {
-            Standard::ProcessKilled | Standard::ProxyLost => vec![Recovery, lost(0)],
+            Standard::ProcessKilled => vec![Recovery, lost(0)],
+            Standard::ProxyLost => vec![Recovery, lost(0), Expect::OneHolder],
             Standard::MachineLost | Standard::Frozen | Standard::VolumeLost | Standard::AllRestart => {
                 vec![Recovery, lost(5)]
             }

@@ -50,7 +50,9 @@ impl Server {
         let profile = gallery::is_file(&beside).then(|| Profile::parse(&read(&beside)?, &Place::of(&beside)));
         let profile = profile.transpose()?;
         let lacking = profile.as_ref().and_then(|profile| {
-            profile.changed_drills().find(|name| !applies(name, &system["programs"], profile))
+            profile.changed_drills().find(|name| {
+                profile.without.contains_key(*name) || !applies(name, &system["programs"], profile)
+            })
         });
         if let Some(name) = lacking {
             let what = format!("the drill `{name}` does not apply to this description");

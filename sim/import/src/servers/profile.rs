@@ -132,6 +132,15 @@ impl Profile {
                 "the changes must be fields of a scenario, and a `name` must be a plain word".to_owned()
             );
         }
+        let mut names: Vec<&str> = vec!["deployment", "unsafe-settings"];
+        for (drill, name) in
+            self.drills.iter().filter_map(|(drill, changes)| Some((drill, changes["name"].as_str()?)))
+        {
+            if names.contains(&name) || name != drill && is_standard(name) {
+                return Err(format!("another file has the name `{name}` already"));
+            }
+            names.push(name);
+        }
         match self.changed_drills().chain(self.without.keys()).find(|name| !is_standard(name)) {
             Some(name) => Err(format!("`{name}` is not a standard drill")),
             None => Ok(()),

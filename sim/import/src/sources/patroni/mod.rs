@@ -123,6 +123,7 @@ fn profile(usual: Profile, dynamic: &Options, store: &Store) -> Profile {
         coordinator: Some(store.target()),
         // The drills are about the user's own settings.
         unsafe_settings: None,
+        asynchronous: !is_synchronous,
         ..usual
     }
 }

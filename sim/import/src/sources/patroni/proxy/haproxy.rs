@@ -178,7 +178,11 @@ impl Copier<'_> {
         let has = |word: &str| words.iter().any(|own| own.trim_start_matches('!') == word);
         let has_login = words
             .iter()
-            .any(|word| word.to_lowercase().contains("authorization") || word.starts_with("http_auth"));
+            .any(|word| word.to_lowercase().contains("authorization") || word.starts_with("http_auth"))
+            || keyword.ends_with("-check")
+                && line.to_lowercase().split(['?', '&', '=', ':', ' ', '\t']).any(|part| {
+                    ["token", "secret", "password", "api-key", "apikey"].iter().any(|end| part.ends_with(end))
+                });
         match keyword {
             "server" if words.len() > 2 => return self.server(entry, words),
             "bind" => return self.bind(entry, words),

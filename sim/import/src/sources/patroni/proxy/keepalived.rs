@@ -71,7 +71,7 @@ pub(super) fn copy(
     let mut machines =
         files.iter().map(|(place, text)| parse(ledger, place, text)).collect::<Result<Vec<_>, _>>()?;
     // The drill `proxy-lost` strikes the first machine, so that one must hold the address.
-    machines.compact_sort_by_key(|items| Reverse(first_instance(items).map(priority)));
+    machines.compact_sort_by_key(|items| Reverse(instance_of(items, bound).map(priority)));
     let mut copier =
         Copier { changes, is_shared: files.len() == 1, addresses: Vec::new(), passwords: Vec::new() };
     let texts: Vec<String> = machines.iter().map(|items| copier.block(items, "", 0)).collect();
@@ -81,7 +81,7 @@ pub(super) fn copy(
             "add one, or leave this file out",
         ));
     }
-    found.warnings.extend(machines.iter().filter_map(|items| unchecked(first_instance(items)?)));
+    found.warnings.extend(machines.iter().filter_map(|items| unchecked(instance_of(items, bound)?)));
     let address = floating(copier.addresses.iter().position(|address| address == bound).unwrap_or_default());
     if copier.is_shared {
         let other = "a second machine has the same keepalived.conf with `state BACKUP` and a priority that is lower by 1";
@@ -93,8 +93,19 @@ pub(super) fn copy(
     Ok(Some(Copy { text: texts.iter().zip(1..).map(own).collect(), machines: texts.len(), address }))
 }
 
-fn first_instance(items: &[Item]) -> Option<&Item> {
-    items.iter().find(|item| item.words[0] == "vrrp_instance")
+/// The addresses of an instance, without the lengths of their prefixes.
+fn addresses_of(instance: &Item) -> impl Iterator<Item = &str> {
+    let lists = instance.block.iter().flatten().filter(|item| item.words[0].starts_with("virtual_ipaddress"));
+    lists.flat_map(|list| list.block.iter().flatten()).filter_map(|item| item.words[0].split('/').next())
+}
+
+/// The instance whose address clients use: the one at which HAProxy listens, or else the first.
+fn instance_of<'a>(items: &'a [Item], bound: &str) -> Option<&'a Item> {
+    let mut instances = items.iter().filter(|item| item.words[0] == "vrrp_instance");
+    instances
+        .clone()
+        .find(|instance| addresses_of(instance).any(|address| address == bound))
+        .or_else(|| instances.next())
 }
 
 fn priority(instance: &Item) -> u8 {
@@ -191,8 +202,14 @@ impl Copier<'_> {
                     skip(item);
                 }
                 (Some(line), Some(block)) => {
+                    let lacks_priority = item.words[0] == "vrrp_instance"
+                        && block.iter().all(|inner| inner.words[0] != "priority");
+                    let priority = match self.is_shared && lacks_priority {
+                        true => format!("{indent}    priority {{{{ {PRIORITY} + 1 - number }}}}\n"),
+                        false => String::new(),
+                    };
                     text += &format!(
-                        "{indent}{line} {{\n{}{indent}}}\n",
+                        "{indent}{line} {{\n{priority}{}{indent}}}\n",
                         self.block(block, &item.words[0], depth + 1)
                     );
                 }
@@ -212,6 +229,9 @@ impl Copier<'_> {
             Some(by.to_owned())
         };
         let why = match keyword {
+            _ if words[1..].iter().any(|word| word == "auth_pass") => {
+                "it holds a password among other keywords; write one keyword on each line"
+            }
             _ if parent.starts_with("virtual_ipaddress") => return self.address(item),
             // These blocks list names, which may look like keywords.
             _ if is_listed("track_script group", parent) => return Some(words.join(" ")),
@@ -275,7 +295,10 @@ impl Copier<'_> {
     fn script(&mut self, item: &Item) -> String {
         let command = item.words[1..].join(" ");
         let has = |names: &str| command.split([' ', '/', '"']).any(|word| is_listed(names, word));
-        match has("killall pkill pgrep pidof systemctl service") && has("haproxy haproxy.service") {
+        match has("killall pkill pgrep pidof systemctl service")
+            && has("haproxy haproxy.service")
+            && !["&&", "||", ";"].iter().any(|join| command.contains(join))
+        {
             true => self.changes.add(
                 &item.entry,
                 "script",
