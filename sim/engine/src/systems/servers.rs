@@ -72,6 +72,10 @@ pub(crate) fn add_releases(system: &SystemConfig, programs: &mut Programs) {
     let mut others = Vec::new();
     for (name, product, flag) in KNOWN {
         let Some(program) = candidates.iter().find(|it| it.name() == name && has_run(it)) else { continue };
+        // MariaDB installs `mysqld` as a link to its own server.
+        if name == "mysqld" && file_of(program).is_some_and(|file| file.ends_with("/mariadbd")) {
+            continue;
+        }
         let is_main = [name, product].iter().any(|name| {
             programs.software.split(' ').next().is_some_and(|first| first.eq_ignore_ascii_case(name))
         });
