@@ -28,3 +28,8 @@ install_debian() {
     apt-get update -q > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" > /dev/null
   fi
 }
+
+# install_conda FOLDER PACKAGE: installs a package of conda-forge in a folder, unless that exists.
+install_conda() {
+  [ -d "$1/conda-meta" ] || micromamba create -y -q -p "$1" -c conda-forge "$2" > /dev/null
+}

@@ -11,5 +11,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # Without root, `.ci/run` cannot install them, and the checks that need them fail.
-      - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools
+      - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools etcd-server patroni postgresql python3-etcd python3-psycopg2 haproxy keepalived default-mysql-client
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run

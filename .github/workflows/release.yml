@@ -16,7 +16,8 @@ jobs:
       - name: The tag is the version of the program
         if: github.ref_type == 'tag'
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools
+      - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools etcd-server patroni postgresql python3-etcd python3-psycopg2 haproxy keepalived default-mysql-client
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
   build:
