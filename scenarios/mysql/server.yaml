@@ -19,5 +19,5 @@ warnings:
 unsafe_settings:
   drill: all-restart
   changes:
-    story: With sync_binlog and innodb_flush_log_at_trx_commit at 0, acknowledged writes are lost when all machines lose power.
-    system: {programs: {settings: {flush_log_at_trx_commit: 0, sync_binlog: 0}}}
+    story: If commits sync neither log, and InnoDB flushes only once a minute, a power loss of all machines loses acknowledged writes.
+    system: {programs: {settings: {flush_log_at_trx_commit: 0, sync_binlog: 0, flush_log_at_timeout: 60}}}
