@@ -16,6 +16,7 @@ drills:
         machines: {db: {processes: {db: {command: mysqld --defaults-file=/data/my.cnf --super-read-only --persisted-globals-load=OFF}}}}
 warnings:
   - the group does not form again by itself after all members were down, so all-restart includes an operator who reacts after 5 s
+  - unsafe-settings has not shown a loss yet, so nothing proves that these drills can find one
 unsafe_settings:
   drill: all-restart
   changes:
