@@ -16,9 +16,17 @@ drills:
         machines: {db: {processes: {db: {command: mysqld --defaults-file=/data/my.cnf --super-read-only --persisted-globals-load=OFF}}}}
 warnings:
   - the group does not form again by itself after all members were down, so all-restart includes an operator who reacts after 5 s
-  - unsafe-settings has not shown a loss yet, so nothing proves that these drills can find one
 unsafe_settings:
-  drill: all-restart
+  drill: machine-lost
   changes:
-    story: If commits sync neither log, and InnoDB flushes only once a minute, a power loss of all machines loses acknowledged writes.
-    system: {programs: {settings: {flush_log_at_trx_commit: 0, sync_binlog: 0, flush_log_at_timeout: 60}}}
+    story: >-
+      With group_replication_bootstrap_group left on, a member that has fallen behind creates a new group after a power loss of all
+      machines. The writes that it has missed are lost.
+    system: {programs: {settings: {bootstraps_at_boot: true}}}
+    faults:
+      - cut: {target: db-3, at: 3s, for: 4s}
+      - host_crash: {target: db-1, at: 6s, forever: true}
+      - host_crash: {target: db-2, at: 6s, forever: true}
+      - host_crash: {target: db-3, at: 6s, restart_after: 2s}
+    heal_at: 10s
+    duration: 30s
