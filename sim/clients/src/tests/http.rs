@@ -55,7 +55,7 @@ fn only_the_listed_responses_mean_absent_or_failed() {
         end(&service(name, Extraction::Body), request, &[accept("a:1"), answer("", response(status, body))])
     };
     assert_eq!(after("read_list", read_list(), 404, "no such key"), list(&[]));
-    assert!(matches!(after("read_list", read_list(), 404, "no such route"), End::Failed(_)));
+    assert!(matches!(after("read_list", read_list(), 404, "no such route"), End::Unknown(_)));
     assert!(matches!(after("write", write(), 503, ""), End::Failed(_)));
     assert!(matches!(after("write", write(), 500, ""), End::Unknown(_)));
     assert!(matches!(after("write", write(), 400, ""), End::Unknown(_)));
