@@ -5,22 +5,26 @@
 //! - `input` reads files within limits, keeps the ledger in which every part of the input must be accounted for, and hides passwords.
 //! - `formats` and `redis` parse YAML, `.env` files, shell scripts and the servers' own configuration.
 //! - `sources` recognises each file and reads it. Compose files and manifests go through `containers`.
-//! - `servers` reads the descriptions of servers that have no model, which are data in the gallery.
+//! - `servers` reads the descriptions of servers that have no model, which are data in the gallery: a `description`, and a
+//!   `profile` that fits the `standard` drills to it.
 //! - `deployment` is the result, in the terms of a scenario's `system`.
 //! - `scenarios` makes the drills, `folder` writes or updates them, and `report` says what happened.
 
 mod containers;
 mod deployment;
+mod description;
 mod error;
 mod folder;
 mod formats;
 mod input;
 mod options;
+mod profile;
 mod redis;
 mod report;
 mod scenarios;
 mod servers;
 mod sources;
+mod standard;
 
 pub use deployment::node_config::NodeConfig;
 pub use error::Error;

@@ -19,10 +19,10 @@ pub(crate) mod topology;
 mod users;
 
 use crate::error::Error;
+use crate::profile::Profile;
 use crate::redis::line::Line;
 use crate::redis::release::Release;
 use crate::redis::stated::Stated;
-use crate::servers::profile::Profile;
 use access::Access;
 use firedrill_protocols::redis::version::Version;
 use per_node::PerNode;

@@ -2,9 +2,9 @@
 //! operations wait for the disk in this deployment. If none do, another drill takes its place where possible.
 
 use super::expect::Expect::{Converged, LostWrites, NoFailover, Recovery, WriteGap, WriteGapWithin};
-use super::standard::Standard;
 use super::{AT, Drill, LAST_BEGIN_MS, drill, gone_ms, ms};
 use crate::deployment::{Deployment, Kind};
+use crate::standard::Standard;
 use serde_json::{Value, json};
 
 const NAME: &str = Standard::SlowDisk.name();

@@ -2,7 +2,7 @@
 
 use super::ms;
 use crate::deployment::{Deployment, Kind};
-use crate::servers::profile::millis;
+use crate::profile::millis;
 use firedrill_reports::text;
 
 /// The metrics that `--rto` limits.

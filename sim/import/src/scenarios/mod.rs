@@ -4,18 +4,17 @@ mod disks;
 pub(crate) mod expect;
 mod kubernetes;
 mod programs;
-mod standard;
 
-pub(crate) use programs::{applies, is_standard};
+pub(crate) use programs::applies;
 
 use crate::deployment::pods::{NEW_POD_MS, Pods};
 use crate::deployment::{Deployment, Experiment, Kind};
+use crate::standard::{Standard, ms};
 use expect::Expect::{self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGapWithin};
 use expect::{Objectives, usual_recovery_ms};
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::NOT_SIMULATED;
 use serde_json::{Value, json};
-use standard::Standard;
 
 /// The keys of a scenario, in the order in which they are written.
 pub(crate) const KEYS: [&str; 9] =
@@ -445,10 +444,6 @@ fn in_words(span: u64) -> String {
         120_000.. if span.is_multiple_of(60_000) => format!("{} minutes", span / 60_000),
         _ => format!("{} s", firedrill_reports::text::number(span as f64 / 1e3)),
     }
-}
-
-fn ms(span: u64) -> String {
-    if span.is_multiple_of(1_000) { format!("{}s", span / 1_000) } else { format!("{span}ms") }
 }
 
 /// What clients learned of the servers is out of date after 5 minutes; only then do some wrong names count.

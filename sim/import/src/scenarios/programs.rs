@@ -4,10 +4,10 @@ use super::expect::Expect::{
     self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin,
 };
 use super::expect::Objectives;
-use super::standard::Standard;
 use super::{RESTART_MS, SHORT_MS, in_words, ms};
-use crate::servers::description::{has_primary, nodes_with_role};
-use crate::servers::profile::{Profile, Workload, millis};
+use crate::description::{has_primary, nodes_with_role};
+use crate::profile::{Profile, Workload, millis};
+use crate::standard::Standard;
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::merge;
 use serde_json::{Value, json};
@@ -26,11 +26,6 @@ pub(super) struct Drills<'a> {
     pub objectives: Objectives,
     /// The time in ms that the drills leave for a failover.
     pub recovery: u64,
-}
-
-/// Whether a standard drill has this name.
-pub(crate) fn is_standard(name: &str) -> bool {
-    Standard::ALL.iter().any(|drill| drill.name() == name)
 }
 
 /// Whether a description has the part that the standard drill of this name strikes.

@@ -1,10 +1,10 @@
 //! Reads a description of real programs, and answers what the drills ask about it.
 
-use super::read;
 use crate::deployment::copies::COPIES;
 use crate::error::Error;
 use crate::input::Place;
-use firedrill_engine::scenario::merge;
+use firedrill_engine::gallery;
+use firedrill_engine::scenario::{decode, merge};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,7 +15,7 @@ const HELP: &str = "describe the server as in `firedrill manual any-server`";
 const BASES_MAX: usize = 4;
 
 /// Reads a system. As in a scenario, `from` names another file whose system this one changes.
-pub(super) fn load(path: &Path) -> Result<Value, Error> {
+pub(crate) fn load(path: &Path) -> Result<Value, Error> {
     let system = load_with_bases(path, BASES_MAX)?;
     match nodes_with_role(&system["programs"], "data").is_empty() {
         true => {
@@ -109,4 +109,11 @@ pub(crate) fn has_primary(programs: &Value) -> bool {
             .iter()
             .any(|way| !way.is_null())
     })
+}
+
+pub(crate) fn read(path: &Path) -> Result<String, Error> {
+    let shown = path.display().to_string();
+    let bytes =
+        gallery::read(path).map_err(|error| Error::Missing(format!("cannot read {shown}: {error}")))?;
+    Ok(decode(&bytes, &shown).map_err(|error| Error::BadInput(error.to_string()))?.replace("\r\n", "\n"))
 }

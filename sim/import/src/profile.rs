@@ -3,7 +3,7 @@
 use crate::error::Error;
 use crate::formats::yaml;
 use crate::input::{Ledger, Place};
-use crate::scenarios::is_standard;
+use crate::standard::is_standard;
 use firedrill_engine::scenario::Span;
 use serde::Deserialize;
 use serde_json::Value;

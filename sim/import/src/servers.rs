@@ -1,17 +1,14 @@
 //! Reads what is known about one server. All of it is data, in a folder of the gallery: the description `deployment.json`, the files
 //! that it includes, and `server.yaml`. A folder of the user's can take that place.
 
-pub(crate) mod description;
-pub(crate) mod profile;
-
 use crate::deployment::{Deployment, Kind};
+use crate::description::{self, read};
 use crate::error::Error;
 use crate::input::Place;
+use crate::profile::{Profile, millis};
 use crate::scenarios::applies;
 use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, SERVER};
-use firedrill_engine::scenario::decode;
 use firedrill_reports::text::plural;
-use profile::{Profile, millis};
 use serde_json::Value;
 use std::path::Path;
 
@@ -104,11 +101,4 @@ fn needs(programs: &Value) -> Option<String> {
     packages.dedup();
     (!packages.is_empty())
         .then(|| format!("the drills run the installed programs of these packages: {}", packages.join(", ")))
-}
-
-fn read(path: &Path) -> Result<String, Error> {
-    let shown = path.display().to_string();
-    let bytes =
-        gallery::read(path).map_err(|error| Error::Missing(format!("cannot read {shown}: {error}")))?;
-    Ok(decode(&bytes, &shown).map_err(|error| Error::BadInput(error.to_string()))?.replace("\r\n", "\n"))
 }

@@ -1,11 +1,10 @@
 //! Defines the standard drills: their names and their faults. The generators for the models and for real programs choose the times.
 
-use super::ms;
 use serde_json::{Value, json};
 
 /// A failure that every deployment should survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standard {
+pub(crate) enum Standard {
     ProcessKilled,
     PlannedRestart,
     Frozen,
@@ -74,4 +73,14 @@ impl Standard {
         (fields["target"], fields["at"]) = (json!(target), json!(at));
         json!({ kind: fields })
     }
+}
+
+/// Whether a standard drill has this name.
+pub(crate) fn is_standard(name: &str) -> bool {
+    Standard::ALL.iter().any(|drill| drill.name() == name)
+}
+
+/// Writes a span as scenarios do.
+pub(crate) fn ms(span: u64) -> String {
+    if span.is_multiple_of(1_000) { format!("{}s", span / 1_000) } else { format!("{span}ms") }
 }
