@@ -2,8 +2,8 @@
 """Compares the public API with that of a release, by cargo-semver-checks.
 
 RELEASED and CURRENT are folders with the JSON documentation of each crate. The promise allows new variants of enums, and new
-fields of structs with `Default`. The tool cannot follow a re-export into another crate, so a path that it misses is only a break
-if it does not compile.
+fields of structs with `Default`. The tool cannot follow a re-export into another crate, so a path or a supertrait that it misses
+is only a break if it does not compile.
 """
 
 import json
@@ -61,8 +61,10 @@ def public_paths(crate: Path) -> list[str]:
     return paths
 
 
-def paths_compile(paths: list[str]) -> bool:
-    PROBE.write_text("#![allow(warnings)]\n" + "".join(f"use {path} as _;\n" for path in paths) + "fn main() {}\n")
+def paths_compile(paths: list[str], bounds: list[tuple[str, str]]) -> bool:
+    """Whether the paths exist, and the first trait of each pair implies the second."""
+    implied = "".join(f"fn f{at}<T: {sub}>() {{ fn g<U: {base}>() {{}} g::<T>() }}\n" for at, (sub, base) in enumerate(bounds))
+    PROBE.write_text("#![allow(warnings)]\n" + "".join(f"use {path} as _;\n" for path in paths) + implied + "fn main() {}\n")
     try:
         return subprocess.run(["cargo", "check", "--quiet", "--workspace", "--example", PROBE.stem], check=False).returncode == 0
     finally:
@@ -73,16 +75,21 @@ def main() -> int:
     if len(sys.argv) != 3:
         sys.exit(f"usage: {sys.argv[0]} RELEASED CURRENT")
     crates, breaks = sorted(Path(sys.argv[1]).glob("firedrill*.json")), 0
+    bounds: list[tuple[str, str]] = []
     for released in crates:
         current = Path(sys.argv[2], released.name)
         for lint, line in findings(released, current):
             is_new_field = lint == "constructible_struct_adds_field" and has_default(current, line)
-            if not (ALLOWED.fullmatch(lint) or MISSING.fullmatch(lint) or is_new_field):
+            moved = re.match(r"supertrait (\S+) of trait (\w+) ", line) if lint == "trait_removed_supertrait" else None
+            traits = [path for path in public_paths(released) if path.endswith(f"::{moved[2]}")] if moved else []
+            if moved and traits:
+                bounds += [(path, moved[1]) for path in traits]
+            elif not (ALLOWED.fullmatch(lint) or MISSING.fullmatch(lint) or is_new_field):
                 print(f"{released.stem}: {lint}: {line}")
                 breaks += 1
     paths = sorted({path for crate in crates for path in public_paths(crate)})
     print(f"{breaks} breaks in {len(crates)} crates; compiling {len(paths)} released paths")
-    return 0 if paths_compile(paths) and crates and not breaks else 1
+    return 0 if paths_compile(paths, bounds) and crates and not breaks else 1
 
 
 if __name__ == "__main__":

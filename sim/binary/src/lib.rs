@@ -24,7 +24,7 @@ mod linux;
 mod world;
 
 pub use fingerprint::{cpu_fingerprint, file_fingerprint};
-pub use program::{Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
+pub use program::{Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
 
 use firedrill_node::driver::Wire;
 use firedrill_protocols::contract::{SocketAddrV4, System};
@@ -44,6 +44,8 @@ use std::time::Duration;
 pub struct Deployment {
     /// The programs, by the index of the layout's process that each replaces. Other processes run as their models.
     pub programs: BTreeMap<usize, Program>,
+    /// What some of those programs have beside, by the same indices.
+    pub additions: BTreeMap<usize, Additions>,
     /// Virtual addresses, each of which leads to a machine whatever address that has.
     pub services: Vec<(SocketAddrV4, HostIndex)>,
     /// The variables that a user's command needs to find the programs.
@@ -58,8 +60,10 @@ pub struct Deployment {
     pub cpu_features: Vec<String>,
     /// The missing calls and options that may fail without making the run inconclusive, among [`refusal_names`].
     pub accepted_refusals: Vec<String>,
-    /// The loops that have ended earlier attempts of this run.
+    /// The places at which threads are made to sleep, because they would spin there.
     pub busy_loops: Vec<BusyLoop>,
+    /// The loops that have ended earlier attempts of this run.
+    pub known_loops: Vec<KnownLoop>,
     /// Lets every call stop the guest. A run is the same either way.
     pub without_fast_path: bool,
 }
@@ -69,22 +73,37 @@ pub struct Deployment {
 pub struct BusyLoop {
     /// The program or library, as the node sees it.
     pub file: String,
+    pub offset: u64,
+}
+
+/// A busy loop that counts its turns, with all that a run has learned about it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct KnownLoop {
+    /// The program or library, as the node sees it.
+    pub file: String,
     /// It tells the file from another build at the same path.
-    pub file_size: u64,
+    pub file_size: Option<u64>,
     pub offset: u64,
     pub function: Option<String>,
     /// Threads sleep there. Otherwise they do so only after one has proved never to leave the loop.
     pub is_certain: bool,
 }
 
-impl std::fmt::Display for BusyLoop {
+impl std::fmt::Display for KnownLoop {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}+{:#x}", self.file, self.offset)?;
         self.function.iter().try_for_each(|function| write!(f, " in `{function}`"))
     }
 }
 
-impl BusyLoop {
+impl From<BusyLoop> for KnownLoop {
+    fn from(BusyLoop { file, offset }: BusyLoop) -> KnownLoop {
+        KnownLoop { file, file_size: None, offset, function: None, is_certain: true }
+    }
+}
+
+impl KnownLoop {
     /// A run is repeated for at most this many loops.
     pub const MAX: usize = 12;
 }
@@ -117,8 +136,10 @@ pub struct Report {
     pub hanging: Vec<String>,
     /// The busy loop that has ended the run. A run that knows it gets further.
     pub busy_loop: Option<BusyLoop>,
+    /// The same loop, for [`Deployment::known_loops`].
+    pub known_loop: Option<KnownLoop>,
     /// The loops that count their turns, and in which threads were made to sleep.
-    pub slept_in: Vec<BusyLoop>,
+    pub slept_in: Vec<KnownLoop>,
     /// How each inspection ended, if it did, and what it printed.
     pub inspections: Vec<(Option<Exit>, String)>,
     /// The programs and libraries that were loaded.

@@ -129,10 +129,6 @@ pub struct Program {
     pub log: Box<dyn Fn() -> Log>,
     /// The run begins when this has been true for every program that has one.
     pub ready: Option<Monitor<bool>>,
-    /// Commands that run in turn when all programs are ready. Each is repeated until it succeeds.
-    pub once: Vec<Command>,
-    /// The run also waits for this, after the commands of `once` have succeeded on all nodes.
-    pub formed: Option<Monitor<bool>>,
     /// Finds what the log does not say. Only changes are announced.
     pub monitors: Vec<Monitor<Vec<(Shard, Observation)>>>,
     /// The first start is this much later than the layout says, plus up to 20 ms that the seed chooses.
@@ -145,9 +141,19 @@ pub struct Program {
     pub leaves_children: bool,
     /// A write waits once a sync of its file has taken this long, as it does on ext4.
     pub blocks_writes_after: Option<Duration>,
-    pub capabilities: Vec<Capability>,
     /// It reads the operations of the load from its input, and prints their outcomes.
     pub is_client: bool,
+}
+
+/// What only some programs have.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Additions {
+    /// Commands that run in turn when all programs are ready. Each is repeated until it succeeds.
+    pub once: Vec<Command>,
+    /// The run also waits for this, after the commands of `once` have succeeded on all nodes.
+    pub formed: Option<Monitor<bool>>,
+    pub capabilities: Vec<Capability>,
     /// A client that runs in the supervisor, in the place of the command.
     pub built_in: Option<firedrill_clients::Settings>,
 }
@@ -163,17 +169,13 @@ impl Program {
             configuration: Vec::new(),
             log: Box::new(|| Box::new(|_| Vec::new())),
             ready: None,
-            once: Vec::new(),
-            formed: None,
             monitors: Vec::new(),
             start_delay: Duration::ZERO,
             restart_after: None,
             pre_stop: None,
             leaves_children: false,
             blocks_writes_after: None,
-            capabilities: Vec::new(),
             is_client: false,
-            built_in: None,
         }
     }
 }

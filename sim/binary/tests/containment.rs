@@ -1,7 +1,6 @@
 //! Programs reach neither the host's network nor its files, and end with the supervisor.
 
-use crate::stage::{Stage, compiled, program};
-use firedrill_binary::Capability;
+use crate::stage::{Stage, compiled, privileged, program};
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::os::unix::net::UnixListener;
@@ -14,8 +13,7 @@ fn try_to_escape(port: u16, folder: &Path) -> Stage {
     let mut escaping =
         program(&compiled("odd", &[]), &["escape", &port.to_string(), file.to_str().unwrap(), path]);
     escaping.mounts.push((folder.to_owned(), folder.to_owned()));
-    escaping.capabilities = vec![Capability::NetAdmin, Capability::NetRaw];
-    let mut stage = Stage::new(vec![escaping], 1);
+    let mut stage = Stage::with(vec![escaping], 1, privileged(&[0]));
     stage.until(1_000).when("waiting");
     stage
 }

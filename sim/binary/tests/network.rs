@@ -3,16 +3,14 @@
 //! Linux can run these only as root, so its answers are recorded in `programs/network`. The ignored test keeps them true, and
 //! writes them if `FIREDRILL_WRITE_ANSWERS` is set.
 
-use crate::stage::{Stage, compiled, program, script_output};
-use firedrill_binary::{Capability, Program};
+use crate::stage::{Stage, compiled, privileged, program, script_output};
+use firedrill_binary::Program;
 use firedrill_checkers::record::NodeIndex;
 use firedrill_worlds::world::{Action, Data, HostIndex};
 use std::path::{Path, PathBuf};
 
-fn privileged(case: &str) -> Program {
-    let mut program = program(&compiled("network", &[]), &[case]);
-    program.capabilities = vec![Capability::NetAdmin, Capability::NetRaw];
-    program
+fn of_case(case: &str) -> Program {
+    program(&compiled("network", &[]), &[case])
 }
 
 fn answers(case: &str) -> PathBuf {
@@ -30,11 +28,8 @@ fn assert_as_recorded(case: &str, lines: &[String]) {
 
 fn behaves_as_on_linux(case: &str) {
     let digests = [(); 2].map(|()| {
-        let mut programs = vec![privileged(case), privileged("peer")];
-        if case == "unprivileged" {
-            programs[0].capabilities.clear();
-        }
-        let mut stage = Stage::new(programs, 1);
+        let nodes: &[usize] = if case == "unprivileged" { &[1] } else { &[0, 1] };
+        let mut stage = Stage::with(vec![of_case(case), of_case("peer")], 1, privileged(nodes));
         assert_as_recorded(case, &stage.finish().lines());
         assert_eq!(stage.problems(), "");
         stage.digest()
@@ -82,7 +77,7 @@ fn linux_gives_the_recorded_answers() {
 fn an_address_outlives_its_process_and_goes_with_the_power() {
     let (node, address) = (NodeIndex(0), [10, 1, 9, 9].into());
     let start = || Action::Start { node, data: Data::Kept };
-    let mut stage = Stage::new(vec![privileged("hold")], 1);
+    let mut stage = Stage::with(vec![of_case("hold")], 1, privileged(&[0]));
     stage.until(1_000).act(1, Action::Kill(node)).act(2, start()).until(2_000);
     assert_eq!(stage.addresses, [(node, address, true)]);
     stage.act(3, Action::LoseHost(HostIndex(0))).until(3_000).act(4, start()).until(4_000);

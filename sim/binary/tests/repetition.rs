@@ -78,9 +78,9 @@ fn a_busy_loop_that_counts_ends_the_first_run_and_the_next_one_gets_past_it_repe
     let mut first = Stage::new(programs(), 1);
     let problems = first.finish().problems();
     assert!(problems.contains("at /opt/test/program+0x") && problems.contains(" in `main`"), "{problems}");
-    let found = first.world.report().busy_loop.unwrap();
-    let again = |busy_loops| {
-        let mut stage = Stage::with(programs(), 1, Deployment { busy_loops, ..Deployment::default() });
+    let found = first.world.report().known_loop.unwrap();
+    let again = |known_loops| {
+        let mut stage = Stage::with(programs(), 1, Deployment { known_loops, ..Deployment::default() });
         assert_eq!((stage.finish().problems(), stage.lines()), (String::new(), vec!["done".to_owned()]));
         assert_eq!(stage.world.report().slept_in.len(), 1);
         stage.digest()

@@ -1,6 +1,6 @@
 //! Compiles the test programs, and runs them in a world or natively.
 
-use firedrill_binary::{Command, Deployment, Program, ProgramWorld};
+use firedrill_binary::{Additions, Capability, Command, Deployment, Program, ProgramWorld};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_protocols::contract::{Observation, Shard};
 use firedrill_protocols::raft::service::Service;
@@ -36,6 +36,23 @@ pub fn program(file: &Path, arguments: &[&str]) -> Program {
     program.mounts.push((file.to_owned(), "/opt/test/program".into()));
     program.log = Box::new(|| Box::new(|line| vec![(Shard(0), Observation::Note(line.to_owned()))]));
     program
+}
+
+/// A deployment whose first program has these additions.
+pub fn first_with(change: impl FnOnce(&mut Additions)) -> Deployment {
+    let mut deployment = Deployment::default();
+    change(deployment.additions.entry(0).or_default());
+    deployment
+}
+
+/// A deployment in which these programs may change the network.
+pub fn privileged(nodes: &[usize]) -> Deployment {
+    let mut deployment = Deployment::default();
+    for node in nodes {
+        deployment.additions.entry(*node).or_default().capabilities =
+            vec![Capability::NetAdmin, Capability::NetRaw];
+    }
+    deployment
 }
 
 /// The lines that a program prints when it runs natively in an empty folder, masked as notes are.

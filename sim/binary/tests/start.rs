@@ -1,6 +1,6 @@
 //! How a deployment comes up, and what a result says when it does not.
 
-use crate::stage::{Stage, compiled, program};
+use crate::stage::{Stage, compiled, first_with, program};
 use firedrill_binary::{Command, Deployment, Monitor, Program, Query};
 use std::time::Duration;
 
@@ -26,12 +26,16 @@ fn commands_run_once_and_in_order_between_readiness_and_the_check_of_the_cluster
         "sleep 2; echo up >> steps; echo up; until [ -e formed ]; do sleep 1; done; cat steps; sleep 5; cat steps",
     );
     node.ready = check(Query::Log, "up");
-    node.once =
-        ["echo try >> steps; [ $(wc -l < steps) = 3 ]", "echo second >> steps; (sleep 3; touch formed) &"]
-            .map(shell)
-            .into();
-    node.formed = check(Query::Command(shell("ls")), "formed");
-    let mut stage = Stage::new(vec![node], 1);
+    let deployment = first_with(|it| {
+        it.once = [
+            "echo try >> steps; [ $(wc -l < steps) = 3 ]",
+            "echo second >> steps; (sleep 3; touch formed) &",
+        ]
+        .map(shell)
+        .into();
+        it.formed = check(Query::Command(shell("ls")), "formed");
+    });
+    let mut stage = Stage::with(vec![node], 1, deployment);
     assert_eq!(stage.finish().lines()[1..5], ["up", "try", "try", "second"]);
     assert!(stage.said.last().is_some_and(|(at, _)| (4_700..6_100).contains(at)), "{:?}", stage.said);
     assert_eq!((stage.said.len(), stage.problems()), (9, String::new()));
@@ -39,10 +43,12 @@ fn commands_run_once_and_in_order_between_readiness_and_the_check_of_the_cluster
 
 #[test]
 fn a_command_that_never_succeeds_is_quoted_with_its_output() {
-    let mut node = server("sleep 1000");
-    node.once.push(Command { shown_as: Some("join".into()), ..shell("sleep 30; echo no such peer; exit 3") });
+    let deployment = first_with(|it| {
+        it.once
+            .push(Command { shown_as: Some("join".into()), ..shell("sleep 30; echo no such peer; exit 3") })
+    });
     assert_eq!(
-        Stage::new(vec![node], 1).problems(),
+        Stage::with(vec![server("sleep 1000")], 1, deployment).problems(),
         "the command `join` in `once` of node-0 did not succeed within 180 s. It ended with exit code 3. Its last lines:\n  no such peer"
     );
 }

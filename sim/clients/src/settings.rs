@@ -2,8 +2,8 @@
 
 use crate::http::Api;
 use std::fmt;
-use std::rc::Rc;
 use std::str::FromStr;
+use std::sync::Arc;
 
 #[derive(Clone)]
 pub struct Settings {
@@ -37,7 +37,7 @@ pub enum Protocol {
     Postgresql,
     Mysql,
     Etcd,
-    Http(Rc<Api>),
+    Http(Arc<Api>),
 }
 
 /// An empty user selects the protocol's default. The type has no `Debug`, so that no log can show a password.

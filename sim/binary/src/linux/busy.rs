@@ -14,7 +14,7 @@ use super::fs::{Follow, Target, Tree};
 use super::table::cases;
 use super::traps::Trap;
 use super::{Linux, ProcessId, SECOND, ThreadId};
-use crate::BusyLoop;
+use crate::KnownLoop;
 use crate::guest::layout::field;
 use crate::guest::loops::{self, BREAKPOINT};
 use crate::guest::{Stop, Tracee, function_at};
@@ -41,8 +41,8 @@ pub(super) fn remembered_loops(file: &Path) -> BTreeMap<u64, bool> {
     REMEMBERED.lock().unwrap_or_else(PoisonError::into_inner).get(file).cloned().unwrap_or_default()
 }
 
-pub(super) fn size_of_file(file: &Path) -> u64 {
-    file.metadata().map_or(0, |metadata| metadata.len())
+pub(super) fn size_of_file(file: &Path) -> Option<u64> {
+    file.metadata().ok().map(|metadata| metadata.len())
 }
 
 /// What has happened since a thread's last stop that the simulation has seen.
@@ -126,7 +126,7 @@ impl Linux {
             let is_certain =
                 stretch.lifted.contains(&address) && matches!(traps.get(&address), Some(Trap::Suspect(_)));
             self.new_busy_loop =
-                self.place_of(process, address).map(|place| BusyLoop { is_certain, ..place });
+                self.place_of(process, address).map(|place| KnownLoop { is_certain, ..place });
             self.remember(process, address, true);
             return Err(self.endless(process, address, "waits in a loop that counts its turns"));
         }
@@ -170,7 +170,7 @@ impl Linux {
         match *passes {
             PASSES_MAX.. if counts && self.never_leaves(id, address)? => {
                 let place = self.place_of(process, address);
-                self.busy_loops.extend(place.map(|place| BusyLoop { is_certain: true, ..place }));
+                self.busy_loops.extend(place.map(|place| KnownLoop { is_certain: true, ..place }));
                 return Ok(Some(true));
             }
             PASSES_MAX.. => {
@@ -255,11 +255,11 @@ impl Linux {
         Some(self.tree_of(id).content(inode)?.real_path(false).ok()?.to_owned())
     }
 
-    fn place_of(&mut self, id: ProcessId, address: u64) -> Option<BusyLoop> {
+    fn place_of(&mut self, id: ProcessId, address: u64) -> Option<KnownLoop> {
         let (path, offset) = self.code_at(id, address)?;
         let real = self.real_file(id, &path).unwrap_or_default();
         let (file, function) = (String::from_utf8_lossy(&path).into_owned(), function_at(&real, offset));
-        Some(BusyLoop { file, file_size: size_of_file(&real), offset, function, is_certain: false })
+        Some(KnownLoop { file, file_size: size_of_file(&real), offset, function, is_certain: false })
     }
 
     /// The place of an instruction, as ``/usr/bin/redis-server+0x1a2b in `IOThreadMain` ``.

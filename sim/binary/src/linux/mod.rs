@@ -127,8 +127,8 @@ pub struct Linux {
     pub cpu: cpu::Cpu,
     usage: crate::Usage,
     /// The busy loops that are known, and the one that has ended this run.
-    pub busy_loops: Vec<crate::BusyLoop>,
-    pub new_busy_loop: Option<crate::BusyLoop>,
+    pub busy_loops: Vec<crate::KnownLoop>,
+    pub new_busy_loop: Option<crate::KnownLoop>,
     // Fields are dropped in order, and the guests must be gone before their files.
     supervisor: Supervisor,
     folder: RunFolder,

@@ -50,7 +50,10 @@ impl Linux {
         places.extend(
             self.busy_loops
                 .iter()
-                .filter(|it| it.file.as_bytes() == path && it.file_size == super::busy::size_of_file(real))
+                .filter(|it| {
+                    it.file.as_bytes() == path
+                        && (it.file_size.is_none() || it.file_size == super::busy::size_of_file(real))
+                })
                 .map(|it| (it.offset, true)),
         );
         for (known, counts) in places.range(offset..offset + end - start) {

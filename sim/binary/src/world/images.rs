@@ -6,7 +6,7 @@ use crate::activity::{self, Activity, Phase};
 use crate::linux::cpu::Cpu;
 use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, Linux, NodeSpec, SECOND};
-use crate::{BusyLoop, Command, Error, Exit, Program, Start};
+use crate::{Command, Error, Exit, KnownLoop, Program, Start};
 use firedrill_worlds::kernel::{Latency, Settings};
 use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::trace::StableHasher;
@@ -176,7 +176,10 @@ fn past_busy_loops<T>(
         let mut linux = new()?;
         linux.busy_loops.clone_from(&known);
         let result = work(&mut linux);
-        match linux.new_busy_loop.take().filter(|found| !known.contains(found) && known.len() < BusyLoop::MAX)
+        match linux
+            .new_busy_loop
+            .take()
+            .filter(|found| !known.contains(found) && known.len() < KnownLoop::MAX)
         {
             Some(found) => known.push(found),
             None => return Ok(result),

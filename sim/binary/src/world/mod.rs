@@ -190,7 +190,11 @@ impl BinaryWorld {
                 name: member.name.clone(),
                 host: member.host,
                 blocks_writes_after: program.and_then(|program| program.blocks_writes_after),
-                capabilities: program.map(|program| program.capabilities.clone()).unwrap_or_default(),
+                capabilities: deployment
+                    .additions
+                    .get(&at)
+                    .map(|it| it.capabilities.clone())
+                    .unwrap_or_default(),
             }
         };
         let mut linux = Linux::new(
@@ -203,19 +207,20 @@ impl BinaryWorld {
             .services
             .iter()
             .for_each(|(address, host)| linux.net.add_service((*address).into(), *host));
-        linux.busy_loops = deployment.busy_loops;
+        linux.busy_loops =
+            deployment.busy_loops.into_iter().map(Into::into).chain(deployment.known_loops).collect();
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
         deployment.mtu.into_iter().for_each(|mtu| linux.net.set_mtu(mtu));
         linux.accepted_refusals = deployment.accepted_refusals;
         linux.disk_mode = deployment.disk_mode;
-        let mut programs = BTreeMap::new();
+        let (mut programs, mut additions) = (BTreeMap::new(), deployment.additions);
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];
             let (image, loaded) =
                 images::of(&program, &members[at].name, host, (&linux.cpu, &linux.accepted_refusals))?;
             linux.replace_tree(at, &image);
             linux.note_host_files(loaded);
-            programs.insert(at, RealNode::new(program, image));
+            programs.insert(at, RealNode::new(program, additions.remove(&at).unwrap_or_default(), image));
         }
         let mut world = BinaryWorld {
             name_servers: dns::NameServers::new(&mut linux.net, hosts.len()),
@@ -496,7 +501,11 @@ impl ProgramWorld for BinaryWorld {
             read: linux.host_files().read.into_iter().collect(),
             deviations: linux.deviations(),
             usage: linux.usage(),
-            busy_loop: linux.new_busy_loop.clone(),
+            busy_loop: linux
+                .new_busy_loop
+                .clone()
+                .map(|it| crate::BusyLoop { file: it.file, offset: it.offset }),
+            known_loop: linux.new_busy_loop.clone(),
             slept_in: linux.busy_loops.iter().filter(|it| it.is_certain).cloned().collect(),
             hanging: self.hanging_clients(),
             ..self.report.clone()

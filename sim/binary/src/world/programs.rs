@@ -4,7 +4,7 @@ use super::last_lines::{LastLines, refusals};
 use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;
 use crate::linux::fs::Tree;
-use crate::{Command, Crash, Exit, Monitor, Program, Query, Start};
+use crate::{Additions, Command, Crash, Exit, Monitor, Program, Query, Start};
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Life, NodeIndex};
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_worlds::secrets::without_passwords;
@@ -19,6 +19,7 @@ const SIGTERM: u8 = 15;
 
 pub(super) struct RealNode {
     pub(super) program: Program,
+    pub(super) additions: Additions,
     /// A new disk.
     image: Arc<Tree>,
     pub(super) job: Option<JobId>,
@@ -45,7 +46,7 @@ pub(super) struct RealNode {
 }
 
 impl RealNode {
-    pub(super) fn new(program: Program, image: Arc<Tree>) -> RealNode {
+    pub(super) fn new(program: Program, additions: Additions, image: Arc<Tree>) -> RealNode {
         RealNode {
             image,
             job: None,
@@ -64,6 +65,7 @@ impl RealNode {
             seen: Vec::new(),
             status: Default::default(),
             program,
+            additions,
         }
     }
 }
@@ -74,7 +76,7 @@ impl BinaryWorld {
     }
 
     pub(super) fn start_program(&mut self, node: usize, data: Data) {
-        if let Some(settings) = self.real(node).program.built_in.clone() {
+        if let Some(settings) = self.real(node).additions.built_in.clone() {
             return self.start_load_client(node, settings);
         }
         if data != Data::Kept {
@@ -223,7 +225,7 @@ impl BinaryWorld {
         let real = self.real(node);
         let passes = |check: &Monitor<bool>| matches!(check.query, Query::Log) && (check.read)(true, &line);
         real.is_ready |= real.program.ready.as_ref().is_some_and(passes);
-        real.has_logged_forming |= real.program.formed.as_ref().is_some_and(passes);
+        real.has_logged_forming |= real.additions.formed.as_ref().is_some_and(passes);
         let now = self.shared.linux.now();
         self.real(node).last_lines.push(&line, now);
     }

@@ -80,14 +80,14 @@ impl BinaryWorld {
     fn form_cluster(&mut self, nodes: &[usize]) {
         // A program without a check of readiness may not have started yet.
         self.await_all(nodes, |real| {
-            real.starts > 0 || real.program.once.is_empty() && real.program.formed.is_none()
+            real.starts > 0 || real.additions.once.is_empty() && real.additions.formed.is_none()
         });
         nodes.iter().for_each(|node| self.run_once(*node));
-        if let Some(node) = self.await_all(nodes, |real| real.once.succeeded == real.program.once.len()) {
-            let RealNode { once, program, .. } = &self.programs[&node];
+        if let Some(node) = self.await_all(nodes, |real| real.once.succeeded == real.additions.once.len()) {
+            let RealNode { once, additions, .. } = &self.programs[&node];
             let failure = once.failure.as_deref().unwrap_or("has not ended");
             let (command, name) =
-                (without_passwords(program.once[once.succeeded].shown()), &self.shared.members[node].name);
+                (without_passwords(additions.once[once.succeeded].shown()), &self.shared.members[node].name);
             let limit = STEP_WITHIN / SECOND;
             let problem = format!(
                 "the command `{command}` in `once` of {name} did not succeed within {limit} s. It {failure}"
@@ -97,7 +97,7 @@ impl BinaryWorld {
         }
         for node in nodes {
             let real = self.real(*node);
-            if let Some(formed) = real.program.formed.take() {
+            if let Some(formed) = real.additions.formed.take() {
                 (real.program.ready, real.is_ready) = (Some(formed), real.has_logged_forming);
                 self.check_readiness_again(*node);
             }
@@ -117,7 +117,7 @@ impl BinaryWorld {
     /// Starts the next of a node's commands, if one is left.
     pub(super) fn run_once(&mut self, node: usize) {
         let real = &self.programs[&node];
-        let Some(command) = real.program.once.get(real.once.succeeded).filter(|_| !self.is_over).cloned()
+        let Some(command) = real.additions.once.get(real.once.succeeded).filter(|_| !self.is_over).cloned()
         else {
             return;
         };

@@ -10,7 +10,9 @@ use std::collections::BTreeMap;
 pub type Api = BTreeMap<&'static str, Endpoint>;
 
 /// Makes the request for an operation. It gets the server's name if the operation reads that server's own copy.
-pub type Render = Box<dyn Fn(&Operation, Option<&str>) -> Result<Message, String>>;
+pub type Render = Box<
+    dyn Fn(&Operation, Option<&str>) -> Result<Message, String> + Send + Sync + std::panic::RefUnwindSafe,
+>;
 
 pub struct Endpoint {
     pub render: Render,

@@ -13,11 +13,11 @@ use crate::session::Purpose;
 use crate::{Action, Address, Login, Operation, Reply};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use link::Response;
-use std::rc::Rc;
+use std::sync::Arc;
 
 pub(crate) struct Session {
     pub(crate) link: Link,
-    api: Rc<Api>,
+    api: Arc<Api>,
     login: Login,
     purpose: Purpose,
 }
@@ -25,7 +25,7 @@ pub(crate) struct Session {
 impl Session {
     pub(crate) async fn open(
         io: &Io,
-        (api, login): (&Rc<Api>, &Login),
+        (api, login): (&Arc<Api>, &Login),
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {

@@ -5,7 +5,7 @@ use super::{login, operation, read_list, settings, write};
 use crate::http::{Endpoint, Extraction, Meaning, Message, Pattern};
 use crate::{Action, Cause, Protocol, Reply, Request, Settings};
 use regex_lite::Regex;
-use std::rc::Rc;
+use std::sync::Arc;
 
 fn service(name: &'static str, extraction: Extraction) -> Settings {
     let pattern = |status, body: Option<&str>| Pattern {
@@ -27,7 +27,7 @@ fn service(name: &'static str, extraction: Extraction) -> Settings {
         ],
         extraction,
     };
-    settings(Protocol::Http(Rc::new([(name, endpoint)].into())), &["a:1"])
+    settings(Protocol::Http(Arc::new([(name, endpoint)].into())), &["a:1"])
 }
 
 fn list(values: &[&str]) -> End {

@@ -6,7 +6,7 @@ use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
 use crate::world::Layout;
-use firedrill_binary::{BusyLoop, Command, Deployment, Exit, ProgramWorld, Report, Values};
+use firedrill_binary::{Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::{Crash, Programs};
 use firedrill_protocols::contract::System;
@@ -43,7 +43,7 @@ struct Extras<'a> {
     inspection: Option<(&'a str, Span, &'a str)>,
     measures_memory: bool,
     without_fast_path: bool,
-    busy_loops: Vec<BusyLoop>,
+    busy_loops: Vec<KnownLoop>,
 }
 
 struct Ran {
@@ -136,10 +136,11 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<
     let _listed = super::stoppable::begin(scenario, seed);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone());
-        let is_new =
-            |found: &BusyLoop| !extras.busy_loops.contains(found) && extras.busy_loops.len() < BusyLoop::MAX;
-        let Some(found) = ran.report.busy_loop.take().filter(is_new) else {
-            let places = ran.report.slept_in.iter().map(BusyLoop::to_string);
+        let is_new = |found: &KnownLoop| {
+            !extras.busy_loops.contains(found) && extras.busy_loops.len() < KnownLoop::MAX
+        };
+        let Some(found) = ran.report.known_loop.take().filter(is_new) else {
+            let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
             ran.outcome.records.programs.get_or_insert_default().busy_loops = places.collect();
             if let Some(programs) = &mut ran.outcome.records.programs {
                 crate::systems::servers::add_releases(&scenario.system, programs);
@@ -183,7 +184,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) 
 
 impl Extras<'_> {
     fn add_to<S: System>(&self, deployment: &mut Deployment, layout: &Layout<S>) -> Result<(), String> {
-        (deployment.without_fast_path, deployment.busy_loops) =
+        (deployment.without_fast_path, deployment.known_loops) =
             (self.without_fast_path, self.busy_loops.clone());
         let Some((words, at, node)) = self.inspection else { return Ok(()) };
         let names: Vec<&str> = layout.processes.iter().map(|process| process.name.as_str()).collect();

@@ -7,7 +7,7 @@ use super::http_requests;
 use super::mistake::Mistake;
 use super::templates::Variables;
 use firedrill_clients::{self as clients, Address, Login, Settings};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// Fills a template.
 pub(super) type Fill<'a> = &'a dyn Fn(&str) -> Result<String, Mistake>;
@@ -83,7 +83,7 @@ impl BuiltInClient {
             Protocol::Postgresql => clients::Protocol::Postgresql,
             Protocol::Mysql => clients::Protocol::Mysql,
             Protocol::Etcd => clients::Protocol::Etcd,
-            Protocol::Http => clients::Protocol::Http(Rc::new(http_requests::api(self, variables)?)),
+            Protocol::Http => clients::Protocol::Http(Arc::new(http_requests::api(self, variables)?)),
         };
         let settings = settings(protocol, [&self.user, &self.password, &self.database], &fill)?;
         Ok(Settings {

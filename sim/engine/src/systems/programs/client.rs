@@ -4,7 +4,7 @@ use super::description::{ClientProgram, OwnClient, ShippedClient};
 use super::mistake::Mistake;
 use super::templates::Variables;
 use crate::systems::installed::Installed;
-use firedrill_binary::{Command, Exit, HOME, Program};
+use firedrill_binary::{Command, Deployment, Exit, HOME, Program};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -170,15 +170,14 @@ impl ClientProgram {
     /// Lets this program run on these nodes.
     pub(in crate::systems) fn add_to(
         &self,
-        programs: &mut BTreeMap<usize, Program>,
+        Deployment { programs, additions, .. }: &mut Deployment,
         nodes: impl Iterator<Item = usize>,
         setting: &ClientSetting<'_>,
     ) -> Result<(), String> {
         if let ClientProgram::BuiltIn(client) = self {
             for (turn, node) in nodes.enumerate() {
-                let built_in = Some(client.settings_in_turn(setting, turn)?);
-                programs
-                    .insert(node, Program { is_client: true, built_in, ..Program::new(Command::default()) });
+                additions.entry(node).or_default().built_in = Some(client.settings_in_turn(setting, turn)?);
+                programs.insert(node, Program { is_client: true, ..Program::new(Command::default()) });
             }
             return Ok(());
         }

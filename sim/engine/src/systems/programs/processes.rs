@@ -10,7 +10,7 @@ use crate::systems::installed::{Installed, release_in};
 use crate::systems::passwords::holds_password;
 use crate::systems::{LinuxPrograms, RealPrograms, SIMULATED, SystemUnderTest};
 use crate::world::Layout;
-use firedrill_binary::{Launch, Program, Start};
+use firedrill_binary::{Additions, Launch, Program, Start};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_protocols::contract::SocketAddrV4;
 use serde_json::{Value, json};
@@ -24,6 +24,8 @@ const OWN_VARIABLES: [&str; 5] = ["name", "machine", "number", "ip", "port"];
 
 /// The names of Firedrill's own nodes.
 const RESERVED: [&str; 2] = ["client", "probe"];
+
+type Servers = (BTreeMap<usize, Program>, BTreeMap<usize, Additions>);
 
 impl Config {
     /// The first mistake in the description, with its place.
@@ -171,16 +173,15 @@ impl Config {
         &self,
         layout: &Layout<LinuxPrograms>,
         path: &BTreeMap<String, String>,
-    ) -> Result<BTreeMap<usize, Program>, Mistake> {
+    ) -> Result<Servers, Mistake> {
         let shared = self.variables(layout);
         let program = |(at, instance): (usize, &Instance<'_>)| {
             let mut variables = shared.clone();
             variables.0.extend(own_variables(instance, layout, at).as_object().cloned().unwrap_or_default());
-            Ok((
-                at,
+            let (program, additions) =
                 program_of((instance, layout.address(NodeIndex(at as u16))), variables, path)
-                    .map_err(|mistake| instance.has(mistake))?,
-            ))
+                    .map_err(|mistake| instance.has(mistake))?;
+            Ok(((at, program), (at, additions)))
         };
         self.instances().iter().enumerate().map(program).collect()
     }
@@ -189,13 +190,14 @@ impl Config {
         self.mistake().map_or(Ok(()), Err)?;
         let installed = self.installed()?;
         let environment = Installed::search_path(&installed);
-        let mut programs = self.servers_of(layout, &environment)?;
+        let (mut programs, additions) = self.servers_of(layout, &environment)?;
         programs.values_mut().for_each(|program| installed.iter().for_each(|needed| needed.show_to(program)));
         let setting = self.client_setting(layout, &installed);
         let client = self.client.as_ref().expect("a description without mistakes has one");
-        client.add_to(&mut programs, self.instances().len()..layout.processes.len(), &setting)?;
         let software = self.software_and_release(&installed, &setting.variables)?;
         let mut real = RealPrograms::new(software, &installed, programs);
+        real.deployment.additions = additions;
+        client.add_to(&mut real.deployment, self.instances().len()..layout.processes.len(), &setting)?;
         real.deployment.accepted_refusals.clone_from(&self.accept_refusals);
         real.deployment.cpu_features.clone_from(&self.cpu_features);
         Ok(real)
@@ -278,7 +280,7 @@ fn program_of(
     (instance, me): (&Instance<'_>, SocketAddrV4),
     variables: Variables,
     path: &BTreeMap<String, String>,
-) -> Result<Program, Mistake> {
+) -> Result<(Program, Additions), Mistake> {
     let process = instance.process;
     let in_field = |field: &'static str| move |mistake: Mistake| mistake.below(&[field]);
     let (path, own) = (path.clone(), process.environment.clone());
@@ -295,9 +297,10 @@ fn program_of(
     let mut program = Program::new(first.clone());
     program.files = variables.files(&process.files)?;
     program.set_up = commands_of(&process.set_up, "set_up", &make)?;
-    program.once = commands_of(&process.once, "once", &make)?;
+    let mut additions = Additions::default();
+    additions.once = commands_of(&process.once, "once", &make)?;
     let formed = process.formed.as_ref().map(|formed| formed.monitor(process.port, (&make, &fill)));
-    program.formed = formed.transpose().map_err(in_field("formed"))?;
+    additions.formed = formed.transpose().map_err(in_field("formed"))?;
     program.pre_stop = process.pre_stop.as_ref().map(make).transpose().map_err(in_field("pre_stop"))?;
     program.ready = process
         .ready
@@ -315,7 +318,7 @@ fn program_of(
     program.start_delay = process.start_after.unwrap_or_default().0;
     (program.restart_after, program.leaves_children) =
         (process.restart_after.map(|span| span.0), process.leaves_children);
-    program.capabilities = (process.capabilities.iter())
+    additions.capabilities = (process.capabilities.iter())
         .map(|capability| match capability {
             Capability::NetAdmin => firedrill_binary::Capability::NetAdmin,
             Capability::NetRaw => firedrill_binary::Capability::NetRaw,
@@ -329,5 +332,5 @@ fn program_of(
             environment_with(&variables).and_then(|environment| variables.command(&command, &environment));
         Launch { command: now.unwrap_or_else(|_| first.clone()), files: Vec::new() }
     });
-    Ok(program)
+    Ok((program, additions))
 }

@@ -176,7 +176,7 @@ pub(in crate::systems) fn add_clients<S: System>(
     let setting = ClientSetting { servers, more, ..ClientSetting::default() };
     client.check(&setting).map_err(|why| format!("real.client: {why}"))?;
     let nodes = (0..layout.processes.len()).filter(|node| layout.processes[*node].class.is_client());
-    client.add_to(&mut real.deployment.programs, nodes, &setting)?;
+    client.add_to(&mut real.deployment, nodes, &setting)?;
     let unnamed =
         if matches!(client, ClientProgram::BuiltIn(_)) { "the built-in client" } else { "a real client" };
     real.software += &format!(" with {}", serde_json::json!(client).as_str().unwrap_or(unnamed));
