@@ -88,7 +88,7 @@ impl Supervisor {
         shared: &[std::ops::Range<u64>],
     ) -> io::Result<Tracee> {
         let mut copy = self.fork(tracee, false)?;
-        let page = layout::SHARED..layout::SHARED + layout::SHARED_SIZE as u64;
+        let page = layout::SHARED..layout::SHARED + layout::SHARED_SIZE;
         let read_only = |range: &std::ops::Range<u64>| {
             NativeCall::new(
                 syscalls::Sysno::mprotect,

@@ -83,7 +83,7 @@ fn servers(section: &Section) -> impl Iterator<Item = &[String]> {
 /// Returns the value of an option of a server, or else that of `default-server`.
 fn option<'s>(section: &'s Section, server: &'s [String], name: &str) -> Option<&'s str> {
     let lines = section.all(&["default-server"]).into_iter().chain([&server[2..]]);
-    lines.flat_map(|words| words.windows(2)).filter(|pair| pair[0] == name).map(|pair| &*pair[1]).last()
+    lines.flat_map(|words| words.windows(2)).filter(|pair| pair[0] == name).map(|pair| &*pair[1]).next_back()
 }
 
 fn leads_to(section: &Section, nodes: &Nodes) -> bool {
