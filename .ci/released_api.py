@@ -15,6 +15,8 @@ from pathlib import Path
 # An old name stays as an alias that is hidden or deprecated.
 ALLOWED = re.compile(r"enum_variant_added|enum_no_repr_variant_discriminant_changed|.*_now_doc_hidden|.*_deprecated")
 MISSING = re.compile(r"(module|enum|struct|trait|function|declarative_macro|pub_module_level_const|pub_static)_missing")
+# The program does not depend on this crate, so the probe cannot name it. It re-exports nothing, so the tool alone judges it.
+UNLINKED = "firedrill_libc"
 PROBE = Path("sim/examples/released_paths.rs")
 
 
@@ -82,12 +84,13 @@ def main() -> int:
             is_new_field = lint == "constructible_struct_adds_field" and has_default(current, line)
             moved = re.match(r"supertrait (\S+) of trait (\w+) ", line) if lint == "trait_removed_supertrait" else None
             traits = [path for path in public_paths(released) if path.endswith(f"::{moved[2]}")] if moved else []
+            is_probed = MISSING.fullmatch(lint) and released.stem != UNLINKED
             if moved and traits:
                 bounds += [(path, moved[1]) for path in traits]
-            elif not (ALLOWED.fullmatch(lint) or MISSING.fullmatch(lint) or is_new_field):
+            elif not (ALLOWED.fullmatch(lint) or is_probed or is_new_field):
                 print(f"{released.stem}: {lint}: {line}")
                 breaks += 1
-    paths = sorted({path for crate in crates for path in public_paths(crate)})
+    paths = sorted({path for crate in crates if crate.stem != UNLINKED for path in public_paths(crate)})
     print(f"{breaks} breaks in {len(crates)} crates; compiling {len(paths)} released paths")
     return 0 if paths_compile(paths, bounds) and crates and not breaks else 1
 
