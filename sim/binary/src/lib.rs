@@ -44,7 +44,7 @@ use std::time::Duration;
 pub struct Deployment {
     /// The programs, by the index of the layout's process that each replaces. Other processes run as their models.
     pub programs: BTreeMap<usize, Program>,
-    /// What some of those programs have beside, by the same indices.
+    /// The further settings of some programs, by the same indices as `programs`.
     pub additions: BTreeMap<usize, Additions>,
     /// Virtual addresses, each of which leads to a machine whatever address that has.
     pub services: Vec<(SocketAddrV4, HostIndex)>,
@@ -136,7 +136,7 @@ pub struct Report {
     pub hanging: Vec<String>,
     /// The busy loop that has ended the run. A run that knows it gets further.
     pub busy_loop: Option<BusyLoop>,
-    /// The same loop, for [`Deployment::known_loops`].
+    /// The loop of `busy_loop`, in the form that [`Deployment::known_loops`] takes.
     pub known_loop: Option<KnownLoop>,
     /// The loops that count their turns, and in which threads were made to sleep.
     pub slept_in: Vec<KnownLoop>,

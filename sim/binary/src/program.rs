@@ -145,7 +145,7 @@ pub struct Program {
     pub is_client: bool,
 }
 
-/// What only some programs have.
+/// The settings that only some programs need.
 #[derive(Default)]
 #[non_exhaustive]
 pub struct Additions {

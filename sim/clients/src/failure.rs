@@ -15,7 +15,7 @@ pub struct Failure {
 pub enum Cause {
     /// The server has not answered, or has answered with an error.
     Outage,
-    /// The server is known to serve nobody: its port is closed, or it is starting or stopping.
+    /// The server is known to serve no client: its port is closed, or it is starting or stopping.
     Down,
     /// A concurrent operation has won. The connection is still good.
     Conflict,

@@ -1,4 +1,4 @@
-//! Describes what a client speaks, with whom, and as which user.
+//! Describes a client's protocol, servers and login.
 
 use crate::http::Api;
 use std::fmt;

@@ -21,7 +21,7 @@ pub struct AddressConflict<'a> {
     pub until: SimTime,
 }
 
-/// What happens to a machine.
+/// A change in the state of a machine.
 enum Change {
     Gains(IpAddr),
     Loses(IpAddr),

@@ -45,7 +45,7 @@ struct Follower<'a> {
     instructions: BTreeMap<u64, Instruction>,
     /// The states since the one that later states are compared with.
     states: Vec<State>,
-    /// What memory held when those instructions first touched it.
+    /// The bytes at each address, as they were when an instruction since then first touched them.
     memory: BTreeMap<u64, Vec<u8>>,
     /// The operands of each comparison, at each of its turns.
     comparisons: BTreeMap<u64, Vec<[u64; 2]>>,

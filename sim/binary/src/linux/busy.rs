@@ -45,7 +45,7 @@ pub(super) fn size_of_file(file: &Path) -> Option<u64> {
     file.metadata().ok().map(|metadata| metadata.len())
 }
 
-/// What has happened since a thread's last stop that the simulation has seen.
+/// The alarms and breakpoints that a thread has met since the simulation last saw it stop.
 #[derive(Default)]
 struct Stretch {
     alarms: u32,

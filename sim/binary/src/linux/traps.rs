@@ -18,7 +18,7 @@ pub enum Trap {
     Replaced(Site),
     /// It stands in place of this byte, in a loop that counts its turns.
     BusyLoop(u8),
-    /// The same, in a loop that has not yet proved to be endless in this run.
+    /// It stands in place of this byte, in a counting loop in which no thread of this run has been stuck yet.
     Suspect(u8),
     /// It stands in place of this byte, in a loop that changes nothing.
     Spin(u8),

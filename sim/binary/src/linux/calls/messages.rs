@@ -32,7 +32,7 @@ pub(super) struct Message {
     pub(super) control: Vec<ControlMessage>,
 }
 
-/// What the control messages of a sender ask for.
+/// The requests in a sender's control messages.
 #[derive(Default)]
 pub(super) struct Control {
     files: Vec<FileId>,

@@ -32,7 +32,7 @@ struct Set {
     pids: Vec<i32>,
     /// How often each value has been changed to zero.
     zeros: Vec<u64>,
-    /// What the end of a process adds to a value.
+    /// The amount that is added to a value when a process ends, by that process and the index.
     undo: BTreeMap<(ProcessId, usize), i32>,
 }
 
