@@ -144,7 +144,7 @@ pub(crate) fn shared_address(
     format!("{first} and {second} both held the address {address} for {}", ms(*length))
 }
 
-/// The same for the worst of many runs, with the number of runs in which that happened.
+/// Describes the shared address in the worst of many runs, and counts the runs that had one.
 pub(crate) fn longest_shared_address(s: &ScenarioSummary) -> Option<String> {
     let shared = s.split_brain.shared_address.as_ref()?;
     let longest = shared_address(&shared.longest);

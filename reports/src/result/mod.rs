@@ -620,9 +620,9 @@ pub struct SplitBrainSummary {
 pub struct SharedAddressSummary {
     /// The number of these runs.
     pub runs: u64,
-    /// Those that had no two writable primaries.
+    /// The number of these runs without two writable primaries.
     pub runs_without_two_primaries: u64,
-    /// Those of grade 2 in which no two primaries took writes.
+    /// The number of these runs of grade 2 in which no two primaries took writes.
     pub runs_without_other_harm: u64,
     /// The case of the run in which it lasted longest.
     pub longest: SharedAddress,
