@@ -2,26 +2,7 @@
 
 use super::installed::Installed;
 use firedrill_binary::{Deployment, Program};
-use firedrill_protocols::contract::System;
 use std::collections::BTreeMap;
-
-/// The system of a deployment without a model. Its processes exchange bytes through the simulated Linux, so it has no messages,
-/// timers or records of ours.
-#[derive(Clone)]
-#[non_exhaustive]
-pub struct LinuxPrograms;
-
-impl System for LinuxPrograms {
-    const NAME: &'static str = "programs";
-    type Message = ();
-    type Kind = ();
-    type Timer = ();
-    type Record = ();
-
-    fn wire_size((): &()) -> usize {
-        0
-    }
-}
 
 /// What runs on the backend `binary`.
 #[doc(hidden)]

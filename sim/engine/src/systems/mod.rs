@@ -18,7 +18,7 @@ mod sentinel;
 #[doc(hidden)]
 pub mod servers;
 
-pub use deployment::{LinuxPrograms, RealPrograms};
+pub use deployment::RealPrograms;
 pub use firedrill_worlds::compiled::Worlds;
 pub use own::OwnCode;
 pub(crate) use redis_server::written_for;

@@ -19,7 +19,8 @@ mod templates;
 pub use description::Config;
 pub(super) use mistake::path_step;
 
-use super::{Builder, Client, LinuxPrograms, Network, Problem, RealPrograms, SystemUnderTest, Visit};
+use super::{Builder, Client, Network, Problem, RealPrograms, SystemUnderTest, Visit};
+use crate::systems::own::OwnCode;
 use crate::units::Span;
 use crate::world::{Layout, Machine, Resolution};
 use description::{Process, ProcessRole};
@@ -65,9 +66,10 @@ impl Config {
 }
 
 impl SystemUnderTest for Config {
-    type System = LinuxPrograms;
+    // This type is part of the released interface. The system uses none of its messages or timers.
+    type System = OwnCode;
 
-    fn layout(&self, network: Network, clients: &[Client]) -> Layout<LinuxPrograms> {
+    fn layout(&self, network: Network, clients: &[Client]) -> Layout<OwnCode> {
         let mut build = Builder::new(network);
         for instances in self.instances().chunk_by(|a, b| a.machine() == b.machine()) {
             let host = build.host(&instances[0].machine(), &format!("zone-{}", instances[0].number), "here");
@@ -96,7 +98,7 @@ impl SystemUnderTest for Config {
         build.build()
     }
 
-    fn programs(&self, layout: &Layout<LinuxPrograms>) -> Result<RealPrograms, String> {
+    fn programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, String> {
         self.real_programs(layout)
     }
 
@@ -121,6 +123,6 @@ impl SystemUnderTest for Config {
     }
 }
 
-fn no_model() -> Box<dyn Machine<LinuxPrograms>> {
+fn no_model() -> Box<dyn Machine<OwnCode>> {
     unreachable!("a program runs in the place of every process")
 }

@@ -7,8 +7,9 @@ use super::observations::{MakeCommand, Patterns};
 use super::templates::Variables;
 use super::{Config, Instance};
 use crate::systems::installed::{Installed, release_in};
+use crate::systems::own::OwnCode;
 use crate::systems::passwords::holds_password;
-use crate::systems::{LinuxPrograms, RealPrograms, SIMULATED, SystemUnderTest};
+use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest};
 use crate::world::Layout;
 use firedrill_binary::{Additions, Launch, Program, Start};
 use firedrill_checkers::record::NodeIndex;
@@ -156,7 +157,7 @@ impl Config {
     }
 
     /// The settings, and a list for each kind of process.
-    fn variables(&self, layout: &Layout<LinuxPrograms>) -> Variables {
+    fn variables(&self, layout: &Layout<OwnCode>) -> Variables {
         let mut variables = Variables(self.settings.clone().into_iter().collect());
         for kind in self.machines.values().flat_map(|group| group.processes.keys()) {
             variables.0.insert(variable_of(kind), json!([]));
@@ -171,7 +172,7 @@ impl Config {
 
     fn servers_of(
         &self,
-        layout: &Layout<LinuxPrograms>,
+        layout: &Layout<OwnCode>,
         path: &BTreeMap<String, String>,
     ) -> Result<Servers, Mistake> {
         let shared = self.variables(layout);
@@ -186,7 +187,7 @@ impl Config {
         self.instances().iter().enumerate().map(program).collect()
     }
 
-    pub(super) fn real_programs(&self, layout: &Layout<LinuxPrograms>) -> Result<RealPrograms, String> {
+    pub(super) fn real_programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, String> {
         self.mistake().map_or(Ok(()), Err)?;
         let installed = self.installed()?;
         let environment = Installed::search_path(&installed);
@@ -203,11 +204,7 @@ impl Config {
         Ok(real)
     }
 
-    fn client_setting<'a>(
-        &self,
-        layout: &Layout<LinuxPrograms>,
-        installed: &'a [Installed],
-    ) -> ClientSetting<'a> {
+    fn client_setting<'a>(&self, layout: &Layout<OwnCode>, installed: &'a [Installed]) -> ClientSetting<'a> {
         let addresses = |role: ProcessRole| {
             let instances = self.instances().into_iter().filter(|it| it.process.role == role);
             instances.filter_map(|it| Some(format!("{}:{}", it.name(), it.process.port?))).collect()
@@ -242,7 +239,7 @@ fn variable_of(name: &str) -> String {
     name.replace('-', "_")
 }
 
-fn own_variables(instance: &Instance<'_>, layout: &Layout<LinuxPrograms>, at: usize) -> Value {
+fn own_variables(instance: &Instance<'_>, layout: &Layout<OwnCode>, at: usize) -> Value {
     let ip = layout.address(NodeIndex(at as u16)).ip().to_string();
     json!({ "name": instance.name(), "machine": instance.machine(), "number": instance.number, "ip": ip, "port": instance.process.port })
 }
