@@ -43,6 +43,10 @@ impl Wire<Cluster> for ClusterWire {
 struct Client(Resp);
 
 impl Codec<Cluster> for Client {
+    fn copy(&self) -> Option<Box<dyn Codec<Cluster>>> {
+        Some(Box::new(Client(self.0.clone())))
+    }
+
     fn encode(&mut self, message: Message, out: &mut BytesMut) {
         if let Message::Redis(message) = message {
             Codec::<SentinelSystem>::encode(&mut self.0, message, out);

@@ -31,6 +31,11 @@ pub trait Codec<S: System> {
     /// # Errors
     /// The input is not of this protocol, or larger than the protocol's bounds.
     fn decode(&mut self, input: &mut BytesMut, out: &mut BytesMut) -> Result<Option<S::Message>, BadInput>;
+
+    /// Returns a codec in the same state, if there can be one. A snapshot of a simulated world needs it.
+    fn copy(&self) -> Option<Box<dyn Codec<S>>> {
+        None
+    }
 }
 
 /// The codecs of a system.

@@ -347,6 +347,10 @@ impl Resp {
 }
 
 impl<S: System<Message = Message>> Codec<S> for Resp {
+    fn copy(&self) -> Option<Box<dyn Codec<S>>> {
+        Some(Box::new(self.clone()))
+    }
+
     fn encode(&mut self, message: Message, out: &mut BytesMut) {
         self.write(&message, out);
     }

@@ -137,6 +137,17 @@ impl Network {
         }
     }
 
+    /// Adds machines. Their links use the first latency, and their random streams derive from `seed`.
+    pub(crate) fn grow(&mut self, seed: u64, added: usize) {
+        let (old, hosts) = (self.hosts, self.hosts + added);
+        let mut links = vec![Link::default(); hosts * hosts];
+        for (at, link) in self.links.drain(..).enumerate() {
+            links[at / old * hosts + at % old] = link;
+        }
+        self.streams.extend(streams(seed, hosts).drain(old..));
+        (self.hosts, self.links) = (hosts, links);
+    }
+
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.streams = streams(seed, self.hosts);
     }

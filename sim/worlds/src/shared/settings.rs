@@ -6,6 +6,7 @@ use crate::world::Pair;
 use firedrill_protocols::contract::Duration;
 
 /// The settings of the simulated environment, apart from the system under test.
+#[derive(Clone)]
 pub struct Settings {
     /// The run's seed.
     pub seed: u64,

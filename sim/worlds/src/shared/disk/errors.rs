@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Errors {
     count: u64,
     /// The count when a failure was last reported. An unreported failure also reaches files that are opened later.

@@ -9,6 +9,7 @@ use std::io;
 use std::ops::Range;
 
 /// One change of one page.
+#[derive(Clone)]
 struct Change {
     stamp: Stamp,
     /// The bytes of the page that it has changed, and what they were. Zeros are left out at the end.
@@ -30,6 +31,7 @@ enum State {
 }
 
 /// One change of the file's length.
+#[derive(Clone)]
 struct Resize {
     stamp: Stamp,
     length: u64,
@@ -53,7 +55,7 @@ impl Cause {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct History {
     length: u64,
     /// The length in the journal's running transaction, and the length that is durable.

@@ -115,7 +115,7 @@ pub enum Scope {
 }
 
 /// A sync that has begun. It covers only the changes before its start.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 #[must_use = "nothing is durable before `Volume::end_sync`"]
 pub struct Pending {
     scope: Scope,
@@ -126,7 +126,7 @@ pub struct Pending {
 }
 
 /// The changes of one file system that a power loss may take back. Callers number its files and folders.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Volume {
     mode: DiskMode,
     files: BTreeMap<u64, History>,

@@ -20,7 +20,7 @@ impl Place {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Names {
     /// The oldest change comes first.
     unsynced: VecDeque<(Stamp, Vec<Place>)>,

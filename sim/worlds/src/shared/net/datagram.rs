@@ -32,6 +32,7 @@ impl Datagram {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Inbox {
     pub(super) protocol: Protocol,
     /// The machine's own address stands for all its addresses, because servers in Rust are bound to it whatever they ask for.

@@ -79,6 +79,7 @@ enum Power {
     Off,
 }
 
+#[derive(Clone)]
 struct Host {
     ip: Ipv4Addr,
     /// The addresses that programs have added, with the lengths of their prefixes.
@@ -100,6 +101,7 @@ struct Host {
 /// The time of an event, and then the order in which it was scheduled.
 type EventKey = (u64, u64);
 
+#[derive(Clone)]
 enum Event {
     /// A connection request reaches a machine.
     Syn {
@@ -142,6 +144,7 @@ enum Event {
 }
 
 /// All machines' sockets, and the packets between them.
+#[derive(Clone)]
 pub struct Net {
     now: u64,
     links: Network,
@@ -189,9 +192,34 @@ impl Net {
 
     /// A network of machines with these addresses, all of them running.
     pub fn new(settings: &Settings, addresses: &[Ipv4Addr]) -> Net {
-        let mut links = Network::new(settings.seed, addresses.len(), settings.latencies.clone());
+        let mut net = Net {
+            now: 0,
+            links: Network::new(settings.seed, 0, settings.latencies.clone()),
+            loopback: settings.loopback.clone(),
+            syn_linear_timeouts: settings.syn_linear_timeouts,
+            hosts: Vec::new(),
+            services: BTreeMap::new(),
+            floating: BTreeSet::new(),
+            sockets: SlotMap::with_key(),
+            events: BTreeMap::new(),
+            scheduled: 0,
+            changes: Vec::new(),
+            effects: BTreeMap::new(),
+            packets: 0,
+            carried: BTreeMap::new(),
+            deliveries: settings.record_messages.then(Vec::new),
+            split_ppm: 0,
+            mtu: ETHERNET_MTU,
+        };
+        net.add_machines(settings, addresses);
+        net
+    }
+
+    /// Adds running machines with these addresses. The links of `settings` may name them.
+    pub fn add_machines(&mut self, settings: &Settings, addresses: &[Ipv4Addr]) {
+        self.links.grow(settings.seed, addresses.len());
         for (pair, latency) in &settings.links {
-            links.set_latency(*pair, *latency);
+            self.links.set_latency(*pair, *latency);
         }
         let host = |ip: &Ipv4Addr| Host {
             ip: *ip,
@@ -206,25 +234,7 @@ impl Net {
             overdue: Vec::new(),
             arrivals: 0,
         };
-        Net {
-            now: 0,
-            links,
-            loopback: settings.loopback.clone(),
-            syn_linear_timeouts: settings.syn_linear_timeouts,
-            hosts: addresses.iter().map(host).collect(),
-            services: BTreeMap::new(),
-            floating: BTreeSet::new(),
-            sockets: SlotMap::with_key(),
-            events: BTreeMap::new(),
-            scheduled: 0,
-            changes: Vec::new(),
-            effects: BTreeMap::new(),
-            packets: 0,
-            carried: BTreeMap::new(),
-            deliveries: settings.record_messages.then(Vec::new),
-            split_ppm: 0,
-            mtu: ETHERNET_MTU,
-        }
+        self.hosts.extend(addresses.iter().map(host));
     }
 
     pub fn now(&self) -> u64 {

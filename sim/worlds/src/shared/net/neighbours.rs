@@ -45,6 +45,7 @@ pub enum NeighbourState {
 use NeighbourState::{Delay, Failed, Incomplete, Probe, Reachable, Stale};
 
 /// A packet that waits until its machine knows where to send it.
+#[derive(Clone)]
 pub(super) enum Parcel {
     Syn(SocketId),
     /// The answer to the connection request that this socket has sent at this time.
@@ -64,6 +65,7 @@ pub(super) struct News {
     pub(super) overrides: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct Neighbour {
     state: NeighbourState,
     /// It is `None` in the states `Incomplete` and `Failed`.

@@ -48,7 +48,7 @@ impl Payload {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Receiver {
     pub(super) unread: BytesMut,
     /// The end of the stream has arrived, and everything before it.

@@ -18,6 +18,7 @@ use std::io::ErrorKind;
 /// The most that Linux hands to a network card at once. A healthy link carries that much in one event.
 const SEGMENT_MAX: usize = 64 << 10;
 
+#[derive(Clone)]
 pub(super) struct Segment {
     from: SocketId,
     to: SocketId,
@@ -28,6 +29,7 @@ pub(super) struct Segment {
     content: Content,
 }
 
+#[derive(Clone)]
 pub(super) enum Content {
     Nothing,
     /// The peer must answer with an acknowledgement.

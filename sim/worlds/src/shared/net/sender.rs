@@ -81,7 +81,7 @@ pub(super) enum Expiry {
     GiveUp,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Sender {
     /// The bytes from the offset `acknowledged` on.
     buffer: BytesMut,

@@ -122,6 +122,7 @@ pub struct Readiness {
     pub error: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct Socket {
     pub(super) host: HostIndex,
     pub(super) owner: u16,
@@ -136,6 +137,7 @@ pub(super) struct Socket {
     pub(super) state: State,
 }
 
+#[derive(Clone)]
 pub(super) enum State {
     /// A TCP socket that neither listens nor connects.
     Unconnected,

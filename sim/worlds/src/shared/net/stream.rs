@@ -42,7 +42,7 @@ impl Path {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Stream {
     pub(super) peer: Option<SocketId>,
     pub(super) path: Option<Path>,
