@@ -1,11 +1,12 @@
 //! The backend `binary`: unmodified Linux programs in virtual time, on the simulated network, repeatable by seed.
 //!
 //! The calling thread becomes a supervisor that owns all state. Programs run as real processes under ptrace, one thread at a
-//! time, and every system call that touches the outside is answered by the supervisor. The three layers are:
+//! time, and every system call that touches the outside is answered by the supervisor. The four layers are:
 //!
 //! - `guest`, the transport: real processes, their memory, and the way in which calls reach the supervisor.
 //! - `linux`, the meaning: a simulated kernel with files, sockets, processes, signals and clocks.
 //! - `world`, the [`World`] that the harness drives: it starts [`Program`]s, reads their logs, and injects faults.
+//! - `branching`, the [`Snapshots`]: many runs continue copies of one world.
 //!
 //! This crate is a part of `firedrill-engine` and has no stable interface of its own. It is no security sandbox: it keeps
 //! well-behaved programs from reaching the host by accident.
@@ -17,8 +18,11 @@ mod container;
 mod fingerprint;
 mod program;
 mod sandbox;
+mod snapshots;
 mod startup;
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod branching;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod guest;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -30,6 +34,7 @@ pub use container::{Condition, Container, HealthCheck, Restart};
 pub use fingerprint::{cpu_fingerprint, file_fingerprint};
 pub use program::{Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
 pub use sandbox::{Mount, Running, Sandbox, Source};
+pub use snapshots::{Branching, Snapshots};
 pub use startup::{ContainerState, Startup, Watcher};
 
 use firedrill_node::driver::Wire;
@@ -133,6 +138,9 @@ pub trait ProgramWorld: Simulation {
 
     /// The memory of all programs now, in bytes, with shared pages counted once.
     fn memory(&self) -> u64;
+
+    /// Ends the run and kills its programs, which completes [`Report::usage`].
+    fn end_programs(&mut self) {}
 }
 
 /// What a run has shown about its programs, apart from the records.
@@ -158,6 +166,12 @@ pub struct Report {
     pub read: Vec<PathBuf>,
     pub deviations: Vec<Deviation>,
     pub usage: Usage,
+    /// An earlier run has started the servers, so the watcher of this one was not called.
+    pub is_from_snapshot: bool,
+    /// Why the started servers allow no snapshot.
+    pub not_copied: Option<String>,
+    /// The host's error while it copied the world. The run has no result, and must be repeated without snapshots.
+    pub failed_copy: Option<String>,
 }
 
 /// A system call, an option or a situation that a run has met, and in which the simulation differs from Linux.
@@ -188,6 +202,21 @@ pub struct Usage {
     /// How often a thread stopped for the supervisor, and how many calls it served by itself.
     pub stops: u64,
     pub fast_calls: u64,
+    /// The CPU time of the processes that have ended: in the code of servers, in that of client programs, and in the host's kernel.
+    pub servers_user: Duration,
+    pub clients_user: Duration,
+    pub guests_system: Duration,
+}
+
+impl std::ops::AddAssign for Usage {
+    fn add_assign(&mut self, other: Usage) {
+        self.guest_cpu += other.guest_cpu;
+        self.stops += other.stops;
+        self.fast_calls += other.fast_calls;
+        self.servers_user += other.servers_user;
+        self.clients_user += other.clients_user;
+        self.guests_system += other.guests_system;
+    }
 }
 
 /// Why no world could be started.
@@ -296,7 +325,12 @@ pub fn start<S: System>(
     deployment: Deployment,
 ) -> Result<Box<dyn ProgramWorld>, Error> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return Ok(Box::new(world::BinaryWorld::new(layout, settings, wire, deployment)?));
+    {
+        let (servers, clients) = world::divide(layout, settings, wire, deployment);
+        let mut world = servers.start()?;
+        world.join(&clients);
+        Ok(Box::new(world))
+    }
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(Error::Platform)
 }

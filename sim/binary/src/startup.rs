@@ -45,6 +45,20 @@ pub trait Startup {
 
     /// Chooses the built-in client of a node. Its final reads go to the data nodes if `reads_copies`, and else to its servers.
     fn set_client(&mut self, node: usize, settings: Settings, reads_copies: bool);
+
+    /// Does the same for all clients, which are these nodes. If `rotates`, each begins with the next of the servers.
+    fn set_clients(
+        &mut self,
+        nodes: std::ops::Range<usize>,
+        mut settings: Settings,
+        rotates: bool,
+        reads_copies: bool,
+    ) {
+        for node in nodes {
+            self.set_client(node, settings.clone(), reads_copies);
+            settings.servers.rotate_left(rotates.into());
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -41,3 +41,9 @@ impl Drop for Pinned {
         }
     }
 }
+
+/// Moves a thread of a guest to the CPU of the calling thread.
+pub(super) fn share_with(thread: nix::unistd::Pid) {
+    let _ = sched_getaffinity(None)
+        .and_then(|own| sched_setaffinity(rustix::process::Pid::from_raw(thread.as_raw()), &own));
+}

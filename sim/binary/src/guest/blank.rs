@@ -19,7 +19,6 @@ use nix::sys::ptrace::{self, Options};
 use nix::unistd::Pid;
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, set_parent_process_death_signal, setrlimit};
 use std::io;
-use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use syscalls::Sysno;
@@ -38,11 +37,11 @@ pub fn too_small_address_space() -> Option<u64> {
     getrlimit(Resource::As).current.filter(|limit| *limit < USER_END - STUB)
 }
 
-pub(super) fn create(page: &mut Page, shared: OwnedFd) -> io::Result<Tracee> {
+pub(super) fn create(page: &mut Page) -> io::Result<Tracee> {
     let mut command = Command::new("/proc/self/exe");
     // A process group of its own keeps the terminal's Ctrl-C away from guests.
     command.arg0("firedrill-guest").env_clear().current_dir("/").process_group(0);
-    command.stdin(shared).stdout(Stdio::null()).stderr(Stdio::null());
+    command.stdin(page.file()?).stdout(Stdio::null()).stderr(Stdio::null());
     // Linux lays out the address space differently under an unlimited stack.
     let maximum = getrlimit(Resource::Stack).maximum;
     let stack = Rlimit { current: Some(maximum.unwrap_or(u64::MAX).min(8 << 20)), maximum };

@@ -20,6 +20,7 @@ const COUNTING_STEPS: usize = 20_000;
 
 /// A thread that stands at one chosen instruction of a loop which changes nothing. Its state is therefore the same, however
 /// many turns it has made.
+#[derive(Clone)]
 pub struct Spin {
     pub address: u64,
     /// The number of instructions in one turn.

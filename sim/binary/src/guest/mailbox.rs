@@ -6,6 +6,7 @@ use super::layout::field;
 use super::{Memory, Page};
 
 /// A thread that has stopped in the stub.
+#[derive(Clone)]
 pub(super) struct Mailbox {
     /// The address behind the `syscall` instruction that the thread would have executed.
     pub(super) returns_to: u64,

@@ -8,7 +8,7 @@
 //! Every guest is a copy of one blank process (`blank`), into which `loader` maps a program. The blank process has the same
 //! address space in every run even where address randomisation cannot be switched off (`layout`).
 //!
-//! All `unsafe` code of this crate is in `blank`, `page`, `stub` and `timestamps`.
+//! All `unsafe` code of this crate is in `blank`, `page`, `raw`, `stub` and `timestamps`.
 
 mod affinity;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
@@ -23,10 +23,14 @@ mod memory;
 #[expect(unsafe_code, reason = "it maps memory that guests share")]
 mod page;
 pub mod patch;
+#[expect(unsafe_code, reason = "it calls the C library")]
+mod raw;
+mod regions;
 mod seccomp;
 #[expect(unsafe_code, reason = "it is written in assembly")]
 mod stub;
 mod symbols;
+mod template;
 #[expect(unsafe_code, reason = "it installs a signal handler")]
 mod timestamps;
 mod tracee;
@@ -38,7 +42,10 @@ pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
 pub use memory::{Buffer, Memory, range_of_mapping};
 pub use page::Page;
+pub use raw::CpuTimes;
+pub use regions::Region;
 pub use symbols::function_at;
+pub use template::Template;
 pub use tracee::{Fault, NativeCall, Stop, Tracee};
 
 use crate::activity;
@@ -48,18 +55,39 @@ use std::io;
 pub struct Supervisor {
     pub page: Page,
     blank: Tracee,
+    active: Option<Active>,
+}
+
+/// The parts that a frozen world does not need.
+struct Active {
     watchdog: watchdog::Watchdog,
     timestamps: timestamps::SharedTrap,
     _pinned: affinity::Pinned,
 }
 
+impl Active {
+    fn new() -> io::Result<Active> {
+        let watchdog = watchdog::Watchdog::start()?;
+        Ok(Active { watchdog, timestamps: timestamps::SharedTrap::new(), _pinned: affinity::Pinned::here() })
+    }
+}
+
 impl Supervisor {
     pub fn new() -> io::Result<Supervisor> {
-        let watchdog = watchdog::Watchdog::start()?;
-        let pinned = affinity::Pinned::here();
-        let (mut page, shared) = Page::create()?;
-        let blank = blank::create(&mut page, shared)?;
-        Ok(Supervisor { page, blank, watchdog, timestamps: timestamps::SharedTrap::new(), _pinned: pinned })
+        let (active, mut page) = (Some(Active::new()?), Page::create()?);
+        Ok(Supervisor { blank: blank::create(&mut page)?, page, active })
+    }
+
+    /// Gives up the CPU and the watchdog. No guest runs its own code afterwards.
+    pub fn rest(&mut self) {
+        self.active = None;
+    }
+
+    /// A supervisor for copies of this one's guests.
+    pub fn copy(&self) -> io::Result<Supervisor> {
+        let (active, mut page) = (Some(Active::new()?), self.page.share()?);
+        affinity::share_with(self.blank.process());
+        Ok(Supervisor { blank: self.blank.clone().fork(&mut page, tracee::Sharing::Nothing)?, page, active })
     }
 
     /// A new process without a program.
@@ -103,13 +131,14 @@ impl Supervisor {
 
     /// Lets a thread run until its next stop.
     pub fn run(&mut self, tracee: &mut Tracee) -> io::Result<Stop> {
-        self.timestamps.arm();
-        self.watchdog.watch(tracee.process());
+        let Active { watchdog, timestamps, .. } = self.active.as_mut().expect("a frozen world does not run");
+        timestamps.arm();
+        watchdog.watch(tracee.process());
         loop {
             let stop = tracee.resume(&mut self.page)?;
             // The watchdog's signal may arrive after the thread that it was meant for has stopped by itself.
-            if !matches!(stop, Stop::Busy) || self.watchdog.has_fired() {
-                self.watchdog.rest();
+            if !matches!(stop, Stop::Busy) || watchdog.has_fired() {
+                watchdog.rest();
                 if matches!(stop, Stop::Busy) {
                     activity::update(|activity| activity.is_computing = true);
                     if activity::is_stopped() {

@@ -9,17 +9,31 @@ use std::os::fd::OwnedFd;
 const SIZE: usize = SHARED_SIZE as usize;
 
 /// A guest may have written anything here, so every offset that is read from the page must be checked before it is used.
-pub struct Page(*mut u8);
+pub struct Page(*mut u8, OwnedFd);
 
 impl Page {
-    /// The page, and a file through which a guest can map it.
-    pub(super) fn create() -> io::Result<(Page, OwnedFd)> {
+    pub(super) fn create() -> io::Result<Page> {
         let file = memfd_create("firedrill", MemfdFlags::CLOEXEC)?;
         ftruncate(&file, SHARED_SIZE)?;
+        Page::map(file)
+    }
+
+    /// The file through which a guest can map the page.
+    pub(super) fn file(&self) -> io::Result<OwnedFd> {
+        self.1.try_clone()
+    }
+
+    /// The same memory, for the copies of a frozen world. It holds nothing between two time slices, and a `Page` cannot leave
+    /// its thread, so the worlds cannot disturb each other.
+    pub(super) fn share(&self) -> io::Result<Page> {
+        Page::map(self.file()?)
+    }
+
+    fn map(file: OwnedFd) -> io::Result<Page> {
         let protection = ProtFlags::READ | ProtFlags::WRITE;
         // SAFETY: a new mapping at an address of the kernel's choice affects no existing memory.
         let address = unsafe { mmap(std::ptr::null_mut(), SIZE, protection, MapFlags::SHARED, &file, 0)? };
-        Ok((Page(address.cast()), file))
+        Ok(Page(address.cast(), file))
     }
 
     pub fn bytes(&self) -> &[u8] {
@@ -56,7 +70,7 @@ impl Page {
 
 impl Drop for Page {
     fn drop(&mut self) {
-        // SAFETY: this is the mapping from `create`, and no reference to it outlives `self`.
+        // SAFETY: this is the mapping from `map`, and no reference to it outlives `self`.
         let _ = unsafe { munmap(self.0.cast(), SIZE) };
     }
 }

@@ -3,7 +3,7 @@
 use super::layout::{SHARED, field};
 use super::mailbox::Mailbox;
 use super::stub::Entry;
-use super::{Memory, Page};
+use super::{CpuTimes, Memory, Page, raw};
 use linux_raw_sys::general::{
     CLONE_FILES, CLONE_FS, CLONE_PARENT, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM, SI_KERNEL, SIGCHLD,
 };
@@ -68,6 +68,8 @@ pub(super) enum Sharing {
     Process,
 }
 
+/// A clone stands for the same real thread.
+#[derive(Clone)]
 pub struct Tracee {
     thread: Pid,
     process: Pid,
@@ -379,8 +381,8 @@ impl Tracee {
     }
 
     /// Kills the process that consists of these threads, and waits until it is gone.
-    pub fn kill_process(threads: &[&Tracee]) {
-        let Some(process) = threads.first().map(|thread| thread.process) else { return };
+    pub fn kill_process(threads: &[&Tracee]) -> CpuTimes {
+        let Some(process) = threads.first().map(|thread| thread.process) else { return CpuTimes::default() };
         // A process that was reaped before is no child of ours any more, and its id may belong to another one.
         let flags = WaitPidFlag::__WALL | WaitPidFlag::WNOHANG;
         if !matches!(
@@ -391,9 +393,8 @@ impl Tracee {
         }
         // The leader can be reaped only after all other threads.
         let others = threads.iter().map(|tracee| tracee.thread).filter(|thread| *thread != process);
-        for thread in others.chain([process]) {
-            while !matches!(wait(thread), Err(_) | Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..))) {}
-        }
+        others.for_each(|thread| _ = raw::reap(thread));
+        raw::reap(process)
     }
 }
 

@@ -37,6 +37,7 @@ pub(super) struct Interval {
     pub(super) follows_wall: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct Machine {
     pub(super) name: String,
     /// The length of the prefix of its own IPv4 address.
@@ -45,7 +46,7 @@ pub(super) struct Machine {
     /// The monotonic clock minus the time that the machine's clock has counted in the run. It is negative after a late boot.
     uptime: i64,
     pub(super) boot_id: [u8; 16],
-    random: ChaCha8Rng,
+    pub(super) random: ChaCha8Rng,
     /// Monotonic time minus true time. It changes only between time slices, because guests compute their clocks from it.
     offset: u64,
     /// The monotonic clock has shown this time, and must not go back behind it.

@@ -34,6 +34,7 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct JobId(u64);
 
+#[derive(Clone)]
 pub(super) struct Job {
     pub(super) leader: ProcessId,
     /// The pipe of its standard input, while the world holds the other end.
@@ -41,6 +42,7 @@ pub(super) struct Job {
 }
 
 /// What the world must know.
+#[derive(Clone)]
 pub enum Event {
     Output {
         job: JobId,
@@ -111,18 +113,14 @@ impl Linux {
         let nodes: Vec<Node> =
             nodes.into_iter().zip(0..).map(|(spec, at)| Node::new(spec, seed, at)).collect();
         let mut net = Net::new(settings, &hosts.iter().map(|host| host.ip).collect::<Vec<_>>());
-        let mut random = stream(seed, purpose::SCHEDULE, 0, 0);
-        // In a quarter of the runs, one segment in twenty arrives in two parts.
-        net.split_segments(if random.chance(1, 4) { 50_000 } else { 0 });
+        let schedule = Schedule::new(seed, &mut net);
         let mut linux = Linux {
             net,
             tracer: Tracer::new(),
             now: 0,
             origin: 0,
             machines: hosts.iter().zip(0..).map(machine).collect(),
-            late_wakes: settings
-                .timer_lateness
-                .map(|lateness| LateWakes::new(lateness, seed, nodes.len() as u32)),
+            late_wakes: None,
             nodes,
             stores,
             volumes: BTreeMap::new(),
@@ -137,7 +135,7 @@ impl Linux {
             runnable: Default::default(),
             waiters: BTreeMap::new(),
             watchers: BTreeMap::new(),
-            schedule: Schedule::new(random),
+            schedule,
             sync_latency: settings.sync.clone(),
             disk_mode: DiskMode::default(),
             // The fast path leaves out the arguments that the log of calls shows.
@@ -156,8 +154,43 @@ impl Linux {
             supervisor: Supervisor::new()?,
             folder,
         };
+        linux.draw_lateness(settings, seed);
         linux.create_containers();
         Ok(linux)
+    }
+
+    /// Adds machines with plain nodes, each of which still needs [`Linux::replace_tree`].
+    pub fn add_machines(
+        &mut self,
+        settings: &Settings,
+        hosts: &[Host],
+        nodes: impl Iterator<Item = NodeSpec>,
+    ) {
+        let seed = settings.seed;
+        self.net.add_machines(settings, &hosts.iter().map(|host| host.ip).collect::<Vec<_>>());
+        for (host, at) in hosts.iter().zip(self.machines.len() as u32..) {
+            self.machines.push(Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0)));
+        }
+        for (spec, at) in nodes.zip(self.nodes.len() as u32..) {
+            self.nodes.push(Node::new(spec, seed, at));
+            self.stores.push(Tree::empty(self.folder.path().join(at.to_string())));
+        }
+        self.draw_lateness(settings, seed);
+    }
+
+    fn draw_lateness(&mut self, settings: &Settings, seed: u64) {
+        self.late_wakes =
+            settings.timer_lateness.map(|lateness| LateWakes::new(lateness, seed, self.nodes.len() as u32));
+    }
+
+    /// Draws again what is drawn once for a whole run, such as the kind of its schedule.
+    pub fn redraw(&mut self, settings: &Settings, seed: u64) {
+        self.schedule = Schedule::new(seed, &mut self.net);
+        self.draw_lateness(settings, seed);
+        self.machines
+            .iter_mut()
+            .zip(0..)
+            .for_each(|(it, at)| it.random = stream(seed, purpose::MACHINE, at, 0));
     }
 
     pub fn take_events(&mut self, events: &mut Vec<Event>) {
@@ -429,9 +462,16 @@ impl Linux {
     }
 
     /// What the run has cost so far.
-    pub fn usage(&self) -> Usage {
-        let running = self.threads.values().filter_map(|thread| thread.tracee.cpu_nanos());
-        Usage { guest_cpu: self.usage.guest_cpu + Duration::from_nanos(running.sum()), ..self.usage }
+    pub fn usage(&self, is_client: impl Fn(usize) -> bool) -> Usage {
+        let (mut usage, running) =
+            (self.usage, self.threads.values().filter_map(|thread| thread.tracee.cpu_nanos()));
+        usage.guest_cpu += Duration::from_nanos(running.sum());
+        for (at, node) in self.nodes.iter().enumerate() {
+            *if is_client(at) { &mut usage.clients_user } else { &mut usage.servers_user } +=
+                node.host_cpu.user;
+            usage.guests_system += node.host_cpu.system;
+        }
+        usage
     }
 
     /// The memory of all guests, in bytes, with shared pages counted once.
@@ -463,6 +503,7 @@ impl Node {
             segments: BTreeMap::new(),
             semaphores: Default::default(),
             refused: Vec::new(),
+            host_cpu: Default::default(),
         }
     }
 }

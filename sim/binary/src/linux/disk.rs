@@ -15,6 +15,7 @@ use std::time::Duration;
 /// A node whose threads run is searched this often for stores through mappings, which begin to age when they are found.
 const SEARCH_EVERY: u64 = 10 * SECOND;
 
+#[derive(Clone)]
 pub(super) struct Disk {
     /// The journal of the node's own files, and those of the volumes that it shares with other containers.
     pub(super) journal: usize,

@@ -13,13 +13,14 @@ const CHAIN_MAX: usize = 5;
 /// An interest belongs to a descriptor number together with the open file that it stood for.
 pub type Key = (i32, FileId);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Epoll {
     interests: BTreeMap<Key, Interest>,
     /// The interests that may have events, in the order in which they were notified.
     candidates: VecDeque<Key>,
 }
 
+#[derive(Clone)]
 struct Interest {
     events: u32,
     data: u64,

@@ -52,7 +52,7 @@ impl Linux {
         let mut tracee = self.supervisor.blank_process()?;
         let files = (&program.executable, interpreter.as_ref().map(|found| &found.executable));
         let loaded = loader::load(&mut tracee, &mut self.supervisor.page, files, &start);
-        let loaded = loaded.inspect_err(|_| crate::guest::Tracee::kill_process(&[&tracee]))?;
+        let loaded = loaded.inspect_err(|_| _ = crate::guest::Tracee::kill_process(&[&tracee]))?;
         let [_, first_argument] = tracee.memory().read_words(tracee.registers().rsp)?;
 
         self.leave_program(id);

@@ -18,6 +18,7 @@ const PATCH_AFTER: u32 = 12;
 /// The most bytes of one socket that are offered. They are copied at every stop until the guest reads them.
 const INPUT_MAX: usize = 16 << 10;
 
+#[derive(Clone)]
 pub(super) struct FastPath {
     is_enabled: bool,
     /// The socket behind each slot.

@@ -22,6 +22,7 @@ pub const WRITABLE: u32 = POLLOUT | POLLWRNORM;
 /// The highest value of an eventfd.
 pub const COUNTER_MAX: u64 = u64::MAX - 1;
 
+#[derive(Clone)]
 pub struct OpenFile {
     pub kind: Kind,
     /// The access mode and the status flags of `open`.
@@ -40,6 +41,7 @@ pub struct OpenFile {
     pub watched_by: Vec<(FileId, super::epoll::Key)>,
 }
 
+#[derive(Clone)]
 pub enum Kind {
     Regular {
         inode: InodeId,

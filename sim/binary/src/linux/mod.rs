@@ -31,6 +31,7 @@ mod pipes;
 mod processes;
 mod scheduler;
 mod signals;
+mod snapshot;
 mod strace;
 mod table;
 mod traps;
@@ -38,6 +39,7 @@ mod waiting;
 
 pub use clocks::TimerKey;
 pub use control::{Event, JobId, NodeSpec};
+pub use snapshot::{Frozen, Mappings};
 pub use strace::shown_bytes;
 pub use table::refusal_names;
 
@@ -151,6 +153,7 @@ pub struct HostFiles {
     pub read: BTreeSet<PathBuf>,
 }
 
+#[derive(Clone)]
 struct Node {
     name: String,
     host: HostIndex,
@@ -173,6 +176,8 @@ struct Node {
     segments: BTreeMap<i32, calls::Segment>,
     semaphores: calls::Semaphores,
     refused: Vec<&'static str>,
+    /// The real CPU time of its processes that have ended.
+    host_cpu: crate::guest::CpuTimes,
 }
 
 impl Linux {
@@ -204,11 +209,16 @@ impl Linux {
     pub fn count_effect(&mut self, fault: FaultId) {
         *self.effects.entry(fault).or_default() += 1;
     }
+
+    /// Kills the real processes. Nothing can run afterwards.
+    pub fn shut_down(&mut self) {
+        let processes: Vec<ProcessId> = self.processes.keys().collect();
+        processes.into_iter().for_each(|process| self.kill_real_process(process));
+    }
 }
 
 impl Drop for Linux {
     fn drop(&mut self) {
-        let processes: Vec<ProcessId> = self.processes.keys().collect();
-        processes.into_iter().for_each(|process| self.kill_real_process(process));
+        self.shut_down();
     }
 }

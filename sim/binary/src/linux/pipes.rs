@@ -14,6 +14,7 @@ pub const ATOMIC_WRITE: usize = 4_096;
 /// Linux charges at least this much of a socket's buffer for a message, even for an empty one.
 const MESSAGE_MIN: usize = 768;
 
+#[derive(Clone)]
 pub struct Pipe {
     bytes: BytesMut,
     pub capacity: usize,
@@ -34,6 +35,7 @@ pub struct Pipe {
     pub was_reset: bool,
 }
 
+#[derive(Clone)]
 struct Mark {
     start: u64,
     length: usize,

@@ -23,6 +23,7 @@ use std::rc::Rc;
 /// A world has no more threads than this, so that a program that starts processes without end cannot exhaust the host.
 pub const THREADS_MAX: usize = 4_096;
 
+#[derive(Clone)]
 pub struct Process {
     pub node: usize,
     pub job: JobId,
@@ -88,6 +89,7 @@ pub struct SignalTimer {
     pub clock: u32,
 }
 
+#[derive(Clone)]
 pub struct Thread {
     pub tracee: Tracee,
     pub process: ProcessId,
@@ -310,7 +312,11 @@ impl Linux {
         let process = &mut self.processes[id];
         process.aio.clear();
         tracees.extend(process.exited_leader.take());
-        Tracee::kill_process(&tracees.iter().collect::<Vec<_>>());
+        let (times, sum) = (
+            Tracee::kill_process(&tracees.iter().collect::<Vec<_>>()),
+            &mut self.nodes[process.node].host_cpu,
+        );
+        (sum.user, sum.system) = (sum.user + times.user, sum.system + times.system);
         let (node, mappings) = (process.node, std::mem::take(&mut process.shared_mappings));
         mappings.into_iter().for_each(|mapping| self.stores[node].tree.release(mapping.inode));
         if std::mem::take(&mut process.borrows_memory)

@@ -5,7 +5,8 @@ use super::calls::{Call, Halt};
 use super::{Linux, SECOND, ThreadId};
 use crate::guest::Stop;
 use crate::guest::layout::{CALL_NANOS, CALL_YIELD, READING_NANOS, field};
-use firedrill_protocols::contract::{ChaCha8Rng, Random};
+use firedrill_protocols::contract::{ChaCha8Rng, Random, stream};
+use firedrill_worlds::shared::net::Net;
 use linux_raw_sys::general::{SIGKILL, SIGTRAP};
 use std::io;
 
@@ -15,6 +16,7 @@ const SLICE_READINGS: u64 = 2_000;
 const POLLS_AFTER: u64 = SECOND / 2;
 
 /// How the seed varies the order of threads.
+#[derive(Clone)]
 pub(super) struct Schedule {
     pub(super) random: ChaCha8Rng,
     /// Whether any runnable thread may be next, and not just the one that has waited longest.
@@ -26,7 +28,10 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    pub(super) fn new(mut random: ChaCha8Rng) -> Schedule {
+    pub(super) fn new(seed: u64, net: &mut Net) -> Schedule {
+        let mut random = stream(seed, super::purpose::SCHEDULE, 0, 0);
+        // In a quarter of the runs, one segment in twenty arrives in two parts.
+        net.split_segments(if random.chance(1, 4) { 50_000 } else { 0 });
         let shuffles = random.chance(1, 2);
         let short_slice_in = [0, 0, 32, 4][random.between(0, 3) as usize];
         Schedule { random, shuffles, short_slice_in, slice_began: 0 }

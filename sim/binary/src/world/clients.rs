@@ -16,7 +16,7 @@ use std::time::Duration;
 /// A client hangs if it has not answered for this long when the run ends.
 const HANGS_AFTER: u64 = 10 * SECOND;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Client {
     waiting: VecDeque<Request>,
     /// What the program is working on. It stays here after its deadline, until the program has answered.
@@ -27,6 +27,7 @@ pub(super) struct Client {
     last_reason: String,
 }
 
+#[derive(Clone)]
 struct Request {
     id: RequestId,
     op: Op,
@@ -36,6 +37,7 @@ struct Request {
 }
 
 /// An operator's command that runs on a node.
+#[derive(Clone)]
 pub(super) struct Order {
     operator: usize,
     id: RequestId,

@@ -24,6 +24,7 @@ const NO_SUCH_NAME: u8 = 3;
 /// An address that no machine has (RFC 5737).
 const BLACK_HOLE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
+#[derive(Clone)]
 pub(super) struct NameServers {
     /// The socket of each machine's server.
     sockets: Vec<SocketId>,
@@ -35,6 +36,7 @@ pub(super) struct NameServers {
     turn: usize,
 }
 
+#[derive(Clone)]
 pub(super) struct Answer {
     host: HostIndex,
     to: SocketAddr,
@@ -43,14 +45,17 @@ pub(super) struct Answer {
 
 impl NameServers {
     pub(super) fn new(net: &mut Net, hosts: usize, docker_hosts: Vec<HostIndex>) -> NameServers {
-        let mut servers = NameServers {
-            sockets: vec![SocketId::default(); hosts],
-            unnamed: BTreeSet::new(),
-            docker_hosts,
-            turn: 0,
-        };
-        (0..hosts as u16).for_each(|host| servers.open(net, HostIndex(host)));
+        let mut servers =
+            NameServers { sockets: Vec::new(), unnamed: BTreeSet::new(), docker_hosts, turn: 0 };
+        servers.add(net, hosts);
         servers
+    }
+
+    pub(super) fn add(&mut self, net: &mut Net, hosts: usize) {
+        for host in self.sockets.len()..self.sockets.len() + hosts {
+            self.sockets.push(SocketId::default());
+            self.open(net, HostIndex(host as u16));
+        }
     }
 
     /// Starts the server of a machine that has just booted.

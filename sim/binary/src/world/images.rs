@@ -47,7 +47,7 @@ fn lone_host(name: &str, ip: [u8; 4]) -> Host {
     Host { name: name.to_owned(), zone: String::new(), region: String::new(), ip: ip.into() }
 }
 
-fn files_of(program: &Program) -> Tree {
+pub(super) fn files_of(program: &Program) -> Tree {
     let mut tree = Tree::new(PathBuf::new());
     let (in_place, moved): (Vec<_>, Vec<_>) = program.mounts.iter().partition(|(from, at)| from == at);
     in_place.into_iter().chain(moved).for_each(|(from, at)| tree.mount(from, at));

@@ -27,7 +27,7 @@ const DUMP_STARTS: [&str; 14] = [
 ];
 
 /// The last lines, and the first ones of a crash dump. The end of a long dump usually describes a thread that did nothing wrong.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct LastLines {
     first: Vec<String>,
     skipped: usize,

@@ -2,39 +2,39 @@
 //! simulated Linux's network and clocks. `faults` maps the harness's actions onto them, and `docker` manages the programs that
 //! run in containers.
 
+mod assembly;
 mod built_in;
 mod clients;
 mod dns;
 mod docker;
 mod faults;
 mod images;
+mod journal;
 mod last_lines;
 mod models;
 mod monitors;
 mod programs;
+mod snapshot;
 mod start;
 mod startup;
 
+pub(crate) use assembly::{Clients, Servers, divide};
 pub(crate) use images::{output_of, run_alone, run_container};
+pub(crate) use snapshot::Snapshot;
 
 use crate::activity;
 use crate::linux::{Event, JobId, Linux};
-use crate::{Deployment, Error, ProgramWorld, Report};
+use crate::{ProgramWorld, Report};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
-use firedrill_node::driver::Wire;
-use firedrill_protocols::contract::{Inspection, Op, RequestId, SocketAddrV4, System};
+use firedrill_protocols::contract::{Inspection, Op, RequestId, SocketAddrV4};
 use firedrill_worlds::compiled::Simulation;
-use firedrill_worlds::kernel::Settings;
 use firedrill_worlds::shared::net::Change;
 use firedrill_worlds::trace::{StableHasher, TraceHash};
-use firedrill_worlds::world::{
-    Action, Data, FaultId, Happening, Host, HostIndex, Layout, Names, Traffic, World,
-};
-use models::{Models, ModelsOf};
+use firedrill_worlds::world::{Action, Data, FaultId, Happening, Host, HostIndex, Names, Traffic, World};
+use models::Models;
 use programs::RealNode;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::rc::Rc;
 use std::time::Duration;
 
 /// The owners of sockets. A guest's socket has the index of its node, and the world's own have one of these bits too.
@@ -46,11 +46,13 @@ mod owner {
 }
 
 /// A process of the layout, whether a program or a model runs it.
+#[derive(Clone, Debug)]
 struct Member {
     name: String,
     class: NodeClass,
     host: HostIndex,
     ports: Vec<u16>,
+    starts_at: SimTime,
     is_up: bool,
 }
 
@@ -67,6 +69,7 @@ struct Shared {
 }
 
 /// Something that the world has planned for a moment of true time.
+#[derive(Clone)]
 enum Task {
     Alarm(u64),
     Start(usize),
@@ -129,6 +132,16 @@ pub(crate) struct BinaryWorld {
     /// Why a fault could have no effect.
     refused: BTreeMap<FaultId, &'static str>,
     is_over: bool,
+    /// It is over for a reason that another run with the same inputs need not meet.
+    is_abandoned: bool,
+}
+
+/// The reason why a world has stopped running.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Happened,
+    ReachedAlarm,
+    Ended,
 }
 
 impl Shared {
@@ -165,92 +178,44 @@ impl Shared {
 }
 
 impl BinaryWorld {
-    pub(crate) fn new<S: System>(
-        layout: Layout<S>,
-        settings: &Settings,
-        wire: Option<Rc<dyn Wire<S>>>,
-        deployment: Deployment,
-    ) -> Result<BinaryWorld, Error> {
-        let member = |process: &firedrill_worlds::world::Process<S>| {
-            let ports = process.listens.iter().map(|(port, _)| *port).collect();
-            (
-                Member {
-                    name: process.name.clone(),
-                    class: process.class,
-                    host: process.host,
-                    ports,
-                    is_up: false,
-                },
-                process.starts_at,
-            )
-        };
-        let members = layout.processes.iter().map(member).collect();
-        let models = Box::new(ModelsOf::new(layout.processes, wire, settings));
-        BinaryWorld::assemble((layout.hosts, members, layout.names), models, settings, deployment)
+    pub(crate) fn is_over(&self) -> bool {
+        self.is_over
     }
 
-    fn assemble(
-        (hosts, members, names): (Vec<Host>, Vec<(Member, SimTime)>, Names),
-        models: Box<dyn Models>,
-        settings: &Settings,
-        deployment: Deployment,
-    ) -> Result<BinaryWorld, Error> {
-        let (members, starts): (Vec<Member>, Vec<SimTime>) = members.into_iter().unzip();
-        let mut linux = start::linux_for(&deployment, (&hosts, &members), settings)?;
-        let (mut programs, mut additions) = (BTreeMap::new(), deployment.additions);
-        for (at, program) in deployment.programs {
-            let host = &hosts[usize::from(members[at].host.0)];
-            let mut disk = None;
-            if !deployment.containers.contains_key(&at) {
-                let (image, loaded) =
-                    images::of(&program, &members[at].name, host, (&linux.cpu, &linux.accepted_refusals))?;
-                linux.replace_tree(at, disk.insert(image));
-                linux.note_host_files(loaded);
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.is_abandoned
+    }
+
+    pub(crate) fn abandon(&mut self, problem: String) {
+        if !self.is_abandoned {
+            self.shared.linux.report_problem(problem);
+            self.handle(Event::Abandoned);
+        }
+    }
+
+    /// Runs until something happens, or until an alarm that the caller keeps.
+    pub(crate) fn advance_until(
+        &mut self,
+        alarm: Option<SimTime>,
+        happenings: &mut Vec<Happening>,
+    ) -> Progress {
+        let alarm = alarm.map(|at| self.shared.linux.origin + at.0 * 1_000);
+        while self.shared.happenings.is_empty() {
+            let is_due = |alarm: u64| {
+                alarm <= self.shared.linux.now() && self.next_task().is_none_or(|at| alarm <= at)
+            };
+            if !self.is_over && alarm.is_some_and(is_due) {
+                return Progress::ReachedAlarm;
+            } else if self.is_over || !self.step_until(alarm) {
+                return Progress::Ended;
             }
-            programs.insert(at, RealNode::new(program, additions.remove(&at).unwrap_or_default(), disk));
         }
-        let managed = |(at, container)| (at, docker::Managed::new(container, at, settings.seed));
-        let containers: docker::Containers = deployment.containers.into_iter().map(managed).collect();
-        let docker_hosts = containers.keys().map(|at| members[*at].host).collect();
-        let mut world = BinaryWorld {
-            name_servers: dns::NameServers::new(&mut linux.net, hosts.len(), docker_hosts),
-            shared: Shared {
-                linux,
-                hosts,
-                members,
-                names,
-                containers,
-                happenings: Vec::new(),
-                notes: settings.notes,
-            },
-            programs,
-            models,
-            built_in: built_in::BuiltIn::new(settings),
-            queries: BTreeMap::new(),
-            single_query: Default::default(),
-            jobs: BTreeMap::new(),
-            tasks: BTreeMap::new(),
-            planned: 0,
-            inspections: Vec::new(),
-            orders: BTreeMap::new(),
-            environment: deployment.environment,
-            values: deployment.values,
-            report: Report::default(),
-            has_begun: false,
-            has_had_fault: false,
-            refused: BTreeMap::new(),
-            is_over: false,
-        };
-        world.boot(&starts, settings.seed, deployment.watcher);
-        for (at, node, command) in deployment.inspections {
-            world.plan(
-                world.shared.linux.origin + at.as_nanos() as u64,
-                Task::Inspect(world.inspections.len()),
-            );
-            world.inspections.push((node, command));
-            world.report.inspections.push((None, String::new()));
-        }
-        Ok(world)
+        happenings.append(&mut self.shared.happenings);
+        Progress::Happened
+    }
+
+    fn next_task(&self) -> Option<u64> {
+        self.tasks.first_key_value().map(|((at, _), _)| *at)
     }
 
     fn plan(&mut self, at: u64, task: Task) {
@@ -264,15 +229,20 @@ impl BinaryWorld {
 
     /// Does the next thing: a task that is due, a thread's slice, or a jump in time. Returns false if nothing is left.
     fn step(&mut self) -> bool {
-        let linux = &mut self.shared.linux;
-        let next_task = self.tasks.first_key_value().map(|((at, _), _)| *at);
+        self.step_until(None)
+    }
+
+    fn step_until(&mut self, alarm: Option<u64>) -> bool {
+        let (next_task, linux) = (self.next_task(), &mut self.shared.linux);
         if next_task.is_some_and(|at| at <= linux.now()) {
             let (_, task) = self.tasks.pop_first().expect("one is due");
             self.perform(task);
         } else if linux.run_slice() {
             linux.advance(linux.now());
         } else {
-            let Some(next) = linux.next_event().into_iter().chain(next_task).min() else { return false };
+            let Some(next) = linux.next_event().into_iter().chain(next_task).chain(alarm).min() else {
+                return false;
+            };
             linux.advance(next);
         }
         activity::reach(Duration::from_micros(self.shared.now().0));
@@ -369,7 +339,7 @@ impl BinaryWorld {
                 address,
                 is_held,
             }),
-            Event::Abandoned => self.is_over = true,
+            Event::Abandoned => (self.is_over, self.is_abandoned) = (true, true),
         }
     }
 
@@ -435,13 +405,7 @@ impl World for BinaryWorld {
     }
 
     fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool {
-        while self.shared.happenings.is_empty() {
-            if self.is_over || !self.step() {
-                return false;
-            }
-        }
-        happenings.append(&mut self.shared.happenings);
-        true
+        self.advance_until(None, happenings) == Progress::Happened
     }
 
     fn reseed(&mut self, seed: u64) {
@@ -503,7 +467,7 @@ impl ProgramWorld for BinaryWorld {
             loaded: linux.host_files().loaded.into_iter().collect(),
             read: linux.host_files().read.into_iter().collect(),
             deviations: linux.deviations(),
-            usage: linux.usage(),
+            usage: linux.usage(|node| self.programs.get(&node).is_some_and(|real| real.client.is_some())),
             busy_loop: linux
                 .new_busy_loop
                 .clone()
@@ -517,5 +481,10 @@ impl ProgramWorld for BinaryWorld {
 
     fn memory(&self) -> u64 {
         self.shared.linux.guest_memory()
+    }
+
+    fn end_programs(&mut self) {
+        self.shared.linux.shut_down();
+        self.is_over = true;
     }
 }

@@ -34,10 +34,12 @@ pub(super) trait Models {
     fn take_orders(&mut self) -> Vec<(SocketAddrV4, Orchestration)>;
     fn unfinished(&self, node: usize) -> Vec<Unfinished>;
     fn reseed(&mut self, seed: u64);
+    /// There is no copy if the codec of an open session has none.
+    fn copy(&self) -> Option<Box<dyn Models>>;
 }
 
 pub(super) struct ModelsOf<S: System> {
-    processes: Vec<Process<S>>,
+    processes: Rc<[Process<S>]>,
     starts: Vec<u32>,
     running: BTreeMap<usize, Model<S>>,
     wire: Option<Rc<dyn Wire<S>>>,
@@ -94,7 +96,7 @@ impl<S: System> ModelsOf<S> {
     ) -> Self {
         let (starts, running) = (vec![0; processes.len()], BTreeMap::new());
         ModelsOf {
-            processes,
+            processes: processes.into(),
             starts,
             running,
             wire,
@@ -115,6 +117,13 @@ impl<S: System> ModelsOf<S> {
 }
 
 impl<S: System> Models for ModelsOf<S> {
+    fn copy(&self) -> Option<Box<dyn Models>> {
+        let running =
+            self.running.iter().map(|(node, model)| Some((*node, model.copy()?))).collect::<Option<_>>()?;
+        let (processes, starts, wire) = (self.processes.clone(), self.starts.clone(), self.wire.clone());
+        Some(Box::new(ModelsOf { processes, starts, running, wire, ..*self }))
+    }
+
     fn start(&mut self, world: &mut Shared, node: usize) {
         let process = &self.processes[node];
         self.starts[node] += 1;
@@ -203,6 +212,50 @@ impl<S: System> Models for ModelsOf<S> {
         for (node, model) in &mut self.running {
             model.surroundings.random = stream(seed, PURPOSE_PROTOCOL, *node as u32, self.starts[*node]);
         }
+    }
+}
+
+impl<S: System> Input<S> {
+    fn copy(&self) -> Input<S> {
+        match self {
+            Input::Socket(socket) => Input::Socket(*socket),
+            Input::Timer(timer, number) => Input::Timer(*timer, *number),
+            Input::Request(id, op, deadline) => Input::Request(*id, op.clone(), *deadline),
+            Input::Terminate => Input::Terminate,
+            Input::Resolved(session, address) => Input::Resolved(*session, *address),
+            Input::Free => Input::Free,
+        }
+    }
+}
+
+impl<S: System> Model<S> {
+    /// There is no copy while effects wait, which they do only in a model that is busy or paused.
+    fn copy(&self) -> Option<Model<S>> {
+        let session = |(id, it): (&SessionId, &Session<S>)| {
+            Some((
+                *id,
+                Session {
+                    codec: it.codec.copy()?,
+                    input: it.input.clone(),
+                    output: it.output.clone(),
+                    ..*it
+                },
+            ))
+        };
+        Some(Model {
+            effects: self.effects.is_empty().then(VecDeque::new)?,
+            sessions: self.sessions.iter().map(session).collect::<Option<_>>()?,
+            delayed: self.delayed.iter().map(|(number, input)| (*number, input.copy())).collect(),
+            inbox: self.inbox.iter().map(Input::copy).collect(),
+            machine: self.machine.clone(),
+            surroundings: self.surroundings.clone(),
+            wire: self.wire.clone(),
+            listeners: self.listeners.clone(),
+            by_socket: self.by_socket.clone(),
+            timers: self.timers.clone(),
+            orders: self.orders.clone(),
+            ..*self
+        })
     }
 }
 

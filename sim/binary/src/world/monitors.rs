@@ -29,7 +29,7 @@ pub(super) struct Key {
 const SINGLE_ROUNDS: u64 = 1 << 48;
 
 /// The number of queries that were asked only once, and the result of the last one.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SingleQuery {
     count: u64,
     result: Option<(bool, String)>,
@@ -41,13 +41,14 @@ impl Key {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Asked {
     way: Way,
     reply: Vec<u8>,
 }
 
 /// The results of a node's monitors over all starts of its program.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Status {
     /// Whether the node has announced a role, by a monitor or in its log.
     pub(super) has_had_role: bool,
@@ -63,6 +64,7 @@ fn first_line(text: &str) -> Option<String> {
     Some(text.lines().find(|line| !line.trim().is_empty())?.trim().chars().take(200).collect())
 }
 
+#[derive(Clone)]
 enum Way {
     /// The request is taken when it has been sent.
     Socket {

@@ -1,5 +1,6 @@
 //! Starts and stops real programs, reads their output, and handles their exits.
 
+use super::journal::LogReader;
 use super::last_lines::{LastLines, refusals};
 use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;
@@ -8,8 +9,9 @@ use crate::{Additions, Command, Crash, Exit, Launch, Monitor, Program, Query, St
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Life, NodeIndex};
 use firedrill_protocols::contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_worlds::secrets::without_passwords;
-use firedrill_worlds::world::{Data, Happening, Log, MEANS, Resolution};
+use firedrill_worlds::world::{Data, Happening, MEANS, Resolution};
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,11 +19,13 @@ use std::time::Duration;
 const LINE_MAX: usize = 64 << 20;
 const SIGTERM: u8 = 15;
 
+#[derive(Clone)]
 pub(super) struct RealNode {
-    pub(super) program: Program,
-    pub(super) additions: Additions,
+    pub(super) program: Rc<Program>,
+    pub(super) additions: Rc<Additions>,
+    pub(super) built_in: Option<firedrill_clients::Settings>,
     /// A new disk. The simulated Linux makes those of containers itself.
-    image: Option<Arc<Tree>>,
+    pub(super) image: Option<Arc<Tree>>,
     pub(super) job: Option<JobId>,
     pub(super) client: Option<super::clients::Client>,
     pub(super) starts: u32,
@@ -36,7 +40,7 @@ pub(super) struct RealNode {
     last_ip: Option<Ipv4Addr>,
     /// The variables of its last start.
     environment: BTreeMap<String, String>,
-    log: Log,
+    pub(super) log: LogReader,
     /// The incomplete last line of its standard output, and of its standard error.
     partial: [Vec<u8>; 2],
     last_lines: LastLines,
@@ -46,7 +50,7 @@ pub(super) struct RealNode {
 }
 
 impl RealNode {
-    pub(super) fn new(program: Program, additions: Additions, image: Option<Arc<Tree>>) -> RealNode {
+    pub(super) fn new(mut program: Program, mut additions: Additions, image: Option<Arc<Tree>>) -> RealNode {
         RealNode {
             image,
             job: None,
@@ -59,14 +63,24 @@ impl RealNode {
             is_ending: false,
             last_ip: None,
             environment: BTreeMap::new(),
-            log: (program.log)(),
+            log: LogReader::new(
+                std::mem::replace(&mut program.log, Program::new(Command::default()).log).into(),
+            ),
             partial: Default::default(),
             last_lines: LastLines::default(),
             seen: Vec::new(),
             status: Default::default(),
-            program,
-            additions,
+            built_in: additions.built_in.take(),
+            program: program.into(),
+            additions: additions.into(),
         }
+    }
+
+    /// Copies of a world share these, so they can change only while the servers start.
+    pub(super) fn description(&mut self) -> (&mut Program, &mut Additions) {
+        Rc::get_mut(&mut self.program)
+            .zip(Rc::get_mut(&mut self.additions))
+            .expect("the world has no copy yet")
     }
 }
 
@@ -86,7 +100,7 @@ impl BinaryWorld {
     }
 
     pub(super) fn start_program(&mut self, node: usize, data: Data) {
-        if let Some(settings) = self.real(node).additions.built_in.clone() {
+        if let Some(settings) = self.real(node).built_in.clone() {
             return self.start_load_client(node, settings);
         }
         if data != Data::Kept {
@@ -96,7 +110,8 @@ impl BinaryWorld {
         let real = self.real(node);
         let is_replaced = real.last_ip.replace(ip).is_some_and(|last| last != ip);
         let launch = (real.program.launch)(&Start { ip, is_first: real.starts == 0, is_replaced, data });
-        (real.log, real.is_ending, real.partial) = ((real.program.log)(), false, Default::default());
+        (real.is_ending, real.partial) = (false, Default::default());
+        real.log.restart();
         real.seen = vec![Vec::new(); real.program.monitors.len()];
         real.last_lines = LastLines::default();
         real.environment.clone_from(&launch.command.environment);
@@ -125,11 +140,6 @@ impl BinaryWorld {
         launch.files.iter().for_each(|(path, bytes)| tree.put_file(path, bytes));
         self.update_hosts_files();
         self.shared.linux.start_job(node, &launch.command, self.programs[&node].program.is_client)
-    }
-
-    pub(super) fn replace_log(&mut self, node: usize, log: Box<dyn Fn() -> Log>) {
-        let real = self.real(node);
-        (real.log, real.program.log) = (log(), log);
     }
 
     fn replace_disk(&mut self, node: usize, data: Data) {
@@ -193,7 +203,8 @@ impl BinaryWorld {
                 self.read_output(node, is_error, b"\n");
             }
         }
-        let RealNode { is_ending, starts, program: Program { restart_after, .. }, .. } = *self.real(node);
+        let RealNode { is_ending, starts, .. } = *self.real(node);
+        let restart_after = self.real(node).program.restart_after;
         let (signal, is_container) = (self.stop_signal(node), self.is_container(node));
         let has_failed = exit != Exit::Code(0)
             && !(is_ending && [Exit::Signal(signal), Exit::Code(128 + signal)].contains(&exit));
@@ -264,7 +275,7 @@ impl BinaryWorld {
             return self.shared.names.everywhere(name, meaning);
         }
         // Processes that outlive their program still write to its log, which then says nothing about the program.
-        let facts = if self.real(node).job.is_some() { (self.real(node).log)(&line) } else { Vec::new() };
+        let facts = if self.real(node).job.is_some() { self.real(node).log.read(&line) } else { Vec::new() };
         facts.into_iter().for_each(|(shard, fact)| self.announce(node, shard, fact));
         let real = self.real(node);
         let passes = |check: &Monitor<bool>| matches!(check.query, Query::Log) && (check.read)(true, &line);

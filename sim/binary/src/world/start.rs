@@ -5,14 +5,10 @@ use super::last_lines::LastLines;
 use super::programs::RealNode;
 use super::{BinaryWorld, Member, Purpose, Task};
 use crate::activity::{self, Phase};
-use crate::linux::cpu::Cpu;
-use crate::linux::{JobId, Linux, NodeSpec, SECOND};
-use crate::{Deployment, Error, Exit, Watcher};
-use firedrill_checkers::record::SimTime;
+use crate::linux::{JobId, SECOND};
+use crate::{Exit, Watcher};
 use firedrill_protocols::contract::{Random, stream};
-use firedrill_worlds::kernel::Settings;
 use firedrill_worlds::secrets::without_passwords;
-use firedrill_worlds::world::Host;
 use std::time::Duration;
 
 /// Each of the three steps may take this long.
@@ -22,7 +18,7 @@ const PURPOSE_STARTS: u16 = 54;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// How far a node has got with the commands that run once.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Once {
     succeeded: usize,
     /// What the present attempt has printed, and how the one before it failed.
@@ -30,48 +26,33 @@ pub(super) struct Once {
     failure: Option<String>,
 }
 
-/// Creates the machines of a deployment, on which nothing runs yet.
-pub(super) fn linux_for(
-    deployment: &Deployment,
-    (hosts, members): (&[Host], &[Member]),
-    settings: &Settings,
-) -> Result<Linux, Error> {
-    let spec = |(at, member): (usize, &Member)| NodeSpec {
-        name: member.name.clone(),
-        host: member.host,
-        blocks_writes_after: deployment.programs.get(&at).and_then(|program| program.blocks_writes_after),
-        capabilities: deployment.additions.get(&at).map(|it| it.capabilities.clone()).unwrap_or_default(),
-        sandbox: deployment.containers.get(&at).map(|container| container.sandbox.clone()),
-    };
-    let nodes = members.iter().enumerate().map(spec).collect();
-    let mut linux = Linux::new(settings, hosts, nodes, !deployment.without_fast_path)?;
-    deployment.services.iter().for_each(|(address, host)| linux.net.add_service((*address).into(), *host));
-    let given = deployment.busy_loops.iter().cloned().map(Into::into);
-    linux.busy_loops = given.chain(deployment.known_loops.clone()).collect();
-    linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
-    deployment.mtu.into_iter().for_each(|mtu| linux.net.set_mtu(mtu));
-    linux.accepted_refusals.clone_from(&deployment.accepted_refusals);
-    linux.disk_mode = deployment.disk_mode;
-    Ok(linux)
-}
-
 impl BinaryWorld {
-    /// Lets the programs run until they are up. The run begins then, and so do the models.
-    pub(super) fn boot(&mut self, starts: &[SimTime], seed: u64, watcher: Option<Watcher>) {
+    /// The nodes that start before the run or those that start in it, each with its delay in nanoseconds.
+    fn starts(&self, seed: u64, before_the_run: bool) -> Vec<(u64, usize)> {
         let mut random = stream(seed, PURPOSE_STARTS, 0, 0);
-        let (mut first, mut later) = (Vec::new(), Vec::new());
-        for (node, start) in starts.iter().enumerate() {
+        let start = |(node, member): (usize, &Member)| {
             let program = self.programs.get(&node).map(|real| &real.program);
-            let delay = program
-                .map_or(0, |program| program.start_delay.as_nanos() as u64 + random.between(0, START_JITTER));
-            match program {
-                _ if self.is_container(node) => {}
-                Some(program) if start.0 == 0 && !program.is_client => {
-                    self.plan(delay, Task::Start(node));
-                    first.push(node);
-                }
-                _ => later.push((start.0 * 1_000 + delay, node)),
-            }
+            let delay =
+                program.map_or(0, |it| it.start_delay.as_nanos() as u64 + random.between(0, START_JITTER));
+            let is_early = member.starts_at.0 == 0 && program.is_some_and(|it| !it.is_client);
+            (is_early == before_the_run && !self.is_container(node))
+                .then_some((member.starts_at.0 * 1_000 + delay, node))
+        };
+        self.shared.members.iter().enumerate().filter_map(start).collect()
+    }
+
+    pub(super) fn plan_later_starts(&mut self, seed: u64) {
+        for (after, node) in self.starts(seed, false) {
+            self.plan(self.shared.linux.origin + after, Task::Start(node));
+        }
+    }
+
+    /// Lets the programs run until they are up. The run begins then.
+    pub(super) fn boot(&mut self, seed: u64, watcher: Option<Watcher>) {
+        let mut first = Vec::new();
+        for (delay, node) in self.starts(seed, true) {
+            self.plan(delay, Task::Start(node));
+            first.push(node);
         }
         self.shared.create_networks();
         self.start_due_containers();
@@ -87,12 +68,17 @@ impl BinaryWorld {
             );
         }
         self.form_cluster(&first);
+        // This usually takes no time at all, and makes a snapshot possible.
+        let limit = self.shared.linux.now() + SECOND;
+        while self.shared.linux.lends_memory()
+            && self.shared.linux.now() < limit
+            && self.step_until(Some(limit))
+        {}
         // A scenario describes a deployment that has been running, so a power loss does not take back its first start.
         self.programs.keys().for_each(|node| self.shared.linux.write_back(*node));
         let origin = self.shared.linux.now().next_multiple_of(1_000);
         (self.shared.linux.origin, self.has_begun) = (origin, true);
         activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
-        later.into_iter().for_each(|(after, node)| self.plan(origin + after, Task::Start(node)));
     }
 
     /// Runs the world until a condition holds for all these nodes. If that takes too long, it returns a node that is late.
@@ -133,8 +119,8 @@ impl BinaryWorld {
         }
         for node in nodes {
             let real = self.real(*node);
-            if let Some(formed) = real.additions.formed.take() {
-                (real.program.ready, real.is_ready) = (Some(formed), real.has_logged_forming);
+            if let Some(formed) = real.description().1.formed.take() {
+                (real.description().0.ready, real.is_ready) = (Some(formed), real.has_logged_forming);
                 self.check_readiness_again(*node);
             }
         }

@@ -8,6 +8,15 @@ use firedrill_worlds::world::Log;
 use std::time::Duration;
 
 impl BinaryWorld {
+    /// Gives all clients the settings that a watcher has chosen.
+    pub(super) fn direct_clients(&mut self) {
+        let Some((mut settings, rotates)) = self.built_in.chosen.take() else { return };
+        for real in self.programs.values_mut().filter(|real| real.client.is_some()) {
+            real.built_in = Some(settings.clone());
+            settings.servers.rotate_left(rotates.into());
+        }
+    }
+
     /// Runs the world until `take` gives something, or until the world has ended.
     pub(super) fn run_until<T>(&mut self, mut take: impl FnMut(&mut Self) -> Option<T>) -> Option<T> {
         loop {
@@ -61,15 +70,26 @@ impl Startup for BinaryWorld {
         log: Box<dyn Fn() -> Log>,
         monitors: Vec<Monitor<Vec<(Shard, Observation)>>>,
     ) {
-        self.replace_log(node, log);
         let real = self.real(node);
+        real.log = super::journal::LogReader::new(log.into());
         real.seen = vec![Vec::new(); monitors.len()];
-        real.program.monitors = monitors;
+        real.description().0.monitors = monitors;
         self.begin_monitors(node);
     }
 
     fn set_client(&mut self, node: usize, settings: Settings, reads_copies: bool) {
-        self.real(node).additions.built_in = Some(settings);
+        self.real(node).built_in = Some(settings);
         self.built_in.reads_copies = reads_copies;
+    }
+
+    fn set_clients(
+        &mut self,
+        _: std::ops::Range<usize>,
+        settings: Settings,
+        rotates: bool,
+        reads_copies: bool,
+    ) {
+        // Most clients join later, and each scenario has its own number of them.
+        (self.built_in.chosen, self.built_in.reads_copies) = (Some((settings, rotates)), reads_copies);
     }
 }

@@ -31,13 +31,14 @@ pub const AIO_REQUESTS_MAX: u32 = 65_536;
 const STUCK_CHECK: u64 = 10_000_000;
 
 /// The contexts of one process, by their addresses.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct AioContexts {
     contexts: BTreeMap<u64, Context>,
     pending: BTreeMap<u64, (Request, Ticket)>,
     last_request: u64,
 }
 
+#[derive(Clone)]
 struct Context {
     size: u32,
     /// How many more requests it takes before events are read.
@@ -46,6 +47,7 @@ struct Context {
     events: VecDeque<[u64; 4]>,
 }
 
+#[derive(Clone)]
 struct Request {
     context: u64,
     data: u64,

@@ -18,7 +18,7 @@ const OPTIONS: u32 = IN_ONLYDIR | IN_DONT_FOLLOW | IN_EXCL_UNLINK | IN_MASK_CREA
 const HEADER: usize = 16;
 
 /// One instance. Its watches are kept by its node.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Inotify {
     /// Each is a `struct inotify_event` with its name.
     pub events: VecDeque<Vec<u8>>,
@@ -26,7 +26,7 @@ pub struct Inotify {
 }
 
 /// The watches of a node: for each inode and instance, the watch's number and mask.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Watches {
     by_inode: BTreeMap<InodeId, BTreeMap<FileId, (i32, u32)>>,
     last_cookie: u32,

@@ -66,18 +66,14 @@ impl Linux {
                     &[address, length, protection.into(), (flags | MAP_ANONYMOUS).into(), u64::MAX],
                 )?;
                 if is_shared {
-                    // The inode only gives the memory an identity, by which futexes in it are found.
+                    // Futexes in the memory are found by its inode, and a snapshot copies it like any file.
                     let inode = self.anonymous_file(call, 0)?;
-                    self.remember_mapping(
-                        call,
-                        SharedMapping {
-                            start,
-                            end: pages(start, length).end,
-                            inode,
-                            offset: 0,
-                            writer: None,
-                        },
-                    );
+                    let tree = &mut self.stores[call.node].tree;
+                    tree.content(inode).expect("it is a regular file").keep_in_memory();
+                    tree.resize(inode, page_up(length))?;
+                    let mapping =
+                        Mapping { address: start, flags: MAP_SHARED | MAP_FIXED, offset: 0, ..mapping };
+                    self.map_file(call, (inode, None), true, mapping)?;
                 }
                 Ok(start)
             }

@@ -62,6 +62,7 @@ use rustix::io::Errno;
 use syscalls::Sysno;
 
 /// A system call of a thread.
+#[derive(Clone)]
 pub struct Call {
     pub thread: ThreadId,
     pub process: ProcessId,

@@ -16,7 +16,7 @@ const HEADER: usize = size_of::<nlmsghdr>();
 /// A list is split into datagrams of at most this size, because readers offer one page.
 const DATAGRAM_MAX: usize = 3_776;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct NetlinkSocket {
     pub(super) protocol: u32,
     /// It is 0 until the socket is bound.

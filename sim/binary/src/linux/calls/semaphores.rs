@@ -18,12 +18,13 @@ const SETS_MAX: usize = 32_000;
 const OPERATIONS_MAX: u32 = 500;
 const VALUE_MAX: i32 = 32_767;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Semaphores {
     sets: BTreeMap<i32, Set>,
     next_id: i32,
 }
 
+#[derive(Clone)]
 struct Set {
     key: i32,
     mode: u16,

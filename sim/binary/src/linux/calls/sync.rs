@@ -14,6 +14,7 @@ const RANGE_WRITE: u32 = 2;
 const RANGE_WAIT_AFTER: u32 = 4;
 
 /// A request that the device is working on.
+#[derive(Clone)]
 pub(super) struct Ticket {
     /// The syncs that are complete when the request has ended, with their journals.
     syncs: Vec<(usize, Pending)>,

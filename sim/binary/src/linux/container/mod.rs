@@ -24,6 +24,7 @@ const INIT: &str = "/sbin/docker-init";
 /// The hard limit on descriptors. Entry points raise their limit far beyond that of a plain node.
 const DESCRIPTORS_MAX: u64 = 1 << 20;
 
+#[derive(Clone)]
 pub(super) struct Container {
     sandbox: Rc<Sandbox>,
     /// The file system of each of the sandbox's mounts, except those in memory.

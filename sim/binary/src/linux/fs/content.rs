@@ -1,12 +1,14 @@
 //! The bytes of a regular file as programs see them, and the search for stores that they have made through a mapping.
 
+use super::extents::Extents;
 use firedrill_worlds::shared::disk::{Cache, PAGE};
-use rustix::fs::SeekFrom;
+use rustix::fs::{MemfdFlags, SeekFrom, memfd_create};
 use rustix::io::Errno;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::ops::Range;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,17 +19,21 @@ const ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 
 #[derive(Clone)]
 enum Source {
-    Bytes(Arc<[u8]>),
+    Bytes(Arc<Extents>),
     /// A file of the host, which must not be changed.
     Host(PathBuf),
     /// The file at [`Content::own_path`].
     Own,
+    /// A file in the host's memory, which guests open at this path. It lives as long as [`Content::handle`].
+    Memory(PathBuf),
 }
 
 pub struct Content {
     source: Source,
     /// The file is copied here before its first change.
-    own_path: PathBuf,
+    pub(super) own_path: PathBuf,
+    /// Its own file is in the host's memory, and `own_path` only gives it a name.
+    is_memory: bool,
     length: u64,
     handle: Option<File>,
     /// While the file is mapped for writing: its pages as they were at the last search, by their numbers. The others held zeros.
@@ -36,11 +42,11 @@ pub struct Content {
 
 impl Content {
     fn new(source: Source, length: u64, own_path: PathBuf) -> Content {
-        Content { source, own_path, length, handle: None, seen: None }
+        Content { source, own_path, is_memory: false, length, handle: None, seen: None }
     }
 
     pub fn of_bytes(bytes: &[u8], own_path: PathBuf) -> Content {
-        Content::new(Source::Bytes(bytes.into()), bytes.len() as u64, own_path)
+        Content::new(Source::Bytes(Extents::of(bytes).into()), bytes.len() as u64, own_path)
     }
 
     pub fn of_host_file(path: PathBuf, length: u64, own_path: PathBuf) -> Content {
@@ -53,13 +59,29 @@ impl Content {
         Content::new(self.source.clone(), self.length, own_path)
     }
 
-    /// Moves the bytes of its own real file into memory.
-    pub fn load(&mut self) -> io::Result<()> {
+    /// Spares the host's disk the stores into a new file that stands for shared memory.
+    pub fn keep_in_memory(&mut self) {
+        self.is_memory = true;
+    }
+
+    /// Moves the bytes of its own real file into memory, and returns how much memory it takes for them.
+    pub(super) fn load(&mut self) -> io::Result<u64> {
+        let mut size = self.seen.as_ref().map_or(0, |seen| seen.len() as u64 * PAGE);
         if self.is_own() {
-            self.source = Source::Bytes(self.read(0, usize::MAX)?.into());
-            self.close();
+            let (mut extents, seen) = (Extents::default(), self.seen.take());
+            self.visit_pages(0..self.length, |page, bytes| {
+                // The search for stores skips holes, and must still find a page that a mapping has cleared.
+                if *bytes != ZEROS[..bytes.len()]
+                    || seen.as_ref().is_some_and(|seen| seen.contains_key(&page))
+                {
+                    extents.push(page * PAGE, bytes);
+                }
+            })?;
+            size += extents.size();
+            (self.source, self.seen) = (Source::Bytes(extents.into()), seen);
         }
-        Ok(())
+        self.close();
+        Ok(size)
     }
 
     pub fn len(&self) -> u64 {
@@ -67,7 +89,7 @@ impl Content {
     }
 
     pub fn is_own(&self) -> bool {
-        matches!(self.source, Source::Own)
+        matches!(self.source, Source::Own | Source::Memory(_))
     }
 
     /// The host's file, unless the node has a copy of its own.
@@ -80,23 +102,36 @@ impl Content {
         if to_change || matches!(self.source, Source::Bytes(_)) {
             self.make_own()?;
         }
-        Ok(if let Source::Host(path) = &self.source { path } else { &self.own_path })
+        Ok(if let Source::Host(path) | Source::Memory(path) = &self.source { path } else { &self.own_path })
     }
 
     fn make_own(&mut self) -> io::Result<()> {
         if self.is_own() {
             return Ok(());
         }
-        std::fs::create_dir_all(self.own_path.parent().expect("it is in the node's folder"))?;
-        let mut own =
-            File::options().read(true).write(true).create(true).truncate(true).open(&self.own_path)?;
+        let (source, mut own) = self.create()?;
         match &self.source {
-            Source::Bytes(bytes) => own.write_all_at(bytes, 0)?,
+            Source::Bytes(_) if self.length == 0 => {}
+            Source::Bytes(extents) => own.set_len(self.length).and_then(|()| extents.write_to(&own))?,
             Source::Host(path) => _ = io::copy(&mut File::open(path)?, &mut own)?,
-            Source::Own => {}
+            Source::Own | Source::Memory(_) => {}
         }
-        (self.source, self.handle) = (Source::Own, Some(own));
+        (self.source, self.handle) = (source, Some(own));
         Ok(())
+    }
+
+    fn create(&self) -> io::Result<(Source, File)> {
+        if self.is_memory {
+            // A snapshot recognises a mapped file by the folders of its run and its node, and by its number.
+            let name: PathBuf =
+                self.own_path.iter().skip(self.own_path.iter().count().saturating_sub(3)).collect();
+            let file = memfd_create(name, MemfdFlags::CLOEXEC)?;
+            let path = format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd());
+            return Ok((Source::Memory(path.into()), file.into()));
+        }
+        let open = || File::options().read(true).write(true).create(true).truncate(true).open(&self.own_path);
+        let folder = self.own_path.parent().expect("it is in the node's folder");
+        Ok((Source::Own, open().or_else(|_| std::fs::create_dir_all(folder).and_then(|()| open()))?))
     }
 
     fn handle(&mut self) -> io::Result<&File> {
@@ -114,7 +149,7 @@ impl Content {
 
     /// Closes the real file until it is needed again.
     pub fn close(&mut self) {
-        self.handle = None;
+        self.handle.take_if(|_| !matches!(self.source, Source::Memory(_)));
     }
 
     pub fn delete(self) {
@@ -129,7 +164,7 @@ impl Content {
         let mut bytes = vec![0; length];
         match &self.source {
             _ if length == 0 => {}
-            Source::Bytes(all) => bytes.copy_from_slice(&all[offset as usize..][..length]),
+            Source::Bytes(all) => all.read(offset, &mut bytes),
             _ => self.handle()?.read_exact_at(&mut bytes, offset)?,
         }
         Ok(bytes)
@@ -162,8 +197,20 @@ impl Content {
     /// The pages of a range that a mapping has changed since the last search, with the bytes that they held. Zeros are left out.
     pub(super) fn find_stores(&mut self, range: Range<u64>) -> io::Result<Vec<(Range<u64>, Vec<u8>)>> {
         let Some(mut seen) = self.seen.take() else { return Ok(Vec::new()) };
-        let (mut offset, end) = (range.start / PAGE * PAGE, range.end.min(self.length));
         let mut stores = Vec::new();
+        self.visit_pages(range, |page, bytes| {
+            if *bytes != seen.get(&page).map_or(&ZEROS[..], Vec::as_slice)[..bytes.len()] {
+                let before = seen.insert(page, [bytes, &ZEROS[bytes.len()..]].concat());
+                stores.push((page * PAGE..page * PAGE + bytes.len() as u64, before.unwrap_or_default()));
+            }
+        })?;
+        self.seen = Some(seen);
+        Ok(stores)
+    }
+
+    /// Shows the pages of a range with their numbers, but skips most of those in holes.
+    fn visit_pages(&mut self, range: Range<u64>, mut visit: impl FnMut(u64, &[u8])) -> io::Result<()> {
+        let (mut offset, end) = (range.start / PAGE * PAGE, range.end.min(self.length));
         while offset < end {
             // Databases map files that are huge and almost empty.
             offset = match rustix::fs::seek(self.handle()?, SeekFrom::Data(offset)) {
@@ -172,16 +219,17 @@ impl Content {
                 Err(_) => offset,
             };
             let piece = self.read(offset, (end - offset).min(PIECE).next_multiple_of(PAGE) as usize)?;
-            for (bytes, page) in piece.chunks(PAGE as usize).zip(offset / PAGE..) {
-                if *bytes != seen.get(&page).map_or(&ZEROS[..], Vec::as_slice)[..bytes.len()] {
-                    let before = seen.insert(page, [bytes, &ZEROS[bytes.len()..]].concat());
-                    stores.push((page * PAGE..page * PAGE + bytes.len() as u64, before.unwrap_or_default()));
-                }
-            }
+            piece.chunks(PAGE as usize).zip(offset / PAGE..).for_each(|(bytes, page)| visit(page, bytes));
             offset += piece.len() as u64;
         }
-        self.seen = Some(seen);
-        Ok(stores)
+        Ok(())
+    }
+}
+
+/// The clone has no path for a file of its own yet.
+impl Clone for Content {
+    fn clone(&self) -> Content {
+        Content { is_memory: self.is_memory, seen: self.seen.clone(), ..self.share(PathBuf::new()) }
     }
 }
 

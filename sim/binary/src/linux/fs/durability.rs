@@ -10,7 +10,7 @@ use std::io;
 use std::ops::Range;
 
 /// The changes that a power loss may take back on one disk.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Journal {
     pub(super) volume: Volume,
     /// For each change of names that is not durable, the entries as they were before it.

@@ -5,7 +5,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Once;
 use tempfile::TempDir;
 
@@ -16,8 +16,8 @@ const MARKER: &str = "temporary-files-of-a-firedrill-run";
 /// The folder is removed when this is dropped. A process that is killed cannot do that, so each folder is locked while it is
 /// in use, and the next process removes the folders that are not locked.
 pub struct RunFolder {
-    folder: TempDir,
-    _lock: File,
+    path: PathBuf,
+    folder_and_lock: Option<(TempDir, File)>,
 }
 
 impl RunFolder {
@@ -33,11 +33,20 @@ impl RunFolder {
         let lock = File::open(folder.path())?;
         flock(&lock, FlockOperation::LockExclusive)?;
         File::create(folder.path().join(MARKER))?;
-        Ok(RunFolder { folder, _lock: lock })
+        Ok(RunFolder { path: folder.path().to_owned(), folder_and_lock: Some((folder, lock)) })
     }
 
     pub fn path(&self) -> &Path {
-        self.folder.path()
+        &self.path
+    }
+
+    /// The last part of the path, which is random.
+    pub fn name(&self) -> String {
+        self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    pub fn remove(&mut self) {
+        self.folder_and_lock = None;
     }
 }
 

@@ -22,7 +22,7 @@ pub struct Lock {
     pub is_exclusive: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Locks(Vec<Lock>);
 
 impl Lock {

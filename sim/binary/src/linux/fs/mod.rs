@@ -6,6 +6,7 @@
 
 mod content;
 mod durability;
+mod extents;
 mod folder;
 mod image;
 mod layers;

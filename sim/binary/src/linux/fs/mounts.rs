@@ -34,6 +34,7 @@ pub struct Mounted {
 /// A folder, and a name in it.
 type Place = (InodeId, Vec<u8>);
 
+#[derive(Clone)]
 pub struct Mounts {
     pub top: Mounted,
     /// A later mount hides an earlier one at the same place.

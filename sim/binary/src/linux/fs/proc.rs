@@ -335,11 +335,21 @@ impl Linux {
     /// The real mappings, without the names and inodes of the host's files. The C library finds the main stack in them.
     fn mappings(&self, id: ProcessId) -> String {
         let maps = self.memory_of(id).and_then(|memory| memory.maps().ok()).unwrap_or_default();
-        let line = |line: &str| {
-            let (start, end) = range_of_mapping(line).filter(|(start, _)| *start < SHARED)?;
+        let mut ranges = Vec::<(u64, u64, &str)>::new();
+        for ((start, end), access) in
+            maps.lines().filter_map(|it| range_of_mapping(it).zip(it.split(' ').nth(1)))
+        {
+            // The host joins neighbours only in some cases, and in other cases in a copy of the process.
+            match ranges.last_mut().filter(|last| (last.1, last.2) == (start, access)) {
+                _ if start >= SHARED => break,
+                Some(last) => last.1 = end,
+                None => ranges.push((start, end, access)),
+            }
+        }
+        let line = |(start, end, access): (u64, u64, &str)| {
             let name = if start >= STACK_TOP - STACK_SIZE && end == STACK_TOP { "[stack]" } else { "" };
-            Some(format!("{start:08x}-{end:08x} {} 00000000 00:00 0 {name}\n", line.split(' ').nth(1)?))
+            format!("{start:08x}-{end:08x} {access} 00000000 00:00 0 {name}\n")
         };
-        maps.lines().filter_map(line).collect()
+        ranges.into_iter().map(line).collect()
     }
 }

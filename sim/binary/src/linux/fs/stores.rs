@@ -8,6 +8,7 @@ use crate::linux::{FileId, PipeId};
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
+#[derive(Clone)]
 pub struct Store {
     pub tree: Tree,
     pub locks: Locks,
@@ -17,7 +18,7 @@ pub struct Store {
 }
 
 /// Its index is that of a node.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Stores {
     stores: Vec<Store>,
     of_nodes: Vec<usize>,
@@ -34,6 +35,14 @@ impl Stores {
     /// Gives the next node the store of an earlier one.
     pub fn share(&mut self, node: usize) {
         self.of_nodes.push(self.of_nodes[node]);
+    }
+
+    pub fn trees(&self) -> impl Iterator<Item = &Tree> {
+        self.stores.iter().map(|store| &store.tree)
+    }
+
+    pub fn trees_mut(&mut self) -> impl Iterator<Item = &mut Tree> {
+        self.stores.iter_mut().map(|store| &mut store.tree)
     }
 
     /// A number that is the same for the nodes of one store.

@@ -18,6 +18,7 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct InodeId(pub u64);
 
+#[derive(Clone)]
 pub struct Inode {
     pub body: Body,
     pub permissions: u32,
@@ -39,6 +40,7 @@ pub struct Inode {
     pub(super) users: u32,
 }
 
+#[derive(Clone)]
 pub enum Body {
     File(Content),
     Directory(Directory),
@@ -84,6 +86,7 @@ pub struct Directory {
 /// A name in a directory, and what it stands for.
 pub type Entry = (InodeId, Vec<u8>, Option<InodeId>);
 
+#[derive(Clone)]
 pub struct Tree {
     pub(super) inodes: BTreeMap<InodeId, Inode>,
     last_inode: u64,
@@ -167,7 +170,7 @@ impl Tree {
     /// The tree as it is now, with everything synced and in memory.
     pub fn snapshot(&mut self) -> io::Result<Tree> {
         self.write_back(0);
-        self.own_files().into_iter().try_for_each(|id| self.content(id).map_or(Ok(()), Content::load))?;
+        self.load()?;
         Ok(self.share(PathBuf::new(), self.journals[0].volume.mode()))
     }
 
@@ -373,9 +376,30 @@ impl Tree {
     }
 
     /// The regular files that have real files of their own.
-    fn own_files(&self) -> Vec<InodeId> {
-        let is_own = |inode: &Inode| matches!(&inode.body, Body::File(content) if content.is_own());
-        self.inodes.iter().filter(|(_, inode)| is_own(inode)).map(|(id, _)| *id).collect()
+    pub fn own_paths(&self) -> impl Iterator<Item = (&Path, InodeId)> {
+        self.inodes.iter().filter_map(|(id, inode)| match &inode.body {
+            Body::File(content) if content.is_own() => Some((content.own_path.as_path(), *id)),
+            _ => None,
+        })
+    }
+
+    fn contents(&mut self) -> impl Iterator<Item = (InodeId, &mut Content)> {
+        self.inodes.iter_mut().filter_map(|(id, inode)| match &mut inode.body {
+            Body::File(content) => Some((*id, content)),
+            _ => None,
+        })
+    }
+
+    /// Moves all real files into memory, so that the tree can be cloned, and returns the bytes that they take.
+    pub fn load(&mut self) -> io::Result<u64> {
+        self.contents().map(|(_, content)| content.load()).sum()
+    }
+
+    /// Lets a clone store its own files in the folder of another run.
+    pub fn move_into(&mut self, run_folder: &Path) {
+        let folder = run_folder.join(self.folder.file_name().unwrap_or_default());
+        self.contents().for_each(|(id, content)| content.own_path = folder.join(id.0.to_string()));
+        self.folder = folder;
     }
 
     /// Deletes the real files of this tree.

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 const DENIED_FOR: u64 = 10 * SECOND;
 
 /// For each kind of operation that has never succeeded, when it was first denied and why it was last. `None` is a success.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Denials(BTreeMap<&'static str, Option<(u64, String)>>);
 
 impl Values {
@@ -60,7 +60,10 @@ impl BinaryWorld {
 
     /// Whether a client's open operation has certainly had no effect, and never will. That is never known of a program.
     pub(in crate::world) fn is_without_effect(&self, node: usize) -> bool {
-        self.built_in.drivers.get(&User::Load(node)).is_some_and(|driver| !driver.client.may_have_written())
+        self.built_in
+            .drivers
+            .get(&User::Load(node))
+            .is_some_and(|driver| !driver.client.state().may_have_written())
     }
 
     pub(in crate::world) fn begin_operation(&mut self, node: usize, op: &Op, deadline: u64) {

@@ -3,12 +3,13 @@
 //! `sockets` connects one client with the simulated network, `load` lets clients carry out the workload, and `roles` lets
 //! them answer the queries of monitors.
 
+mod journaled;
 mod load;
 mod roles;
 mod sockets;
 
 use super::{BinaryWorld, Task, monitors, owner};
-use firedrill_clients::{Cause, Client, Failure, Reply, Request, Settings};
+use firedrill_clients::{Cause, Failure, Reply, Request, Settings};
 use firedrill_protocols::contract::{Random, stream};
 use firedrill_worlds::shared::net::SocketId;
 use sockets::Driver;
@@ -32,6 +33,7 @@ pub(super) enum User {
     Single,
 }
 
+#[derive(Clone)]
 pub(super) struct BuiltIn {
     drivers: BTreeMap<User, Driver>,
     /// The round that each monitor is in, and when its client began.
@@ -40,6 +42,8 @@ pub(super) struct BuiltIn {
     single_answer: Option<Result<Reply, Failure>>,
     /// The final reads go to the data nodes, and not to an application in front of them.
     pub(super) reads_copies: bool,
+    /// The settings that a watcher has chosen for all clients, and whether each begins with the next server.
+    pub(super) chosen: Option<(Settings, bool)>,
     seed: u64,
     started: u32,
     user_timeout: Option<Duration>,
@@ -53,10 +57,15 @@ impl BuiltIn {
             denials: load::Denials::default(),
             single_answer: None,
             reads_copies: true,
+            chosen: None,
             seed: settings.seed,
             started: 0,
             user_timeout: settings.tcp_user_timeout,
         }
+    }
+
+    pub(super) fn can_be_cloned(&self) -> bool {
+        self.drivers.values().all(|driver| driver.client.can_be_cloned())
     }
 
     pub(super) fn user_of(&self, socket: SocketId) -> Option<User> {
@@ -70,7 +79,10 @@ impl BinaryWorld {
         let all = &mut self.built_in;
         all.started += 1;
         let seed = stream(all.seed, PURPOSE_NONCES, node as u32, all.started).between(0, u64::MAX);
-        all.drivers.insert(user, Driver::new(Client::new(settings, seed), (node, owner), all.user_timeout));
+        all.drivers.insert(
+            user,
+            Driver::new(journaled::JournaledClient::new(settings, seed), (node, owner), all.user_timeout),
+        );
     }
 
     pub(super) fn stop_built_in(&mut self, user: User) {
@@ -82,7 +94,7 @@ impl BinaryWorld {
 
     fn begin_request(&mut self, user: User, request: Request, deadline: u64) {
         if let Some(driver) = self.built_in.drivers.get_mut(&user) {
-            driver.client.begin(request, Duration::from_nanos(deadline));
+            driver.client.begin(request, Duration::from_nanos(deadline), self.values.bytes);
             // The answer must not come before the caller has recorded the request.
             self.plan(self.shared.linux.now(), Task::Drive(user));
         }

@@ -1,7 +1,8 @@
 //! Executes the effects of one built-in client on the simulated network, and reports what happens to its sockets.
 
+use super::journaled::JournaledClient;
 use crate::world::{Shared, models};
-use firedrill_clients::{Address, Client, ConnectionId, Effect, Event, Failure, Reply};
+use firedrill_clients::{Address, ConnectionId, Effect, Event, Failure, Reply};
 use firedrill_protocols::contract::LookedUp;
 use firedrill_worlds::shared::net::{Net, Options, SocketId};
 use std::collections::BTreeMap;
@@ -9,8 +10,9 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+#[derive(Clone)]
 pub(super) struct Driver {
-    pub(super) client: Client,
+    pub(super) client: JournaledClient,
     /// The node on whose machine the client runs, and the owner of its sockets.
     node: usize,
     owner: u16,
@@ -19,6 +21,7 @@ pub(super) struct Driver {
     planned_wake: Option<u64>,
 }
 
+#[derive(Clone)]
 struct Link {
     socket: SocketId,
     stage: Stage,
@@ -26,6 +29,7 @@ struct Link {
     output: Vec<u8>,
 }
 
+#[derive(Clone)]
 enum Stage {
     /// The look-up of the name ends at this time, with an address or without one.
     Resolving(u64, Option<SocketAddr>),
@@ -44,7 +48,11 @@ pub(super) struct Progress {
 }
 
 impl Driver {
-    pub(super) fn new(client: Client, (node, owner): (usize, u16), user_timeout: Option<Duration>) -> Driver {
+    pub(super) fn new(
+        client: JournaledClient,
+        (node, owner): (usize, u16),
+        user_timeout: Option<Duration>,
+    ) -> Driver {
         Driver { client, node, owner, user_timeout, links: BTreeMap::new(), planned_wake: None }
     }
 
@@ -63,8 +71,8 @@ impl Driver {
                     self.client.deliver(*id, Event::Ended(why));
                 }
             }
-            progress.answer = progress.answer.or(self.client.poll(Duration::from_nanos(now)));
-            let effects = self.client.take_effects();
+            let (answer, effects) = self.client.poll(Duration::from_nanos(now));
+            progress.answer = progress.answer.or(answer);
             if effects.is_empty() {
                 break;
             }
@@ -75,7 +83,7 @@ impl Driver {
             Stage::Resolving(until, _) => Some(until),
             _ => None,
         });
-        let next = look_ups.chain(self.client.wake_at().map(|at| at.as_nanos() as u64)).min();
+        let next = look_ups.chain(self.client.state().wake_at().map(|at| at.as_nanos() as u64)).min();
         progress.wake_at = next.filter(|_| std::mem::replace(&mut self.planned_wake, next) != next);
         progress
     }

@@ -10,7 +10,7 @@ use firedrill_worlds::secrets::without_passwords;
 
 const OUTPUT_MAX: usize = 4_096;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Health {
     /// It is `None` in Docker's state `starting`.
     pub(super) verdict: Option<bool>,

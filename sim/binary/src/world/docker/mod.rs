@@ -22,6 +22,7 @@ const STABLE_AFTER: Duration = Duration::from_secs(10);
 /// The containers of a world, by their nodes.
 pub(super) type Containers = BTreeMap<usize, Managed>;
 
+#[derive(Clone)]
 pub(super) struct Managed {
     pub(super) spec: Container,
     /// The time that its first start takes. It is taken when the dependencies allow that start.
@@ -40,13 +41,14 @@ pub(super) struct Managed {
 }
 
 /// Something that is planned for one start of a container, and is dropped after the next.
+#[derive(Clone)]
 pub(super) enum Chore {
     CheckHealth,
     GiveUpCheck(crate::linux::JobId),
     Unplug,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct BackOff {
     pause: Duration,
     restarts: u32,

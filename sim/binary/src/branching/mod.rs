@@ -1,0 +1,70 @@
+//! Lets many runs share one start of their servers, and whatever else they have in common.
+//!
+//! A run begins by reading the `tape` of earlier runs, with no program running. At its first input that no tape has, the `player`
+//! copies the latest snapshot on the way, repeats the few steps since, and goes on with that world. It leaves a new snapshot
+//! there, because searches tend to vary the same moment again. `run` presents all this to the harness as an ordinary world.
+
+mod player;
+mod run;
+mod tape;
+
+use crate::world::{Clients, Servers, Snapshot};
+use crate::{Branching, Error, ProgramWorld};
+use player::Player;
+use std::rc::Rc;
+use tape::Tape;
+
+/// A start keeps this many snapshots beside its first, and drops the one that was unused for longest.
+const LATER_SNAPSHOTS_MAX: usize = 4;
+
+/// The snapshots of one start.
+#[derive(Default)]
+pub(crate) struct Store {
+    identity: String,
+    /// Each with the steps that lead to it. The first has none, and the others are in the order of their last use.
+    snapshots: Vec<(Rc<Tape>, Snapshot)>,
+    last_run: Rc<Tape>,
+}
+
+impl Store {
+    pub(crate) fn bytes(&self) -> u64 {
+        self.snapshots.iter().map(|(_, snapshot)| snapshot.bytes()).sum()
+    }
+
+    fn add(&mut self, tape: Tape, snapshot: Snapshot) {
+        if self.snapshots.len() > LATER_SNAPSHOTS_MAX {
+            self.snapshots.remove(1);
+        }
+        self.snapshots.push((tape.into(), snapshot));
+    }
+
+    /// Returns the latest snapshot on a way, and the number of steps before it.
+    fn latest_on(&mut self, way: &Tape) -> (usize, &Snapshot) {
+        // Runs share a step only if they share all earlier ones.
+        let is_on_way = |tape: &Tape| {
+            tape.last().is_none_or(|last| way.get(tape.len() - 1).is_some_and(|step| Rc::ptr_eq(step, last)))
+        };
+        // All snapshots on the way count as used, and the early ones most, because they serve more runs.
+        self.snapshots[1..].sort_by_key(|(tape, _)| is_on_way(tape).then_some(std::cmp::Reverse(tape.len())));
+        let on_way = self.snapshots.iter().filter(|(tape, _)| is_on_way(tape));
+        on_way
+            .map(|(tape, it)| (tape.len(), it))
+            .max_by_key(|(steps, _)| *steps)
+            .expect("the first is on every way")
+    }
+
+    pub(crate) fn run(
+        &mut self,
+        (servers, clients): (Servers, Clients),
+        branching: &Branching,
+    ) -> Result<Box<dyn ProgramWorld + '_>, Error> {
+        let identity = branching.deployment.as_ref().map(|deployment| servers.identity() + deployment);
+        let mut world = None;
+        if identity.as_ref() != Some(&self.identity) || self.snapshots.is_empty() {
+            *self = Store { identity: identity.unwrap_or_default(), ..Store::default() };
+            world = Some(servers.start()?);
+        }
+        let player = Player::new(self, world, clients, branching.deployment.is_some());
+        Ok(Box::new(run::Run::new(player, branching)))
+    }
+}

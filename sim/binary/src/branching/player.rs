@@ -1,0 +1,165 @@
+//! Takes the steps of one run, from a tape while that is possible and then in a world.
+
+use super::Store;
+use super::tape::{Input, Step, Tape};
+use crate::activity::{self, Phase};
+use crate::world::{BinaryWorld, Clients, Progress};
+use crate::{ProgramWorld, Report, Usage};
+use firedrill_checkers::record::SimTime;
+use std::io;
+use std::rc::Rc;
+
+/// A snapshot costs about as much as this many microseconds of a run, so it must save more.
+const WORTH_A_SNAPSHOT: u64 = 2_000_000;
+/// A tape ends here, which bounds its memory.
+const STEPS_MAX: usize = 200_000;
+
+pub(super) struct Player<'a> {
+    store: &'a mut Store,
+    clients: Clients,
+    state: State,
+    tape: Tape,
+    pub(super) now: SimTime,
+    takes_snapshots: bool,
+    /// The cost of the worlds that this run has frozen.
+    spent: Usage,
+    has_started: bool,
+    not_copied: Option<String>,
+}
+
+enum State {
+    /// These tapes have had all steps so far.
+    Reading(Vec<Rc<Tape>>),
+    Running(Box<BinaryWorld>),
+    Failed(String),
+}
+
+impl<'a> Player<'a> {
+    /// `started` is the world of a store that has no snapshot yet.
+    pub(super) fn new(
+        store: &'a mut Store,
+        started: Option<BinaryWorld>,
+        clients: Clients,
+        takes_snapshots: bool,
+    ) -> Self {
+        let tapes = store.snapshots.iter().map(|(tape, _)| tape).chain([&store.last_run]).cloned().collect();
+        let mut player = Player {
+            has_started: started.is_some(),
+            state: started.map_or(State::Reading(tapes), |world| State::Running(world.into())),
+            store,
+            clients,
+            tape: Tape::new(),
+            now: SimTime(0),
+            takes_snapshots,
+            spent: Usage::default(),
+            not_copied: None,
+        };
+        player.not_copied = player.leave_snapshot().err();
+        player.takes_snapshots &= !player.store.snapshots.is_empty();
+        activity::enter(Phase::Running);
+        player.step(Input::Join(player.clients.identity()));
+        player
+    }
+
+    pub(super) fn step(&mut self, input: Input) -> Rc<Step> {
+        let step = self.read(&input).unwrap_or_else(|| self.take(input).into());
+        if self.takes_snapshots && self.tape.len() < STEPS_MAX {
+            self.tape.push(step.clone());
+        }
+        self.now = step.now;
+        step
+    }
+
+    fn read(&mut self, input: &Input) -> Option<Rc<Step>> {
+        let (at, State::Reading(tapes)) = (self.tape.len(), &mut self.state) else { return None };
+        let step = tapes.iter().filter_map(|tape| tape.get(at)).find(|step| step.answers(input))?.clone();
+        tapes.retain(|tape| tape.get(at).is_some_and(|own| Rc::ptr_eq(own, &step)));
+        Some(step)
+    }
+
+    fn take(&mut self, input: Input) -> Step {
+        let repeated = self.catch_up();
+        // All seeds of a start come this far, and their client programs have started by now.
+        let is_common =
+            matches!(input, Input::Branch(_)) && repeated != Some(0) && self.tape.len() < STEPS_MAX;
+        if is_common || repeated >= Some(WORTH_A_SNAPSHOT) {
+            // Without this snapshot, later runs only have more steps to repeat.
+            let _ = self.leave_snapshot();
+        }
+        match &mut self.state {
+            State::Running(world) => Step::take(world, input, &self.clients),
+            _ => Step { input, now: self.now, progress: Progress::Ended, happenings: Vec::new() },
+        }
+    }
+
+    /// Ends the reading, and returns how many microseconds it had to repeat for that.
+    fn catch_up(&mut self) -> Option<u64> {
+        let State::Reading(_) = self.state else { return None };
+        let (done, snapshot) = self.store.latest_on(&self.tape);
+        let copy = snapshot.copy();
+        self.continue_with(copy);
+        let State::Running(world) = &mut self.state else { return None };
+        let differs = |it: &&Rc<Step>| !Step::take(world, it.input.clone(), &self.clients).repeats(it);
+        if let Some(at) = self.tape[done..].iter().find(differs).map(|step| step.now.0 as f64 / 1e6) {
+            world.abandon(format!(
+                "the programs did not repeat an earlier run with the same inputs, after {at:.3} s. `firedrill doctor --real` checks whether they are deterministic"
+            ));
+        }
+        Some(self.now.0 - self.tape[..done].last().map_or(0, |step| step.now.0))
+    }
+
+    /// Freezes the running world, and goes on with a copy. The error says why it cannot be copied.
+    fn leave_snapshot(&mut self) -> Result<(), String> {
+        let mappings = match &self.state {
+            State::Running(world) if self.takes_snapshots && !world.is_over() => world.prepare_snapshot()?,
+            _ => return Ok(()),
+        };
+        let State::Running(world) = std::mem::replace(&mut self.state, State::Reading(Vec::new())) else {
+            unreachable!()
+        };
+        self.spent += world.report().usage;
+        let copy = world.freeze(mappings).and_then(|snapshot| {
+            let copy = snapshot.copy();
+            self.store.add(self.tape.clone(), snapshot);
+            copy
+        });
+        self.continue_with(copy);
+        Ok(())
+    }
+
+    fn continue_with(&mut self, copy: io::Result<BinaryWorld>) {
+        self.state = match copy {
+            Ok(world) => State::Running(world.into()),
+            Err(error) => State::Failed(error.to_string()),
+        };
+    }
+
+    /// Asks the world, for which a tape cannot answer.
+    pub(super) fn ask<T: Default>(&mut self, question: impl FnOnce(&mut BinaryWorld) -> T) -> T {
+        self.catch_up();
+        if let State::Running(world) = &mut self.state { question(world) } else { T::default() }
+    }
+
+    pub(super) fn report(&mut self) -> Report {
+        let mut report = self.ask(|world| world.report());
+        report.usage += self.spent;
+        (report.is_from_snapshot, report.not_copied) = (!self.has_started, self.not_copied.clone());
+        if let State::Failed(error) = &self.state {
+            report.failed_copy = Some(error.clone());
+        }
+        report
+    }
+}
+
+impl Drop for Player<'_> {
+    fn drop(&mut self) {
+        match &self.state {
+            // The snapshots lack the breakpoint of a new busy loop, and a process that the host has killed would not end again.
+            State::Running(world) if !world.is_abandoned() => {
+                self.store.last_run = std::mem::take(&mut self.tape).into()
+            }
+            State::Reading(_) => {}
+            _ => *self.store = Store::default(),
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Presents a player to the harness as a world. It keeps the alarms, and lets the run leave its start at the right moment.
+
+use super::player::Player;
+use super::tape::Input;
+use crate::world::Progress;
+use crate::{Branching, ProgramWorld, Report};
+use firedrill_checkers::record::{NodeIndex, SimTime};
+use firedrill_protocols::contract::{Inspection, Op, RequestId, Unfinished};
+use firedrill_worlds::compiled::Simulation;
+use firedrill_worlds::trace::TraceHash;
+use firedrill_worlds::world::{Action, FaultId, Happening, Traffic, World};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+pub(super) struct Run<'a> {
+    /// Even a question can make it copy a snapshot.
+    player: RefCell<Player<'a>>,
+    /// The tags by time, and then in the order of planning. The run's own alarm has none.
+    alarms: BTreeMap<(SimTime, u64), Option<u64>>,
+    planned: u64,
+    /// It is taken when the run leaves its start.
+    seed: Option<u64>,
+}
+
+impl<'a> Run<'a> {
+    pub(super) fn new(player: Player<'a>, branching: &Branching) -> Run<'a> {
+        let alarms = BTreeMap::from([((SimTime(branching.at.as_micros() as u64), 0), None)]);
+        Run { player: player.into(), alarms, planned: 0, seed: Some(branching.seed) }
+    }
+
+    fn branch(&mut self) {
+        self.seed.take().into_iter().for_each(|seed| _ = self.player.get_mut().step(Input::Branch(seed)));
+    }
+
+    fn tell(&mut self, input: Input) {
+        self.branch();
+        self.player.get_mut().step(input);
+    }
+}
+
+impl World for Run<'_> {
+    fn now(&self) -> SimTime {
+        self.player.borrow().now
+    }
+
+    fn alarm(&mut self, at: SimTime, tag: u64) {
+        self.planned += 1;
+        self.alarms.insert((at, self.planned), Some(tag));
+    }
+
+    fn request(&mut self, client: NodeIndex, request: RequestId, op: Op, deadline: Duration) {
+        self.tell(Input::Request(client, request, op, deadline));
+    }
+
+    fn act(&mut self, fault: FaultId, action: &Action) {
+        self.tell(Input::Act(fault, action.clone().into()));
+    }
+
+    fn undo(&mut self, fault: FaultId) {
+        self.tell(Input::Undo(fault));
+    }
+
+    fn reseed(&mut self, seed: u64) {
+        self.tell(Input::Reseed(seed));
+    }
+
+    fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool {
+        loop {
+            let step =
+                self.player.get_mut().step(Input::Advance(self.alarms.keys().next().map(|(at, _)| *at)));
+            if step.progress != Progress::ReachedAlarm {
+                happenings.extend_from_slice(&step.happenings);
+                return step.progress == Progress::Happened;
+            }
+            if let Some((_, Some(tag))) = self.alarms.pop_first() {
+                happenings.push(Happening::Alarm(tag));
+                return true;
+            }
+            self.branch();
+        }
+    }
+
+    fn effects(&self, fault: FaultId) -> u64 {
+        self.player.borrow_mut().ask(|world| world.effects(fault))
+    }
+
+    fn why_without_effect(&self, fault: FaultId) -> Option<String> {
+        self.player.borrow_mut().ask(|world| world.why_without_effect(fault))
+    }
+
+    fn inspect(&self, _: NodeIndex) -> Vec<Inspection> {
+        Vec::new()
+    }
+
+    fn unfinished(&self, node: NodeIndex) -> Vec<Unfinished> {
+        self.player.borrow_mut().ask(|world| world.unfinished(node))
+    }
+
+    fn messages(&self) -> u64 {
+        self.player.borrow_mut().ask(|world| world.messages())
+    }
+
+    fn traffic(&self) -> Option<Traffic> {
+        self.player.borrow_mut().ask(|world| world.traffic())
+    }
+
+    fn trace(&self) -> Option<TraceHash> {
+        Some(self.player.borrow_mut().ask(|world| world.trace()).unwrap_or_default())
+    }
+}
+
+impl Simulation for Run<'_> {
+    fn keep_events(&mut self, range: Range<u64>) {
+        self.player.get_mut().ask(|world| world.keep_events(range));
+    }
+
+    fn kept_events(&self) -> Vec<String> {
+        self.player.borrow_mut().ask(|world| world.kept_events())
+    }
+}
+
+impl ProgramWorld for Run<'_> {
+    fn report(&self) -> Report {
+        self.player.borrow_mut().report()
+    }
+
+    fn memory(&self) -> u64 {
+        self.player.borrow_mut().ask(|world| world.memory())
+    }
+
+    fn end_programs(&mut self) {
+        self.player.get_mut().ask(|world| world.end_programs());
+    }
+}

@@ -1,0 +1,64 @@
+//! Records all that the harness tells a world, and all that the world answers. Worlds are deterministic, so a run that gives the
+//! same inputs can read the answers from the tape.
+
+use crate::world::{BinaryWorld, Clients, Progress};
+use firedrill_checkers::record::{NodeIndex, SimTime};
+use firedrill_protocols::contract::{Op, RequestId};
+use firedrill_worlds::world::{Action, FaultId, Happening, World};
+use std::rc::Rc;
+use std::time::Duration;
+
+/// The steps of a run since its servers were started.
+pub(super) type Tape = Vec<Rc<Step>>;
+
+#[derive(Clone, PartialEq)]
+pub(super) enum Input {
+    /// The clients with this identity are added.
+    Join(String),
+    /// The run leaves its start, and draws from its own seed.
+    Branch(u64),
+    Reseed(u64),
+    Request(NodeIndex, RequestId, Op, Duration),
+    Act(FaultId, Box<Action>),
+    Undo(FaultId),
+    /// The world runs until something happens, or until this alarm. It never learns of later alarms, so runs whose faults
+    /// come at different times are the same until the earlier one.
+    Advance(Option<SimTime>),
+}
+
+pub(super) struct Step {
+    pub(super) input: Input,
+    /// The time after the step.
+    pub(super) now: SimTime,
+    pub(super) progress: Progress,
+    pub(super) happenings: Vec<Happening>,
+}
+
+impl Step {
+    pub(super) fn take(world: &mut BinaryWorld, input: Input, clients: &Clients) -> Step {
+        let (mut progress, mut happenings) = (Progress::Happened, Vec::new());
+        match &input {
+            Input::Join(_) => world.join(clients),
+            Input::Branch(seed) => world.branch(*seed, clients),
+            Input::Reseed(seed) => world.reseed(*seed),
+            Input::Request(client, id, op, deadline) => world.request(*client, *id, op.clone(), *deadline),
+            Input::Act(fault, action) => world.act(*fault, action),
+            Input::Undo(fault) => world.undo(*fault),
+            Input::Advance(alarm) => progress = world.advance_until(*alarm, &mut happenings),
+        }
+        Step { input, now: world.now(), progress, happenings }
+    }
+
+    /// Whether this input would have led to the same step.
+    pub(super) fn answers(&self, input: &Input) -> bool {
+        let is_not_reached =
+            |input: &Input| matches!(input, Input::Advance(Some(alarm)) if *alarm > self.now);
+        self.input == *input
+            || self.progress == Progress::Happened && is_not_reached(&self.input) && is_not_reached(input)
+    }
+
+    pub(super) fn repeats(&self, earlier: &Step) -> bool {
+        (self.now, self.progress, self.happenings.len())
+            == (earlier.now, earlier.progress, earlier.happenings.len())
+    }
+}

@@ -1,0 +1,61 @@
+//! Makes the calls of the host that neither `nix` nor `rustix` offers.
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sys::wait::WaitStatus;
+use nix::unistd::Pid;
+use std::time::Duration;
+
+/// The register set that holds all vector registers, in the layout of `xsave`.
+const NT_X86_XSTATE: usize = 0x202;
+/// The largest such set, which has Intel's matrix registers, takes 11 KiB.
+const XSTATE_MAX: usize = 32 << 10;
+
+/// The CPU time of a process in its own code, and in the host's kernel.
+#[derive(Clone, Copy, Default)]
+pub struct CpuTimes {
+    pub user: Duration,
+    pub system: Duration,
+}
+
+pub(super) fn vector_state(thread: Pid) -> nix::Result<Vec<u8>> {
+    let mut bytes = vec![0u8; XSTATE_MAX];
+    let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+    // SAFETY: the kernel writes at most `iov_len` bytes, and stores their number there.
+    Errno::result(unsafe {
+        libc::ptrace(libc::PTRACE_GETREGSET, thread.as_raw(), NT_X86_XSTATE, &raw mut buffer)
+    })?;
+    Ok(bytes[..buffer.iov_len].to_vec())
+}
+
+pub(super) fn set_vector_state(thread: Pid, bytes: &[u8]) -> nix::Result<()> {
+    let mut buffer = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
+    // SAFETY: the kernel only reads the bytes.
+    Errno::result(unsafe {
+        libc::ptrace(libc::PTRACE_SETREGSET, thread.as_raw(), NT_X86_XSTATE, &raw mut buffer)
+    })
+    .map(drop)
+}
+
+/// Waits until a killed thread is gone. For the last thread of a process, the times are those of the whole process.
+pub(super) fn reap(thread: Pid) -> CpuTimes {
+    let time = |it: libc::timeval| Duration::new(it.tv_sec as u64, it.tv_usec as u32 * 1_000);
+    loop {
+        // SAFETY: zeroes are a valid `rusage`, and the call writes only to the two variables.
+        let (result, status, usage) = unsafe {
+            let (mut status, mut usage) = (0, std::mem::zeroed::<libc::rusage>());
+            (
+                Errno::result(libc::wait4(thread.as_raw(), &raw mut status, libc::__WALL, &raw mut usage)),
+                status,
+                usage,
+            )
+        };
+        match result.and_then(|_| WaitStatus::from_raw(thread, status)) {
+            Ok(WaitStatus::Exited(..) | WaitStatus::Signaled(..)) => {
+                return CpuTimes { user: time(usage.ru_utime), system: time(usage.ru_stime) };
+            }
+            Ok(_) | Err(Errno::EINTR) => {}
+            Err(_) => return CpuTimes::default(),
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! Defines the interface through which runs share a start of their servers.
+
+use crate::{Deployment, Error, ProgramWorld};
+use firedrill_node::driver::Wire;
+use firedrill_protocols::contract::System;
+use firedrill_worlds::kernel::Settings;
+use firedrill_worlds::world::Layout;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// Describes how a run leaves its start. The seed of the start is that of the [`Settings`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Branching {
+    pub seed: u64,
+    /// The run draws from its own seed from this moment, or from an earlier operation or fault.
+    pub at: Duration,
+    /// A text that is equal only for equal settings and deployments, apart from the number of clients and their values. Without
+    /// it, the same run is made from its beginning, and leaves no snapshot.
+    pub deployment: Option<String>,
+}
+
+/// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Snapshots(#[cfg(all(target_os = "linux", target_arch = "x86_64"))] crate::branching::Store);
+
+impl Snapshots {
+    /// Works as [`crate::start`], but starts the servers only if the last run had others.
+    ///
+    /// # Errors
+    /// The host cannot run programs under ptrace, or a set-up command has failed.
+    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+    pub fn start<S: System>(
+        &mut self,
+        layout: Layout<S>,
+        settings: &Settings,
+        wire: Option<Rc<dyn Wire<S>>>,
+        deployment: Deployment,
+        branching: &Branching,
+    ) -> Result<Box<dyn ProgramWorld + '_>, Error> {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return self.0.run(crate::world::divide(layout, settings, wire, deployment), branching);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        Err(Error::Platform)
+    }
+
+    /// Estimates the memory that the snapshots use, in bytes. It is 0 if there are none.
+    pub fn bytes(&self) -> u64 {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return self.0.bytes();
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        0
+    }
+}
