@@ -167,7 +167,7 @@ fn a_run_in_real_time_is_stopped_too() {
 }
 
 #[test]
-fn the_verdict_is_the_last_line_and_follows_the_replays_for_pictures() {
+fn the_verdict_is_the_last_line_and_pictures_need_no_replay() {
     let folder = Folder::new("verdict-last");
     scenario(&folder, "a", &json!({}), &json!({}));
     let log = std::fs::File::create(folder.0.join("log")).unwrap();
@@ -178,6 +178,6 @@ fn the_verdict_is_the_last_line_and_follows_the_replays_for_pictures() {
         .status()
         .unwrap();
     let log = folder.read("log");
-    assert!(log.lines().next().unwrap().contains("replaying the worst ones"), "{log}");
+    assert!(!log.contains("replaying") && folder.0.join("out/records").exists(), "{log}");
     assert!(log.lines().last().unwrap().starts_with("FAIL") && log.contains("report   out"), "{log}");
 }

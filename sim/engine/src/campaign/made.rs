@@ -1,9 +1,10 @@
-//! Stores the full records of runs on a backend where a seed does not reproduce its run. Which runs are worth keeping
-//! is known only at the end of a campaign, and they cannot be repeated then, so all of them are stored until the end.
+//! Stores the full records of runs that are impossible or expensive to repeat, which are those of real programs. Which runs are
+//! worth keeping is known only at the end of a campaign, so all of them are stored until then.
 
-use super::records::unpack_records;
-use super::{Job, PACKED, line_from, pack};
-use crate::run::{Detail, Outcome, measure};
+use super::records::{unpack, unpack_records};
+use super::verdict::{run_with_line, scenario_hash};
+use super::{Job, PACKED, pack};
+use crate::run::{Detail, Outcome};
 use crate::trace::TraceHash;
 use firedrill_reports::result::RunLine;
 use std::path::{Path, PathBuf};
@@ -25,19 +26,36 @@ impl MadeRuns {
     /// Executes a run, stores its records, and returns its result line.
     pub fn line_of(&self, job: &Job, seed: u64) -> RunLine {
         let scenario = &job.loaded.scenario;
-        let outcome = job.backend.run(scenario, seed, &Detail { notes: true, ..Detail::default() });
+        let (outcome, line) = run_with_line(job, seed, Detail { notes: true, ..Detail::default() });
         if let Err(error) = self.keep(job, seed, &outcome) {
             // The campaign continues, because its verdict needs no records. A later attempt to read them reports that
             // they are missing.
             eprintln!("{}, seed {seed}: cannot store its records: {error}", scenario.name);
         }
-        line_from(job, seed, &outcome, measure(scenario, &outcome.records))
+        // The CPU time of processes in real time is not measured.
+        RunLine { cpu_seconds: line.cpu_seconds.filter(|_| job.backend.repeats()), ..line }
     }
 
     fn keep(&self, job: &Job, seed: u64, outcome: &Outcome) -> io::Result<()> {
         fs::create_dir_all(&self.0)?;
         let path = self.path(job, seed);
-        fs::write(&path, pack(&outcome.records, PACKED)).inspect_err(|_| drop(fs::remove_file(&path)))
+        fs::write(&path, pack(&outcome.records, PACKED)).inspect_err(|_| drop(fs::remove_file(&path)))?;
+        let TraceHash { digest, events, checkpoints } = &outcome.trace;
+        fs::write(self.trace_path(job, seed), pack(&(digest, events, checkpoints), PACKED))
+    }
+
+    /// Whether the run is stored with its digest, so that it need not be replayed.
+    pub fn has(&self, job: &Job, seed: u64) -> bool {
+        self.trace(job, seed).is_some()
+    }
+
+    fn trace(&self, job: &Job, seed: u64) -> Option<TraceHash> {
+        let (digest, events, checkpoints) = unpack(&fs::read(self.trace_path(job, seed)).ok()?).ok()?;
+        Some(TraceHash { digest, events, checkpoints })
+    }
+
+    fn trace_path(&self, job: &Job, seed: u64) -> PathBuf {
+        self.0.join(format!("{}-{seed}.trace{PACKED}", scenario_hash(&job.loaded.scenario)))
     }
 
     /// Loads a run that was stored here.
@@ -49,7 +67,12 @@ impl MadeRuns {
         let lost = |why: &str| io::Error::other(format!("the records in {} are gone: {why}", path.display()));
         let bytes = fs::read(&path).map_err(|error| lost(&error.to_string()))?;
         let records = unpack_records(&bytes).map_err(|error| lost(&error.to_string()))?;
-        Ok(Outcome { records, trace: TraceHash::default(), events: Vec::new(), starved: None })
+        Ok(Outcome {
+            records,
+            trace: self.trace(job, seed).unwrap_or_default(),
+            events: Vec::new(),
+            starved: None,
+        })
     }
 
     /// Removes the stored runs, once those worth keeping have been copied. Other files in the folder are left alone.

@@ -126,7 +126,14 @@ fn sample_every(runs: usize) -> u64 {
 /// # Errors
 /// Fails if the run cannot be replayed and was not stored.
 pub fn whole_run(job: &Job, seed: u64, detail: &Detail, made: &MadeRuns) -> std::io::Result<Outcome> {
-    if job.backend.repeats() {
+    let is_usual = !detail.messages && !detail.watch && detail.events.is_empty() && detail.branch.is_none();
+    if is_usual
+        && job.backend == Backend::Binary
+        && made.has(job, seed)
+        && let Ok(outcome) = made.outcome(job, seed)
+    {
+        return Ok(outcome);
+    } else if job.backend.repeats() {
         return Ok(job.backend.run(&job.loaded.scenario, seed, detail));
     }
     made.outcome(job, seed)

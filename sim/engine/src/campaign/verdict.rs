@@ -32,16 +32,20 @@ pub fn line_without_digest(job: &Job, seed: u64) -> RunLine {
 }
 
 fn line_with(job: &Job, seed: u64, detail: run::Detail) -> RunLine {
+    run_with_line(job, seed, detail).1
+}
+
+pub(super) fn run_with_line(job: &Job, seed: u64, detail: run::Detail) -> (run::Outcome, RunLine) {
     let began = cpu_time::ThreadTime::now();
     let scenario = &job.loaded.scenario;
     let _run = tracing::info_span!("run", scenario = scenario.name, seed).entered();
-    let detail = run::Detail { notes: tracing::enabled!(tracing::Level::DEBUG), ..detail };
+    let detail = run::Detail { notes: detail.notes || tracing::enabled!(tracing::Level::DEBUG), ..detail };
     let (outcome, programs_cpu) = match job.backend {
         Backend::Binary => crate::backends::binary::run_timed(scenario, seed, &detail),
         other => (other.run(scenario, seed, &detail), std::time::Duration::ZERO),
     };
     let line = line_from(job, seed, &outcome, run::measure(scenario, &outcome.records));
-    RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line }
+    (outcome, RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line })
 }
 
 /// Runs one seed of several jobs whose runs are identical until the first fault, and passes the lines to `done`. The

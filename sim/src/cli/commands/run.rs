@@ -233,6 +233,7 @@ fn make_runs(
     let make = |job: &Job, seed: u64| match args.out {
         Some(_) if !job.backend.repeats() => whole_runs.line_of(job, seed),
         _ if args.fail_fast => line_until_broken(job, seed),
+        Some(_) if job.backend == crate::backends::Backend::Binary => whole_runs.line_of(job, seed),
         _ if !args.reads_digests() => line_without_digest(job, seed),
         _ => line_of(job, seed),
     };
@@ -247,7 +248,7 @@ fn make_runs(
     Ok((collector.finish(), missing))
 }
 
-/// Returns the storage for runs that cannot be repeated.
+/// Returns the storage for runs that are impossible or expensive to repeat.
 fn whole_runs_of(store: Option<&Store>) -> MadeRuns {
     MadeRuns::of(store.map_or(Path::new("."), Store::folder))
 }

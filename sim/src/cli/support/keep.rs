@@ -56,8 +56,10 @@ impl Keeper<'_> {
         threads: usize,
     ) -> Result<Option<StoreError>, Failure> {
         let total = results.len();
-        let is_real = |(job, seeds): (&Job, &Vec<u64>)| job.backend == Backend::Binary && !seeds.is_empty();
-        if jobs.iter().zip(&self.seeds).any(is_real) && signals::heard().is_none() {
+        let needs_replay = |(job, seeds): (&Job, &Vec<u64>)| {
+            job.backend == Backend::Binary && seeds.iter().any(|seed| !self.made.has(job, *seed))
+        };
+        if jobs.iter().zip(&self.seeds).any(needs_replay) && signals::heard().is_none() {
             progress::say("all runs are done; replaying the worst ones for the pictures of the report");
         }
         let no_room = Mutex::new(None);
