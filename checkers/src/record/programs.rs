@@ -29,6 +29,12 @@ pub struct Programs {
     /// The places at which threads waited without a system call, and were made to sleep.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub busy_loops: Vec<String>,
+    /// The number of starts from which all runs of the deployment branch. It is 0 if each run has its own.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub starts: u32,
+    /// Why the run had to start its servers itself, although it should have branched from a snapshot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_copied: Option<String>,
     /// How the configuration files that the servers got differ from the user's.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<String>,
@@ -41,6 +47,10 @@ pub struct Programs {
     /// The approximations and refusals that can affect the verdict, each with its difference from Linux.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub caveats: BTreeMap<String, String>,
+}
+
+fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 impl Programs {

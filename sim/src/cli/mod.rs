@@ -156,6 +156,8 @@ pub fn main() -> std::process::ExitCode {
         stdout::postponed_error().map_or(Ok(exit), |error| Err(Failure::Io(error)))
     };
     let exit = exit_of(work);
+    // Processes that end with this program would stay as zombies in a container without an init.
+    crate::backends::binary::drop_snapshots();
     // The signal decides unless the command has failed for another reason, such as a full disk.
     let stopped =
         signals::heard().filter(|_| matches!(exit, Exit::Holds | Exit::Verdict(_) | Exit::Interrupted));

@@ -206,6 +206,14 @@ fn confidence(campaign: &Campaign) -> Vec<String> {
             percent(chance)
         ),
     });
+    let shared = summaries(campaign)
+        .filter_map(|s| Some(u64::from(s.programs.as_ref()?.starts)).filter(|it| (1..s.runs).contains(it)));
+    if let Some(starts) = shared.min() {
+        sentences.push(format!(
+            "The runs share {} of the servers, so this does not cover an unlucky start.",
+            plural(starts, "start")
+        ));
+    }
     if let lacking @ 1.. = conclusive().filter(|runs| *runs == 0).count() as u64 {
         sentences.push(format!(
             "That chance is unknown for {} without conclusive evidence.",
@@ -361,6 +369,15 @@ mod tests {
             "{summary}"
         );
         assert!(summary.contains("below 30") && details.contains("below 30"), "{details}");
+    }
+
+    #[test]
+    fn confidence_names_the_starts_that_runs_share() {
+        for (starts, is_named) in [(0, false), (4, true), (20, false)] {
+            let mut campaign = campaign(&[(20, 20, Verdict::Ok)]);
+            campaign.scenarios[0].summary.programs.get_or_insert_default().starts = starts;
+            assert_eq!(method(&campaign).contains(&format!("share {starts} starts")), is_named);
+        }
     }
 
     #[test]

@@ -1,13 +1,17 @@
 //! Runs scenarios on real programs in virtual time. The crate `firedrill-binary` provides the world, and each system
 //! decides which programs run in it.
 
+pub use super::keepers::drop_snapshots;
+
+use super::keepers::{self, Kept};
+use super::starts;
 use crate::faults::Fault;
 use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
-use crate::scenario::{Scenario, Span, Workload, layout_of};
+use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
 use crate::systems::compose::{self, Findings, SURVEYED, Survey};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
 use crate::world::Layout;
-use firedrill_binary::{Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
+use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::{Crash, Programs};
 use firedrill_protocols::contract::System;
@@ -35,22 +39,33 @@ pub struct Cost {
     pub stops: u64,
     /// How many system calls took the fast path.
     pub fast_calls: u64,
+    /// The CPU time of the supervisor, if that was another thread.
+    pub supervisor_cpu: Duration,
+    /// The CPU time of the programs since the last snapshot: in the servers' code, in the clients' code, and in the host's kernel.
+    pub servers_user: Duration,
+    pub clients_user: Duration,
+    pub programs_system: Duration,
+    /// Whether an earlier run had started the servers.
+    pub is_from_snapshot: bool,
+    /// The memory of the snapshots of the run's start, in bytes.
+    pub snapshots_memory: u64,
 }
 
 /// How a world is run, beyond what [`Detail`] says.
 #[derive(Clone, Default)]
-struct Extras<'a> {
+struct Extras {
     /// A shell command, its moment and its node.
-    inspection: Option<(&'a str, Span, &'a str)>,
+    inspection: Option<(String, Span, String)>,
     measures_memory: bool,
     without_fast_path: bool,
+    from_beginning: bool,
     busy_loops: Vec<KnownLoop>,
 }
 
 struct Ran {
     outcome: Outcome,
     report: Report,
-    memory: u64,
+    cost: Cost,
     findings: Findings,
 }
 
@@ -69,6 +84,7 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
 /// Whether real programs can run a scenario here; if not, why.
 pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
     super::installation::check_host()?;
+    keepers::budget()?;
     if scenario.network.tls.is_some() {
         return Err(
             "real programs get no certificates from `network.tls`: leave it out, or run the model".to_owned()
@@ -97,29 +113,43 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
     run_with(scenario, seed, detail, Extras::default()).outcome
 }
 
-/// The same, with the CPU time of the programs.
-pub(crate) fn run_timed(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Duration) {
-    let Ran { outcome, report, .. } = run_with(scenario, seed, detail, Extras::default());
-    (outcome, report.usage.guest_cpu)
+/// Makes the same run as [`run`] without any snapshot.
+pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
+    run_with(scenario, seed, detail, Extras { from_beginning: true, ..Extras::default() }).outcome
 }
 
-/// Runs one seed for a benchmark, with the fast path or without it.
+/// Runs one seed, and also returns the CPU time that it has cost outside the calling thread.
+pub(crate) fn run_timed(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Duration) {
+    let Ran { outcome, cost, .. } = run_with(scenario, seed, detail, Extras::default());
+    (outcome, cost.programs_cpu + cost.supervisor_cpu)
+}
+
+/// Runs one seed for a benchmark, with the fast path or without it. The calling thread makes the run from its beginning.
 pub fn run_measured(scenario: &Scenario, seed: u64, with_fast_path: bool) -> (Outcome, Cost) {
-    let extras = Extras { measures_memory: true, without_fast_path: !with_fast_path, ..Extras::default() };
-    let Ran { outcome, report: Report { usage, .. }, memory, .. } =
-        run_with(scenario, seed, &Detail::default(), extras);
-    let cost = Cost {
-        programs_cpu: usage.guest_cpu,
-        programs_memory: memory,
-        stops: usage.stops,
-        fast_calls: usage.fast_calls,
+    let extras = Extras {
+        measures_memory: true,
+        without_fast_path: !with_fast_path,
+        from_beginning: true,
+        ..Extras::default()
     };
+    let Ran { outcome, cost, .. } = run_with(scenario, seed, &Detail::default(), extras);
+    (outcome, cost)
+}
+
+/// Runs one seed for a benchmark as a campaign would, from a snapshot if there is one.
+pub fn branch_measured(scenario: &Scenario, seed: u64) -> (Outcome, Cost) {
+    let Ran { outcome, cost, .. } =
+        run_with(scenario, seed, &Detail::default(), Extras { measures_memory: true, ..Extras::default() });
     (outcome, cost)
 }
 
 /// Repeats a run until a moment, and then runs a shell command on one of its nodes while the run goes on.
 pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &str) -> Inspected {
-    let extras = Extras { inspection: Some((command, at, node)), ..Extras::default() };
+    let extras = Extras {
+        inspection: Some((command.to_owned(), at, node.to_owned())),
+        from_beginning: true,
+        ..Extras::default()
+    };
     let Ran { outcome, mut report, .. } = run_with(scenario, seed, &Detail::default(), extras);
     let (exit, output) = report.inspections.pop().unwrap_or_default();
     let problem = outcome.records.programs.and_then(|programs| programs.problems.into_iter().next());
@@ -144,27 +174,55 @@ impl compose::Config {
             .to_string();
         let scenario =
             crate::scenario::load_recorded(&text, "survey").map_err(|error| error.to_string())?.scenario;
-        let Ran { outcome, findings, .. } = run_with(&scenario, 1, &Detail::default(), Extras::default());
+        let Ran { outcome, findings, .. } =
+            run_with(&scenario, 1, &Detail::default(), Extras { from_beginning: true, ..Extras::default() });
         let mut problems = outcome.records.programs.unwrap_or_default().problems;
         problems.retain(|problem| problem != SURVEYED);
         findings.survey.filter(|_| problems.is_empty()).ok_or_else(|| problems.join("\n"))
     }
 }
 
-/// A run begins again for each busy loop that counts its turns. Later runs know that loop from the start.
-fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<'_>) -> Ran {
-    let _listed = super::stoppable::begin(scenario, seed);
+fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> Ran {
+    // A copy would show none of the events and system calls before its snapshot.
+    let shows_all = !detail.events.is_empty() || tracing::enabled!(tracing::Level::TRACE);
+    if extras.from_beginning || shows_all || keepers::budget() == Ok(0) {
+        return run_here(
+            scenario,
+            seed,
+            detail,
+            Extras { from_beginning: true, ..extras },
+            &mut Kept::default(),
+        );
+    }
+    let (start, scenario, detail) =
+        (starts::digest(scenario, seed, detail), scenario.clone(), detail.clone());
+    keepers::with_start(start, move |kept| {
+        let began = cpu_time::ThreadTime::now();
+        let mut ran = run_here(&scenario, seed, &detail, extras, kept);
+        (ran.cost.supervisor_cpu, ran.cost.snapshots_memory) = (began.elapsed(), kept.snapshots.bytes());
+        ran
+    })
+}
+
+/// A run begins again for each busy loop that counts its turns, and later runs know that loop. It also begins again if the host
+/// fails to copy it.
+fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras, kept: &mut Kept) -> Ran {
+    let (_listed, mut not_copied) = (super::stoppable::begin(scenario, seed), None);
     loop {
-        let mut ran = attempt(scenario, seed, detail, extras.clone());
+        let mut ran = attempt(scenario, seed, detail, extras.clone(), kept);
+        if let Some(error) = ran.report.failed_copy.take() {
+            (extras.from_beginning, not_copied) = (true, Some(error));
+            continue;
+        }
         let is_new = |found: &KnownLoop| {
             !extras.busy_loops.contains(found) && extras.busy_loops.len() < KnownLoop::MAX
         };
         let Some(found) = ran.report.known_loop.take().filter(is_new) else {
             let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
-            ran.outcome.records.programs.get_or_insert_default().busy_loops = places.collect();
-            if let Some(programs) = &mut ran.outcome.records.programs {
-                crate::systems::servers::add_releases(&scenario.system, programs);
-            }
+            let programs = ran.outcome.records.programs.get_or_insert_default();
+            (programs.busy_loops, programs.starts) = (places.collect(), starts::count(&scenario.system));
+            programs.not_copied = not_copied.or(ran.report.not_copied.take());
+            crate::systems::servers::add_releases(&scenario.system, programs);
             crate::passwords::Passwords::of(scenario).with(&ran.findings.passwords).hide_in(&mut ran.outcome);
             return ran;
         };
@@ -172,12 +230,12 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras<
     }
 }
 
-fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) -> Ran {
-    struct Go<'a>(&'a Scenario, u64, &'a Detail, Extras<'a>);
+fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept: &mut Kept) -> Ran {
+    struct Go<'a>(&'a Scenario, u64, &'a Detail, Extras, &'a mut Kept);
     impl Visit for Go<'_> {
         type Out = Result<Ran, String>;
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            let Go(scenario, seed, detail, extras) = self;
+            let Go(scenario, seed, detail, extras, kept) = self;
             let layout = layout_of(scenario, system, SIMULATED);
             let RealPrograms { software, changes, mut deployment, findings, .. } =
                 system.programs(&layout)?;
@@ -186,47 +244,56 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras<'_>) 
             (deployment.disk_mode, deployment.mtu) = (scenario.disk.mode, scenario.network.mtu);
             extras.add_to(&mut deployment, &layout)?;
             let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
-            let (settings, wire) =
-                (kernel_settings(scenario, &layout, seed, detail), system.wire_of(&layout));
-            let world = firedrill_binary::start(layout, &settings, wire, deployment)
+            let settings =
+                kernel_settings(scenario, &layout, starts::seed_of(&scenario.system, seed), detail);
+            let (wire, mut branching) = (system.wire_of(&layout), Branching::default());
+            (branching.seed, branching.at) = (seed, load_begins(scenario).0);
+            // The keeper was chosen by the scenario, but the files that it names may have changed since.
+            branching.deployment =
+                (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));
+            let world = kept
+                .snapshots
+                .start(layout, &settings, wire, deployment, &branching)
                 .map_err(|error| error.to_string())?;
-            let (mut programs, findings) = (Programs::default(), findings.take());
-            (programs.software, programs.changes) = (software + &findings.software, changes);
-            programs.fingerprints.files.clone_from(&findings.digests);
+            let mut ran = complete(world, (scenario, setup, seed), detail, extras.measures_memory);
+            if !ran.report.is_from_snapshot {
+                kept.findings = findings.take();
+            }
+            let programs = ran.outcome.records.programs.get_or_insert_default();
+            (programs.software, programs.changes) = (software + &kept.findings.software, changes);
+            programs.fingerprints.files.extend(kept.findings.digests.clone());
             programs.disk_mode = scenario.disk.mode.name().to_owned();
-            Ok(Ran {
-                findings,
-                ..complete(world, (scenario, setup, seed), detail, programs, extras.measures_memory)
-            })
+            Ok(Ran { findings: kept.findings.clone(), ..ran })
         }
     }
     let system = scenario.system.with_usual_program();
-    system.visit(Go(scenario, seed, detail, extras)).unwrap_or_else(|problem| {
+    system.visit(Go(scenario, seed, detail, extras, kept)).unwrap_or_else(|problem| {
         let outcome = super::not_started(problem);
-        Ran { outcome, report: Report::default(), memory: 0, findings: Findings::default() }
+        Ran { outcome, report: Report::default(), cost: Cost::default(), findings: Findings::default() }
     })
 }
 
-impl Extras<'_> {
+impl Extras {
     fn add_to<S: System>(&self, deployment: &mut Deployment, layout: &Layout<S>) -> Result<(), String> {
         (deployment.without_fast_path, deployment.known_loops) =
             (self.without_fast_path, self.busy_loops.clone());
-        let Some((words, at, node)) = self.inspection else { return Ok(()) };
+        let Some((words, at, node)) = &self.inspection else { return Ok(()) };
         let names: Vec<&str> = layout.processes.iter().map(|process| process.name.as_str()).collect();
         let unknown = || format!("there is no node `{node}`, only {}", names.join(", "));
         let node = names.iter().position(|name| *name == node).ok_or_else(unknown)?;
-        let command =
-            Command { environment: deployment.environment.clone(), ..Command::new(["/bin/sh", "-c", words]) };
+        let command = Command {
+            environment: deployment.environment.clone(),
+            ..Command::new(["/bin/sh", "-c", words.as_str()])
+        };
         deployment.inspections.push((at.0, node, command));
         Ok(())
     }
 }
 
 fn complete(
-    mut world: Box<dyn ProgramWorld>,
+    mut world: Box<dyn ProgramWorld + '_>,
     (scenario, setup, seed): (&Scenario, Setup<'_>, u64),
     detail: &Detail,
-    programs: Programs,
     measures_memory: bool,
 ) -> Ran {
     if !detail.events.is_empty() {
@@ -236,18 +303,28 @@ fn complete(
     let report = world.report();
     // Nobody can look into real programs, and an empty truth would be taken for a loss of all data.
     records.truth = None;
-    records.programs = Some(with_report(programs, &report));
+    records.programs = Some(programs_in(&report));
     let trace = world.trace().expect("the world of programs traces");
     let outcome = Outcome { records, trace, events: world.kept_events(), starved: None };
-    Ran {
-        outcome,
-        report,
-        memory: if measures_memory { world.memory() } else { 0 },
-        findings: Findings::default(),
-    }
+    let programs_memory = if measures_memory { world.memory() } else { 0 };
+    world.end_programs();
+    let usage = world.report().usage;
+    let cost = Cost {
+        programs_cpu: usage.guest_cpu,
+        programs_memory,
+        stops: usage.stops,
+        fast_calls: usage.fast_calls,
+        servers_user: usage.servers_user,
+        clients_user: usage.clients_user,
+        programs_system: usage.guests_system,
+        is_from_snapshot: report.is_from_snapshot,
+        ..Cost::default()
+    };
+    Ran { outcome, report, cost, findings: Findings::default() }
 }
 
-fn with_report(mut programs: Programs, report: &Report) -> Programs {
+fn programs_in(report: &Report) -> Programs {
+    let mut programs = Programs::default();
     (programs.problems, programs.hanging_clients) = (report.problems.clone(), report.hanging.clone());
     programs.fingerprints.cpu = firedrill_binary::cpu_fingerprint().to_owned();
     for path in &report.loaded {

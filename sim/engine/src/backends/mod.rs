@@ -11,6 +11,8 @@ mod choose;
 pub mod images;
 #[doc(hidden)]
 pub mod installation;
+mod keepers;
+mod starts;
 pub(crate) mod stoppable;
 pub mod tcp;
 pub mod turmoil;

@@ -39,6 +39,7 @@ pub(super) struct Evidence {
     without_final_state: Incidents,
     hanging: Incidents,
     busy_loops: Incidents,
+    not_copied: Incidents,
 }
 
 /// The number of runs with some kind of incident, and the description of the first one.
@@ -72,6 +73,7 @@ impl Evidence {
             line.seed,
             m.programs.as_ref().and_then(|programs| programs.hanging_clients.first().cloned()),
         );
+        self.not_copied.add(line.seed, m.programs.as_ref().and_then(|programs| programs.not_copied.clone()));
         self.busy_loops
             .add(line.seed, m.programs.as_ref().and_then(|programs| programs.busy_loops.first().cloned()));
         self.cut_short |= line.cut_short;
@@ -112,8 +114,8 @@ impl Evidence {
         all.filter(|(applies, ..)| *applies).map(|(_, verdict, note)| (verdict, note)).collect()
     }
 
-    fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 5] {
-        let (all, Evidence { problems, crashes, provoked_exits, hanging, busy_loops, .. }) =
+    fn of_programs(&self, scenario: &Scenario, runs: u64) -> [Weakness; 6] {
+        let (all, Evidence { problems, crashes, provoked_exits, hanging, busy_loops, not_copied, .. }) =
             (plural(runs, "run"), self);
         let may_crash = counts_crashes(scenario);
         [
@@ -137,6 +139,11 @@ impl Evidence {
                     "in {} of {all} a thread waited in a busy loop, and was made to sleep there: {}",
                     busy_loops.runs, busy_loops.first
                 ),
+            ),
+            (
+                not_copied.runs > 0,
+                Verdict::Ok,
+                format!("{} of {all} ran without a snapshot: {}", not_copied.runs, not_copied.first),
             ),
             (
                 crashes.runs > 0,

@@ -99,7 +99,7 @@ impl<'a> Lab<'a> {
             return judged;
         }
         if self.backend != Backend::Kernel {
-            // Real processes cannot be copied, so each run is made from its start.
+            // The backend of real programs finds the common part of runs by itself.
             let run = |way: &Way<'_>| {
                 self.run(way.scenario, seed, &Detail { branch: way.branch, ..Detail::default() })
             };

@@ -82,6 +82,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     println!("{} runs of {} scenarios", here.len(), jobs.len());
     tell("the same runs in another process, shuffled on 4 threads", difference(&here, &same?));
     if args.real.backend() == Backend::Binary {
+        tell(
+            "the same runs from their beginning, without snapshots",
+            difference(&here, &without_snapshots(&jobs, args)),
+        );
         tell("the first run of each without the fast path", fast_path_difference(&jobs, &here));
     }
     if let Some(other) = other? {
@@ -154,6 +158,15 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
         jobs.push(Job { loaded, seeds: seeds.clone(), own_seeds: false, backend });
     }
     select::supported(jobs)
+}
+
+fn without_snapshots(jobs: &[Job], args: &Args) -> Digests {
+    let runs: Vec<_> =
+        jobs.iter().flat_map(|job| job.seeds.iter().map(|seed| (&job.loaded.scenario, *seed))).collect();
+    spread(&runs, args.jobs.unwrap_or_else(cores).max(1), |(scenario, seed)| {
+        let outcome = crate::backends::binary::run_from_beginning(scenario, *seed, &Default::default());
+        format!("{} {seed} {}", scenario.name, outcome.trace.hex())
+    })
 }
 
 /// The first job whose run is another one when every system call stops its program.

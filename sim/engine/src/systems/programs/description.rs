@@ -46,6 +46,9 @@ settings! {
         warmup: Span = Span::secs(1),
         /// The time that replication needs after the last write, before the final reads check what survived.
         quiesce: Span = Span::secs(3),
+        /// The number of starts from which all runs branch. The default is 4. With 0, each seed starts the servers itself.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        starts: Option<u32> = None,
     }
 
     /// Machines that run the same processes.

@@ -35,7 +35,7 @@ const START_WITHIN: Duration = Duration::from_secs(900);
 const FLAWED_FOR: Duration = Duration::from_secs(70);
 
 /// The facts that a run learns only while its containers start.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Findings {
     pub(crate) software: String,
     pub(crate) digests: BTreeMap<String, String>,

@@ -247,10 +247,9 @@ impl Watch<'_> {
 
     /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` strikes.
     pub(super) fn direct_clients(&mut self, formation: &Formation) {
-        let Some(mut settings) = formation.client.clone() else { return };
-        for node in self.clients.clone() {
-            self.world.set_client(node, settings.clone(), formation.route != Route::Application);
-            settings.servers.rotate_left(usize::from(formation.route != Route::Proxies));
-        }
+        let Some(settings) = formation.client.clone() else { return };
+        let (rotates, reads_copies) =
+            (formation.route != Route::Proxies, formation.route != Route::Application);
+        self.world.set_clients(self.clients.clone(), settings, rotates, reads_copies);
     }
 }

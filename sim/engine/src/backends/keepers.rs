@@ -1,0 +1,138 @@
+//! Keeps the snapshots of started deployments between runs.
+//!
+//! Only the thread that has started a process may trace it, and the threads of a campaign or a search come and go. Each start
+//! therefore has a thread of its own, its keeper, to which callers hand their runs. A caller never waits for a keeper that is
+//! busy, but has the same start made once more.
+
+use crate::systems::compose::Findings;
+use firedrill_binary::Snapshots;
+use std::panic::resume_unwind;
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+const BUDGET_VARIABLE: &str = "FIREDRILL_SNAPSHOT_MB";
+const IDLE_KEEPERS_MAX: usize = 10;
+/// A program that uses this library gets its memory back when it has made no run for about this long.
+const IDLE_FOR: Duration = Duration::from_secs(30);
+
+/// The results of a start that later runs need.
+#[derive(Default)]
+pub(super) struct Kept {
+    pub(super) snapshots: Snapshots,
+    pub(super) findings: Findings,
+}
+
+type Work = Box<dyn FnOnce(&mut Kept) + Send>;
+
+struct Keeper {
+    start: u64,
+    bytes: u64,
+    work: Sender<Work>,
+    thread: JoinHandle<()>,
+}
+
+struct Keepers {
+    /// The one that was used last comes last.
+    idle: Vec<Keeper>,
+    begun: u64,
+    ended: u64,
+}
+
+fn keepers() -> MutexGuard<'static, Keepers> {
+    static ALL: Mutex<Keepers> = Mutex::new(Keepers { idle: Vec::new(), begun: 0, ended: 0 });
+    ALL.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The bytes that the snapshots of idle keepers may take. The default is a quarter of the machine's or the container's memory.
+pub(super) fn budget() -> Result<u64, String> {
+    if let Some(given) = std::env::var_os(BUDGET_VARIABLE).filter(|given| !given.is_empty()) {
+        let megabytes = given.to_string_lossy().trim().parse::<u64>();
+        return megabytes.map(|number| number.saturating_mul(1_000_000)).map_err(|_| {
+            format!(
+                "{BUDGET_VARIABLE} must be a whole number of megabytes, such as 2000, or 0 for no snapshots"
+            )
+        });
+    }
+    let limits = [
+        ("/proc/meminfo", 1_024),
+        ("/sys/fs/cgroup/memory.max", 1),
+        ("/sys/fs/cgroup/memory/memory.limit_in_bytes", 1),
+    ];
+    let first_number = |(path, unit): (&str, u64)| {
+        std::fs::read_to_string(path)
+            .ok()?
+            .split_whitespace()
+            .find_map(|word| word.parse::<u64>().ok())?
+            .checked_mul(unit)
+    };
+    Ok(limits.into_iter().filter_map(first_number).min().unwrap_or(4 << 30) / 4)
+}
+
+impl Keeper {
+    fn new(start: u64) -> Keeper {
+        let (work, orders) = mpsc::channel::<Work>();
+        let serve = move || {
+            let (mut kept, mut seen) = (Kept::default(), 0);
+            loop {
+                match orders.recv_timeout(IDLE_FOR / 2) {
+                    Ok(work) => work(&mut kept),
+                    Err(RecvTimeoutError::Disconnected) => return,
+                    Err(RecvTimeoutError::Timeout) => {
+                        let mut all = keepers();
+                        if std::mem::replace(&mut seen, all.ended) == all.begun {
+                            all.idle.clear();
+                        }
+                    }
+                }
+            }
+        };
+        Keeper { start, bytes: 0, work, thread: std::thread::spawn(serve) }
+    }
+
+    /// Waits until its processes are gone, and passes on a panic of its work.
+    fn end(self) {
+        drop(self.work);
+        self.thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+    }
+}
+
+/// Lets a keeper of the start with this digest do some work, and waits for it.
+pub(super) fn with_start<T: Send + 'static>(
+    start: u64,
+    work: impl FnOnce(&mut Kept) -> T + Send + 'static,
+) -> T {
+    let known = {
+        let mut all = keepers();
+        all.begun += 1;
+        all.idle.iter().rposition(|keeper| keeper.start == start).map(|at| all.idle.remove(at))
+    };
+    let (keeper, (sender, done), span) =
+        (known.unwrap_or_else(|| Keeper::new(start)), mpsc::channel(), tracing::Span::current());
+    let _ = keeper
+        .work
+        .send(Box::new(move |kept| _ = sender.send((span.in_scope(|| work(kept)), kept.snapshots.bytes()))));
+    let (result, bytes) = done.recv().ok().unzip();
+    put_back(Keeper { bytes: bytes.unwrap_or(0), ..keeper }).into_iter().for_each(Keeper::end);
+    result.expect("a keeper that gives no result has panicked")
+}
+
+/// Returns the keepers for which there is no room.
+fn put_back(keeper: Keeper) -> Vec<Keeper> {
+    let (budget, mut all, mut surplus) = (budget().unwrap_or(0), keepers(), Vec::new());
+    all.ended += 1;
+    if (1..=budget).contains(&keeper.bytes) { &mut all.idle } else { &mut surplus }.push(keeper);
+    while all.idle.len() > IDLE_KEEPERS_MAX
+        || all.idle.iter().map(|keeper| keeper.bytes).sum::<u64>() > budget
+    {
+        surplus.push(all.idle.remove(0));
+    }
+    surplus
+}
+
+/// Drops all snapshots that no run is using, so that the next run starts its servers anew.
+pub fn drop_snapshots() {
+    let idle = std::mem::take(&mut keepers().idle);
+    idle.into_iter().for_each(Keeper::end);
+}
