@@ -27,6 +27,8 @@ pub const CALL_YIELD: u64 = 1_023;
 /// The virtual time that a system call and a reading of the clock take. Time must pass, or a loop that polls would never end.
 pub const CALL_NANOS: u64 = 1_000;
 pub const READING_NANOS: u64 = 50;
+/// Linux lets a timer fire this much later by default, to serve several at once.
+pub const TIMER_SLACK: u64 = 50_000;
 
 /// Offsets in the shared page. Unless a comment says otherwise, each field is a 64-bit number.
 pub mod field {
@@ -48,16 +50,27 @@ pub mod field {
     /// Where the stub copies how many bytes of [`NATIVE_DATA`] before such a call returns.
     pub const OUTPUT_ADDRESS: usize = 128;
     pub const OUTPUT_LENGTH: usize = 136;
+    pub const THREAD_ID: usize = 144;
+    pub const PROCESS_ID: usize = 152;
+    /// The descriptor of an epoll instance that has no events, or all ones.
+    pub const QUIET_EPOLL: usize = 160;
+    /// The end of the list [`FUTEXES`], or zero if there is no list.
+    pub const FUTEXES_END: usize = 168;
+    /// A sleep that would end before this time needs no stop, and lasts this much longer than it has asked for.
+    pub const NAPS_UNTIL: usize = 176;
+    pub const NAP_SLACK: usize = 184;
     /// The descriptors that the fast path serves, as [`super::slot`]s.
-    pub const SLOTS: usize = 160;
+    pub const SLOTS: usize = 192;
     pub const SLOTS_MAX: usize = 24;
     /// Calls to run natively: the number, six arguments and the result. A negative number ends the list.
     pub const NATIVE_CALLS: usize = 1_024;
     pub const NATIVE_CALLS_MAX: usize = 47;
+    /// The futexes that have waiters, each as its address and their number.
+    pub const FUTEXES: usize = 4_096;
     /// Bytes that native calls point to, or the output of a call.
-    pub const NATIVE_DATA: usize = 4_096;
+    pub const NATIVE_DATA: usize = 8_192;
     /// The bytes that wait to be read.
-    pub const INPUT: usize = 16 << 10;
+    pub const INPUT: usize = 20 << 10;
     /// The calls that the fast path has served, as [`super::record`]s, up to the end of the page.
     pub const LOG: usize = 128 << 10;
 }
@@ -83,7 +96,7 @@ pub mod slot {
 
 /// Offsets in a record of the fast path's log. The bytes of a write follow it, padded to a multiple of eight.
 pub mod record {
-    /// Two 32-bit numbers: the call, and the offset of its slot.
+    /// Two 32-bit numbers: the call, and the offset of its slot or futex, or else the length of its sleep.
     pub const NUMBER: usize = 0;
     pub const SLOT: usize = 4;
     pub const RESULT: usize = 8;

@@ -60,6 +60,8 @@ fn movable_bytes(site: &[u8]) -> Option<usize> {
         [0x48, 0x8b, 0x6c, 0x24, ..] => Some(5),
         [0x89, 0x44, 0x24, ..] | [0x48, 0x83, 0xc4, ..] => Some(4),
         [0xc3, 0xcc, 0xcc, ..] => Some(3),
+        // The C library's `getpid` and its like: `ret` before the `nop` that aligns the next function.
+        [0xc3, 0x0f, 0x1f, 0x84, 0, 0, 0, 0, 0, ..] => Some(3),
         _ => None,
     }
 }

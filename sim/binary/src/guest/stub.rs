@@ -161,6 +161,20 @@ firedrill_stub:
     mov [r11 + {saved} + 56], r10
     cmp qword ptr [r11 + {calls_left}], 1
     jle .Lslow
+    cmp qword ptr [r11 + {log_end}], {shared_size} - 2 * {record_size}
+    ja .Lslow
+    cmp rax, 202
+    je .Lfutex
+    cmp rax, 35
+    je .Lnanosleep
+    cmp rax, 232
+    je .Lepoll_wait
+    cmp rax, 281
+    je .Lepoll_pwait
+    cmp rax, 186
+    je .Lgettid
+    cmp rax, 39
+    je .Lgetpid
     mov r9d, {slots} - {slot_size}
 3:  add r9d, {slot_size}
     cmp r9, [r11 + {slots_end}]
@@ -168,8 +182,6 @@ firedrill_stub:
     cmp edi, [r11 + r9 + {slot_descriptor}]
     jne 3b
     mov rdi, [r11 + {log_end}]
-    cmp rdi, {shared_size} - 2 * {record_size}
-    ja .Lslow
     test rdx, rdx
     jle .Lslow
     test rax, rax // read
@@ -210,6 +222,67 @@ firedrill_stub:
     rep movsb
     add [r11 + r9 + {slot_input}], edx
     sub [r11 + r9 + {slot_input_left}], edx
+    jmp .Lcommit
+
+.Lfutex:
+    cmp esi, 129 // FUTEX_WAKE_PRIVATE
+    jne .Lslow
+    test edi, 3
+    jnz .Lslow
+    test edx, edx
+    jle .Lslow
+    mov rcx, [r11 + {futexes_end}]
+    test rcx, rcx
+    jz .Lslow
+    mov r9d, {futexes} - 16
+3:  add r9d, 16
+    cmp r9, rcx
+    jae .Lanswer_zero
+    cmp rdi, [r11 + r9]
+    jne 3b
+    cmp edx, [r11 + r9 + 8]
+    cmova edx, [r11 + r9 + 8]
+    sub [r11 + r9 + 8], edx
+    jmp .Lanswer
+
+.Lnanosleep:
+    cmp qword ptr [rdi], 0
+    jne .Lslow
+    mov r9, [rdi + 8]
+    cmp r9, 1000000000
+    jae .Lslow
+    mov rax, [r11 + {now}]
+    lea rax, [rax + r9 + {call_nanos} + {timer_slack}]
+    cmp rax, [r11 + {naps_until}]
+    jae .Lslow
+    add r9, [r11 + {nap_slack}]
+    add [r11 + {now}], r9
+    xor edx, edx
+    xor ecx, ecx
+    jmp .Llog
+
+.Lgettid:
+    mov rdx, [r11 + {thread_id}]
+    jmp .Lanswer
+.Lgetpid:
+    mov rdx, [r11 + {process_id}]
+    jmp .Lanswer
+
+.Lepoll_pwait:
+    test r8, r8
+    jnz .Lslow
+.Lepoll_wait:
+    test r10d, r10d
+    jnz .Lslow
+    test edx, edx
+    jle .Lslow
+    mov edi, edi
+    cmp rdi, [r11 + {quiet_epoll}]
+    jne .Lslow
+.Lanswer_zero:
+    xor edx, edx
+.Lanswer:
+    xor ecx, ecx
     jmp .Lcommit
 
     // Leaves in rax how many bytes may be written, and in rdi where they go.
@@ -254,6 +327,8 @@ firedrill_stub:
 
     // Logs the call. Its result is in rdx, and the number of bytes that follow the record in rcx.
 .Lcommit:
+    mov qword ptr [r11 + {naps_until}], 0
+.Llog:
     mov rdi, [r11 + {log_end}]
     lea rcx, [rdi + rcx + {record_size}]
     mov [r11 + {log_end}], rcx
@@ -322,7 +397,15 @@ firedrill_stub:
     call_yield = const layout::CALL_YIELD,
     call_nanos = const layout::CALL_NANOS,
     reading_nanos = const layout::READING_NANOS,
+    timer_slack = const layout::TIMER_SLACK,
     now = const field::NOW,
+    thread_id = const field::THREAD_ID,
+    process_id = const field::PROCESS_ID,
+    quiet_epoll = const field::QUIET_EPOLL,
+    futexes = const field::FUTEXES,
+    futexes_end = const field::FUTEXES_END,
+    naps_until = const field::NAPS_UNTIL,
+    nap_slack = const field::NAP_SLACK,
     monotonic = const field::MONOTONIC,
     wall = const field::WALL,
     readings_left = const field::READINGS_LEFT,

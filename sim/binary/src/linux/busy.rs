@@ -108,6 +108,8 @@ impl Linux {
     fn judge_busy_thread(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<bool> {
         stretch.alarms += 1;
         let (alarms, process) = (stretch.alarms, self.threads[id].process);
+        let address = self.threads[id].tracee.registers().rip;
+        tracing::debug!("a thread is busy at {}, alarm {alarms}", self.describe_address(process, address));
         // Following a thread is slow, and must not hold up a long computation.
         if alarms > *COUNTING_ALARMS.end() && !alarms.is_multiple_of(16) {
             return Ok(false);

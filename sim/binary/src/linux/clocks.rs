@@ -117,6 +117,10 @@ impl Machine {
         EPOCH_MICROS * 1_000 + self.jump - self.uptime
     }
 
+    pub(super) fn has_true_clock(&self) -> bool {
+        self.faults.is_empty()
+    }
+
     pub(super) fn end_slice(&mut self, now: u64) {
         self.shown = self.monotonic(now);
     }

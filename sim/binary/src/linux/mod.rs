@@ -26,6 +26,7 @@ pub mod fs;
 mod inspection;
 mod interfaces;
 mod job_control;
+mod naps;
 mod permissions;
 mod pipes;
 mod processes;

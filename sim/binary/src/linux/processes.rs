@@ -119,6 +119,7 @@ pub struct Thread {
     pub turns: (u64, u32),
     /// The loop in which it was made to sleep.
     pub spin: Option<crate::guest::loops::Spin>,
+    pub fast_path: fast_path::ThreadState,
 }
 
 impl Process {
@@ -286,6 +287,7 @@ impl Linux {
             cpu_time_at_rest: 0,
             turns: (0, 0),
             spin: None,
+            fast_path: Default::default(),
         });
         self.processes[process].threads.push(id);
         self.enqueue(id);

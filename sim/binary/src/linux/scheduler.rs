@@ -23,8 +23,8 @@ pub(super) struct Schedule {
     shuffles: bool,
     /// One slice in this many ends after a few calls; none if zero.
     short_slice_in: u64,
-    /// The virtual time at which the latest slice began.
-    slice_began: u64,
+    /// The virtual time at which the latest slice began, plus the naps in it.
+    pub(super) slice_began: u64,
 }
 
 impl Schedule {
@@ -55,23 +55,24 @@ impl Linux {
         self.runnable.extend(self.nodes[node].parked.drain(..));
     }
 
-    /// Lets one thread run for one slice. Returns false if none can run.
-    pub fn run_slice(&mut self) -> bool {
+    /// Lets one thread run for one slice. Returns false if none can run. The caller has nothing to do before `until`.
+    pub fn run_slice(&mut self, until: Option<u64>) -> bool {
         let Some(id) = self.next_thread() else { return false };
         let (node, started) = (self.threads[id].node, self.now);
         self.begin_slice(node);
+        self.allow_naps(id, until);
         self.threads[id].busy_since.get_or_insert(started);
         if let Err(error) = self.run_thread(id) {
             self.abandon(id, &error.to_string());
         }
-        let now = self.now;
+        let (now, used) = (self.now, self.time_in_slice());
         self.machine_mut(node).end_slice(now);
         if self.supervisor.page.get(field::READINGS_LEFT) != SLICE_READINGS {
             self.count_clock_reading(node);
         }
         if let Some(thread) = self.threads.get_mut(id) {
-            thread.cpu_time += now - started;
-            self.processes[thread.process].cpu_time += now - started;
+            thread.cpu_time += used;
+            self.processes[thread.process].cpu_time += used;
         }
         true
     }
@@ -158,8 +159,9 @@ impl Linux {
             Stop::Call { number, arguments } => {
                 self.set_now(self.now + CALL_NANOS);
                 self.spend(field::CALLS_LEFT);
-                self.threads[id].call = Some(Call::new(&self.threads[id], id, number, arguments));
-                self.consider_patching(id);
+                let call = Call::new(&self.threads[id], id, number, arguments);
+                self.consider_patching(&call);
+                self.threads[id].call = (!self.takes_nap(&call)).then_some(call);
             }
             Stop::Timestamp { with_cpu } => {
                 self.set_now(self.now + READING_NANOS);

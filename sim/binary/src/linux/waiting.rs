@@ -5,14 +5,12 @@ use super::calls::{Call, Halt};
 use super::clocks::Alarm;
 use super::fs::InodeId;
 use super::{Event, FileId, Linux, PipeId, ProcessId, ThreadId};
+use crate::guest::layout::TIMER_SLACK;
 use firedrill_protocols::contract::Random;
 use firedrill_worlds::kernel::lateness::Wake;
 use firedrill_worlds::shared::net::SocketId;
 use firedrill_worlds::world::HostIndex;
 use rustix::io::Errno;
-
-/// Linux lets a timer fire this much later by default, to serve several at once.
-const TIMER_SLACK: u64 = 50_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Channel {
@@ -87,7 +85,7 @@ impl Linux {
             None => {}
         }
         let timer = due.map(|due| {
-            let slack = TIMER_SLACK + self.schedule.random.between(0, TIMER_SLACK / 5);
+            let slack = self.draw_slack();
             self.set_timer(node, due.saturating_add(slack), Alarm::Timeout(call.thread))
         });
         let thread = &mut self.threads[call.thread];
@@ -100,6 +98,10 @@ impl Linux {
             self.waiters.entry(*channel).or_default().push(call.thread);
         }
         Err(Halt::Block)
+    }
+
+    pub(super) fn draw_slack(&mut self) -> u64 {
+        TIMER_SLACK + self.schedule.random.between(0, TIMER_SLACK / 5)
     }
 
     /// The monotonic time at which a wait ends.

@@ -261,7 +261,7 @@ impl Linux {
         let (began, mut events, mut ended) = (self.now(), Vec::new(), None);
         let deadline = began.saturating_add(limit);
         while ended.is_none() {
-            let next = if self.run_slice() { Some(self.now()) } else { self.next_event() };
+            let next = if self.run_slice(None) { Some(self.now()) } else { self.next_event() };
             activity::reach(Duration::from_nanos(self.now() - began));
             let Some(next) = next.filter(|next| *next <= deadline) else { break };
             self.advance(next);

@@ -237,7 +237,7 @@ impl BinaryWorld {
         if next_task.is_some_and(|at| at <= linux.now()) {
             let (_, task) = self.tasks.pop_first().expect("one is due");
             self.perform(task);
-        } else if linux.run_slice() {
+        } else if linux.run_slice(next_task.into_iter().chain(alarm).min()) {
             linux.advance(linux.now());
         } else {
             let Some(next) = linux.next_event().into_iter().chain(next_task).chain(alarm).min() else {

@@ -83,7 +83,7 @@ impl Linux {
         Err(Halt::Errno(Errno::TIMEDOUT))
     }
 
-    pub(super) fn futex_wake(&mut self, key: Channel, limit: usize, bits: u32) -> u64 {
+    pub(in crate::linux) fn futex_wake(&mut self, key: Channel, limit: usize, bits: u32) -> u64 {
         let matches =
             |thread: &_| self.threads[*thread].call.as_ref().is_some_and(|call| call.futex_bits & bits != 0);
         let woken: Vec<_> =

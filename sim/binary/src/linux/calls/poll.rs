@@ -213,7 +213,7 @@ impl Linux {
         self.restore_mask(call);
         let mut bytes = Vec::with_capacity(found.len() * size_of::<epoll_event>());
         for (descriptor, events, data) in &found {
-            self.expect_use(call.process, *descriptor);
+            self.expect_use(call.thread, *descriptor);
             bytes.extend(encode!(epoll_event { events: *events, data: *data }));
         }
         self.threads[call.thread].tracee.write_output(address, bytes)?;

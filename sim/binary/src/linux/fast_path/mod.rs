@@ -1,9 +1,13 @@
-//! The fast path: reads and writes on TCP sockets that a guest serves by itself, without stopping.
+//! The fast path: calls that a guest serves by itself, without stopping. These are reads and writes on TCP sockets, naps, and
+//! the calls in `answers`.
 //!
 //! Before a thread continues, the supervisor puts the unread bytes and the free room of its busiest sockets into the shared
 //! page. Patched call sites serve themselves from there and log what they did, and the supervisor replays the log at the
 //! thread's next stop. No packet is delivered during a slice, so a run is the same with and without the fast path.
 
+mod answers;
+
+use super::calls::Call;
 use super::files::Kind;
 use super::{Linux, ProcessId, ThreadId};
 use crate::guest::layout::{SHARED_SIZE, field, record, slot};
@@ -30,8 +34,13 @@ pub struct ProcessState {
     trampolines: Option<Trampolines>,
     /// How often each site has made a call.
     sites: BTreeMap<u64, u32>,
+}
+
+#[derive(Clone, Default)]
+pub struct ThreadState {
     /// The descriptors that are offered, the most recently needed first.
     descriptors: Vec<i32>,
+    habits: answers::Habits,
 }
 
 impl FastPath {
@@ -44,8 +53,10 @@ impl ProcessState {
     pub(super) fn new(trampolines: u64) -> ProcessState {
         ProcessState { trampolines: Some(Trampolines::new(trampolines)), ..ProcessState::default() }
     }
+}
 
-    /// The process is about to use this descriptor.
+impl ThreadState {
+    /// The thread is about to use this descriptor.
     fn favour(&mut self, descriptor: i32) {
         match self.descriptors.iter().position(|known| *known == descriptor) {
             Some(at) => self.descriptors[..=at].rotate_right(1),
@@ -63,21 +74,23 @@ impl Linux {
         if let Kind::Tcp(socket) = file.kind { Some((socket, file.is_nonblocking())) } else { None }
     }
 
-    /// The process has learnt that this descriptor is ready.
-    pub(super) fn expect_use(&mut self, process: ProcessId, descriptor: i32) {
-        if self.tcp_socket_at(process, descriptor).is_some() {
-            self.processes[process].fast_path.favour(descriptor);
+    /// The thread has learnt that this descriptor is ready.
+    pub(super) fn expect_use(&mut self, id: ThreadId, descriptor: i32) {
+        if self.tcp_socket_at(self.threads[id].process, descriptor).is_some() {
+            self.threads[id].fast_path.favour(descriptor);
         }
     }
 
     /// Looks at a call that has stopped a thread, and patches its site if that is used often.
-    pub(super) fn consider_patching(&mut self, id: ThreadId) {
-        let thread = &self.threads[id];
-        let Some(call) = thread.call.as_ref().filter(|_| self.fast_path.is_enabled) else { return };
-        let (owner, descriptor) = (thread.process, call.arguments[0] as i32);
-        if SERVED.iter().any(|served| served.id() as u64 == call.number) {
-            self.expect_use(owner, descriptor);
+    pub(super) fn consider_patching(&mut self, call: &Call) {
+        if !self.fast_path.is_enabled {
+            return;
         }
+        let (id, owner) = (call.thread, call.process);
+        if SERVED.iter().any(|served| served.id() as u64 == call.number) {
+            self.expect_use(id, call.arguments[0] as i32);
+        }
+        self.threads[id].fast_path.habits.learn(call);
         let (thread, process) = (&self.threads[id], &mut self.processes[owner]);
         let Some(returns_to) = thread.tracee.next_instruction() else { return };
         // A signal frame may hold the old return address, and memory that is only borrowed belongs to another process.
@@ -108,7 +121,7 @@ impl Linux {
         let (process, node) = (self.threads[id].process, self.threads[id].node);
         self.fast_path.offered.clear();
         let is_open = self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none();
-        let descriptors = if is_open { &self.processes[process].fast_path.descriptors[..] } else { &[] };
+        let descriptors = if is_open { &self.threads[id].fast_path.descriptors[..] } else { &[] };
         let (mut at, mut input) = (field::SLOTS, field::INPUT);
         for descriptor in descriptors {
             let Some((socket, is_nonblocking)) = self.tcp_socket_at(process, *descriptor) else { continue };
@@ -135,28 +148,34 @@ impl Linux {
         }
         self.supervisor.page.set(field::SLOTS_END, at as u64);
         self.supervisor.page.set(field::LOG_END, field::LOG as u64);
+        self.offer_answers(id);
     }
 
-    /// Does to the network what the thread has done to its slots.
+    /// Brings about the effects of the calls that the thread has served by itself.
     pub(super) fn replay_served_calls(&mut self, id: ThreadId) {
         let end = self.supervisor.page.get(field::LOG_END).min(SHARED_SIZE) as usize;
         let mut at = field::LOG;
         while at + record::SIZE <= end {
             let page = &self.supervisor.page;
             let (number, result) = (page.get_u32(at + record::NUMBER), page.get(at + record::RESULT) as i64);
-            let index = (page.get_u32(at + record::SLOT) as usize).wrapping_sub(field::SLOTS) / slot::SIZE;
-            let Some(socket) = self.fast_path.offered.get(index).copied() else { return };
+            let (detail, length) = (page.get_u32(at + record::SLOT) as usize, result.max(0) as usize);
+            let Some(call) = Sysno::new(number as usize) else { return };
             self.set_now(page.get(at + record::TIME).min(self.now + super::SECOND));
             at += record::SIZE;
-            let length = result.max(0) as usize;
-            let mut written = 0;
-            if [Sysno::read, Sysno::recvfrom].iter().any(|reads| reads.id() as u32 == number) {
-                self.net.consume(socket, length);
-            } else if let Some(bytes) = self.supervisor.page.bytes().get(at..at.saturating_add(length)) {
-                // The room was offered, so the network takes all.
-                let _ = self.net.send(socket, bytes);
-                written = xxhash_rust::xxh3::xxh3_64(bytes);
-                at += length.next_multiple_of(8);
+            let (socket, mut written) =
+                (self.fast_path.offered.get(detail.wrapping_sub(field::SLOTS) / slot::SIZE), 0);
+            match (call, socket.copied()) {
+                (Sysno::read | Sysno::recvfrom, Some(socket)) => self.net.consume(socket, length),
+                (Sysno::write | Sysno::writev | Sysno::sendto, Some(socket)) => {
+                    let Some(bytes) = self.supervisor.page.bytes().get(at..at.saturating_add(length)) else {
+                        return;
+                    };
+                    // The room was offered, so the network takes all.
+                    let _ = self.net.send(socket, bytes);
+                    written = xxhash_rust::xxh3::xxh3_64(bytes);
+                    at += length.next_multiple_of(8);
+                }
+                _ => self.replay_answer(id, call, detail, length),
             }
             self.digest_call(self.threads[id].node, self.threads[id].tid, (number.into(), result, written));
             self.usage.fast_calls += 1;
