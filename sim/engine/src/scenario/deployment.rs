@@ -19,6 +19,8 @@ use std::path::Path;
 /// The key of a scenario that a deployment's file may have too.
 pub const NOT_SIMULATED: &str = "not_simulated";
 
+const BASES_MAX: usize = 4;
+
 /// The text of a scenario with the deployment in place of its name, so that capsules and reports hold all of it. It takes one line, as
 /// the name did: errors in other lines keep their number.
 pub(super) fn inserted(text: String, path: &Path) -> Result<String, LoadError> {
@@ -40,15 +42,7 @@ pub(super) fn inserted(text: String, path: &Path) -> Result<String, LoadError> {
             text
         });
     };
-    let file = folder.join(name);
-    let shown = file.display().to_string();
-    let bytes = gallery::read(&file).map_err(|source| LoadError::Missing { path: shown.clone(), source })?;
-    let content = decode(&bytes, &shown)?;
-    let mut system: Value = parse(&content, &shown)?;
-    if system.get(RESERVATIONS).is_some() {
-        parse::<WithReservations>(&content, &shown)?;
-    }
-    include_files(&mut system, file.parent().unwrap_or(folder))?;
+    let mut system = read(&folder.join(name), BASES_MAX)?;
     if given.is_object() {
         super::merge(&mut system, &given);
     }
@@ -65,6 +59,28 @@ pub(super) fn inserted(text: String, path: &Path) -> Result<String, LoadError> {
         None => text.insert_str(from + system.to_string().len(), &format!(", \"{NOT_SIMULATED}\": {list}")),
     }
     Ok(text)
+}
+
+/// Reads a deployment's file, which may itself change another one.
+fn read(file: &Path, bases_left: usize) -> Result<Value, LoadError> {
+    let (shown, folder) = (file.display().to_string(), file.parent().unwrap_or(Path::new("")));
+    let unreadable = |source| LoadError::Missing { path: shown.clone(), source };
+    let content = decode(&gallery::read(file).map_err(unreadable)?, &shown)?;
+    let mut system: Value = parse(&content, &shown)?;
+    if system.get(RESERVATIONS).is_some() {
+        parse::<WithReservations>(&content, &shown)?;
+    }
+    include_files(&mut system, folder)?;
+    let Some(base) = system["from"].as_str().map(|name| folder.join(name)) else { return Ok(system) };
+    let too_many = || {
+        unreadable(std::io::Error::other(format!(
+            "`from` leads in a circle, or through more than {BASES_MAX} files"
+        )))
+    };
+    let mut base = read(&base, bases_left.checked_sub(1).ok_or_else(too_many)?)?;
+    system["from"] = Value::Null;
+    super::merge(&mut base, &system);
+    Ok(base)
 }
 
 /// Reads only the reservations of a deployment's file, so that a mistake in them is reported at its line.
@@ -159,6 +175,23 @@ mod tests {
         assert_eq!(stored.reservations().expect("they are kept").assumed, ["größer"]);
         let error = with(r#""reservations": {"asumed": []}"#).expect_err("it is misspelt").to_string();
         assert!(error.contains("deployment.json:2:") && error.contains("`assumed`"), "{error}");
+    }
+
+    #[test]
+    fn a_deployment_may_change_another_but_not_itself() {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let write = |name: &str, text: &str| {
+            std::fs::write(folder.path().join(name), text).expect("a file for the test")
+        };
+        write("a.json", SCENARIO);
+        write(DEPLOYMENT, r#"{"from": "base.json", "sentinel": {"replicas": 1}}"#);
+        write("base.json", r#"{"sentinel": {"replicas": 2, "sentinels": 5}}"#);
+        let text = load(&folder.path().join("a.json")).expect("it is valid").text;
+        assert!(text.contains(r#"{"sentinel":{"replicas":1,"sentinels":5}}"#), "{text}");
+        write("base.json", r#"{"from": "deployment.json"}"#);
+        assert!(
+            load(&folder.path().join("a.json")).expect_err("it is a circle").to_string().contains("circle")
+        );
     }
 
     #[test]
