@@ -32,7 +32,9 @@ impl Session {
         purpose: Purpose,
     ) -> Result<Session> {
         let (link, login) = (Link::open(io, to).await?, &settings.login);
-        let mut session = Session { link, token: None, reads_own_copy: purpose == Purpose::Inspection };
+        let reads_own_copy =
+            purpose == Purpose::Inspection || matches!(settings.protocol, crate::Protocol::EtcdSerializable);
+        let mut session = Session { link, token: None, reads_own_copy };
         if !login.user.is_empty() || !login.password.is_empty() {
             let request = json!({ "name": login.user_or("root"), "password": login.password });
             match session.call("auth/authenticate", &request).await {

@@ -22,6 +22,7 @@ mod router;
 mod session;
 mod settings;
 mod sql;
+mod zookeeper;
 
 #[cfg(test)]
 mod tests;

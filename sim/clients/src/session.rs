@@ -2,7 +2,9 @@
 
 use crate::failure::{Cause, Redirect, Result};
 use crate::io::Io;
-use crate::{Address, Operation, Protocol, Reply, Role, Settings, etcd, http, mysql, postgresql, redis, sql};
+use crate::{
+    Address, Operation, Protocol, Reply, Role, Settings, etcd, http, mysql, postgresql, redis, sql, zookeeper,
+};
 
 /// A connection to one server, after the login.
 pub(crate) enum Session {
@@ -11,6 +13,7 @@ pub(crate) enum Session {
     Mysql(mysql::Session),
     Etcd(etcd::Session),
     Http(http::Session),
+    Zookeeper(zookeeper::Session),
 }
 
 /// What a session is opened for.
@@ -38,7 +41,12 @@ impl Session {
                 Session::Postgresql(postgresql::Session::open(io, settings, to, purpose).await?)
             }
             Protocol::Mysql => Session::Mysql(mysql::Session::open(io, settings, to).await?),
-            Protocol::Etcd => Session::Etcd(etcd::Session::open(io, settings, to, purpose).await?),
+            Protocol::Zookeeper { syncs } => Session::Zookeeper(
+                zookeeper::Session::open(io, to, *syncs && purpose == Purpose::Work).await?,
+            ),
+            Protocol::Etcd | Protocol::EtcdSerializable => {
+                Session::Etcd(etcd::Session::open(io, settings, to, purpose).await?)
+            }
             Protocol::Http(api) => {
                 Session::Http(http::Session::open(io, (api, &settings.login), to, purpose).await?)
             }
@@ -50,6 +58,7 @@ impl Session {
             Session::Redis(session) => session.connection.is_usable(),
             Session::Postgresql(session) => session.connection.is_usable(),
             Session::Mysql(session) => session.connection.is_usable(),
+            Session::Zookeeper(session) => session.connection.is_usable(),
             Session::Etcd(session) => session.link.is_usable(),
             Session::Http(session) => session.link.is_usable(),
         }
@@ -62,7 +71,7 @@ impl Session {
             Session::Postgresql(session) => Ok(session.role().await? == Role::Primary),
             Session::Mysql(session) => session.is_writable().await,
             // These servers pass writes on to their leader.
-            Session::Etcd(_) | Session::Http(_) => Ok(true),
+            Session::Etcd(_) | Session::Http(_) | Session::Zookeeper(_) => Ok(true),
         }
     }
 
@@ -73,6 +82,9 @@ impl Session {
             Session::Mysql(session) => Ok(Reply::Role(session.role().await?, None)),
             Session::Etcd(session) => session.role().await,
             Session::Http(_) => Err(Cause::Mistake.because("HTTP has no request for a role")),
+            Session::Zookeeper(_) => {
+                Err(Cause::Mistake.because("a session of ZooKeeper has no request for a role"))
+            }
         }
     }
 
@@ -85,6 +97,7 @@ impl Session {
             Session::Redis(session) => session.perform(operation, redirect).await,
             Session::Postgresql(session) => sql::perform(session, operation).await,
             Session::Mysql(session) => sql::perform(session, operation).await,
+            Session::Zookeeper(session) => session.perform(operation).await,
             Session::Etcd(session) => session.perform(operation).await,
             Session::Http(session) => session.perform(operation, redirect).await,
         }

@@ -38,6 +38,12 @@ pub enum Protocol {
     Mysql,
     Etcd,
     Http(Arc<Api>),
+    /// etcd, whose members answer reads from their own copies.
+    EtcdSerializable,
+    Zookeeper {
+        /// Each operation begins with a `sync`.
+        syncs: bool,
+    },
 }
 
 /// An empty user selects the protocol's default. The type has no `Debug`, so that no log can show a password.

@@ -65,6 +65,16 @@ fn etcd_recovers_as_it_does_with_the_client_in_python() {
 }
 
 #[test]
+#[ignore = "needs the packages zookeeper and python3-kazoo"]
+fn zookeeper_recovers_as_it_does_with_kazoo() {
+    let mut workload = registers();
+    (workload["register"]["cas"], workload["register"]["removes"]) = (json!("30%"), json!("20%"));
+    let systems = ["built-in-client/", ""]
+        .map(|folder| json!(format!("{SCENARIOS}/zookeeper/{folder}deployment.json")));
+    assert_agree("zookeeper", |system| system, systems, &json!({ "workload": workload }), 1_500.0);
+}
+
+#[test]
 #[ignore = "needs the packages redis-server and python3-redis"]
 fn sentinel_recovers_as_it_does_with_redis_py() {
     let system = |client| json!({"sentinel": {"down-after-milliseconds": 2000, "real": {"client": client}}});

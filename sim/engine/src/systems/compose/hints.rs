@@ -108,6 +108,9 @@ impl ServiceHints {
         let hints: ServiceHints = read(value, place)?;
         let tells_roles = !hints.log.is_empty() || hints.status.is_some();
         let what = match hints.protocol {
+            Some(Protocol::Zookeeper) => {
+                "ZooKeeper tells no session its role: leave `protocol` out, and give the project a `client`"
+            }
             Some(Protocol::Http) => {
                 "HTTP has no standard requests: leave `protocol` out, and give the project a `client`"
             }

@@ -63,6 +63,9 @@ impl BuiltInClient {
             (self.protocol == Protocol::RedisSentinel, self.protocol == Protocol::Http);
         self.protocol.refuse_foreign(&[
             ("database", self.database.is_some(), self.protocol.has_databases()),
+            ("user", self.user.is_some(), self.protocol != Protocol::Zookeeper),
+            ("password", self.password.is_some(), self.protocol != Protocol::Zookeeper),
+            ("reads", self.reads.is_some(), matches!(self.protocol, Protocol::Etcd | Protocol::Zookeeper)),
             ("group", self.group.is_some(), is_sentinel),
             ("sentinel_user", self.sentinel_user.is_some(), is_sentinel),
             ("sentinel_password", self.sentinel_password.is_some(), is_sentinel),
@@ -82,7 +85,13 @@ impl BuiltInClient {
             Protocol::RedisCluster => clients::Protocol::RedisCluster,
             Protocol::Postgresql => clients::Protocol::Postgresql,
             Protocol::Mysql => clients::Protocol::Mysql,
+            Protocol::Etcd if self.reads_locally(&fill, ["linearizable", "serializable"])? => {
+                clients::Protocol::EtcdSerializable
+            }
             Protocol::Etcd => clients::Protocol::Etcd,
+            Protocol::Zookeeper => {
+                clients::Protocol::Zookeeper { syncs: !self.reads_locally(&fill, ["synced", "local"])? }
+            }
             Protocol::Http => clients::Protocol::Http(Arc::new(http_requests::api(self, variables)?)),
         };
         let settings = settings(protocol, [&self.user, &self.password, &self.database], &fill)?;
@@ -91,6 +100,15 @@ impl BuiltInClient {
             keeps_sessions: self.keeps_sessions,
             ..settings
         })
+    }
+
+    fn reads_locally(&self, fill: Fill<'_>, [usual, local]: [&str; 2]) -> Result<bool, Mistake> {
+        let reads = filled(fill, "reads", &self.reads)?;
+        match self.reads.is_none() || reads == usual || reads == local {
+            true => Ok(reads == local),
+            false => Err(Mistake::new(format!("`reads` must be `{usual}` or `{local}`, not `{reads}`"))
+                .below(&["reads"])),
+        }
     }
 
     /// One template can give several addresses, between commas or spaces.
@@ -168,6 +186,10 @@ impl Question {
             Protocol::Postgresql => clients::Protocol::Postgresql,
             Protocol::Mysql => clients::Protocol::Mysql,
             Protocol::Etcd => clients::Protocol::Etcd,
+            Protocol::Zookeeper => {
+                let what = "ZooKeeper tells no session its role: write \"send\": \"srvr\" in the place of `protocol`";
+                return Err(Mistake::new(what).below(&["protocol"]));
+            }
             Protocol::Http => {
                 let what = "HTTP has no standard query: write \"http\": \"/PATH\" in the place of `protocol`";
                 return Err(Mistake::new(what).below(&["protocol"]));

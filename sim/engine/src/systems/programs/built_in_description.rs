@@ -25,6 +25,8 @@ pub enum Protocol {
     Etcd,
     /// HTTP, with the requests in `requests`.
     Http,
+    /// ZooKeeper, without a login.
+    Zookeeper,
 }
 
 /// A client that is built into Firedrill, and so needs nothing installed. Its texts are templates.
@@ -51,6 +53,9 @@ pub struct BuiltInClient {
     /// Whether the client keeps its connection after a timeout and waits for the answer, as `psql` does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_sessions: bool,
+    /// For `etcd`, `linearizable` (the default) or `serializable`. For `zookeeper`, `synced` (the default) or `local`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<String>,
     /// For `redis-sentinel`, the name by which the sentinels know the primary. The default is `mymaster`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
@@ -76,7 +81,7 @@ pub(super) fn check_kind(client: &serde_json::Value) -> Result<(), String> {
         true => ("with", "command library environment files"),
         false => (
             "without",
-            "servers user password database keeps_sessions group sentinel_user sentinel_password headers requests",
+            "servers user password database keeps_sessions reads group sentinel_user sentinel_password headers requests",
         ),
     };
     match foreign.split(' ').find(|field| client.get(field).is_some()) {
