@@ -146,6 +146,9 @@ def write_until(end: float, scenario: Json, nodes: list[Node], acknowledged: lis
     """Tells whether all copies agree afterwards."""
     probe, client = nodes[-1], scenario["system"]["programs"]["client"]
     client = {"library": client} if isinstance(client, str) else client
+    if "protocol" in client:
+        # A built-in client exists only in the simulation, so the library of its protocol stands in for it.
+        client = {"library": client["protocol"], "environment": {"READS": client.get("reads", "")}}
     data = [node.variables for node in nodes if node.description.get("role") == "data"]
     # The probe comes after the workload's clients, and each client begins with another server.
     turn = next(iter(scenario["workload"].values()))["clients"] % len(data)
