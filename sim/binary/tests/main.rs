@@ -15,5 +15,6 @@ mod real_ext4;
 mod real_tcp;
 mod repetition;
 mod servers;
+mod snapshots;
 mod stage;
 mod start;

@@ -110,3 +110,18 @@ fn a_long_computation_is_no_error_even_if_it_only_counts() {
     let mut stage = Stage::new(vec![program(&compiled("odd", &[]), &["compute", "3000000000"])], 1);
     assert_eq!(stage.finish().lines(), ["done"], "{}", stage.problems());
 }
+
+#[test]
+fn the_fast_path_changes_nothing_in_wakes_polls_and_naps() {
+    for seed in 1..=6 {
+        let [fast, slow] = [false, true].map(|without_fast_path| {
+            let programs = vec![program(&compiled("runtime", &[]), &[])];
+            let mut stage =
+                Stage::with(programs, seed, Deployment { without_fast_path, ..Deployment::default() });
+            assert_eq!(stage.finish().lines(), ["done"]);
+            (stage.digest(), stage.world.report().usage.stops)
+        });
+        assert_eq!(fast.0, slow.0, "seed {seed}");
+        assert!(4 * fast.1 < 3 * slow.1, "seed {seed}: {} of {} stops are left", fast.1, slow.1);
+    }
+}

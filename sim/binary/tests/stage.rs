@@ -79,8 +79,10 @@ pub fn script_output(name: &str, namespaces: &[&str], arguments: &[String], need
 }
 
 /// A world in which each program has a machine of its own, `node-0` at 10.1.0.0 and so on, 1 ms from the others.
-pub struct Stage {
-    pub world: Box<dyn ProgramWorld>,
+pub type Stage = StageIn<'static>;
+
+pub struct StageIn<'a> {
+    pub world: Box<dyn ProgramWorld + 'a>,
     /// What was printed, and when in milliseconds.
     pub said: Vec<(u64, String)>,
     /// Which node has gained or lost which floating address.
@@ -104,52 +106,62 @@ impl Stage {
         deployment: Deployment,
         tune: impl FnOnce(&mut Settings),
     ) -> Stage {
-        let host = |at: usize| Host {
-            name: format!("node-{at}"),
-            zone: "z".into(),
-            region: "r".into(),
-            ip: [10, 1, 0, at as u8].into(),
-        };
-        let process = |at: usize| Process::<Service> {
-            name: format!("node-{at}"),
-            class: NodeClass::Data,
-            host: HostIndex(at as u16),
-            listens: Vec::new(),
-            shard: None,
-            starts_at: SimTime(0),
-            make: Box::new(|| unreachable!("a program runs in its place")),
-            server: None,
-        };
-        let layout = Layout {
-            hosts: (0..programs.len()).map(host).collect(),
-            processes: (0..programs.len()).map(process).collect(),
-            names: Names::default(),
-            programs: Default::default(),
-            shards: 1,
-            keyless: Default::default(),
-        };
-        let latency = |micros| Latency::constant(Duration::from_micros(micros));
-        let mut settings = Settings {
-            seed,
-            latencies: vec![latency(1_000)],
-            links: Vec::new(),
-            loopback: latency(20),
-            sync: latency(2_000),
-            syn_linear_timeouts: 0,
-            tcp_user_timeout: None,
-            certificates: None,
-            timer_lateness: None,
-            record_messages: false,
-            notes: true,
-        };
+        let (layout, mut settings, deployment) = parts(programs, seed, deployment);
         tune(&mut settings);
-        let deployment = Deployment { programs: programs.into_iter().enumerate().collect(), ..deployment };
-        Stage {
-            world: firedrill_binary::start(layout, &settings, None, deployment).unwrap(),
-            said: Vec::new(),
-            addresses: Vec::new(),
-            running: 0,
-        }
+        Stage::of(firedrill_binary::start(layout, &settings, None, deployment).unwrap())
+    }
+}
+
+pub fn parts(
+    programs: Vec<Program>,
+    seed: u64,
+    deployment: Deployment,
+) -> (Layout<Service>, Settings, Deployment) {
+    let host = |at: usize| Host {
+        name: format!("node-{at}"),
+        zone: "z".into(),
+        region: "r".into(),
+        ip: [10, 1, 0, at as u8].into(),
+    };
+    let process = |at: usize| Process::<Service> {
+        name: format!("node-{at}"),
+        class: NodeClass::Data,
+        host: HostIndex(at as u16),
+        listens: Vec::new(),
+        shard: None,
+        starts_at: SimTime(0),
+        make: Box::new(|| unreachable!("a program runs in its place")),
+        server: None,
+    };
+    let layout = Layout {
+        hosts: (0..programs.len()).map(host).collect(),
+        processes: (0..programs.len()).map(process).collect(),
+        names: Names::default(),
+        programs: Default::default(),
+        shards: 1,
+        keyless: Default::default(),
+    };
+    let latency = |micros| Latency::constant(Duration::from_micros(micros));
+    let settings = Settings {
+        seed,
+        latencies: vec![latency(1_000)],
+        links: Vec::new(),
+        loopback: latency(20),
+        sync: latency(2_000),
+        syn_linear_timeouts: 0,
+        tcp_user_timeout: None,
+        certificates: None,
+        timer_lateness: None,
+        record_messages: false,
+        notes: true,
+    };
+    let deployment = Deployment { programs: programs.into_iter().enumerate().collect(), ..deployment };
+    (layout, settings, deployment)
+}
+
+impl<'a> StageIn<'a> {
+    pub fn of(world: Box<dyn ProgramWorld + 'a>) -> Self {
+        StageIn { world, said: Vec::new(), addresses: Vec::new(), running: 0 }
     }
 
     /// Runs until this many milliseconds, or until the world ends. With `to_the_end`, it also stops when no program runs.
@@ -177,22 +189,22 @@ impl Stage {
         }
     }
 
-    pub fn until(&mut self, millis: u64) -> &mut Stage {
+    pub fn until(&mut self, millis: u64) -> &mut Self {
         self.run(millis, false);
         self
     }
 
-    pub fn finish(&mut self) -> &mut Stage {
+    pub fn finish(&mut self) -> &mut Self {
         self.run(3_600_000, true);
         self
     }
 
-    pub fn act(&mut self, fault: u32, action: Action) -> &mut Stage {
+    pub fn act(&mut self, fault: u32, action: Action) -> &mut Self {
         self.world.act(FaultId(fault), &action);
         self
     }
 
-    pub fn undo(&mut self, fault: u32) -> &mut Stage {
+    pub fn undo(&mut self, fault: u32) -> &mut Self {
         self.world.undo(FaultId(fault));
         self
     }

@@ -1,0 +1,38 @@
+// Makes the calls of a language's runtime that the fast path answers, in a random order and with some bad arguments.
+#include "check.h"
+#include <linux/futex.h>
+#include <sys/eventfd.h>
+
+static int futexes[3];
+
+static void *waiter(void *number) {
+    for (;;) syscall(SYS_futex, &futexes[(long)number % 2], FUTEX_WAIT_PRIVATE, 0, &(struct timespec){0, 3000000});
+}
+
+int main(void) {
+    int epoll = epoll_create1(0), counter = eventfd(0, EFD_NONBLOCK);
+    epoll_ctl(epoll, EPOLL_CTL_ADD, counter, &(struct epoll_event){EPOLLIN});
+    pthread_t thread;
+    for (long number = 0; number < 5; number++) pthread_create(&thread, 0, waiter, (void *)number);
+    for (int turn = 0; turn < 4000; turn++) {
+        int is_bad = rand() % 20 == 0;
+        struct timespec before, after, span = {0, is_bad ? -1 : rand() % 200000};
+        switch (rand() % 6) {
+        case 0: syscall(SYS_futex, (char *)&futexes[rand() % 3] + is_bad, FUTEX_WAKE_PRIVATE, rand() % 4); break;
+        case 1: epoll_wait(is_bad ? counter : epoll, (void *)buffer, rand() % 8, 0); break;
+        case 2: is_bad ? eventfd_write(counter, 1) : read(counter, buffer, 8); break;
+        case 3: gettid(), getpid(); break;
+        default:
+            for (int nap = 0; nap < 4; nap++) {
+                clock_gettime(CLOCK_MONOTONIC, &before);
+                int has_slept = !syscall(SYS_nanosleep, rand() % 50 ? &span : BAD, 0);
+                clock_gettime(CLOCK_MONOTONIC, &after);
+                long late = (after.tv_sec - before.tv_sec) * 1000000000 + after.tv_nsec - before.tv_nsec - span.tv_nsec;
+                if (has_slept && (late < 50000 || late > 100000)) dprintf(1, "a sleep was %ld ns late\n", late);
+            }
+        }
+    }
+    // The sleeps have taken most of a second.
+    if (clock() > CLOCKS_PER_SEC / 10) dprintf(1, "sleeps count as CPU time\n");
+    return DONE;
+}
