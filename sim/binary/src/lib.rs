@@ -202,10 +202,9 @@ pub struct Usage {
     /// How often a thread stopped for the supervisor, and how many calls it served by itself.
     pub stops: u64,
     pub fast_calls: u64,
-    /// The CPU time of the processes that have ended: in the code of servers, in that of client programs, and in the host's kernel.
+    /// The CPU time in the code of servers, and in that of client programs. It is coarse for processes that still run.
     pub servers_user: Duration,
     pub clients_user: Duration,
-    pub guests_system: Duration,
 }
 
 impl std::ops::AddAssign for Usage {
@@ -215,7 +214,6 @@ impl std::ops::AddAssign for Usage {
         self.fast_calls += other.fast_calls;
         self.servers_user += other.servers_user;
         self.clients_user += other.clients_user;
-        self.guests_system += other.guests_system;
     }
 }
 

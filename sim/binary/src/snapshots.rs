@@ -18,6 +18,8 @@ pub struct Branching {
     /// A text that is equal only for equal settings and deployments, apart from the number of clients and their values. Without
     /// it, the same run is made from its beginning, and leaves no snapshot.
     pub deployment: Option<String>,
+    /// The memory for the snapshots of one start. Its first snapshot and its newest are kept in any case.
+    pub bytes_max: u64,
 }
 
 /// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.

@@ -15,7 +15,7 @@ use std::rc::Rc;
 use tape::Tape;
 
 /// A start keeps this many snapshots beside its first, and drops the one that was unused for longest.
-const LATER_SNAPSHOTS_MAX: usize = 4;
+const LATER_SNAPSHOTS_MAX: usize = 8;
 
 /// The snapshots of one start.
 #[derive(Default)]
@@ -24,6 +24,7 @@ pub(crate) struct Store {
     /// Each with the steps that lead to it. The first has none, and the others are in the order of their last use.
     snapshots: Vec<(Rc<Tape>, Snapshot)>,
     last_run: Rc<Tape>,
+    bytes_max: u64,
 }
 
 impl Store {
@@ -31,8 +32,13 @@ impl Store {
         self.snapshots.iter().map(|(_, snapshot)| snapshot.bytes()).sum()
     }
 
+    fn has_room(&self) -> bool {
+        let next = self.snapshots.last().map_or(0, |(_, snapshot)| snapshot.bytes());
+        self.snapshots.len() <= LATER_SNAPSHOTS_MAX && self.bytes() + next <= self.bytes_max
+    }
+
     fn add(&mut self, tape: Tape, snapshot: Snapshot) {
-        if self.snapshots.len() > LATER_SNAPSHOTS_MAX {
+        while self.snapshots.len() > 1 && !self.has_room() {
             self.snapshots.remove(1);
         }
         self.snapshots.push((tape.into(), snapshot));
@@ -64,6 +70,7 @@ impl Store {
             *self = Store { identity: identity.unwrap_or_default(), ..Store::default() };
             world = Some(servers.start()?);
         }
+        self.bytes_max = branching.bytes_max;
         let player = Player::new(self, world, clients, branching.deployment.is_some());
         Ok(Box::new(run::Run::new(player, branching)))
     }

@@ -63,11 +63,15 @@ impl<'a> Player<'a> {
 
     pub(super) fn step(&mut self, input: Input) -> Rc<Step> {
         let step = self.read(&input).unwrap_or_else(|| self.take(input).into());
-        if self.takes_snapshots && self.tape.len() < STEPS_MAX {
+        if self.is_recording() {
             self.tape.push(step.clone());
         }
         self.now = step.now;
         step
+    }
+
+    fn is_recording(&self) -> bool {
+        self.takes_snapshots && self.tape.len() < STEPS_MAX
     }
 
     fn read(&mut self, input: &Input) -> Option<Rc<Step>> {
@@ -80,9 +84,12 @@ impl<'a> Player<'a> {
     fn take(&mut self, input: Input) -> Step {
         let repeated = self.catch_up();
         // All seeds of a start come this far, and their client programs have started by now.
-        let is_common =
-            matches!(input, Input::Branch(_)) && repeated != Some(0) && self.tape.len() < STEPS_MAX;
-        if is_common || repeated >= Some(WORTH_A_SNAPSHOT) {
+        let is_common = matches!(input, Input::Branch(_)) && repeated != Some(0);
+        // The drills of a deployment often differ only from their first fault on.
+        let is_fault = |input: &Input| matches!(input, Input::Act(..));
+        let is_first_fault =
+            repeated.is_none() && is_fault(&input) && !self.tape.iter().any(|it| is_fault(&it.input));
+        if is_common || is_first_fault && self.store.has_room() || repeated >= Some(WORTH_A_SNAPSHOT) {
             // Without this snapshot, later runs only have more steps to repeat.
             let _ = self.leave_snapshot();
         }
@@ -111,7 +118,7 @@ impl<'a> Player<'a> {
     /// Freezes the running world, and goes on with a copy. The error says why it cannot be copied.
     fn leave_snapshot(&mut self) -> Result<(), String> {
         let mappings = match &self.state {
-            State::Running(world) if self.takes_snapshots && !world.is_over() => world.prepare_snapshot()?,
+            State::Running(world) if self.is_recording() && !world.is_over() => world.prepare_snapshot()?,
             _ => return Ok(()),
         };
         let State::Running(world) = std::mem::replace(&mut self.state, State::Reading(Vec::new())) else {

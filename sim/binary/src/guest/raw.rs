@@ -18,6 +18,16 @@ pub struct CpuTimes {
     pub system: Duration,
 }
 
+impl CpuTimes {
+    pub(super) fn of(process: Pid) -> Option<CpuTimes> {
+        let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+        // User and system time are the 12th and 13th field behind the name.
+        let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(11);
+        let mut next = || Some(Duration::from_millis(10 * fields.next()?.parse::<u64>().ok()?));
+        Some(CpuTimes { user: next()?, system: next()? })
+    }
+}
+
 pub(super) fn vector_state(thread: Pid) -> nix::Result<Vec<u8>> {
     let mut bytes = vec![0u8; XSTATE_MAX];
     let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };

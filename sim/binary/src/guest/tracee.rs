@@ -169,6 +169,11 @@ impl Tracee {
         text.split(' ').next()?.parse().ok()
     }
 
+    /// The CPU time of its whole process so far, which `/proc` counts in hundredths of a second.
+    pub fn process_times(&self) -> Option<CpuTimes> {
+        CpuTimes::of(self.process)
+    }
+
     /// The process's share of the memory that it uses, in bytes.
     pub fn proportional_memory(&self) -> Option<u64> {
         let text = std::fs::read_to_string(format!("/proc/{}/smaps_rollup", self.thread)).ok()?;

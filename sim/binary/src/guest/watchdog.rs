@@ -10,8 +10,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 const PERIOD: Duration = Duration::from_millis(100);
-/// The limit is CPU time, so that a busy host changes nothing. `/proc` counts it in hundredths of a second.
-const LIMIT_TICKS: u64 = 20;
+/// The limit is CPU time, so that a busy host changes nothing.
+const LIMIT: Duration = Duration::from_millis(200);
 
 #[derive(Default)]
 struct State {
@@ -63,26 +63,22 @@ impl Drop for Watchdog {
 }
 
 fn watch(state: &State, ended: &mpsc::Receiver<()>) {
-    let (mut seen, mut first_ticks) = (0, None);
+    let (mut seen, mut at_first) = (0, None);
     while ended.recv_timeout(PERIOD) == Err(mpsc::RecvTimeoutError::Timeout) {
         let turn = state.turn.load(Relaxed);
         if turn == 0 || turn != seen {
-            (seen, first_ticks) = (turn, None);
+            (seen, at_first) = (turn, None);
             continue;
         }
         let process = Pid::from_raw(turn as i32);
-        let Some(ticks) = cpu_ticks(process) else { continue };
+        let Some(used) = super::CpuTimes::of(process).map(|times| times.user + times.system) else {
+            continue;
+        };
         let is_due =
-            ticks - *first_ticks.get_or_insert(ticks) >= LIMIT_TICKS || crate::activity::is_stopped();
+            used.saturating_sub(*at_first.get_or_insert(used)) >= LIMIT || crate::activity::is_stopped();
         if is_due && state.turn.load(Relaxed) == turn {
             state.fired.store(turn, Relaxed);
             let _ = kill(process, Signal::SIGSTOP);
         }
     }
-}
-
-fn cpu_ticks(process: Pid) -> Option<u64> {
-    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    // User and system time are the 12th and 13th field behind the name.
-    stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2).map(|ticks| ticks.parse::<u64>().ok()).sum()
 }

@@ -466,10 +466,11 @@ impl Linux {
         let (mut usage, running) =
             (self.usage, self.threads.values().filter_map(|thread| thread.tracee.cpu_nanos()));
         usage.guest_cpu += Duration::from_nanos(running.sum());
-        for (at, node) in self.nodes.iter().enumerate() {
-            *if is_client(at) { &mut usage.clients_user } else { &mut usage.servers_user } +=
-                node.host_cpu.user;
-            usage.guests_system += node.host_cpu.system;
+        let threads =
+            self.processes.values().filter_map(|process| Some(&self.threads[*process.threads.first()?]));
+        let running = threads.filter_map(|thread| Some((thread.node, thread.tracee.process_times()?)));
+        for (node, times) in self.nodes.iter().map(|node| node.host_cpu).enumerate().chain(running) {
+            *if is_client(node) { &mut usage.clients_user } else { &mut usage.servers_user } += times.user;
         }
         usage
     }

@@ -41,10 +41,9 @@ pub struct Cost {
     pub fast_calls: u64,
     /// The CPU time of the supervisor, if that was another thread.
     pub supervisor_cpu: Duration,
-    /// The CPU time of the programs since the last snapshot: in the servers' code, in the clients' code, and in the host's kernel.
+    /// The parts of `programs_cpu` in the servers' own code, and in that of client programs.
     pub servers_user: Duration,
     pub clients_user: Duration,
-    pub programs_system: Duration,
     /// Whether an earlier run had started the servers.
     pub is_from_snapshot: bool,
     /// The memory of the snapshots of the run's start, in bytes.
@@ -59,6 +58,8 @@ struct Extras {
     measures_memory: bool,
     without_fast_path: bool,
     from_beginning: bool,
+    keeps_any_start: bool,
+    until: Option<Span>,
     busy_loops: Vec<KnownLoop>,
 }
 
@@ -118,6 +119,16 @@ pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Ou
     run_with(scenario, seed, detail, Extras { from_beginning: true, ..Extras::default() }).outcome
 }
 
+/// Makes the same run as [`run`] from a snapshot, even if no other run is likely to use that.
+pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
+    run_with(scenario, seed, detail, Extras { keeps_any_start: true, ..Extras::default() }).outcome
+}
+
+/// Whether several seeds of this scenario branch from the same start of its servers.
+pub fn shares_starts(scenario: &Scenario) -> bool {
+    starts::count(&scenario.system) > 0
+}
+
 /// Runs one seed, and also returns the CPU time that it has cost outside the calling thread.
 pub(crate) fn run_timed(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Duration) {
     let Ran { outcome, cost, .. } = run_with(scenario, seed, detail, Extras::default());
@@ -137,9 +148,10 @@ pub fn run_measured(scenario: &Scenario, seed: u64, with_fast_path: bool) -> (Ou
 }
 
 /// Runs one seed for a benchmark as a campaign would, from a snapshot if there is one.
-pub fn branch_measured(scenario: &Scenario, seed: u64) -> (Outcome, Cost) {
-    let Ran { outcome, cost, .. } =
-        run_with(scenario, seed, &Detail::default(), Extras { measures_memory: true, ..Extras::default() });
+/// With `until`, the run ends at that moment.
+pub fn branch_measured(scenario: &Scenario, seed: u64, until: Option<Span>) -> (Outcome, Cost) {
+    let extras = Extras { measures_memory: until.is_none(), until, ..Extras::default() };
+    let Ran { outcome, cost, .. } = run_with(scenario, seed, &Detail::default(), extras);
     (outcome, cost)
 }
 
@@ -185,7 +197,9 @@ impl compose::Config {
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> Ran {
     // A copy would show none of the events and system calls before its snapshot.
     let shows_all = !detail.events.is_empty() || tracing::enabled!(tracing::Level::TRACE);
-    if extras.from_beginning || shows_all || keepers::budget() == Ok(0) {
+    let start = starts::digest(scenario, seed, detail);
+    let is_kept = || extras.keeps_any_start || starts::is_worth_keeping(&scenario.system, start);
+    if extras.from_beginning || shows_all || keepers::budget() == Ok(0) || !is_kept() {
         return run_here(
             scenario,
             seed,
@@ -194,8 +208,7 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> 
             &mut Kept::default(),
         );
     }
-    let (start, scenario, detail) =
-        (starts::digest(scenario, seed, detail), scenario.clone(), detail.clone());
+    let (scenario, detail) = (scenario.clone(), detail.clone());
     keepers::with_start(start, move |kept| {
         let began = cpu_time::ThreadTime::now();
         let mut ran = run_here(&scenario, seed, &detail, extras, kept);
@@ -248,6 +261,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
                 kernel_settings(scenario, &layout, starts::seed_of(&scenario.system, seed), detail);
             let (wire, mut branching) = (system.wire_of(&layout), Branching::default());
             (branching.seed, branching.at) = (seed, load_begins(scenario).0);
+            branching.bytes_max = keepers::budget()? / keepers::IDLE_KEEPERS_MAX as u64;
             // The keeper was chosen by the scenario, but the files that it names may have changed since.
             branching.deployment =
                 (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));
@@ -255,7 +269,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
                 .snapshots
                 .start(layout, &settings, wire, deployment, &branching)
                 .map_err(|error| error.to_string())?;
-            let mut ran = complete(world, (scenario, setup, seed), detail, extras.measures_memory);
+            let mut ran = complete(world, (scenario, setup, seed), detail, &extras);
             if !ran.report.is_from_snapshot {
                 kept.findings = findings.take();
             }
@@ -294,11 +308,12 @@ fn complete(
     mut world: Box<dyn ProgramWorld + '_>,
     (scenario, setup, seed): (&Scenario, Setup<'_>, u64),
     detail: &Detail,
-    measures_memory: bool,
+    extras: &Extras,
 ) -> Ran {
     if !detail.events.is_empty() {
         world.keep_events(detail.events.clone());
     }
+    extras.until.into_iter().for_each(|at| crate::run::end_at(&mut *world, SimTime(at.micros())));
     let mut records = drive(scenario, setup, &mut *world, seed);
     let report = world.report();
     // Nobody can look into real programs, and an empty truth would be taken for a loss of all data.
@@ -306,7 +321,7 @@ fn complete(
     records.programs = Some(programs_in(&report));
     let trace = world.trace().expect("the world of programs traces");
     let outcome = Outcome { records, trace, events: world.kept_events(), starved: None };
-    let programs_memory = if measures_memory { world.memory() } else { 0 };
+    let programs_memory = if extras.measures_memory { world.memory() } else { 0 };
     world.end_programs();
     let usage = world.report().usage;
     let cost = Cost {
@@ -316,7 +331,7 @@ fn complete(
         fast_calls: usage.fast_calls,
         servers_user: usage.servers_user,
         clients_user: usage.clients_user,
-        programs_system: usage.guests_system,
+
         is_from_snapshot: report.is_from_snapshot,
         ..Cost::default()
     };

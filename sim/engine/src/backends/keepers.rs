@@ -13,7 +13,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 const BUDGET_VARIABLE: &str = "FIREDRILL_SNAPSHOT_MB";
-const IDLE_KEEPERS_MAX: usize = 10;
+pub(super) const IDLE_KEEPERS_MAX: usize = 8;
 /// A program that uses this library gets its memory back when it has made no run for about this long.
 const IDLE_FOR: Duration = Duration::from_secs(30);
 

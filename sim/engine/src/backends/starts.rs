@@ -4,6 +4,8 @@ use crate::run::Detail;
 use crate::scenario::Scenario;
 use crate::systems::SystemConfig;
 use crate::trace::StableHasher;
+use std::collections::VecDeque;
+use std::sync::{Mutex, PoisonError};
 
 const USUAL_STARTS: u32 = 4;
 
@@ -29,4 +31,18 @@ pub(super) fn digest(scenario: &Scenario, seed: u64, detail: &Detail) -> u64 {
     // The variables decide which programs are found, and fill in Compose files.
     let variables: Vec<_> = std::env::vars_os().collect();
     StableHasher::digest(&(described, seed_of(system, seed), detail.notes, detail.messages, variables))
+}
+
+/// Whether later runs are likely to use this start. One that belongs to a single seed is kept from its second use on, because
+/// most campaigns never need it again.
+pub(super) fn is_worth_keeping(system: &SystemConfig, digest: u64) -> bool {
+    const REMEMBERED: usize = 64;
+    static RECENT: Mutex<VecDeque<u64>> = Mutex::new(VecDeque::new());
+    let mut recent = RECENT.lock().unwrap_or_else(PoisonError::into_inner);
+    if count(system) > 0 || recent.contains(&digest) {
+        return true;
+    }
+    recent.push_front(digest);
+    recent.truncate(REMEMBERED);
+    false
 }

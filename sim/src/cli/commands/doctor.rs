@@ -1,6 +1,6 @@
 //! Implements `firedrill doctor`, which checks that the testbed is deterministic and catches a planted bug.
 
-use crate::backends::Backend;
+use crate::backends::{Backend, binary};
 use crate::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::{select, signals};
@@ -83,8 +83,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     tell("the same runs in another process, shuffled on 4 threads", difference(&here, &same?));
     if args.real.backend() == Backend::Binary {
         tell(
-            "the same runs from their beginning, without snapshots",
-            difference(&here, &without_snapshots(&jobs, args)),
+            "the same runs from a snapshot and from their beginning",
+            difference(&here, &other_way(&jobs, args)),
         );
         tell("the first run of each without the fast path", fast_path_difference(&jobs, &here));
     }
@@ -160,11 +160,15 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
     select::supported(jobs)
 }
 
-fn without_snapshots(jobs: &[Job], args: &Args) -> Digests {
+/// Repeats each run without snapshots. A run with a start of its own has used none, and is repeated with them.
+fn other_way(jobs: &[Job], args: &Args) -> Digests {
     let runs: Vec<_> =
         jobs.iter().flat_map(|job| job.seeds.iter().map(|seed| (&job.loaded.scenario, *seed))).collect();
     spread(&runs, args.jobs.unwrap_or_else(cores).max(1), |(scenario, seed)| {
-        let outcome = crate::backends::binary::run_from_beginning(scenario, *seed, &Default::default());
+        let outcome = match binary::shares_starts(scenario) {
+            true => binary::run_from_beginning(scenario, *seed, &Default::default()),
+            false => binary::run_from_snapshot(scenario, *seed, &Default::default()),
+        };
         format!("{} {seed} {}", scenario.name, outcome.trace.hex())
     })
 }
@@ -173,7 +177,7 @@ fn without_snapshots(jobs: &[Job], args: &Args) -> Digests {
 fn fast_path_difference(jobs: &[Job], here: &Digests) -> Option<String> {
     let slowly = |job: &Job| {
         let (scenario, seed) = (&job.loaded.scenario, *job.seeds.first()?);
-        let (outcome, _) = crate::backends::binary::run_measured(scenario, seed, false);
+        let (outcome, _) = binary::run_measured(scenario, seed, false);
         Some(format!("{} {seed} {}", scenario.name, outcome.trace.hex()))
     };
     jobs.iter().filter_map(slowly).find(|line| !here.contains(line))

@@ -213,6 +213,11 @@ pub fn drive(scenario: &Scenario, setup: Setup<'_>, world: &mut dyn World, seed:
     harness.complete(world)
 }
 
+/// Makes the run that [`drive`] is about to make end early.
+pub(crate) fn end_at(world: &mut dyn World, at: SimTime) {
+    world.alarm(at, Alarm::End.tag());
+}
+
 #[derive(Clone)]
 struct Harness<'a> {
     scenario: &'a Scenario,
