@@ -38,6 +38,7 @@ TOLERANCE = 2.0
 PRIVATE_FOLDERS = ("data", "tmp", "run", "var/tmp")
 HOST_FOLDERS = ("bin", "dev", "etc", "lib", "lib64", "opt", "proc", "sbin", "sys", "usr")
 CLIENT = Path(__file__).with_name("real_time_client.py")
+LIBRARIES = Path(__file__).resolve().parents[1] / "sim/engine/clients"
 
 
 def sh(*lines: str) -> None:
@@ -124,14 +125,18 @@ class Node:
             time.sleep(seconds(self.process["restart_after"]))
             self.start()
 
-    def kill(self) -> None:
-        """Kills all processes in this node's namespace. /proc shows only those of this run."""
+    def members(self) -> list[int]:
+        """Lists the processes in this node's namespace. /proc shows only those of this run."""
         namespace = os.readlink(f"/proc/{self.holder.pid}/ns/mnt")
         members = []
         for entry in Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
                 if os.readlink(entry / "ns/mnt") == namespace and int(entry.name) != self.holder.pid:
                     members.append(int(entry.name))
+        return members
+
+    def kill(self) -> None:
+        members = self.members()
         # No process may see another one end.
         for number in (signal.SIGSTOP, signal.SIGKILL):
             for member in members:
@@ -206,7 +211,12 @@ class Cluster:
         """The built-in clients exist only in the simulation, so a program on the real library stands in for them."""
         described = self.programs["client"]
         servers = [f"{node.name}:{node.process['port']}" for node in nodes]
-        if "protocol" in described:
+        described = {"library": described} if isinstance(described, str) else described
+        if "library" in described:
+            script = next(LIBRARIES.glob(f"{described['library'].replace('-', '_')}*.py")).name
+            files = {file.name: f"{{% raw %}}{file.read_text()}{{% endraw %}}" for file in LIBRARIES.glob("*.py")}
+            described = described | {"command": ["/usr/bin/python3", script], "files": files}
+        elif "protocol" in described:
             servers = servers if direct else described.get("servers", servers)
             login = [described["protocol"], described["user"], described.get("database", "postgres")]
             described = {
@@ -291,12 +301,12 @@ def measure(drill: Path, folder: Path) -> Json:
     return {"rto": limit if is_down else recovery, "lost": lost}
 
 
-def in_real_time(drill: Path, keep: Path | None) -> Json:
+def in_real_time(drill: Path, keep: Path | None, script: str = __file__) -> Json:
     with tempfile.TemporaryDirectory() as temporary:
         folder = tempfile.mkdtemp(dir=keep) if keep else temporary
         namespaces = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
         # The shell is the first process of its namespace, and reaps the orphans of killed servers.
-        inside = ["sh", "-c", '"$@"; exit $?', "sh", sys.executable, __file__, "--inside", folder, str(drill)]
+        inside = ["sh", "-c", '"$@"; exit $?', "sh", sys.executable, script, "--inside", folder, str(drill)]
         return dict(json.loads(subprocess.run([*namespaces, *inside], stdout=subprocess.PIPE, check=True).stdout))
 
 

@@ -31,7 +31,7 @@ use std::path::Path;
 pub enum Section {
     /// Simulated seconds per CPU-second: each system under load, judged, and an idle one.
     Speed,
-    /// Real programs in virtual time: speed, start, memory, and two threads against one.
+    /// Real programs in virtual time: speed, start, memory and shares of the CPU time, for each system that is installed.
     Programs,
     /// Peak memory of a thousand runs, and of one that lasts a day.
     Memory,
@@ -52,6 +52,8 @@ pub enum Section {
     Tls,
     /// Mutated input for every parser, none of which may panic.
     Fuzz,
+    /// The CPU time of the gallery's drills of etcd, Patroni and ZooKeeper.
+    Drills,
 }
 
 /// An error of the program that runs the benchmarks.
@@ -95,11 +97,22 @@ pub struct Bench<'a> {
 impl Bench<'_> {
     /// Prints the figures of these sections, and returns whether all of them meet their targets.
     pub fn measure(&self, sections: &[Section], out: impl Write) -> Result<bool, Error> {
+        self.measure_against(sections, None, out)
+    }
+
+    /// Does the same, and also lets another build of the program make the runs of `programs` and `drills`.
+    pub fn measure_against(
+        &self,
+        sections: &[Section],
+        other: Option<&Path>,
+        out: impl Write,
+    ) -> Result<bool, Error> {
         let table = &mut Table::new(out);
         for section in sections {
             match section {
                 Section::Speed => speed::measure(self, table)?,
-                Section::Programs => programs::measure(self, table)?,
+                Section::Programs => programs::measure(self, other, table)?,
+                Section::Drills => programs::measure_drills(other, table)?,
                 Section::Memory => memory::measure(self, table)?,
                 Section::Reports => reports::measure(self, table)?,
                 Section::Gossip => gossip::measure(self, table)?,

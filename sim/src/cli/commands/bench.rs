@@ -14,7 +14,7 @@ use std::path::Path;
 /// Arguments of `bench`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// What to measure; none: everything but `programs`.
+    /// What to measure; none: everything but `programs` and `drills`.
     #[arg(value_enum)]
     sections: Vec<Section>,
     /// Runs of each figure of `speed`, of which the median counts.
@@ -23,6 +23,9 @@ pub(crate) struct Args {
     /// `programs`: the real program. Default: redis-server.
     #[arg(long, value_name = "PROGRAM")]
     run: Option<String>,
+    /// `programs` and `drills`: an earlier build of firedrill, which makes the same runs.
+    #[arg(long, value_name = "PROGRAM")]
+    against: Option<std::path::PathBuf>,
     /// `speed` and `programs`: these scenarios in place of the usual ones.
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
@@ -46,11 +49,15 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return Ok(Exit::Holds);
     }
     // Real programs start only if the command line asks for them.
-    let usual = Section::value_variants()
-        .iter()
-        .filter(|section| **section != Section::Programs || args.run.is_some());
+    let usual = Section::value_variants().iter().filter(|section| {
+        **section != Section::Drills && (**section != Section::Programs || args.run.is_some())
+    });
     let sections: Vec<Section> =
         if args.sections.is_empty() { usual.copied().collect() } else { args.sections.clone() };
+    if args.against.is_some() && !sections.iter().any(|it| [Section::Programs, Section::Drills].contains(it))
+    {
+        return Err(Failure::Usage("--against needs the section `programs` or `drills`".to_owned()));
+    }
     let real = BackendArgs::new(Some(Backend::Binary), args.run.clone());
     let bench = Bench {
         gallery: &cli.scenarios,
@@ -66,5 +73,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         prepare_programs: &|loaded: &mut Loaded| Ok(real.prepare(loaded)?),
         read_campaign: &|folder: &Path| Ok(report::stored_campaign(folder)?.campaign),
     };
-    Ok(if bench.measure(&sections, std::io::stdout())? { Exit::Holds } else { Exit::Verdict(3) })
+    Ok(if bench.measure_against(&sections, args.against.as_deref(), std::io::stdout())? {
+        Exit::Holds
+    } else {
+        Exit::Verdict(3)
+    })
 }
