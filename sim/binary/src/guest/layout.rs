@@ -59,8 +59,13 @@ pub mod field {
     /// A sleep that would end before this time needs no stop, and lasts this much longer than it has asked for.
     pub const NAPS_UNTIL: usize = 176;
     pub const NAP_SLACK: usize = 184;
+    /// The descriptor of a regular file, or all ones.
+    pub const CLOSABLE: usize = 192;
+    /// The descriptor of an eventfd or all ones, and its count.
+    pub const COUNTER: usize = 200;
+    pub const COUNT: usize = 208;
     /// The descriptors that the fast path serves, as [`super::slot`]s.
-    pub const SLOTS: usize = 192;
+    pub const SLOTS: usize = 224;
     pub const SLOTS_MAX: usize = 24;
     /// Calls to run natively: the number, six arguments and the result. A negative number ends the list.
     pub const NATIVE_CALLS: usize = 1_024;

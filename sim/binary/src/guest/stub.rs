@@ -175,6 +175,11 @@ firedrill_stub:
     je .Lgettid
     cmp rax, 39
     je .Lgetpid
+    mov edi, edi
+    cmp rax, 3
+    je .Lclose
+    cmp rdi, [r11 + {counter}]
+    je .Lcounter
     mov r9d, {slots} - {slot_size}
 3:  add r9d, {slot_size}
     cmp r9, [r11 + {slots_end}]
@@ -260,6 +265,35 @@ firedrill_stub:
     xor edx, edx
     xor ecx, ecx
     jmp .Llog
+
+.Lclose:
+    cmp rdi, [r11 + {closable}]
+    jne .Lslow
+    mov qword ptr [r11 + {closable}], -1
+    xor edx, edx
+    jmp .Lmay_cause_event
+
+.Lcounter:
+    sub rdx, 8
+    cmp rdx, 65536
+    ja .Lslow
+    cmp rax, 1 // write
+    ja .Lslow
+    je 3f
+    mov rax, [r11 + {count}]
+    test rax, rax
+    jz .Lslow
+    mov [rsi], rax
+    mov qword ptr [r11 + {count}], 0
+    jmp 4f
+3:  cmp qword ptr [rsi], 1
+    jne .Lslow
+    inc qword ptr [r11 + {count}]
+4:  mov edx, 8
+.Lmay_cause_event:
+    mov qword ptr [r11 + {quiet_epoll}], -1
+    xor r9d, r9d
+    jmp .Lanswer
 
 .Lgettid:
     mov rdx, [r11 + {thread_id}]
@@ -399,6 +433,9 @@ firedrill_stub:
     reading_nanos = const layout::READING_NANOS,
     timer_slack = const layout::TIMER_SLACK,
     now = const field::NOW,
+    closable = const field::CLOSABLE,
+    counter = const field::COUNTER,
+    count = const field::COUNT,
     thread_id = const field::THREAD_ID,
     process_id = const field::PROCESS_ID,
     quiet_epoll = const field::QUIET_EPOLL,

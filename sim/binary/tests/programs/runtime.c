@@ -10,17 +10,18 @@ static void *waiter(void *number) {
 }
 
 int main(void) {
-    int epoll = epoll_create1(0), counter = eventfd(0, EFD_NONBLOCK);
+    int file, epoll = epoll_create1(0), counter = eventfd(0, EFD_NONBLOCK);
     epoll_ctl(epoll, EPOLL_CTL_ADD, counter, &(struct epoll_event){EPOLLIN});
     pthread_t thread;
     for (long number = 0; number < 5; number++) pthread_create(&thread, 0, waiter, (void *)number);
     for (int turn = 0; turn < 4000; turn++) {
         int is_bad = rand() % 20 == 0;
         struct timespec before, after, span = {0, is_bad ? -1 : rand() % 200000};
-        switch (rand() % 6) {
+        switch (rand() % 7) {
         case 0: syscall(SYS_futex, (char *)&futexes[rand() % 3] + is_bad, FUTEX_WAKE_PRIVATE, rand() % 4); break;
         case 1: epoll_wait(is_bad ? counter : epoll, (void *)buffer, rand() % 8, 0); break;
-        case 2: is_bad ? eventfd_write(counter, 1) : read(counter, buffer, 8); break;
+        case 2: rand() % 3 ? read(counter, is_bad ? BAD : buffer, 7 + rand() % 9) : eventfd_write(counter, 1 + is_bad); break;
+        case 4: write(file = open("file", O_WRONLY | O_CREAT, 0600), buffer, 8), close(file), is_bad && close(file); break;
         case 3: gettid(), getpid(); break;
         default:
             for (int nap = 0; nap < 4; nap++) {

@@ -1,5 +1,6 @@
 //! Gives a thread the answers to its most frequent calls in advance. The runtimes of Go and Java make these calls whenever one
-//! thread hands work to another: they wake a futex, look into an epoll instance, and ask for the thread's id.
+//! thread hands work to another: they wake a futex, signal an eventfd, look into an epoll instance, and ask for the thread's id.
+//! A thread may also close the regular file that it has just used.
 
 use crate::guest::layout::field;
 use crate::linux::calls::Call;
@@ -10,41 +11,65 @@ use linux_raw_sys::general::FUTEX_WAKE_PRIVATE;
 use syscalls::Sysno;
 
 /// The calls that a thread is known to make. Answers to others would only cost time.
-#[derive(Clone, Default)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Habits {
     wakes_futexes: bool,
     /// The epoll instance that it has asked without waiting.
     polled: Option<i32>,
-}
-
-impl Habits {
-    pub(super) fn learn(&mut self, call: &Call) {
-        let [first, second, _, fourth, ..] = call.arguments.map(|argument| argument as u32);
-        match Sysno::new(call.number as usize) {
-            Some(Sysno::futex) if second == FUTEX_WAKE_PRIVATE => self.wakes_futexes = true,
-            Some(Sysno::epoll_wait | Sysno::epoll_pwait) if fourth == 0 => self.polled = Some(first as i32),
-            _ => {}
-        }
-    }
+    /// The eventfd that it has last read or written.
+    counter: Option<i32>,
+    /// The first argument of its last call, which is often a descriptor.
+    last_used: Option<i32>,
 }
 
 impl Linux {
+    pub(super) fn learn_habits(&mut self, call: &Call) {
+        let [first, second, _, fourth, ..] = call.arguments.map(|argument| argument as i32);
+        let is_counter = matches!(self.open_at(call.thread, Some(first)), Some((_, _, Kind::Counter { .. })));
+        let habits = &mut self.threads[call.thread].fast_path.habits;
+        habits.last_used = Some(first);
+        match Sysno::new(call.number as usize) {
+            Some(Sysno::futex) if second == FUTEX_WAKE_PRIVATE as i32 => habits.wakes_futexes = true,
+            Some(Sysno::epoll_wait | Sysno::epoll_pwait) if fourth == 0 => habits.polled = Some(first),
+            Some(Sysno::read | Sysno::write) if is_counter => habits.counter = Some(first),
+            _ => {}
+        }
+    }
+
+    /// The descriptor as the page holds it, with its open file.
+    fn open_at(&self, id: ThreadId, descriptor: Option<i32>) -> Option<(u64, FileId, &Kind)> {
+        let file = self.processes[self.threads[id].process].descriptors.get(descriptor?)?.file;
+        Some((descriptor? as u64, file, &self.files[file].kind))
+    }
+
     pub(super) fn offer_answers(&mut self, id: ThreadId) {
-        let process = self.threads[id].process;
-        let quiet = self.polled_by(id).filter(|(_, epoll)| !self.has_ready_interest(*epoll, process));
-        let futexes_end =
-            if self.threads[id].fast_path.habits.wakes_futexes { self.list_futexes(id) } else { None };
+        const NONE: u64 = u64::MAX;
+        let (process, habits) = (self.threads[id].process, self.threads[id].fast_path.habits);
+        let quiet = match self.open_at(id, habits.polled) {
+            Some((descriptor, epoll, Kind::Epoll(_))) => {
+                (!self.has_ready_interest(epoll, process)).then_some(descriptor)
+            }
+            _ => None,
+        };
+        let closable =
+            self.open_at(id, habits.last_used).filter(|(.., kind)| matches!(kind, Kind::Regular { .. }));
+        let (counter, count) = match self.open_at(id, habits.counter) {
+            // A small count cannot overflow within a slice.
+            Some((descriptor, _, &Kind::Counter { value: value @ ..=0xffff, is_semaphore: false })) => {
+                (descriptor, value)
+            }
+            _ => (NONE, 0),
+        };
+        let closable = closable.map_or(NONE, |(descriptor, ..)| descriptor);
+        let futexes_end = if habits.wakes_futexes { self.list_futexes(id) } else { None };
         let page = &mut self.supervisor.page;
         page.set(field::THREAD_ID, self.threads[id].tid as u64);
         page.set(field::PROCESS_ID, self.processes[process].pid as u64);
-        page.set(field::QUIET_EPOLL, quiet.map_or(u64::MAX, |(descriptor, _)| descriptor as u64));
+        page.set(field::QUIET_EPOLL, quiet.unwrap_or(NONE));
         page.set(field::FUTEXES_END, futexes_end.unwrap_or(0) as u64);
-    }
-
-    fn polled_by(&self, id: ThreadId) -> Option<(i32, FileId)> {
-        let (process, descriptor) = (self.threads[id].process, self.threads[id].fast_path.habits.polled?);
-        let file = self.processes[process].descriptors.get(descriptor)?.file;
-        matches!(self.files[file].kind, Kind::Epoll(_)).then_some((descriptor, file))
+        page.set(field::CLOSABLE, closable);
+        page.set(field::COUNTER, counter);
+        page.set(field::COUNT, count);
     }
 
     /// Lists the private futexes on which threads of this process wait, and returns the end of the list if all fit.
@@ -64,17 +89,34 @@ impl Linux {
 
     /// Brings about the effects of a call that the thread has answered itself. `detail` is the second number of its record.
     pub(super) fn replay_answer(&mut self, id: ThreadId, call: Sysno, detail: usize, result: usize) {
-        let process = self.threads[id].process;
+        let (process, habits) = (self.threads[id].process, self.threads[id].fast_path.habits);
         match call {
             Sysno::futex if result > 0 && detail < field::NATIVE_DATA => {
                 let key = Channel::Futex(FutexKey::Private(process, self.supervisor.page.get(detail)));
                 self.futex_wake(key, result, u32::MAX);
             }
             // This finds nothing, but drops the interests that are no longer candidates.
-            Sysno::epoll_wait | Sysno::epoll_pwait => self
-                .polled_by(id)
-                .into_iter()
-                .for_each(|(_, epoll)| _ = self.take_epoll_events(epoll, 1, process)),
+            Sysno::epoll_wait | Sysno::epoll_pwait => {
+                if let Some((_, epoll, Kind::Epoll(_))) = self.open_at(id, habits.polled) {
+                    self.take_epoll_events(epoll, 1, process);
+                }
+            }
+            Sysno::read | Sysno::write => {
+                let Some((_, file, &Kind::Counter { value, is_semaphore })) =
+                    self.open_at(id, habits.counter)
+                else {
+                    return;
+                };
+                let (value, channel) = match call {
+                    Sysno::read => (0, Channel::CounterRoom(file)),
+                    _ => (value.saturating_add(1), Channel::File(file)),
+                };
+                self.files[file].kind = Kind::Counter { value, is_semaphore };
+                self.notify(channel);
+            }
+            Sysno::close => {
+                _ = habits.last_used.map(|it| self.replace_descriptor(process, it as usize, None))
+            }
             Sysno::nanosleep => self.book_nap(id, detail as u64),
             _ => {}
         }

@@ -90,7 +90,7 @@ impl Linux {
         if SERVED.iter().any(|served| served.id() as u64 == call.number) {
             self.expect_use(id, call.arguments[0] as i32);
         }
-        self.threads[id].fast_path.habits.learn(call);
+        self.learn_habits(call);
         let (thread, process) = (&self.threads[id], &mut self.processes[owner]);
         let Some(returns_to) = thread.tracee.next_instruction() else { return };
         // A signal frame may hold the old return address, and memory that is only borrowed belongs to another process.
