@@ -62,13 +62,13 @@ pub struct Supervisor {
 struct Active {
     watchdog: watchdog::Watchdog,
     timestamps: timestamps::SharedTrap,
-    _pinned: affinity::Pinned,
+    pinned: affinity::Pinned,
 }
 
 impl Active {
     fn new() -> io::Result<Active> {
         let watchdog = watchdog::Watchdog::start()?;
-        Ok(Active { watchdog, timestamps: timestamps::SharedTrap::new(), _pinned: affinity::Pinned::here() })
+        Ok(Active { watchdog, timestamps: timestamps::SharedTrap::new(), pinned: affinity::Pinned::here() })
     }
 }
 
@@ -131,7 +131,13 @@ impl Supervisor {
 
     /// Lets a thread run until its next stop.
     pub fn run(&mut self, tracee: &mut Tracee) -> io::Result<Stop> {
-        let Active { watchdog, timestamps, .. } = self.active.as_mut().expect("a frozen world does not run");
+        let Active { watchdog, timestamps, pinned } =
+            self.active.as_mut().expect("a frozen world does not run");
+        if watchdog.has_ticked() {
+            pinned.move_if_crowded();
+            self.blank.follow_to(pinned.cpu());
+        }
+        tracee.follow_to(pinned.cpu());
         timestamps.arm();
         watchdog.watch(tracee.process());
         loop {

@@ -78,6 +78,8 @@ pub struct Tracee {
     mailbox: Option<Mailbox>,
     /// The address and the length of the last output that was written from outside, which has proved to be writable.
     writable: (u64, usize),
+    /// The CPU to which it is known to be bound.
+    cpu: Option<usize>,
 }
 
 fn unexpected(status: WaitStatus) -> io::Error {
@@ -109,6 +111,7 @@ impl Tracee {
                 registers: ptrace::getregs(thread)?,
                 mailbox: None,
                 writable: (0, 0),
+                cpu: None,
             }),
             other => Err(unexpected(other)),
         }
@@ -151,6 +154,13 @@ impl Tracee {
             }
         }
         Ok(())
+    }
+
+    /// Binds it to this CPU, which is the supervisor's.
+    pub(super) fn follow_to(&mut self, cpu: Option<usize>) {
+        if std::mem::replace(&mut self.cpu, cpu) != cpu {
+            super::affinity::share_with(self.thread);
+        }
     }
 
     pub(super) fn process(&self) -> Pid {

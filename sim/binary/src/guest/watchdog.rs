@@ -19,6 +19,7 @@ struct State {
     turn: AtomicU64,
     /// The last turn in which the watchdog stopped a process.
     fired: AtomicU64,
+    periods: AtomicU64,
 }
 
 pub(super) struct Watchdog {
@@ -43,6 +44,11 @@ impl Watchdog {
         self.state.turn.store(u64::from(self.turns) << 32 | process.as_raw() as u64, Relaxed);
     }
 
+    /// Returns true a few times in each second. The supervisor's own look at the clock would trap.
+    pub(super) fn has_ticked(&self) -> bool {
+        self.state.periods.load(Relaxed) >= 3 && self.state.periods.swap(0, Relaxed) > 0
+    }
+
     pub(super) fn rest(&self) {
         self.state.turn.store(0, Relaxed);
     }
@@ -65,6 +71,7 @@ impl Drop for Watchdog {
 fn watch(state: &State, ended: &mpsc::Receiver<()>) {
     let (mut seen, mut at_first) = (0, None);
     while ended.recv_timeout(PERIOD) == Err(mpsc::RecvTimeoutError::Timeout) {
+        state.periods.fetch_add(1, Relaxed);
         let turn = state.turn.load(Relaxed);
         if turn == 0 || turn != seen {
             (seen, at_first) = (turn, None);
