@@ -29,7 +29,9 @@ pub(crate) struct Store {
 
 impl Store {
     pub(crate) fn bytes(&self) -> u64 {
-        self.snapshots.iter().map(|(_, snapshot)| snapshot.bytes()).sum()
+        let of_tape = |tape: &Tape| tape.iter().map(|step| step.bytes() as u64).sum::<u64>();
+        self.snapshots.iter().map(|(tape, snapshot)| snapshot.bytes() + of_tape(tape)).sum::<u64>()
+            + of_tape(&self.last_run)
     }
 
     fn has_room(&self) -> bool {

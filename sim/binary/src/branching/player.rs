@@ -11,14 +11,15 @@ use std::rc::Rc;
 
 /// A snapshot costs about as much as this many microseconds of a run, so it must save more.
 const WORTH_A_SNAPSHOT: u64 = 2_000_000;
-/// A tape ends here, which bounds its memory.
-const STEPS_MAX: usize = 200_000;
+/// A tape ends when it takes about this much memory.
+const TAPE_BYTES_MAX: usize = 32 << 20;
 
 pub(super) struct Player<'a> {
     store: &'a mut Store,
     clients: Clients,
     state: State,
     tape: Tape,
+    tape_bytes: usize,
     pub(super) now: SimTime,
     takes_snapshots: bool,
     /// The cost of the worlds that this run has frozen.
@@ -49,6 +50,7 @@ impl<'a> Player<'a> {
             store,
             clients,
             tape: Tape::new(),
+            tape_bytes: 0,
             now: SimTime(0),
             takes_snapshots,
             spent: Usage::default(),
@@ -63,7 +65,9 @@ impl<'a> Player<'a> {
 
     pub(super) fn step(&mut self, input: Input) -> Rc<Step> {
         let step = self.read(&input).unwrap_or_else(|| self.take(input).into());
+        // Reading goes on by the length of the tape, and no tape that it reads is longer than the limit allows.
         if self.is_recording() {
+            self.tape_bytes += step.bytes();
             self.tape.push(step.clone());
         }
         self.now = step.now;
@@ -71,7 +75,7 @@ impl<'a> Player<'a> {
     }
 
     fn is_recording(&self) -> bool {
-        self.takes_snapshots && self.tape.len() < STEPS_MAX
+        self.takes_snapshots && self.tape_bytes < TAPE_BYTES_MAX
     }
 
     fn read(&mut self, input: &Input) -> Option<Rc<Step>> {
@@ -161,6 +165,8 @@ impl<'a> Player<'a> {
 impl Drop for Player<'_> {
     fn drop(&mut self) {
         match &self.state {
+            // After an interrupt, the program may exit as soon as its runs have ended.
+            _ if std::thread::panicking() => *self.store = Store::default(),
             // The snapshots lack the breakpoint of a new busy loop, and a process that the host has killed would not end again.
             State::Running(world) if !world.is_abandoned() => {
                 self.store.last_run = std::mem::take(&mut self.tape).into()

@@ -3,7 +3,7 @@
 
 use crate::world::{BinaryWorld, Clients, Progress};
 use firedrill_checkers::record::{NodeIndex, SimTime};
-use firedrill_protocols::contract::{Op, RequestId};
+use firedrill_protocols::contract::{Observation, Op, Outcome, RequestId};
 use firedrill_worlds::world::{Action, FaultId, Happening, World};
 use std::rc::Rc;
 use std::time::Duration;
@@ -55,6 +55,19 @@ impl Step {
             |input: &Input| matches!(input, Input::Advance(Some(alarm)) if *alarm > self.now);
         self.input == *input
             || self.progress == Progress::Happened && is_not_reached(&self.input) && is_not_reached(input)
+    }
+
+    /// Estimates its memory.
+    pub(super) fn bytes(&self) -> usize {
+        let on_heap = |happening: &Happening| match happening {
+            Happening::Completed { outcome: Outcome::List(values), .. } => size_of::<u64>() * values.len(),
+            Happening::Observed { fact: Observation::Note(text), .. }
+            | Happening::Message { label: text, .. } => text.len(),
+            _ => 0,
+        };
+        size_of::<Step>()
+            + size_of::<Happening>() * self.happenings.capacity()
+            + self.happenings.iter().map(on_heap).sum::<usize>()
     }
 
     pub(super) fn repeats(&self, earlier: &Step) -> bool {

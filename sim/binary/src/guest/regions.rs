@@ -14,8 +14,8 @@ pub struct Region {
     pub offset: u64,
     /// The host's path of its file. It is empty for anonymous memory.
     pub path: String,
-    /// The process's share of the bytes that are in memory, and the bytes that no file holds.
-    pub resident: u64,
+    /// The bytes that no other process shares, and the bytes that no file holds.
+    pub private: u64,
     pub anonymous: u64,
     flags: String,
 }
@@ -53,7 +53,7 @@ impl Memory {
         let mut regions = Vec::<Region>::new();
         for line in String::from_utf8_lossy(&std::fs::read(format!("/proc/{}/smaps", self.0))?).lines() {
             match (line.split_once(':'), regions.last_mut()) {
-                (Some(("Pss", value)), Some(last)) => last.resident = bytes(value),
+                (Some(("Private_Dirty", value)), Some(last)) => last.private = bytes(value),
                 (Some(("Anonymous" | "Swap", value)), Some(last)) => last.anonymous += bytes(value),
                 (Some(("VmFlags", flags)), Some(last)) => flags.clone_into(&mut last.flags),
                 _ if line.starts_with(|first: char| first.is_ascii_uppercase()) => {}

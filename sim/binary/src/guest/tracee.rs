@@ -187,8 +187,14 @@ impl Tracee {
     /// The process's share of the memory that it uses, in bytes.
     pub fn proportional_memory(&self) -> Option<u64> {
         let text = std::fs::read_to_string(format!("/proc/{}/smaps_rollup", self.thread)).ok()?;
-        let kibibytes = text.lines().find_map(|line| line.strip_prefix("Pss:"))?;
-        kibibytes.trim_end_matches("kB").trim().parse::<u64>().ok().map(|size| size << 10)
+        let size = |name| {
+            text.lines()
+                .find_map(|line| line.strip_prefix(name)?.trim_end_matches("kB").trim().parse::<u64>().ok())
+        };
+        // The pages that it shares with a snapshot count in full. Older kernels do not tell them apart.
+        let shared =
+            size("Anonymous:").zip(size("Pss_Anon:")).map_or(0, |(all, share)| all.saturating_sub(share));
+        Some((size("Pss:")? + shared) << 10)
     }
 
     /// Continues with these registers. The system call at which the thread may have stopped is skipped.

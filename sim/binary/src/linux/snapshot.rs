@@ -91,7 +91,7 @@ impl Linux {
             threads.swap(0, leader);
             let replaced: Vec<&Region> = files.iter().map(|(region, _)| region).collect();
             let template = Template::new(&mut threads, &mut self.supervisor.page, &regions, &replaced)?;
-            frozen.bytes += regions.iter().map(|it| it.resident.min(it.anonymous)).sum::<u64>();
+            frozen.bytes += regions.iter().map(|it| it.private.min(it.anonymous)).sum::<u64>();
             frozen.processes.push((id, template, files, leader));
         }
         for tree in self.stores.trees_mut() {

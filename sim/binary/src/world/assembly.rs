@@ -205,6 +205,8 @@ impl BinaryWorld {
             shared.members.push(member.clone());
             self.programs.insert(node, real.clone());
         }
+        // The new machines must not reach a container without a network.
+        shared.create_networks();
         self.direct_clients();
         self.plan_later_starts(seed);
         self.values = clients.values;

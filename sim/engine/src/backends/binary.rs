@@ -120,8 +120,21 @@ pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Ou
 }
 
 /// Makes the same run as [`run`] from a snapshot, even if no other run is likely to use that.
-pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
-    run_with(scenario, seed, detail, Extras { keeps_any_start: true, ..Extras::default() }).outcome
+///
+/// # Errors
+/// Says why there can be no snapshot.
+pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, String> {
+    let Ran { outcome, cost, .. } =
+        run_with(scenario, seed, detail, Extras { keeps_any_start: true, ..Extras::default() });
+    if cost.snapshots_memory > 0 {
+        return Ok(outcome);
+    }
+    let Programs { not_copied, problems, .. } = outcome.records.programs.unwrap_or_default();
+    Err(not_copied
+        .into_iter()
+        .chain(problems)
+        .next()
+        .unwrap_or_else(|| "snapshots are switched off".to_owned()))
 }
 
 /// Whether several seeds of this scenario branch from the same start of its servers.
@@ -197,36 +210,32 @@ impl compose::Config {
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> Ran {
     // A copy would show none of the events and system calls before its snapshot.
     let shows_all = !detail.events.is_empty() || tracing::enabled!(tracing::Level::TRACE);
-    let start = starts::digest(scenario, seed, detail);
-    let is_kept = || extras.keeps_any_start || starts::is_worth_keeping(&scenario.system, start);
-    if extras.from_beginning || shows_all || keepers::budget() == Ok(0) || !is_kept() {
-        return run_here(
-            scenario,
-            seed,
-            detail,
-            Extras { from_beginning: true, ..extras },
-            &mut Kept::default(),
-        );
+    let start = starts::of(scenario, seed, detail);
+    let branches = !(extras.from_beginning || shows_all || keepers::budget() == Ok(0))
+        && (extras.keeps_any_start || starts::is_worth_keeping(&scenario.system, start));
+    let mut failure = keepers::failure(start).filter(|_| branches);
+    if branches && failure.is_none() {
+        let (scenario, detail, extras) = (scenario.clone(), detail.clone(), extras.clone());
+        let ran = keepers::with_start(start, move |kept| {
+            let began = cpu_time::ThreadTime::now();
+            let mut ran = run_here(&scenario, seed, &detail, extras, kept);
+            (ran.cost.supervisor_cpu, ran.cost.snapshots_memory) = (began.elapsed(), kept.snapshots.bytes());
+            ran
+        });
+        let Some(error) = ran.report.failed_copy else { return ran };
+        keepers::give_up(start, failure.insert(error));
     }
-    let (scenario, detail) = (scenario.clone(), detail.clone());
-    keepers::with_start(start, move |kept| {
-        let began = cpu_time::ThreadTime::now();
-        let mut ran = run_here(&scenario, seed, &detail, extras, kept);
-        (ran.cost.supervisor_cpu, ran.cost.snapshots_memory) = (began.elapsed(), kept.snapshots.bytes());
-        ran
-    })
+    let mut ran =
+        run_here(scenario, seed, detail, Extras { from_beginning: true, ..extras }, &mut Kept::default());
+    ran.outcome.records.programs.get_or_insert_default().not_copied = failure;
+    ran
 }
 
-/// A run begins again for each busy loop that counts its turns, and later runs know that loop. It also begins again if the host
-/// fails to copy it.
+/// A run begins again for each busy loop that counts its turns. Later runs know that loop from the start.
 fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras, kept: &mut Kept) -> Ran {
-    let (_listed, mut not_copied) = (super::stoppable::begin(scenario, seed), None);
+    let _listed = super::stoppable::begin(scenario, seed);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone(), kept);
-        if let Some(error) = ran.report.failed_copy.take() {
-            (extras.from_beginning, not_copied) = (true, Some(error));
-            continue;
-        }
         let is_new = |found: &KnownLoop| {
             !extras.busy_loops.contains(found) && extras.busy_loops.len() < KnownLoop::MAX
         };
@@ -234,7 +243,7 @@ fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras,
             let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
             let programs = ran.outcome.records.programs.get_or_insert_default();
             (programs.busy_loops, programs.starts) = (places.collect(), starts::count(&scenario.system));
-            programs.not_copied = not_copied.or(ran.report.not_copied.take());
+            programs.not_copied = ran.report.not_copied.take();
             crate::systems::servers::add_releases(&scenario.system, programs);
             crate::passwords::Passwords::of(scenario).with(&ran.findings.passwords).hide_in(&mut ran.outcome);
             return ran;

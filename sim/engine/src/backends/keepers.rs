@@ -4,6 +4,7 @@
 //! therefore has a thread of its own, its keeper, to which callers hand their runs. A caller never waits for a keeper that is
 //! busy, but has the same start made once more.
 
+use super::starts::Start;
 use crate::systems::compose::Findings;
 use firedrill_binary::Snapshots;
 use std::panic::resume_unwind;
@@ -27,7 +28,7 @@ pub(super) struct Kept {
 type Work = Box<dyn FnOnce(&mut Kept) + Send>;
 
 struct Keeper {
-    start: u64,
+    start: Start,
     bytes: u64,
     work: Sender<Work>,
     thread: JoinHandle<()>,
@@ -38,10 +39,11 @@ struct Keepers {
     idle: Vec<Keeper>,
     begun: u64,
     ended: u64,
+    failed: Option<(u64, String)>,
 }
 
 fn keepers() -> MutexGuard<'static, Keepers> {
-    static ALL: Mutex<Keepers> = Mutex::new(Keepers { idle: Vec::new(), begun: 0, ended: 0 });
+    static ALL: Mutex<Keepers> = Mutex::new(Keepers { idle: Vec::new(), begun: 0, ended: 0, failed: None });
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -71,7 +73,7 @@ pub(super) fn budget() -> Result<u64, String> {
 }
 
 impl Keeper {
-    fn new(start: u64) -> Keeper {
+    fn new(start: Start) -> Keeper {
         let (work, orders) = mpsc::channel::<Work>();
         let serve = move || {
             let (mut kept, mut seen) = (Kept::default(), 0);
@@ -98,9 +100,9 @@ impl Keeper {
     }
 }
 
-/// Lets a keeper of the start with this digest do some work, and waits for it.
+/// Lets a keeper of this start do some work, and waits for it.
 pub(super) fn with_start<T: Send + 'static>(
-    start: u64,
+    start: Start,
     work: impl FnOnce(&mut Kept) -> T + Send + 'static,
 ) -> T {
     let known = {
@@ -122,17 +124,54 @@ pub(super) fn with_start<T: Send + 'static>(
 fn put_back(keeper: Keeper) -> Vec<Keeper> {
     let (budget, mut all, mut surplus) = (budget().unwrap_or(0), keepers(), Vec::new());
     all.ended += 1;
+    let deployment = keeper.start.deployment;
     if (1..=budget).contains(&keeper.bytes) { &mut all.idle } else { &mut surplus }.push(keeper);
     while all.idle.len() > IDLE_KEEPERS_MAX
         || all.idle.iter().map(|keeper| keeper.bytes).sum::<u64>() > budget
     {
-        surplus.push(all.idle.remove(0));
+        let starts: Vec<Start> = all.idle.iter().map(|keeper| keeper.start).collect();
+        surplus.push(all.idle.remove(least_useful(&starts, deployment)));
     }
     surplus
+}
+
+/// Seeds take the starts of their deployment in turn, so the one that was unused for longest is needed next, and must stay.
+fn least_useful(starts: &[Start], deployment: u64) -> usize {
+    let repeated = || (0..starts.len()).find(|at| starts[at + 1..].contains(&starts[*at]));
+    starts
+        .iter()
+        .position(|start| start.deployment != deployment)
+        .or_else(repeated)
+        .unwrap_or(starts.len() - 1)
+}
+
+/// Remembers that the host could not copy a deployment, and frees what it may have lacked for that.
+pub(super) fn give_up(start: Start, error: &str) {
+    keepers().failed = Some((start.deployment, error.to_owned()));
+    drop_snapshots();
+}
+
+/// The error with which the host has failed to copy this deployment.
+pub(super) fn failure(start: Start) -> Option<String> {
+    keepers().failed.clone().filter(|(deployment, _)| *deployment == start.deployment).map(|(_, error)| error)
 }
 
 /// Drops all snapshots that no run is using, so that the next run starts its servers anew.
 pub fn drop_snapshots() {
     let idle = std::mem::take(&mut keepers().idle);
     idle.into_iter().for_each(Keeper::end);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_deployments_go_first_then_repeated_starts_and_then_the_newest() {
+        let dropped =
+            |all: [(u64, u64); 3]| least_useful(&all.map(|(deployment, seed)| Start { deployment, seed }), 7);
+        assert_eq!(dropped([(7, 1), (5, 1), (7, 1)]), 1);
+        assert_eq!(dropped([(7, 1), (7, 1), (7, 2)]), 0);
+        assert_eq!(dropped([(7, 1), (7, 2), (7, 3)]), 2);
+    }
 }

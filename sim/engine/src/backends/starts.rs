@@ -24,25 +24,32 @@ pub(super) fn seed_of(system: &SystemConfig, seed: u64) -> u64 {
     seed.wrapping_sub(1).checked_rem(count(system).into()).map_or(seed, |turn| turn + 1)
 }
 
-/// A digest of the parts of a run that its start depends on.
-pub(super) fn digest(scenario: &Scenario, seed: u64, detail: &Detail) -> u64 {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Start {
+    /// A digest of all else that the start depends on. A start that belongs to one seed counts as a deployment of its own.
+    pub(super) deployment: u64,
+    pub(super) seed: u64,
+}
+
+pub(super) fn of(scenario: &Scenario, seed: u64, detail: &Detail) -> Start {
     let Scenario { system, network, zones, disk, timer_lateness, .. } = scenario;
     let described = serde_json::json!([system, network, zones, disk, timer_lateness]).to_string();
     // The variables decide which programs are found, and fill in Compose files.
     let variables: Vec<_> = std::env::vars_os().collect();
-    StableHasher::digest(&(described, seed_of(system, seed), detail.notes, detail.messages, variables))
+    let parts = (described, (count(system) == 0).then_some(seed), detail.notes, detail.messages, variables);
+    Start { deployment: StableHasher::digest(&parts), seed: seed_of(system, seed) }
 }
 
 /// Whether later runs are likely to use this start. One that belongs to a single seed is kept from its second use on, because
 /// most campaigns never need it again.
-pub(super) fn is_worth_keeping(system: &SystemConfig, digest: u64) -> bool {
+pub(super) fn is_worth_keeping(system: &SystemConfig, start: Start) -> bool {
     const REMEMBERED: usize = 64;
-    static RECENT: Mutex<VecDeque<u64>> = Mutex::new(VecDeque::new());
+    static RECENT: Mutex<VecDeque<Start>> = Mutex::new(VecDeque::new());
     let mut recent = RECENT.lock().unwrap_or_else(PoisonError::into_inner);
-    if count(system) > 0 || recent.contains(&digest) {
+    if count(system) > 0 || recent.contains(&start) {
         return true;
     }
-    recent.push_front(digest);
+    recent.push_front(start);
     recent.truncate(REMEMBERED);
     false
 }

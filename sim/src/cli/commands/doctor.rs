@@ -44,6 +44,8 @@ const EVENTFUL: &str = "eventful";
 /// What real programs are checked with, unless scenarios are named.
 const REAL_SCENARIOS: [&str; 2] = ["sentinel/primary-crash", "cluster/primary-killed"];
 
+const SNAPSHOTS: &str = "the same runs from a snapshot and from their beginning";
+
 /// Threads of the processes whose runs are compared with those made here.
 const THREADS: usize = 4;
 
@@ -82,10 +84,10 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     println!("{} runs of {} scenarios", here.len(), jobs.len());
     tell("the same runs in another process, shuffled on 4 threads", difference(&here, &same?));
     if args.real.backend() == Backend::Binary {
-        tell(
-            "the same runs from a snapshot and from their beginning",
-            difference(&here, &other_way(&jobs, args)),
-        );
+        match other_way(&jobs, args) {
+            Ok(other) => tell(SNAPSHOTS, difference(&here, &other)),
+            Err(why) => println!("{SNAPSHOTS:<58} not checked: {why}"),
+        }
         tell("the first run of each without the fast path", fast_path_difference(&jobs, &here));
     }
     if let Some(other) = other? {
@@ -161,16 +163,20 @@ fn jobs(cli: &Cli, args: &Args) -> Result<Vec<Job>, Failure> {
 }
 
 /// Repeats each run without snapshots. A run with a start of its own has used none, and is repeated with them.
-fn other_way(jobs: &[Job], args: &Args) -> Digests {
-    let runs: Vec<_> =
-        jobs.iter().flat_map(|job| job.seeds.iter().map(|seed| (&job.loaded.scenario, *seed))).collect();
-    spread(&runs, args.jobs.unwrap_or_else(cores).max(1), |(scenario, seed)| {
-        let outcome = match binary::shares_starts(scenario) {
-            true => binary::run_from_beginning(scenario, *seed, &Default::default()),
-            false => binary::run_from_snapshot(scenario, *seed, &Default::default()),
-        };
-        format!("{} {seed} {}", scenario.name, outcome.trace.hex())
-    })
+fn other_way(jobs: &[Job], args: &Args) -> Result<Digests, String> {
+    let runs: Vec<_> = jobs.iter().flat_map(|job| job.seeds.iter().map(move |seed| (job, *seed))).collect();
+    let repeat = |&(job, seed): &(&Job, u64)| {
+        let (scenario, detail) = (&job.loaded.scenario, Default::default());
+        let shares = binary::shares_starts(scenario);
+        // The first seed shows whether the runs that were made could use snapshots at all.
+        let copy = (!shares || seed == job.seeds[0])
+            .then(|| binary::run_from_snapshot(scenario, seed, &detail))
+            .transpose()?;
+        let outcome =
+            copy.filter(|_| !shares).unwrap_or_else(|| binary::run_from_beginning(scenario, seed, &detail));
+        Ok(format!("{} {seed} {}", scenario.name, outcome.trace.hex()))
+    };
+    spread(&runs, args.jobs.unwrap_or_else(cores).max(1), repeat).into_iter().collect()
 }
 
 /// The first job whose run is another one when every system call stops its program.

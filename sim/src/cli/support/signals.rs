@@ -70,6 +70,7 @@ fn hear(number: u8) {
     while (!activity::all().is_empty() || !children().is_empty()) && first.elapsed() < CLEAN_UP_WITHIN {
         std::thread::sleep(Duration::from_millis(10));
     }
+    crate::backends::binary::drop_snapshots();
     quit();
 }
 
