@@ -41,7 +41,7 @@ pub(super) fn seconds_of(program: &Path, scenario: &str, seeds: &str) -> Result<
         .output()
         .map_err(|it| failed(it.to_string()))?;
     // A drill that misses a target has still made all its runs. One that is inconclusive may not have.
-    if !matches!(output.status.code(), Some(0..=4)) {
+    if !matches!(output.status.code(), Some(0 | 1 | 3 | 4)) {
         let printed =
             String::from_utf8_lossy(if output.stdout.is_empty() { &output.stderr } else { &output.stdout });
         return Err(failed(printed.lines().take(40).collect::<Vec<_>>().join("\n")));

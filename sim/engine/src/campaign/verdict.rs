@@ -31,6 +31,14 @@ pub fn line_without_digest(job: &Job, seed: u64) -> RunLine {
     line_with(job, seed, run::Detail { no_digest: true, ..run::Detail::default() })
 }
 
+/// Runs one seed, and also returns the CPU time that it has cost outside this thread.
+fn run_timed(job: &Job, seed: u64, detail: &run::Detail) -> (run::Outcome, std::time::Duration) {
+    match job.backend {
+        Backend::Binary => crate::backends::binary::run_timed(&job.loaded.scenario, seed, detail),
+        other => (other.run(&job.loaded.scenario, seed, detail), std::time::Duration::ZERO),
+    }
+}
+
 fn line_with(job: &Job, seed: u64, detail: run::Detail) -> RunLine {
     run_with_line(job, seed, detail).1
 }
@@ -40,10 +48,7 @@ pub(super) fn run_with_line(job: &Job, seed: u64, detail: run::Detail) -> (run::
     let scenario = &job.loaded.scenario;
     let _run = tracing::info_span!("run", scenario = scenario.name, seed).entered();
     let detail = run::Detail { notes: detail.notes || tracing::enabled!(tracing::Level::DEBUG), ..detail };
-    let (outcome, programs_cpu) = match job.backend {
-        Backend::Binary => crate::backends::binary::run_timed(scenario, seed, &detail),
-        other => (other.run(scenario, seed, &detail), std::time::Duration::ZERO),
-    };
+    let (outcome, programs_cpu) = run_timed(job, seed, &detail);
     let line = line_from(job, seed, &outcome, run::measure(scenario, &outcome.records));
     (outcome, RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line })
 }
@@ -81,13 +86,14 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
         return line_of(job, seed);
     }
     let began = cpu_time::ThreadTime::now();
-    let outcome = job.backend.run(scenario, seed, &run::Detail { watch: true, ..run::Detail::default() });
+    let (outcome, programs_cpu) =
+        run_timed(job, seed, &run::Detail { watch: true, ..run::Detail::default() });
     let mut measurement = run::measure(scenario, &outcome.records);
     if outcome.records.end.0 < scenario.duration.micros() && measurement.problems().is_empty() {
         measurement = broken(measurement, outcome.records.end.0 as f64 / 1e6);
     }
     let line = line_from(job, seed, &outcome, measurement);
-    RunLine { cpu_seconds: Some(began.elapsed().as_secs_f64()), ..line }
+    RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line }
 }
 
 /// Reduces a measurement to the parts that are valid for a run that was stopped early.
