@@ -13,6 +13,9 @@ use std::{fs, io};
 /// The name of the subfolder for these runs in a campaign's folder.
 pub(super) const MADE: &str = "made";
 
+/// A run that can be replayed is stored only below this limit. A campaign with more runs hardly notices a few replays.
+const FILES_MAX: usize = 1_000;
+
 /// The subfolder in which a campaign stores runs that cannot be repeated.
 #[derive(Clone, Debug)]
 pub struct MadeRuns(PathBuf);
@@ -38,6 +41,9 @@ impl MadeRuns {
 
     fn keep(&self, job: &Job, seed: u64, outcome: &Outcome) -> io::Result<()> {
         fs::create_dir_all(&self.0)?;
+        if job.backend.repeats() && fs::read_dir(&self.0)?.count() >= FILES_MAX {
+            return Ok(());
+        }
         let path = self.path(job, seed);
         fs::write(&path, pack(&outcome.records, PACKED)).inspect_err(|_| drop(fs::remove_file(&path)))?;
         let TraceHash { digest, events, checkpoints } = &outcome.trace;

@@ -103,7 +103,7 @@ impl Keeper<'_> {
             let name = format!("{folder}/{}-{seed}{PACKED}", file_name(&result.summary.name));
             let bytes = if let Some(bytes) = self.sampled(&name, &why) {
                 bytes
-            } else if job.backend.repeats() && signals::heard().is_some() {
+            } else if job.backend.repeats() && signals::heard().is_some() && !self.made.has(job, seed.0) {
                 continue;
             } else {
                 let told = Detail { notes: true, ..Detail::default() };
