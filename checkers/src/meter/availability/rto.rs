@@ -372,6 +372,12 @@ fn shard_gap(probes: &[Probe], fault: SimTime) -> Option<Span> {
     let counted = || probes.iter().filter(|probe| !probe.cut_side);
     let mut good: Vec<SimTime> = counted().filter(|probe| probe.good).map(|probe| probe.completed).collect();
     good.sort_unstable();
+    // If all earlier writes were lost, no good write precedes the outage. The gap then begins at the fault, as
+    // the recovery time does. The time before the first acknowledgement belongs to the start of the system.
+    let start = counted().filter(|probe| probe.acked).map(|probe| probe.completed.max(fault)).min();
+    if let Some(start) = start.filter(|start| good.first().is_none_or(|first| first > start)) {
+        good.insert(0, start);
+    }
     let longest = good.windows(2).filter(|two| two[1] >= fault).map(|two| two[1].0 - two[0].0).max();
     let last = counted().next_back().filter(|probe| !probe.good && probe.completed >= fault);
     let open = last.zip(good.last()).map(|(probe, good)| probe.completed.0.saturating_sub(good.0));

@@ -400,6 +400,23 @@ fn returns_empty(suspect: NodeIndex) -> RunBuilder {
 }
 
 #[test]
+fn the_write_gap_begins_at_the_fault_if_all_earlier_writes_are_lost() {
+    let gap = |back_at: u64| {
+        let mut story = RunBuilder::new(30_000);
+        story.good_probes(0, 10_000, 100, A);
+        let lost = story.values_of(0, &[]);
+        story.kill(10_000, A);
+        story.bad_probes(10_000, back_at, 100);
+        story.promote(15_900, B);
+        story.good_probes(back_at, 29_000, 100, B);
+        story.survives_all_but(&[B], &lost);
+        story.measure().rto.write_gap
+    };
+    assert_eq!(gap(16_000), exactly(6_001.0));
+    assert_eq!(gap(29_000), Some(Span { ms: 19_400.0, censored: true }));
+}
+
+#[test]
 fn a_primary_that_returns_empty_lost_its_writes_when_it_ended() {
     let m = returns_empty(C).measure();
     assert_eq!((m.rto.first, m.rto.fault), (exactly(6_001.0), Some(1)));

@@ -134,7 +134,7 @@ pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
 pub(crate) fn longest_gap(result: &ScenarioResult) -> Option<Span> {
     let s = &result.summary;
     let limits_gap = limit(s, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() != "rto");
-    // If no earlier write was kept, the outage lies in no gap, and "0 s" would hide it.
+    // Stored results can have a gap of 0 although no earlier write was kept, and "0 s" would hide that outage.
     let misses_outage = |gap: &Span| gap.ms == 0.0 && s.rpo.runs_with_nothing_left > 0;
     result.gathered().longest_gap.filter(|gap| limits_gap && !misses_outage(gap) || s.rto_ms.samples == 0)
 }
