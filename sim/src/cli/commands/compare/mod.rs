@@ -67,7 +67,7 @@ Exit codes: 0 B is better, equal or a trade-off; 7 B is worse (see --gate); 6 in
   common seed; 1, 3 or 4, as from `run`, if neither A nor B meets an upper limit of the scenarios that were run.";
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    let (a, b) = sides(cli, args)?;
+    let (a, b, notes) = sides(cli, args)?;
     if let Some(folder) = &args.out {
         failing_run::must_be_writable(folder)?;
         stdout::outlive_the_reader();
@@ -97,6 +97,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut sides = Sides::of((a.label(), b.label()), &comparison, &a_lines, &b_lines);
     sides.partial = asked.exit().is_some();
     let verdict = proof.conclude(&mut sides, &comparison, &args.gate);
+    sides.notes.extend(notes);
     sides.settings = settings::differences(&a.settings(), &b.settings());
     if !sides.partial && is_one_backend {
         let _bar = ProgressBar::saying(0.0, "replays to find where the two sides part".to_owned());
@@ -126,8 +127,8 @@ fn keep(folder: &Path, args: &Args, sides: &Sides) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What the arguments name.
-fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side), Failure> {
+/// Returns the sides that the arguments name, and notes on what was changed to make them comparable.
+fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side, Vec<String>), Failure> {
     // `random:50` is drawn once: both sides run the same seeds.
     let ((a_where, a_set), (b_where, b_set)) = (args.real.of_side(&args.a)?, args.real.of_side(&args.b)?);
     let is_real = [&a_where, &b_where].iter().any(|side| side.backend() != Backend::Kernel);
@@ -144,7 +145,7 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side), Failure> {
             let label = if all.is_empty() { "as the scenario has it".to_owned() } else { all.join(" ") };
             Side::scenarios(label, changed?, &seeds, real)
         };
-        return Ok((side(&args.a, &a_set, &a_where)?, side(&args.b, &b_set, &b_where)?));
+        return Ok((side(&args.a, &a_set, &a_where)?, side(&args.b, &b_set, &b_where)?, Vec::new()));
     }
     let [a, b, rest @ ..] = args.names.as_slice() else {
         let what = "name two things to compare, or one scenario with --a NAME=VALUE --b NAME=VALUE";
@@ -163,14 +164,12 @@ fn sides(cli: &Cli, args: &Args) -> Result<(Side, Side), Failure> {
     };
     let are_projects = compose::is_file(a) && compose::is_file(b);
     let (mut a, mut b) = (side(a)?, side(b)?);
-    if are_projects {
-        sides::use_same_faults(&mut a, &mut b);
-    }
+    let notes = if are_projects { sides::use_same_faults(&mut a, &mut b)? } else { Vec::new() };
     if !rest.is_empty() && !a.is_program() && !b.is_program() {
         let what = format!("`{}` is one too many: compare two things", rest.join(" "));
         return Err(Failure::Usage(what));
     }
-    Ok((a, b))
+    Ok((a, b, notes))
 }
 
 /// A scenario with other values.

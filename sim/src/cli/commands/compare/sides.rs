@@ -220,24 +220,41 @@ impl Side {
 
 /// Gives the drills of two Compose projects the same faults and targets. Each was fitted to its own timeouts, and a longer
 /// fault would pass for a worse deployment. The longer drill leaves both sides the time to fail over.
-pub(super) fn use_same_faults(a: &mut Side, b: &mut Side) {
-    let (From::Scenarios(of_a), From::Scenarios(of_b)) = (&mut a.from, &mut b.from) else { return };
-    for a in of_a.iter_mut().map(|job| &mut job.loaded.scenario) {
-        let Some(b) = of_b.iter_mut().map(|job| &mut job.loaded.scenario).find(|b| b.name == a.name) else {
+///
+/// Returns a note for each expectation of B that was replaced.
+pub(super) fn use_same_faults(a: &mut Side, b: &mut Side) -> Result<Vec<String>, Failure> {
+    let mut notes = Vec::new();
+    let (From::Scenarios(of_a), From::Scenarios(of_b)) = (&mut a.from, &mut b.from) else { return Ok(notes) };
+    for first in of_a.iter_mut().map(|job| &mut job.loaded.scenario) {
+        let Some(second) =
+            of_b.iter_mut().map(|job| &mut job.loaded.scenario).find(|it| it.name == first.name)
+        else {
             continue;
         };
-        let (mut first, mut second) = (a.to_value(), b.to_value());
-        let longer = if b.duration.0 > a.duration.0 { second.clone() } else { first.clone() };
-        if a.expect.len() == b.expect.len() {
-            second["expect"] = first["expect"].clone();
+        if first.expect.len() == second.expect.len() {
+            for (wanted, own) in first.expect.iter().zip(&second.expect) {
+                let note =
+                    format!("B is checked against A's expectation `{wanted}` instead of its own `{own}`");
+                notes.extend((wanted != own && !notes.contains(&note)).then_some(note));
+            }
+            second.expect.clone_from(&first.expect);
         }
-        for own in [&mut first, &mut second] {
-            copy_times(&longer, own);
-        }
-        if let [Ok(first), Ok(second)] = [first, second].map(|value| load_text(&value.to_string(), &a.name)) {
-            (*a, *b) = (first.scenario, second.scenario);
-        }
+        let longer = if second.duration.0 > first.duration.0 { second.to_value() } else { first.to_value() };
+        *first = with_times(first, &longer, &a.label)?;
+        *second = with_times(second, &longer, &b.label)?;
     }
+    Ok(notes)
+}
+
+fn with_times(drill: &Scenario, longer: &Value, project: &str) -> Result<Scenario, Failure> {
+    let mut value = drill.to_value();
+    copy_times(longer, &mut value);
+    load_text(&format!("{value:#}"), &drill.name).map(|loaded| loaded.scenario).map_err(|error| {
+        Failure::BadInput(format!(
+            "the drill {} of {project} cannot have the same faults as that of the other file; choose other drills with --drill\n{error}",
+            drill.name
+        ))
+    })
 }
 
 /// Copies the length of a drill and the times of its faults. The targets and the grace period belong to each project.
@@ -245,7 +262,7 @@ fn copy_times(from: &Value, to: &mut Value) {
     for key in ["duration", "heal_at"] {
         to[key] = from[key].clone();
     }
-    for (at, fault) in to["faults"].as_array_mut().into_iter().flatten().enumerate() {
+    for (at, fault) in to.get_mut("faults").and_then(Value::as_array_mut).into_iter().flatten().enumerate() {
         for (kind, fields) in fault.as_object_mut().into_iter().flatten() {
             for key in ["at", "for", "restart_after"] {
                 if let Some(time) = from["faults"][at][kind].get(key) {
@@ -314,6 +331,45 @@ impl Progress for Collector<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
+
+    fn side(label: &str, duration: &str, crashes: &[&str], expect: &str) -> Side {
+        let faults =
+            Vec::from_iter(crashes.iter().map(|at| json!({"crash": {"target": "primary", "at": at}})));
+        let drill = json!({
+            "version": 1, "name": "crash", "system": {"sentinel": {}},
+            "duration": duration, "faults": faults, "expect": [expect, "converged"],
+        });
+        let loaded = load_text(&drill.to_string(), label).expect("it is valid");
+        let job = Job { loaded, seeds: vec![1], own_seeds: false, backend: Backend::Kernel };
+        Side { label: label.to_owned(), from: From::Scenarios(vec![job]) }
+    }
+
+    #[test]
+    fn a_replaced_expectation_is_named() {
+        for crashes in [&["10s"][..], &[]] {
+            let mut a = side("a.yaml", "60s", crashes, "write_gap.max <= 5s");
+            let mut b = side("b.yaml", "90s", crashes, "write_gap.max <= 9s");
+            assert_eq!(
+                use_same_faults(&mut a, &mut b).expect("the drills fit"),
+                [
+                    "B is checked against A's expectation `write_gap.max <= 5s` instead of its own `write_gap.max <= 9s`"
+                ]
+            );
+            assert_eq!(a.settings()[0].to_value(), b.settings()[0].to_value());
+        }
+    }
+
+    #[test]
+    fn a_drill_that_cannot_take_the_times_of_the_other_is_an_error() {
+        let mut a = side("a.yaml", "100s", &["10s"], "rto.max <= 5s");
+        let mut b = side("b.yaml", "90s", &["10s", "40s"], "rto.max <= 5s");
+        let From::Scenarios(jobs) = &mut a.from else { unreachable!("it has scenarios") };
+        jobs[0].loaded.scenario.heal_at = serde_json::from_value(json!("20s")).expect("it is a time");
+        let error =
+            use_same_faults(&mut a, &mut b).expect_err("the second crash follows the heal").to_string();
+        assert!(error.contains("the drill crash of b.yaml"), "{error}");
+    }
 
     #[test]
     fn both_sides_take_turns_so_that_an_interrupt_leaves_pairs() {
