@@ -102,6 +102,8 @@ fn hide_words(text: &str, expected: &mut bool, hidden: impl Fn(&str) -> String) 
         ["setuser", "on"].contains(&&*lower) || (word.len() > 1 && word.starts_with(['+', '~', '&']))
     };
     let has_rules = text.split_whitespace().any(is_rule);
+    // In a command that changes a user, a password may look like anything.
+    let is_acl = has_rules && text.to_ascii_lowercase().contains("setuser");
     let (mut shown, mut rest) = (String::new(), text);
     while let Some(start) = rest.find(|letter: char| !letter.is_whitespace()) {
         shown += &rest[..start];
@@ -109,7 +111,10 @@ fn hide_words(text: &str, expected: &mut bool, hidden: impl Fn(&str) -> String) 
         let word = &rest[..blank_after(rest, 0)];
         let bare = word.trim_start_matches(QUOTING);
         let is_quoted = bare.len() < word.len();
-        let is_password = has_rules && bare.starts_with(['>', '<']) && (bare.len() > 1 || is_quoted);
+        let is_password = has_rules
+            && bare.starts_with(['>', '<'])
+            && (bare.len() > 1 || is_quoted)
+            && (is_acl || !is_erlang_pid(bare));
         let secret_from =
             if take(expected) { Some(0) } else { is_password.then(|| word.len() - bare.len() + 1) };
         let Some(from) = secret_from else {
@@ -123,6 +128,13 @@ fn hide_words(text: &str, expected: &mut bool, hidden: impl Fn(&str) -> String) 
         rest = &rest[end..];
     }
     shown + rest
+}
+
+/// Whether a word is a process id such as `<0.230.0>`, which RabbitMQ writes into every line of its log. Punctuation may follow.
+fn is_erlang_pid(word: &str) -> bool {
+    let Some((id, rest)) = word.strip_prefix('<').and_then(|rest| rest.split_once('>')) else { return false };
+    id.split('.').map(|number| number.parse::<u64>().is_ok()).eq([true; 3])
+        && rest.chars().all(|letter| letter.is_ascii_punctuation())
 }
 
 fn blank_after(text: &str, from: usize) -> usize {
@@ -144,5 +156,18 @@ fn quoted_len(text: &str, word: &str) -> usize {
         // The closing quote was forgotten.
         None if opens == depth => text.len(),
         None => word.len(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_passwords;
+
+    #[test]
+    fn erlang_pids_are_not_taken_for_passwords() {
+        let line = "[info] <0.230.0> rabbit on node 'rabbit@a' down, leader <14.1.0>, closing";
+        assert_eq!(without_passwords(line), line);
+        assert_eq!(without_passwords("user app on <0.1.0>x <1.2> >0.1.0>"), "user app on <*** <*** >***");
+        assert_eq!(without_passwords("ACL SETUSER app <0.230.0>"), "ACL SETUSER app <***");
     }
 }
