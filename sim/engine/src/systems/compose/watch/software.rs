@@ -67,6 +67,19 @@ impl Timing {
     }
 }
 
+/// Returns the managers that can be asked.
+fn managers(servers: &[Server]) -> impl Iterator<Item = &Server> {
+    let all = servers.iter().filter(|server| server.kind.purpose == Purpose::Manager);
+    let places = Vec::from_iter(all.clone().map(|server| (server.node, server.port)));
+    all.filter(move |server| !is_init((server.node, server.port), &places))
+}
+
+/// Whether a manager has no port, while another one on its node has. As process 1 of a container, Patroni only reaps children, and
+/// a child with the same command line serves the REST API.
+fn is_init((node, port): (usize, u16), managers: &[(usize, u16)]) -> bool {
+    port == 0 && managers.iter().any(|&(other_node, other_port)| other_node == node && other_port != 0)
+}
+
 impl Watch<'_> {
     /// Returns null if the reply is no JSON.
     fn get_json(&mut self, server: &Server, path: &str) -> Value {
@@ -81,9 +94,7 @@ impl Watch<'_> {
 
     pub(super) fn timing(&mut self, servers: &[Server]) -> Timing {
         let store = servers.iter().find(|server| server.role == NodeRole::Data).expect("one holds data");
-        let manager = servers
-            .iter()
-            .find(|server| server.node == store.node && server.kind.purpose == Purpose::Manager);
+        let manager = managers(servers).find(|server| server.node == store.node);
         match (store.kind.purpose, manager) {
             (_, Some(patroni)) if *patroni.kind == PATRONI => {
                 Timing::of_patroni(&self.get_json(patroni, "/config"))
@@ -131,12 +142,7 @@ impl Watch<'_> {
 
     /// Names the servers with their releases, as `PostgreSQL 15.4 with Patroni 3.0.2 and etcd 3.4.23`.
     pub(super) fn software(&mut self, formation: &Formation) -> String {
-        let managers = formation
-            .servers
-            .iter()
-            .filter(|server| server.kind.purpose == Purpose::Manager)
-            .cloned()
-            .collect();
+        let managers = managers(&formation.servers).cloned().collect();
         let [data, arbiters, proxies] =
             [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy].map(|role| formation.with_role(role));
         let (mut asked, mut names) = (BTreeSet::new(), Vec::new());
@@ -150,5 +156,16 @@ impl Watch<'_> {
             [first, others @ ..] if !others.is_empty() => format!("{first} with {}", listed(others)),
             _ => names.concat(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patroni_as_process_1_is_asked_through_its_child() {
+        let managers = [(0, 0), (0, 8008), (1, 0)];
+        assert_eq!(managers.map(|manager| is_init(manager, &managers)), [true, false, false]);
     }
 }
