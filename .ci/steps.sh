@@ -29,6 +29,14 @@ install_debian() {
   fi
 }
 
+# need_micromamba WHAT: ends the script at once if micromamba is missing, which a later step needs to install WHAT.
+need_micromamba() {
+  if ! command -v micromamba > /dev/null; then
+    echo "micromamba is missing: it installs $1. Install it, and add it to the PATH" >&2
+    exit 1
+  fi
+}
+
 # install_conda FOLDER PACKAGE: installs a package of conda-forge in a folder, unless that exists.
 install_conda() {
   [ -d "$1/conda-meta" ] || micromamba create -y -q -p "$1" -c conda-forge "$2" > /dev/null
