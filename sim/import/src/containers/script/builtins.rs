@@ -208,10 +208,11 @@ impl Shell<'_> {
         if array.is_some() && is_posix || array.is_none() && names.is_empty() {
             return self.refuse_operands("read");
         }
+        array.into_iter().for_each(|name| self.make_array(name));
         let taken = self.input.as_mut().map(|input| input.take_line()).unwrap_or_default();
         let whole = taken.string();
         let line = whole.strip_suffix('\n').unwrap_or(&whole);
-        if unknown::is_whole(line) || taken.is_conditional() {
+        if unknown::is_whole(line) || values::has_result(line) || taken.is_conditional() {
             // It may be any number of lines, so the rest of the input is not known either.
             let value = if taken.is_conditional() {
                 values::result_of("read")
@@ -309,6 +310,7 @@ impl Shell<'_> {
         for name in names {
             let variable = self.scope.variables.entry(name.to_owned()).or_default();
             variable.is_exported |= command == "export" || arguments.has("-x");
+            variable.is_array |= arguments.has("-a");
             variable.is_read_only |= command == "readonly" || arguments.has("-r");
         }
         Ok(Status::OK)
@@ -321,7 +323,7 @@ impl Shell<'_> {
         frame.insert(name.to_owned(), scope.variables.get(name).cloned());
         if let Some(variable) = scope.variables.get_mut(name).filter(|_| scope.dialect != Dialect::Dash) {
             variable.values.clear();
-            variable.is_read_only = false;
+            (variable.is_read_only, variable.is_array) = (false, false);
         }
     }
 
@@ -358,7 +360,14 @@ impl Shell<'_> {
             None => all.append(&mut values),
         }
         self.set(name, all);
+        if assignment.is_array || assignment.index.is_some() {
+            self.make_array(name);
+        }
         Ok(())
+    }
+
+    fn make_array(&mut self, name: &str) {
+        self.scope.variables.entry(name.to_owned()).or_default().is_array = true;
     }
 
     /// Gives a variable these elements.

@@ -277,25 +277,23 @@ impl<'a> Shell<'a> {
             return self.declare(name, &Vec::from_iter(words[1..].iter().map(String::as_str)), assignments);
         }
         // The variables that precede a command hold only for it. It may be `read`, whose variables must stay.
-        let names = assignments.iter().map(|assignment| &assignment.name);
-        let outer: Vec<_> = names.map(|name| (name, self.scope.variables.get(name).cloned())).collect();
-        let weight = outer
-            .iter()
-            .flat_map(|(_, variable)| variable)
-            .flat_map(|variable| &variable.values)
-            .map(String::len)
-            .sum();
-        self.ledger.charge_text(weight, &self.here)?;
+        let mut outer = Vec::new();
         let are_kept = self.scope.dialect != Dialect::Bash && is_listed(SPECIAL, name);
         for assignment in assignments {
             let values = self.assigned(assignment)?;
+            // The variable is saved after the expansion, because an assignment by `${name:=value}` outlasts the command.
+            let variable = self.scope.variables.get(&assignment.name).cloned();
+            let weight = variable.iter().flat_map(|variable| &variable.values).map(String::len).sum();
+            self.ledger.charge_text(weight, &self.here)?;
+            outer.push((&assignment.name, variable));
             self.assign(assignment, values)?;
-            self.scope.variables.entry(assignment.name.clone()).or_default().values.truncate(1);
-            self.scope.variables.entry(assignment.name.clone()).or_default().is_exported |=
-                !are_kept || name == "exec";
+            let variable = self.scope.variables.entry(assignment.name.clone()).or_default();
+            variable.values.truncate(1);
+            variable.is_array = false;
+            variable.is_exported |= !are_kept || name == "exec";
         }
         let status = self.run(&Vec::from_iter(words.iter().map(|word| self.chunk(word))))?;
-        for (name, variable) in outer.into_iter().filter(|_| !are_kept) {
+        for (name, variable) in outer.into_iter().rev().filter(|_| !are_kept) {
             self.restore(name.clone(), variable);
         }
         Ok(status)

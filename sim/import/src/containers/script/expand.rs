@@ -228,7 +228,7 @@ impl Shell<'_> {
         let mut values = self.elements(name);
         if whole.is_none() {
             let at = index.as_deref().map_or(Some(0), |index| whole_number(&self.computed(index)));
-            // Bash counts from the end only in an array, which is not told from a plain variable here.
+            // Bash counts from the end only in an array, and a single element may be a plain variable.
             let at = at.filter(|at| *at >= 0 || values.len() > 1 || unknown::is_in(&values.concat()));
             values = at.map_or_else(|| vec![values::result_of(name)], |at| element(&values, at));
         }
@@ -285,6 +285,7 @@ impl Shell<'_> {
                     self.set(name, values.clone());
                 }
                 ("=" | "?", Status::OK) => drop(self.refuse(name, "it is not set here, so the script ends")),
+                ("?", Status::UNKNOWN) => drop(self.refuse(name, "it may be empty, which ends the script")),
                 (_, Status::Open(_)) if !argument.is_empty() => values = vec![values::derived(&value, name)],
                 _ => {}
             }
@@ -364,6 +365,7 @@ impl Shell<'_> {
         let known = unknown::replaced(text, &|_| " ".to_owned());
         let words = known.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let names: Vec<&str> = words.filter(|word| name_length(word) > 0).collect();
+        names.iter().for_each(|name| self.refuse_text_as_number(name));
         let inputs: String = names
             .iter()
             .flat_map(|name| self.elements(name))
@@ -378,6 +380,14 @@ impl Shell<'_> {
             names.iter().for_each(|name| self.set(name, vec![values::result_of("arithmetic")]));
         }
         result
+    }
+
+    /// Reports a variable in arithmetic that holds text. Dash ends the script there, and bash evaluates the text as an expression.
+    fn refuse_text_as_number(&mut self, name: &str) {
+        let value = self.elements(name).into_iter().next().unwrap_or_default();
+        if !value.is_empty() && !unknown::is_in(&value) && whole_number(value.trim()).is_none() {
+            self.refuse(name, "its value is not a decimal number, so arithmetic with it may end the script");
+        }
     }
 
     fn sum(&mut self, text: &str) -> Option<i64> {

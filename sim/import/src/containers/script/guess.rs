@@ -140,7 +140,12 @@ impl<'a> Shell<'a> {
             if [&*ours, &theirs].iter().any(|one| is_exported && !one.is_exported && !one.values.is_empty()) {
                 values = vec![cause.choice(&name)];
             }
-            *ours = Variable { values, is_exported, is_read_only: ours.is_read_only || theirs.is_read_only };
+            *ours = Variable {
+                values,
+                is_exported,
+                is_read_only: ours.is_read_only || theirs.is_read_only,
+                is_array: ours.is_array && theirs.is_array,
+            };
         }
         for (ours, theirs) in own.hidden.iter_mut().zip(other.hidden) {
             for (name, variable) in theirs {

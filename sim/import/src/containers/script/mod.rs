@@ -138,6 +138,14 @@ struct Variable {
     values: Vec<String>,
     is_exported: bool,
     is_read_only: bool,
+    is_array: bool,
+}
+
+impl Variable {
+    /// Whether programs get it. Bash passes no array on, even if it is exported.
+    fn is_in_environment(&self) -> bool {
+        self.is_exported && !self.is_array
+    }
 }
 
 /// What a subshell or another script changes only for itself.
@@ -203,7 +211,7 @@ pub(super) struct Shell<'a> {
     captures: Vec<Capture>,
     /// The files that redirections hold open at a position of their own.
     open_files: Vec<String>,
-    /// Every access to a file so far, with whether it changed the file.
+    /// Every access to a file so far, with whether it changed the file. A search for file names is listed by its pattern.
     accesses: Vec<(String, bool)>,
     /// The paths of links and of their targets.
     links: Vec<String>,
@@ -238,8 +246,11 @@ impl<'a> Shell<'a> {
         volumes: &'a mut Volumes,
         answers: Answers,
     ) -> Self {
-        let exported =
-            |value: &str| Variable { values: vec![value.to_owned()], is_exported: true, is_read_only: false };
+        let exported = |value: &str| Variable {
+            values: vec![value.to_owned()],
+            is_exported: true,
+            ..Variable::default()
+        };
         let given =
             container.variables.iter().map(|(name, variable)| (name.clone(), exported(&variable.value)));
         let secrets = container.variables.iter().filter(|(name, _)| is_secret_name(name));
@@ -312,7 +323,8 @@ impl<'a> Shell<'a> {
     /// Returns a variable of the environment, with the place where the container's description sets it.
     pub fn variable(&mut self, name: &str) -> Option<Chunk> {
         self.started.read.insert(name.to_owned());
-        let value = self.scope.variables.get(name).filter(|variable| variable.is_exported)?.values.first()?;
+        let value =
+            self.scope.variables.get(name).filter(|variable| variable.is_in_environment())?.values.first()?;
         let given = self
             .container
             .variables

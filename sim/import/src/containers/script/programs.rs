@@ -223,7 +223,7 @@ impl<'a> Shell<'a> {
             for (own, value) in &pairs {
                 variables.insert(
                     (*own).to_owned(),
-                    Variable { values: vec![(*value).to_owned()], is_exported: true, is_read_only: false },
+                    Variable { values: vec![(*value).to_owned()], is_exported: true, ..Variable::default() },
                 );
             }
             if name == "time" { shell.run(command) } else { shell.run_program(command) }
@@ -352,9 +352,9 @@ impl<'a> Shell<'a> {
     fn child_script(&mut self, inner: Step<'_, 'a>) -> Result<Status, Error> {
         self.subshell(&|shell| {
             let scope = &mut shell.scope;
-            scope
-                .variables
-                .retain(|name, variable| variable.is_exported && name != "IFS" && variable.values.len() == 1);
+            scope.variables.retain(|name, variable| {
+                variable.is_in_environment() && name != "IFS" && variable.values.len() == 1
+            });
             scope.variables.values_mut().for_each(|variable| variable.is_read_only = false);
             (scope.hidden, scope.functions, scope.settings, scope.on_error) = Default::default();
             shell.context = Context { is_condition: false, can_return: false, ..shell.context };

@@ -141,8 +141,10 @@ impl Shell<'_> {
         if launch.program == Program::Memgraph {
             let (current, given) = (&self.scope.variables, &self.container.variables);
             let is_changed = |variable: &&String| {
-                let now =
-                    current.get(*variable).filter(|own| own.is_exported).and_then(|own| own.values.first());
+                let now = current
+                    .get(*variable)
+                    .filter(|own| own.is_in_environment())
+                    .and_then(|own| own.values.first());
                 is_listed(OF_MEMGRAPH, variable) && now != given.get(*variable).map(|own| &own.value)
             };
             let (changed, own_file) =

@@ -125,6 +125,7 @@ impl Shell<'_> {
 
     /// Returns the paths that fit a pattern of the shell. `None` means that the pattern is not supported.
     pub(super) fn matching_paths(&mut self, pattern: &str) -> Result<Option<Vec<String>>, Error> {
+        self.accesses.push((self.absolute(pattern), false));
         let (mut paths, mut parts) = (vec![String::new()], pattern.split('/').peekable());
         while let Some(part) = parts.next() {
             let end = if parts.peek().is_some() { "/" } else { "" };
@@ -300,15 +301,35 @@ impl Shell<'_> {
         Ok(())
     }
 
+    /// Returns a file that `writer` changes and whose name fits a pattern that `reader` expands.
+    fn changed_match(
+        &self,
+        reader: &[(String, bool)],
+        writer: &[(String, bool)],
+    ) -> Result<Option<String>, Error> {
+        for (pattern, _) in reader.iter().filter(|(path, _)| patterns::literal(path).is_none()) {
+            self.ledger.charge_text(64 * (writer.len() + 1), &self.here)?;
+            let Some(regex) = patterns::wildcards(pattern) else { continue };
+            if let Some((path, _)) =
+                writer.iter().find(|(path, is_change)| *is_change && regex.is_match(path))
+            {
+                return Ok(Some(path.clone()));
+            }
+        }
+        Ok(None)
+    }
+
     /// Reports a file that two commands of a pipeline use, if one of them changes it. The numbers are their first accesses.
     pub(super) fn check_race(&mut self, earlier: usize, own: usize) -> Result<(), Error> {
         self.ledger.charge_text(self.accesses.len() - earlier, &self.here)?;
+        let (first, second) = (&self.accesses[earlier..own], &self.accesses[own..]);
+        let matched = self.changed_match(first, second)?.or(self.changed_match(second, first)?);
         let earlier: BTreeSet<(&str, bool)> =
-            self.accesses[earlier..own].iter().map(|(path, is_change)| (&**path, *is_change)).collect();
+            first.iter().map(|(path, is_change)| (&**path, *is_change)).collect();
         let races = |(path, is_change): &&(String, bool)| {
             earlier.contains(&(path, true)) || *is_change && earlier.contains(&(path, false))
         };
-        if let Some((path, _)) = self.accesses[own..].iter().find(races) {
+        if let Some(path) = second.iter().find(races).map(|(path, _)| path.clone()).or(matched) {
             self.refuse(
                 "a pipeline",
                 &format!("one of its commands changes {path} while another one uses it"),

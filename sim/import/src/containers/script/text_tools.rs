@@ -236,7 +236,9 @@ impl Shell<'_> {
     /// Evaluates a filter whose status is only that of reading its input.
     fn filter(&mut self, name: &str, paths: &[&str], program: &str, tool: Tool<'_>) -> Result<Status, Error> {
         let (text, mut status) = self.operands(paths, true)?;
-        let result = self.filtered(&text, program, tool)?;
+        // A value that cannot be computed may be any number of fields and lines, so they cannot be counted.
+        let is_uncountable = is_listed("awk cut head tail", name) && values::has_result(&text.string());
+        let result = self.filtered(&text, program, tool)?.filter(|_| !is_uncountable);
         if self.may_be_invalid(name, &text, tool)? {
             status = Status::UNKNOWN;
         }

@@ -275,3 +275,41 @@ fn common_idioms_are_understood_and_leave_the_real_files() {
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
+
+#[test]
+fn expansions_that_can_end_the_script_are_reported() {
+    for shell in ["dash", "bash"] {
+        for script in ["C='x y'; N=$((C + 1))", "C=08; N=$((C + 1))", "C=; : ${C:?}", "C=$U; : ${C:?}"] {
+            assert_eq!(compare(shell, script, ""), Outcome::Reported, "{shell}: {script}");
+        }
+    }
+}
+
+#[test]
+fn a_default_that_is_assigned_before_a_command_outlasts_the_command() {
+    for shell in ["dash", "bash"] {
+        let script = r#"A=a; A=${C:=$A} C=b A=c dash -c 'echo "$A|$C"' > out; echo "$A|$C" >> out"#;
+        assert_eq!(compare(shell, script, ""), Outcome::Equal, "{shell}");
+    }
+}
+
+#[test]
+fn fields_and_lines_behind_an_unknown_result_are_not_counted() {
+    for script in
+        ["echo {3..1} a | awk '{print $2}' > out", r"printf '<%s>\n' {3..1} | { read -r A; cat; } > out"]
+    {
+        assert_eq!(compare("bash", script, ""), Outcome::Reported, "{script}");
+    }
+}
+
+#[test]
+fn an_exported_array_does_not_reach_programs() {
+    let script = "A=(a); export A=b; envsubst < template > out; dash -c 'echo $A' >> out; A=c dash -c 'echo $A' >> out";
+    assert_eq!(compare("bash", script, ""), Outcome::Equal);
+}
+
+#[test]
+fn a_pipeline_that_creates_a_file_which_its_wildcard_matches_is_reported() {
+    assert_eq!(compare("dash", "echo d/* | tee d/z", ""), Outcome::Reported);
+    assert_eq!(compare("dash", "echo d/*.conf | tee d/z", ""), Outcome::Equal);
+}
