@@ -3,7 +3,7 @@
 use crate::{Bench, Error};
 use firedrill_engine::backends::Backend;
 use firedrill_engine::gallery::{BUILT_IN, DEPLOYMENT};
-use firedrill_engine::scenario::{Scenario, load_text};
+use firedrill_engine::scenario::{Scenario, load_at, load_text};
 use firedrill_engine::systems::compose;
 use serde_json::{Value, json};
 
@@ -34,13 +34,14 @@ pub(super) fn scenario(bench: &Bench<'_>, name: &str) -> Result<Scenario, Error>
             return Ok(loaded.scenario);
         }
         "compose" => compose_project()?,
-        _ => json!(format!("{name}/{DEPLOYMENT}")),
+        "mysql" | "mongodb" => json!(format!("{name}/{DEPLOYMENT}")),
+        _ => json!(format!("{name}/built-in-client/{DEPLOYMENT}")),
     };
     let steady = json!({
         "name": name, "system": system, "duration": "20s", "probe": {"every": "1s", "deadline": "1s"},
         "workload": {"append": {"clients": 1, "rate": "20/s", "reads": "0%", "value": "8B", "op_timeout": "2s"}},
     });
-    let scenario = load_text(&steady.to_string(), &format!("{BUILT_IN}/bench.json"))?.scenario;
+    let scenario = load_at(&steady.to_string(), format!("{BUILT_IN}/bench.json").as_ref())?.scenario;
     Backend::Binary.supports(&scenario).map_err(|why| Error::BadInput(why.to_string()))?;
     Ok(scenario)
 }

@@ -89,11 +89,20 @@ pub fn load(path: &Path) -> Result<Loaded, LoadError> {
         _ => gallery::read(path),
     };
     let bytes = read.map_err(|source| LoadError::Missing { path: shown.clone(), source })?;
-    let written = decode(&bytes, &shown)?;
-    let text = inserted(written.clone(), path)?;
+    load_at(&decode(&bytes, &shown)?, path)
+}
+
+/// Reads a scenario's text as if it were the file at this path, beside which its deployment lies.
+///
+/// # Errors
+/// The text is not JSON, does not have the form, or makes no sense.
+#[doc(hidden)]
+pub fn load_at(written: &str, path: &Path) -> Result<Loaded, LoadError> {
+    let shown = path.display().to_string();
+    let text = inserted(written.to_owned(), path)?;
     checked(&text, &shown).map_err(|(error, line)| match error {
         LoadError::Bad(diagnosis) if text != written => {
-            LoadError::Bad(Box::new(locate::traced(*diagnosis, line, &written, path)))
+            LoadError::Bad(Box::new(locate::traced(*diagnosis, line, written, path)))
         }
         other => other,
     })

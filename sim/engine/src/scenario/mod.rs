@@ -26,7 +26,7 @@ pub use deployment::NOT_SIMULATED;
 pub use firedrill_worlds::load::{Load, Phase, Probe, Workload};
 pub use firedrill_worlds::shared::disk::DiskMode;
 pub use form::schema;
-pub use load::{LoadError, Loaded, decode, load, load_recorded, load_text, parse, reread};
+pub use load::{LoadError, Loaded, decode, load, load_at, load_recorded, load_text, parse, reread};
 pub use places::{layout_of, placed, view_of};
 pub use seeds::{Seeds, SeedsError};
 

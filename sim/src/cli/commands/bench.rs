@@ -26,6 +26,8 @@ pub(crate) struct Args {
     /// `programs` and `drills`: an earlier build of firedrill, which makes the same runs.
     #[arg(long, value_name = "PROGRAM")]
     against: Option<std::path::PathBuf>,
+    #[command(flatten)]
+    images: crate::cli::support::images::ImageArgs,
     /// `speed` and `programs`: these scenarios in place of the usual ones.
     #[arg(long, value_name = "SCENARIO")]
     scenario: Vec<String>,
@@ -58,7 +60,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     {
         return Err(Failure::Usage("--against needs the section `programs` or `drills`".to_owned()));
     }
-    let real = BackendArgs::new(Some(Backend::Binary), args.run.clone());
+    let mut real = BackendArgs::new(Some(Backend::Binary), args.run.clone());
+    real.images.clone_from(&args.images);
+    real.images.apply();
     let bench = Bench {
         gallery: &cli.scenarios,
         scenarios: if args.scenario.is_empty() {

@@ -29,7 +29,7 @@ pub(crate) struct BackendArgs {
     #[arg(long, value_name = "NAME")]
     with: Vec<String>,
     #[command(flatten)]
-    pub(super) images: ImageArgs,
+    pub(crate) images: ImageArgs,
 }
 
 impl BackendArgs {
