@@ -227,7 +227,7 @@ fn a_server_starts_as_it_was_if_no_sentinel_answers() {
         "system": { "sentinel": { "client": { "finds_primary_by": "nothing" }, "data": { "start_script": "asks_sentinels" } } },
         "faults": [ { "crash": { "target": "sentinel-1+sentinel-2+sentinel-3", "at": "20s", "forever": true } },
                     { "crash": { "target": "data-1", "at": "22s", "restart_after": "1s" } } ],
-        "expect": [ "write_gap.max <= 3s" ] }"#;
+        "expect": [ "rto.max <= 3s" ] }"#;
     std::fs::write(folder.join("asks-in-vain.json"), scenario).expect("there is room");
     assert_eq!(exit(&folder, "asks-in-vain.json"), Some(0));
 }
