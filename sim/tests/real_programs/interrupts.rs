@@ -87,7 +87,7 @@ fn an_interrupted_campaign_keeps_its_finished_runs_and_replays_none() {
     assert!(stdout.lines().last().unwrap().starts_with("STOPPED"), "{stdout}");
     let runs = folder.read("out/runs.jsonl");
     assert!(runs.lines().count() == 1 && runs.contains(r#""scenario":"a""#), "{runs}");
-    assert!(folder.0.join("out/report.html").exists() && !folder.0.join("out/records").exists());
+    assert!(folder.0.join("out/report.html").exists() && folder.0.join("out/records").exists());
 }
 
 #[test]
