@@ -21,6 +21,7 @@ const PAGES: &[(&str, &str)] = &[
     ("any-server", include_str!("../../../../manual/any-server.md")),
     ("compose", include_str!("../../../../manual/compose.md")),
     ("images", include_str!("../../../../manual/images.md")),
+    ("speed", include_str!("../../../../manual/speed.md")),
     ("clients", include_str!("../../../../manual/clients.md")),
     ("chaos-mesh", include_str!("../../../../manual/chaos-mesh.md")),
     ("floating-addresses", include_str!("../../../../manual/floating-addresses.md")),
