@@ -374,7 +374,7 @@ mod tests {
     #[test]
     fn confidence_names_the_starts_that_runs_share() {
         for (starts, is_named) in [(0, false), (4, true), (20, false)] {
-            let mut campaign = campaign(&[(20, 20, Verdict::Ok)]);
+            let mut campaign = campaign(&[(20, 0, Verdict::Ok)]);
             campaign.scenarios[0].summary.programs.get_or_insert_default().starts = starts;
             assert_eq!(method(&campaign).contains(&format!("share {starts} starts")), is_named);
         }
