@@ -43,6 +43,9 @@ static void descriptors_of_processes(void) {
     if (!child) for (;;) pause();
     int fd = T(syscall(SYS_pidfd_open, child, 0)), impatient = T(syscall(SYS_pidfd_open, child, O_NONBLOCK));
     T(syscall(SYS_pidfd_open, child, 1));
+    int own = open("/proc/self", O_DIRECTORY), all = open("/proc", O_DIRECTORY);
+    T(syscall(SYS_pidfd_send_signal, own, 0, 0, 0)), close(own);
+    T(syscall(SYS_pidfd_send_signal, all, 0, 0, 0)), close(all);
     T(fcntl(fd, F_GETFD));
     T(events(fd, 0));
     T(waitid(P_PIDFD, impatient, &info, WEXITED));

@@ -2,6 +2,7 @@
 
 use super::{Call, Reply};
 use crate::linux::files::Kind;
+use crate::linux::fs::Target;
 use crate::linux::{Linux, ProcessId};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
 use rustix::io::Errno;
@@ -35,7 +36,13 @@ impl Linux {
         if flags != 0 {
             return Err(Errno::INVAL.into());
         }
-        let pid = self.processes[self.process_of(call, descriptor)?.ok_or(Errno::SRCH)?].pid;
+        let pid = match &self.files[self.file(call, descriptor)?].kind {
+            // Only this call also takes the folder of a process in `/proc`.
+            Kind::Directory { target: Target::Proc(path), .. } => {
+                path.trim_start_matches('/').parse().map_err(|_| Errno::BADF)?
+            }
+            _ => self.processes[self.process_of(call, descriptor)?.ok_or(Errno::SRCH)?].pid,
+        };
         if info == 0 {
             self.kill_processes(call, pid, signal)
         } else {
