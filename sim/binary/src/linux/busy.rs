@@ -33,6 +33,8 @@ const COUNTING_ALARMS: RangeInclusive<u32> = 4..=6;
 const COMPUTES_FOR: u64 = 600 * SECOND;
 /// A thread that passes a remembered place this often, with no time passing, either waits there or loses the breakpoint.
 const PASSES_MAX: u32 = 64;
+/// A place is forgotten after this many threads in a row have passed it without spinning.
+const FALSE_ALARMS_MAX: u32 = 4;
 
 /// Whether each known loop counts its turns, by the host's file and the offset there.
 static REMEMBERED: Mutex<BTreeMap<PathBuf, BTreeMap<u64, bool>>> = Mutex::new(BTreeMap::new());
@@ -180,10 +182,29 @@ impl Linux {
                 stretch.lifted.push(address);
             }
             // A thread that does not have to wait passes only once or twice.
-            4 | 32 if !counts => return self.finds_spin(id, STEPS).map(Some),
+            4 | 32 if !counts => return self.spins_again(id, address, original).map(Some),
             _ => _ = loops::step_over(&mut self.threads[id].tracee, address, original)?,
         }
         Ok(Some(false))
+    }
+
+    /// Tells whether a thread spins at a remembered place, and forgets a place at which threads mostly compute. An interpreter's
+    /// loop is such a place, and following each thread there would slow it down a thousandfold.
+    fn spins_again(&mut self, id: ThreadId, address: u64, original: u8) -> io::Result<bool> {
+        let (spins, process) = (self.finds_spin(id, STEPS)?, self.threads[id].process);
+        let misses = self.false_alarms.entry(address).or_default();
+        *misses = if spins { 0 } else { *misses + 1 };
+        if *misses >= FALSE_ALARMS_MAX && !self.processes[process].borrows_memory {
+            self.threads[id].tracee.memory().poke(address, &[original])?;
+            self.processes[process].traps.remove(&address);
+            if let Some((path, offset)) = self.code_at(process, address)
+                && let Some(file) = self.real_file(process, &path)
+            {
+                let mut remembered = REMEMBERED.lock().unwrap_or_else(PoisonError::into_inner);
+                remembered.entry(file).or_default().retain(|known, counts| *known != offset || *counts);
+            }
+        }
+        Ok(spins)
     }
 
     fn is_certain(&self, id: ProcessId, address: u64) -> bool {

@@ -151,6 +151,7 @@ impl Linux {
             usage: Usage::default(),
             busy_loops: Vec::new(),
             new_busy_loop: None,
+            false_alarms: BTreeMap::new(),
             supervisor: Supervisor::new()?,
             folder,
         };

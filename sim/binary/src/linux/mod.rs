@@ -140,6 +140,8 @@ pub struct Linux {
     /// The busy loops that are known, and the one that has ended this run.
     pub busy_loops: Vec<crate::KnownLoop>,
     pub new_busy_loop: Option<crate::KnownLoop>,
+    /// How often in a row a thread did not spin at a remembered place, by its address.
+    false_alarms: BTreeMap<u64, u32>,
     // Fields are dropped in order, and the guests must be gone before their files.
     supervisor: Supervisor,
     folder: RunFolder,

@@ -180,6 +180,7 @@ impl Linux {
             processes: Default::default(),
             threads: Default::default(),
             usage: Usage::default(),
+            false_alarms: BTreeMap::new(),
             supervisor: self.supervisor.copy()?,
             folder: RunFolder::create()?,
             ..*self
