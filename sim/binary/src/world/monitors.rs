@@ -4,6 +4,7 @@ use super::built_in::User;
 use super::{BinaryWorld, Purpose, Task, owner};
 use crate::Query;
 use crate::linux::JobId;
+use firedrill_protocols::contract::{Mark, Observation, Role};
 use firedrill_worlds::secrets::without_passwords;
 use firedrill_worlds::shared::net::SocketId;
 use std::io::ErrorKind;
@@ -275,6 +276,14 @@ impl BinaryWorld {
         Some(reply)
     }
 
+    /// Such a node may start again in its old role, as Redis does until a sentinel corrects it. That is no promotion.
+    fn is_replaced_primary(&self, node: usize) -> bool {
+        let leads = |node: usize| {
+            self.programs[&node].job.is_some() && self.programs[&node].role == Some(Role::Primary)
+        };
+        leads(node) && self.programs.keys().any(|other| *other != node && leads(*other))
+    }
+
     /// Reads the reply, unless the query has timed out, and plans the next query.
     pub(super) fn finish_query(&mut self, key: Key, succeeded: Option<bool>) {
         let Some(reply) = self.close_query(key) else { return };
@@ -302,9 +311,13 @@ impl BinaryWorld {
                 } else {
                     std::mem::replace(&mut real.seen[at], found.clone())
                 };
+                let is_stale = before.is_empty() && self.is_replaced_primary(key.node);
                 found
                     .into_iter()
                     .filter(|fact| !before.contains(fact))
+                    .filter(|(_, fact)| {
+                        !(is_stale && matches!(fact, Observation::Mark { mark: Mark::Promoted, .. }))
+                    })
                     .for_each(|(shard, fact)| self.announce(key.node, shard, fact));
             }
         }
