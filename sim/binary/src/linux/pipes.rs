@@ -33,6 +33,8 @@ pub struct Pipe {
     pub is_shut: bool,
     /// The Unix socket that wrote to it was closed with unread bytes, which its reader has not been told yet.
     pub was_reset: bool,
+    /// Its reader was shut down before it connected. A write fails, but `poll` does not show that.
+    pub refuses_writes: bool,
 }
 
 #[derive(Clone)]
@@ -57,6 +59,7 @@ impl Pipe {
             writers_ever: 0,
             is_shut: false,
             was_reset: false,
+            refuses_writes: false,
         }
     }
 

@@ -421,7 +421,7 @@ impl Linux {
         if total == 0 && !is_message {
             return Ok(0);
         }
-        if target.is_broken() {
+        if target.is_broken() || target.refuses_writes {
             return self.broken_pipe(call, flags);
         }
         if is_message && total > target.capacity {

@@ -144,6 +144,11 @@ impl Linux {
             Some(_) => {}
         }
         let [client, server] = self.connected_pair(call, own.socket_type);
+        client
+            .ends
+            .input
+            .into_iter()
+            .for_each(|pipe| self.pipes[pipe].refuses_writes = self.files[id].socket.read_shut);
         // A process of another container has no id here.
         let node = self.files[listener].node;
         let seen = |peer: Sender| Sender { pid: if node == call.node { peer.pid } else { 0 }, ..peer };
