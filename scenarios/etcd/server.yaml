@@ -9,5 +9,6 @@ without:
 unsafe_settings:
   drill: all-restart
   changes:
-    story: With `--unsafe-no-fsync`, acknowledged writes are lost when all machines lose power.
-    system: {programs: {machines: {etcd: {processes: {etcd: {environment: {ETCD_UNSAFE_NO_FSYNC: "true"}}}}}}}
+    # With `--unsafe-no-fsync`, the seed would decide whether the members can start with their databases at all.
+    story: With the data on a RAM disk, acknowledged writes are lost when all machines lose power.
+    system: {programs: {machines: {etcd: {processes: {etcd: {set_up: ["mkdir -m 700 /dev/shm/etcd && ln -s /dev/shm/etcd etcd"]}}}}}}
