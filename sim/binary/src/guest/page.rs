@@ -23,7 +23,7 @@ impl Page {
         self.1.try_clone()
     }
 
-    /// The same memory, for the copies of a frozen world. It holds nothing between two time slices, and a `Page` cannot leave
+    /// Maps the page again for a copy of a frozen world. It holds nothing between two time slices, and a `Page` cannot leave
     /// its thread, so the worlds cannot disturb each other.
     pub(super) fn share(&self) -> io::Result<Page> {
         Page::map(self.file()?)
