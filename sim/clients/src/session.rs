@@ -3,7 +3,7 @@
 use crate::failure::{Cause, Redirect, Result};
 use crate::io::Io;
 use crate::{
-    Address, Operation, Protocol, Reply, Role, Settings, etcd, http, mysql, postgresql, redis, sql, zookeeper,
+    Address, Operation, Protocol, Reply, Settings, etcd, http, mysql, postgresql, redis, sql, zookeeper,
 };
 
 /// A connection to one server, after the login.
@@ -68,7 +68,7 @@ impl Session {
     pub(crate) async fn takes_writes(&mut self) -> Result<bool> {
         match self {
             Session::Redis(session) => session.is_primary().await,
-            Session::Postgresql(session) => Ok(session.role().await? == Role::Primary),
+            Session::Postgresql(session) => session.takes_writes().await,
             Session::Mysql(session) => session.is_writable().await,
             // These servers pass writes on to their leader.
             Session::Etcd(_) | Session::Http(_) | Session::Zookeeper(_) => Ok(true),

@@ -14,7 +14,7 @@ const SCRAM: &str = "SCRAM-SHA-256";
 const ITERATIONS_MAX: u32 = 1_000_000;
 
 pub(super) async fn log_in(
-    session: &Session,
+    session: &mut Session,
     login: &Login,
     database: &str,
     nonce: [u8; 32],

@@ -13,9 +13,13 @@ const TERMINATE: &[u8] = b"X\0\0\0\x04";
 const DEFAULT_DATABASE: &str = "postgres";
 /// PostgreSQL itself allows no longer message.
 const MESSAGE_MAX: usize = 1 << 30;
+/// Since release 14, a server reports these at the login and whenever they change.
+const READ_ONLY_PARAMETERS: [&[u8]; 2] = [b"in_hot_standby\0", b"default_transaction_read_only\0"];
 
 pub(crate) struct Session {
     pub(crate) connection: Connection,
+    /// The values of `READ_ONLY_PARAMETERS`, as far as the server has reported them.
+    read_only: [Option<bool>; 2],
 }
 
 fn garbled() -> Failure {
@@ -32,8 +36,8 @@ impl Session {
         let database = if settings.database.is_empty() { DEFAULT_DATABASE } else { &settings.database };
         let open = async |database: &str| -> Result<std::result::Result<Session, Refusal>> {
             io.allow_login();
-            let session = Session { connection: io.connect(to, TERMINATE).await? };
-            Ok(login::log_in(&session, &settings.login, database, io.nonce()).await?.map(|_| session))
+            let mut session = Session { connection: io.connect(to, TERMINATE).await?, read_only: [None; 2] };
+            Ok(login::log_in(&mut session, &settings.login, database, io.nonce()).await?.map(|_| session))
         };
         match open(database).await? {
             Err(refusal) if refusal.message.ends_with("(3D000)") && purpose == Purpose::Work => {
@@ -63,7 +67,7 @@ impl Session {
     }
 
     /// Reads until the server is ready for the next statement, or has ended the session with an error.
-    async fn answer(&self) -> Result<Answer> {
+    async fn answer(&mut self) -> Result<Answer> {
         let (mut result, mut error) = (Rows::default(), None);
         loop {
             match self.receive().await {
@@ -74,6 +78,7 @@ impl Session {
                 }
                 Ok((b'E', body)) if field(&body, b'V') == "FATAL" => return Ok(Err(refusal(&body))),
                 Ok((b'E', body)) => error = Some(refusal(&body)),
+                Ok((b'S', body)) => self.note_parameter(&body),
                 Ok((b'Z', _)) => return Ok(error.map_or(Ok(result), Err)),
                 Ok(_) => {}
                 Err(failure) => return Err(error.map_or(failure, Failure::from)),
@@ -81,7 +86,20 @@ impl Session {
         }
     }
 
-    /// Asks what libpq checks for `target_session_attrs=read-write`.
+    fn note_parameter(&mut self, status: &[u8]) {
+        for (name, known) in READ_ONLY_PARAMETERS.into_iter().zip(&mut self.read_only) {
+            *known = status.strip_prefix(name).map(|value| value == b"on\0").or(*known);
+        }
+    }
+
+    /// Decides as libpq does for `target_session_attrs=read-write`, which asks only if the login has not told it.
+    pub(crate) async fn takes_writes(&mut self) -> Result<bool> {
+        match self.read_only {
+            [Some(is_standby), Some(is_read_only)] => Ok(!is_standby && !is_read_only),
+            _ => Ok(self.role().await? == Role::Primary),
+        }
+    }
+
     pub(crate) async fn role(&mut self) -> Result<Role> {
         let rows =
             self.query("select pg_is_in_recovery(), current_setting('transaction_read_only')").await??.rows;
