@@ -43,6 +43,7 @@ programs! {
     files_behave_as_on_linux: "files",
     syncs_holes_mappings_seals_and_limits_behave_as_on_linux: "storage",
     names_and_metadata_behave_as_on_linux: "paths",
+    restricted_paths_behave_as_on_linux: "openat2",
     descriptors_pipes_and_polling_behave_as_on_linux: "descriptors",
     tcp_and_udp_behave_as_on_linux: "inet",
     unix_sockets_behave_as_on_linux: "unix",

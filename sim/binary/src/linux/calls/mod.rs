@@ -20,6 +20,7 @@ mod memory;
 mod messages;
 mod metadata;
 mod netlink;
+mod openat2;
 mod paths;
 mod pidfd;
 mod poll;

@@ -4,7 +4,7 @@ use super::sync::opener;
 use super::{Call, Halt, Reply};
 use crate::linux::credentials::permit;
 use crate::linux::files::{Descriptor, Ends, Kind};
-use crate::linux::fs::{Body, Device, Follow, InodeId, Resolved, Target};
+use crate::linux::fs::{Body, Device, Follow, InodeId, Resolved, Restrictions, Target};
 use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal};
@@ -16,7 +16,7 @@ use rustix::io::Errno;
 /// The flags of `open` that `F_GETFL` does not return.
 const CREATION_FLAGS: u32 = O_CREAT | O_EXCL | O_NOCTTY | O_TRUNC | O_CLOEXEC;
 /// The flags of `open` that count together with `O_PATH`.
-const PATH_FLAGS: u32 = O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+pub(super) const PATH_FLAGS: u32 = O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 
 /// A path as the calls that end in `at` take it.
 #[derive(Clone, Copy)]
@@ -25,11 +25,12 @@ pub(super) struct At {
     /// The address of the path. `None` stands for the descriptor itself.
     path: Option<u64>,
     flags: u32,
+    limits: Restrictions,
 }
 
 impl At {
     pub(super) fn new(directory: i32, path: u64) -> At {
-        At { directory, path: Some(path), flags: 0 }
+        At { directory, path: Some(path), flags: 0, limits: Restrictions::default() }
     }
 
     pub(super) fn here(path: u64) -> At {
@@ -37,7 +38,7 @@ impl At {
     }
 
     pub(super) fn descriptor(descriptor: i32) -> At {
-        At { directory: descriptor, path: None, flags: AT_EMPTY_PATH }
+        At { directory: descriptor, path: None, flags: AT_EMPTY_PATH, limits: Restrictions::default() }
     }
 
     fn text(self, call: &Call) -> Result<Vec<u8>, Errno> {
@@ -47,6 +48,10 @@ impl At {
     /// With `AT_SYMLINK_NOFOLLOW` or `AT_EMPTY_PATH`.
     pub(super) fn with(self, flags: u32) -> At {
         At { flags, ..self }
+    }
+
+    pub(super) fn within(self, limits: Restrictions) -> At {
+        At { limits, ..self }
     }
 
     /// As [`At::with`] for a caller's flags, among which the call knows those two and `others`.
@@ -89,14 +94,16 @@ impl Linux {
         let path = at.text(call)?;
         let start = match at.directory {
             _ if path.is_empty() && at.flags & AT_EMPTY_PATH == 0 => return Err(Errno::NOENT),
-            _ if path.starts_with(b"/") => Target::Inode(self.processes[call.process].root),
+            _ if path.starts_with(b"/") && at.limits.0 & RESOLVE_IN_ROOT == 0 => {
+                Target::Inode(self.processes[call.process].root)
+            }
             AT_FDCWD if at.path.is_some() => Target::Inode(self.processes[call.process].directory),
             descriptor => self.target_of(self.file_or_path(call, descriptor)?),
         };
         if path.is_empty() {
             return Ok(Resolved { place: None, target: Some(start) });
         }
-        self.resolve(call.process, start, &path, follow)
+        self.resolve_within(call.process, start, &path, follow, at.limits)
     }
 
     /// What a path stands for, which must exist.

@@ -175,6 +175,7 @@ calls! { linux, call;
         open(path: Path, flags: Flags, mode: Flags) PERMISSIONS => linux.open(call, At::here(path), flags, mode);
         creat(path: Path, mode: Flags) PERMISSIONS => linux.open(call, At::here(path), O_CREAT | O_WRONLY | O_TRUNC, mode);
         openat(folder: Fd, path: Path, flags: Flags, mode: Flags) PERMISSIONS => linux.open(call, At::new(folder, path), flags, mode);
+        openat2(folder: Fd, path: Path, how: Address, size: Size) PERMISSIONS => linux.openat2(call, At::new(folder, path), how, size);
         access(path: Path, wanted: Flags) PERMISSIONS => linux.access(call, At::here(path), wanted, 0);
         faccessat(folder: Fd, path: Path, wanted: Flags) PERMISSIONS => linux.access(call, At::new(folder, path), wanted, 0);
         faccessat2(folder: Fd, path: Path, wanted: Flags, flags: Flags) PERMISSIONS =>
@@ -235,7 +236,6 @@ calls! { linux, call;
         statx() OLD_KERNEL;
         statmount() OLD_KERNEL;
         listmount() OLD_KERNEL;
-        openat2() OLD_KERNEL;
         fchmodat2() OLD_KERNEL;
         name_to_handle_at() NOT_BUILT_IN;
         getxattr() NO_ATTRIBUTES;

@@ -23,6 +23,6 @@ pub use content::Content;
 pub use folder::RunFolder;
 pub use locks::{Lock, LockOwner, Locks};
 pub use mounts::{Format, Mounted, Mounts};
-pub use resolve::{Follow, Resolved, Target};
+pub use resolve::{Follow, Resolved, Restrictions, Target};
 pub use stores::Stores;
 pub use tree::{Body, Device, Inode, InodeId, Tree};

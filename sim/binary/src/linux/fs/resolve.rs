@@ -4,14 +4,14 @@ use super::proc::ProcEntry;
 use super::{Body, InodeId, Tree};
 use crate::linux::files::Kind;
 use crate::linux::{FileId, Linux, ProcessId};
-use linux_raw_sys::general::{S_IFIFO, S_IFSOCK, X_OK};
+use linux_raw_sys::general::*;
 use rustix::io::{Errno, Result};
 
 pub(super) const LINKS_MAX: usize = 40;
 const NAME_MAX: usize = 255;
 
 /// What a path stands for.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub enum Target {
     Inode(InodeId),
     /// The path of an entry below `/proc`, without that prefix.
@@ -39,6 +39,28 @@ pub struct Resolved {
     pub target: Option<Target>,
 }
 
+/// The flags of `openat2` that restrict where a path may lead.
+#[derive(Clone, Copy, Default)]
+pub struct Restrictions(pub u32);
+
+impl Restrictions {
+    const SCOPED: u32 = RESOLVE_BENEATH | RESOLVE_IN_ROOT;
+
+    fn forbid(self, flags: u32, errno: Errno) -> Result<()> {
+        if self.0 & flags == 0 { Ok(()) } else { Err(errno) }
+    }
+
+    /// Decides whether a link may be followed. Those in the folder of a process in `/proc` are magic links.
+    fn check_link(self, link: &Target) -> Result<()> {
+        self.forbid(RESOLVE_NO_SYMLINKS, Errno::LOOP)?;
+        if matches!(link, Target::Proc(path) if path.matches('/').count() > 1) {
+            self.forbid(RESOLVE_NO_MAGICLINKS, Errno::LOOP)?;
+            self.forbid(Restrictions::SCOPED, Errno::XDEV)?;
+        }
+        Ok(())
+    }
+}
+
 /// The components of a path, last one first.
 pub(super) fn components(path: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     path.rsplit(|byte| *byte == b'/').filter(|name| !name.is_empty()).map(<[u8]>::to_vec)
@@ -53,18 +75,35 @@ impl Linux {
         path: &[u8],
         follow: Follow,
     ) -> Result<Resolved> {
+        self.resolve_within(process, start, path, follow, Restrictions::default())
+    }
+
+    pub fn resolve_within(
+        &mut self,
+        process: ProcessId,
+        start: Target,
+        path: &[u8],
+        follow: Follow,
+        limits: Restrictions,
+    ) -> Result<Resolved> {
         if path.is_empty() {
             return Err(Errno::NOENT);
         }
-        let root = self.processes[process].root;
+        let is_scoped = limits.0 & Restrictions::SCOPED != 0;
+        let root = if is_scoped { start.clone() } else { Target::Inode(self.processes[process].root) };
+        let to_root = || limits.forbid(RESOLVE_BENEATH, Errno::XDEV).map(|()| root.clone());
         let mut wants_directory = path.ends_with(b"/") && follow != Follow::Never;
-        let start = if path.starts_with(b"/") { Target::Inode(root) } else { start };
+        let start = if path.starts_with(b"/") { to_root()? } else { start };
         let mut found = Resolved { place: None, target: Some(start) };
         let mut rest: Vec<Vec<u8>> = components(path).collect();
         let mut links = 0;
         while let Some(name) = rest.pop() {
             let directory = found.target.ok_or(Errno::NOENT)?;
+            let leaves_scope = is_scoped && name == b".." && directory == root;
             found = self.step(process, &directory, name)?;
+            if leaves_scope {
+                found.target = Some(to_root()?);
+            }
             let is_last = rest.is_empty();
             if is_last && wants_directory && follow == Follow::ToCreate && found.place.is_some() {
                 return Err(Errno::ISDIR);
@@ -75,15 +114,17 @@ impl Linux {
             if let Target::Proc(path) = target
                 && let Some(ProcEntry::Descriptor(file)) = self.proc_entry(process, path)
             {
+                limits.check_link(target)?;
                 found.target = Some(self.target_of(file));
             } else if let Some(link) = self.link_of(process, target) {
+                limits.check_link(target)?;
                 links += 1;
                 if links > LINKS_MAX {
                     return Err(Errno::LOOP);
                 }
                 wants_directory |= is_last && link.ends_with(b"/");
                 rest.extend(components(&link));
-                let start = if link.starts_with(b"/") { Target::Inode(root) } else { directory };
+                let start = if link.starts_with(b"/") { to_root()? } else { directory };
                 found = Resolved { place: None, target: Some(start) };
             }
         }

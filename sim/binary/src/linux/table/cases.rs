@@ -51,7 +51,7 @@ cases! {
     LARGE_READ_OF_DEVICE "a request for more than 4 MiB of zeros or random bytes" approximate("It returns 4 MiB.");
     FILE_OF_PROC "a file of /proc" approximate("It has only the fields that servers commonly read, and most figures are fixed.");
     WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
-    CONTROL_MESSAGE "a control message other than SCM_RIGHTS, IP_PKTINFO and IPV6_PKTINFO" approximate("The data is sent without it.");
+    CONTROL_MESSAGE "a control message other than files, a source address, a hop limit and a traffic class" approximate("The data is sent without it.");
     UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
     UNSENT_BYTES "TIOCOUTQ of a socket other than TCP" approximate("The answer is always zero.");
     EARLY_SHUTDOWN "a shutdown of a TCP socket without a connection" approximate(
@@ -89,6 +89,7 @@ cases! {
     OTHER_REQUEST "an ioctl for a terminal, a device or a file system" refused(
         Errno::NOTTY, "There are no terminals and no block devices, and files have no attributes."
     );
+    PATH_ON_ONE_MOUNT "openat2 with RESOLVE_NO_XDEV" refused(Errno::NOSYS, "Older kernels lack this call, so libraries fall back to others.");
     TEMPORARY_FILE "O_TMPFILE" refused(Errno::OPNOTSUPP, "Some file systems lack it.");
     TRANSFER_WITHOUT_WAIT "RWF_NOWAIT and newer flags of a transfer" refused(Errno::OPNOTSUPP, "Some file systems lack them.");
     SHIFTING_ALLOCATION "a fallocate that shifts bytes" refused(Errno::OPNOTSUPP, "Most file systems lack it.");
