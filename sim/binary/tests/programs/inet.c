@@ -169,6 +169,17 @@ int main(void) {
     T(recvfrom(client, buffer, 9, 0, (void *)&other, &size) + (other.sin_port == at.sin_port));
     T(recvmmsg(client, many + 1, 1, 0, 0) * 10 + many[1].msg_len);
 
+    // The hop limit comes from a control message, and the traffic class from an option.
+    struct { struct cmsghdr header; int value; } fields[2] = {{{CMSG_LEN(4), IPPROTO_IP, IP_TTL}, 7}};
+    message = (struct msghdr){0, 0, &(struct iovec){buffer, 1}, 1, fields, sizeof *fields};
+    T(setsockopt(client, IPPROTO_IP, IP_RECVTTL, &(int){1}, 4) ?: setsockopt(client, IPPROTO_IP, IP_RECVTOS, &(int){1}, 4));
+    T(setsockopt(server, IPPROTO_IP, IP_TOS, &(int){16}, 4) ?: sendmsg(server, &message, 0));
+    fields[0].value = 256;
+    T(sendmsg(server, &message, 0));
+    message.msg_controllen = sizeof fields;
+    T(recvmsg(client, &message, 0));
+    T(fields[0].value * 10000 + fields[1].value * 100 + fields[1].header.cmsg_len);
+
     // Only a connected socket hears of a closed port, and only once.
     T(close(server) ?: sendto(client, "x", 1, 0, (void *)&at, size) + events(client, 20));
     T(connect(client, (void *)&at, size) ?: write(client, "x", 1) * events(client, 5000));

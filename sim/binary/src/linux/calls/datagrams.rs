@@ -1,7 +1,7 @@
 //! Sends and receives on UDP sockets and raw IP sockets.
 
 use super::ip_options::{IP, IPV6};
-use super::messages::{ControlMessage, Message};
+use super::messages::{Control, ControlMessage, Message};
 use super::socket_addresses::{Address, bytes_at, octets};
 use super::sockets::errno_of;
 use super::{Call, Halt};
@@ -119,13 +119,12 @@ impl Linux {
         protocol == Protocol::Raw(IPPROTO_RAW as u8) || self.int_option(id, (IP, IP_HDRINCL)) != 0
     }
 
-    /// Sends one datagram. `source` is the address that `IP_PKTINFO` has chosen for it.
     pub(super) fn send_datagram(
         &mut self,
         call: &mut Call,
         (id, socket): (FileId, SocketId),
         buffers: &Buffers,
-        (source, to): (Option<IpAddr>, Option<Address>),
+        (control, to): (&Control, Option<Address>),
     ) -> Result<usize, Halt> {
         let protocol = self.net.protocol(socket).ok_or(Errno::NOTCONN)?;
         if protocol == Protocol::Frames {
@@ -146,8 +145,9 @@ impl Linux {
             return Err(Errno::PIPE.into());
         }
         call.note_written(&bytes);
-        let from = self.source_of((id, socket), source, to)?;
+        let from = self.source_of((id, socket), control.source, to)?;
         let mut datagram = Datagram::new(protocol, from, to, bytes.into());
+        self.fill_header(id, &control.header, &mut datagram)?;
         if let Protocol::Raw(number) = protocol {
             self.wrap(id, number, &mut datagram)?;
         }
@@ -178,29 +178,28 @@ impl Linux {
         if datagram.from.ip().is_loopback() || !datagram.to.ip().is_multicast() {
             return (true, !datagram.from.ip().is_loopback());
         }
-        let options = match datagram.to {
-            SocketAddr::V4(_) => [(IP, IP_MULTICAST_LOOP), (IP, IP_MULTICAST_TTL)],
+        let loops_back = match datagram.to {
+            SocketAddr::V4(_) => (IP, IP_MULTICAST_LOOP),
             SocketAddr::V6(_) if self.int_option(id, (IPV6, IPV6_MULTICAST_IF)) == LOOPBACK => {
                 return (true, false);
             }
-            SocketAddr::V6(_) => [(IPV6, IPV6_MULTICAST_LOOP), (IPV6, IPV6_MULTICAST_HOPS)],
+            SocketAddr::V6(_) => (IPV6, IPV6_MULTICAST_LOOP),
         };
-        let [loops_back, hops] = options.map(|option| self.int_option(id, option));
-        (loops_back != 0, hops != 0)
+        (self.int_option(id, loops_back) != 0, datagram.hop_limit != 0)
     }
 
     /// Turns the bytes that a raw socket sends into a whole IP packet.
     fn wrap(&mut self, id: FileId, number: u8, datagram: &mut Datagram) -> Result<(), Halt> {
         let mut packet = datagram.bytes.to_vec();
         if !self.includes_header(id, datagram.protocol) {
-            let hops = if datagram.to.ip().is_multicast() { IP_MULTICAST_TTL } else { IP_TTL };
-            let [service, hops] = [IP_TOS, hops].map(|name| self.int_option(id, (IP, name)) as u8);
+            let (service, hops) = (datagram.traffic_class, datagram.hop_limit);
             let start = [0x45, service, 0, 0, 0, 0, DONT_FRAGMENT, 0, hops, number, 0, 0, 0, 0, 0, 0];
             packet = [&start[..], &octets(datagram.to.ip()), &packet].concat();
         }
         complete_header(&mut packet, datagram.from.ip())?;
         datagram.from = (bytes_at::<4>(&packet, 12)?, 0).into();
         datagram.protocol = self.admit_raw(packet[9])?;
+        (datagram.traffic_class, datagram.hop_limit) = (packet[1], packet[8]);
         datagram.bytes = packet.into();
         Ok(())
     }
@@ -229,6 +228,7 @@ impl Linux {
         if to.is_ipv4() && self.int_option(id, (IP, IP_PKTINFO)) != 0 {
             messages.push(((IP, IP_PKTINFO), [&interface[..], &octets(local), &octets(to)].concat()));
         }
+        messages.extend(self.header_messages(id, datagram));
         messages
     }
 }

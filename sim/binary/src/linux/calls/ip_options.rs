@@ -123,8 +123,10 @@ impl Linux {
                 return self.change_membership((id, socket), group, option.1 == IPV6_ADD_MEMBERSHIP);
             }
             IPV6_MULTICAST_IF => _ = interface(value)?,
-            IPV6_UNICAST_HOPS | IPV6_MULTICAST_HOPS if value == u32::MAX => value = default_of(option),
-            IPV6_UNICAST_HOPS | IPV6_MULTICAST_HOPS if value > 255 => return Err(Errno::INVAL),
+            IPV6_UNICAST_HOPS | IPV6_MULTICAST_HOPS | IPV6_TCLASS if value == u32::MAX => {
+                value = default_of(option)
+            }
+            IPV6_UNICAST_HOPS | IPV6_MULTICAST_HOPS | IPV6_TCLASS if value > 255 => return Err(Errno::INVAL),
             IPV6_V6ONLY if self.net.local_address(socket).is_some() => return Err(Errno::INVAL),
             IPV6_V6ONLY => {
                 value = value.min(1);

@@ -36,7 +36,9 @@ pub(super) struct Message {
 #[derive(Default)]
 pub(super) struct Control {
     files: Vec<FileId>,
-    source: Option<IpAddr>,
+    /// The address that `IP_PKTINFO` has chosen.
+    pub(super) source: Option<IpAddr>,
+    pub(super) header: Vec<ControlMessage>,
 }
 
 pub(super) struct Received {
@@ -249,9 +251,7 @@ impl Linux {
         }
         match (&self.files[id].kind, to) {
             (Kind::Tcp(socket), _) => self.send_stream(call, (id, *socket), buffers, flags),
-            (&Kind::Datagram(socket), to) => {
-                self.send_datagram(call, (id, socket), buffers, (control.source, to))
-            }
+            (&Kind::Datagram(socket), to) => self.send_datagram(call, (id, socket), buffers, (control, to)),
             (Kind::Unix(_), to) => self.send_unix(call, id, buffers, flags, to, &control.files),
             (_, Some(Address::Netlink { port, groups })) if port != 0 || groups != 0 => {
                 Err(Errno::PERM.into())
@@ -357,6 +357,9 @@ impl Linux {
                 (IP, IP_PKTINFO) => control.source = Some(bytes_at::<4>(data, 4)?.into()),
                 (IPV6, IPV6_PKTINFO) => {
                     control.source = Some(IpAddr::from(bytes_at::<16>(data, 0)?).to_canonical())
+                }
+                name @ ((IP, IP_TTL | IP_TOS) | (IPV6, IPV6_HOPLIMIT | IPV6_TCLASS)) => {
+                    control.header.push((name, data.to_vec()))
                 }
                 _ => self.meet(cases::CONTROL_MESSAGE),
             }

@@ -21,6 +21,7 @@ mod messages;
 mod metadata;
 mod netlink;
 mod openat2;
+mod packet_headers;
 mod paths;
 mod pidfd;
 mod poll;

@@ -99,17 +99,18 @@ options! {
         IP_ADD_MEMBERSHIP IP_DROP_MEMBERSHIP MCAST_JOIN_GROUP MCAST_LEAVE_GROUP =>
             approximate("A socket joins the group on all interfaces.");
         IP_MTU_DISCOVER => approximate("It limits the size of datagrams. One that may be split is lost only as a whole.");
-        IP_TOS IP_TTL => approximate("Only the receiver of a raw socket's packets sees it.");
-        IP_RECVERR IP_RECVTOS IP_RECVTTL IP_BIND_ADDRESS_NO_PORT => STORED;
+        IP_TOS IP_TTL IP_RECVTOS IP_RECVTTL => approximate("The network ignores this field, and only the receiver of a datagram sees it.");
+        IP_RECVERR IP_BIND_ADDRESS_NO_PORT => STORED;
         IP_OPTIONS IP_TRANSPARENT SO_ORIGINAL_DST => OPTIONAL;
         IP_RECVOPTS IP_RECVORIGDSTADDR IP_MINTTL IP_ADD_SOURCE_MEMBERSHIP => MISSING;
     }
     IPV6 "the level `IPPROTO_IPV6`" NOPROTOOPT {
         IPV6_V6ONLY IPV6_FREEBIND IPV6_RECVPKTINFO IPV6_MULTICAST_HOPS IPV6_MULTICAST_LOOP IPV6_MULTICAST_IF
             IPV6_DONTFRAG => EXACT;
-        IPV6_ADD_MEMBERSHIP IPV6_DROP_MEMBERSHIP IPV6_MTU_DISCOVER => approximate("It differs as the option of IPv4 does.");
+        IPV6_ADD_MEMBERSHIP IPV6_DROP_MEMBERSHIP IPV6_MTU_DISCOVER IPV6_TCLASS IPV6_UNICAST_HOPS IPV6_RECVTCLASS
+            IPV6_RECVHOPLIMIT => approximate("It differs as the option of IPv4 does.");
         IPV6_MULTICAST_ALL => approximate("It also sets `IP_MULTICAST_ALL`, and the other way round.");
-        IPV6_TCLASS IPV6_UNICAST_HOPS IPV6_RECVERR IPV6_RECVTCLASS IPV6_RECVHOPLIMIT IPV6_FLOWINFO_SEND => STORED;
+        IPV6_RECVERR IPV6_FLOWINFO_SEND => STORED;
         IPV6_TRANSPARENT IPV6_ADDR_PREFERENCES => OPTIONAL;
         IPV6_MTU IPV6_PKTINFO IPV6_CHECKSUM IPV6_ADDRFORM IPV6_RECVORIGDSTADDR IPV6_MINHOPCOUNT => MISSING;
     }

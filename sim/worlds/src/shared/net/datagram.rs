@@ -24,11 +24,14 @@ pub struct Datagram {
     pub from: SocketAddr,
     pub to: SocketAddr,
     pub bytes: Bytes,
+    /// The network carries these two fields of the IP header, and does not act on them.
+    pub hop_limit: u8,
+    pub traffic_class: u8,
 }
 
 impl Datagram {
     pub fn new(protocol: Protocol, from: SocketAddr, to: SocketAddr, bytes: Bytes) -> Datagram {
-        Datagram { protocol, from, to: destination(to), bytes }
+        Datagram { protocol, from, to: destination(to), bytes, hop_limit: 64, traffic_class: 0 }
     }
 }
 

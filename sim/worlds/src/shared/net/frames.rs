@@ -73,7 +73,14 @@ impl Net {
         }
         let kind = u16::from_be_bytes([frame[12], frame[13]]);
         let nowhere = (Ipv4Addr::UNSPECIFIED, 0).into();
-        let copy = Datagram { protocol: Protocol::Frames, from: nowhere, to: nowhere, bytes: frame.clone() };
+        let copy = Datagram {
+            protocol: Protocol::Frames,
+            from: nowhere,
+            to: nowhere,
+            bytes: frame.clone(),
+            hop_limit: 0,
+            traffic_class: 0,
+        };
         for id in self.host(host).ports.get(&(Protocol::Frames, 0)).cloned().unwrap_or_default() {
             if [kind, EVERY_TYPE].contains(&self.sockets[id].ip.frame_type) {
                 self.enqueue_datagram(id, copy.clone());
