@@ -64,12 +64,16 @@ pub mod field {
     /// The descriptor of an eventfd or all ones, and its count.
     pub const COUNTER: usize = 200;
     pub const COUNT: usize = 208;
-    /// The descriptors that the fast path serves, as [`super::slot`]s.
-    pub const SLOTS: usize = 224;
+    /// The descriptors that the fast path serves, as [`super::slot`]s: one regular file, and then the sockets.
+    pub const FILE_SLOT: usize = 224;
+    pub const SLOTS: usize = FILE_SLOT + super::slot::SIZE;
     pub const SLOTS_MAX: usize = 24;
     /// Calls to run natively: the number, six arguments and the result. A negative number ends the list.
     pub const NATIVE_CALLS: usize = 1_024;
     pub const NATIVE_CALLS_MAX: usize = 47;
+    /// The stub copies the word of a futex that a thread waits for, and the two numbers of its timeout. The word is all ones otherwise.
+    pub const FUTEX_WORD: usize = 4_064;
+    pub const FUTEX_TIMEOUT: usize = 4_072;
     /// The futexes that have waiters, each as its address and their number.
     pub const FUTEXES: usize = 4_096;
     /// Bytes that native calls point to, or the output of a call.
@@ -97,6 +101,8 @@ pub mod slot {
     /// The next read waits, fails or finds the end.
     pub const THEN_ASK: u32 = 1;
     pub const THEN_EAGAIN: u32 = 2;
+    /// The next read returns zero.
+    pub const THEN_END: u32 = 3;
 }
 
 /// Offsets in a record of the fast path's log. The bytes of a write follow it, padded to a multiple of eight.

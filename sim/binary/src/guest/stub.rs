@@ -180,7 +180,7 @@ firedrill_stub:
     je .Lclose
     cmp rdi, [r11 + {counter}]
     je .Lcounter
-    mov r9d, {slots} - {slot_size}
+    mov r9d, {file_slot} - {slot_size}
 3:  add r9d, {slot_size}
     cmp r9, [r11 + {slots_end}]
     jae .Lslow
@@ -191,6 +191,8 @@ firedrill_stub:
     jle .Lslow
     test rax, rax // read
     jz .Lread_input
+    cmp r9d, {file_slot}
+    je .Lslow
     cmp rax, 1 // write
     je .Lwrite
     cmp rax, 20 // writev
@@ -215,6 +217,8 @@ firedrill_stub:
     mov rdx, rcx
     test rcx, rcx
     jnz 3f
+    cmp dword ptr [r11 + r9 + {slot_then}], {then_end}
+    je .Lcommit
     cmp dword ptr [r11 + r9 + {slot_then}], {then_eagain}
     jne .Lslow
     mov rdx, -11
@@ -229,9 +233,25 @@ firedrill_stub:
     sub [r11 + r9 + {slot_input_left}], edx
     jmp .Lcommit
 
+    // A wait needs the supervisor, for which reading the guest's memory would cost two more system calls.
+.Lfutex_wait:
+    and esi, 0x7f
+    jz 3f // FUTEX_WAIT
+    cmp esi, 9 // FUTEX_WAIT_BITSET
+    jne .Lslow
+3:  test r10, r10
+    jz 4f
+    mov rax, [r10]
+    mov [r11 + {futex_timeout}], rax
+    mov rax, [r10 + 8]
+    mov [r11 + {futex_timeout} + 8], rax
+4:  mov eax, [rdi]
+    mov [r11 + {futex_word}], rax
+    jmp .Lslow
+
 .Lfutex:
     cmp esi, 129 // FUTEX_WAKE_PRIVATE
-    jne .Lslow
+    jne .Lfutex_wait
     test edi, 3
     jnz .Lslow
     test edx, edx
@@ -270,6 +290,8 @@ firedrill_stub:
     cmp rdi, [r11 + {closable}]
     jne .Lslow
     mov qword ptr [r11 + {closable}], -1
+    mov dword ptr [r11 + {file_slot} + {slot_input_left}], 0
+    mov dword ptr [r11 + {file_slot} + {slot_then}], {then_more}
     xor edx, edx
     jmp .Lmay_cause_event
 
@@ -447,7 +469,9 @@ firedrill_stub:
     wall = const field::WALL,
     readings_left = const field::READINGS_LEFT,
     calls_left = const field::CALLS_LEFT,
-    slots = const field::SLOTS,
+    futex_word = const field::FUTEX_WORD,
+    futex_timeout = const field::FUTEX_TIMEOUT,
+    file_slot = const field::FILE_SLOT,
     slots_end = const field::SLOTS_END,
     log_end = const field::LOG_END,
     saved = const field::SAVED,
@@ -463,6 +487,7 @@ firedrill_stub:
     slot_then = const slot::THEN,
     slot_room = const slot::ROOM,
     then_more = const slot::THEN_MORE,
+    then_end = const slot::THEN_END,
     then_eagain = const slot::THEN_EAGAIN,
     record_size = const record::SIZE,
     record_number = const record::NUMBER,
@@ -471,7 +496,7 @@ firedrill_stub:
     record_time = const record::TIME,
 );
 
-const CODE_SIZE: usize = 2_048;
+const CODE_SIZE: usize = 2_560;
 
 // SAFETY: the assembly above defines this symbol as exactly `CODE_SIZE` bytes of read-only data.
 unsafe extern "C" {

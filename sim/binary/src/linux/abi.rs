@@ -37,7 +37,7 @@ pub fn size_of_field<T, F>(_: fn(T) -> F) -> usize {
 /// Longer waits never end within a run, and would overflow.
 const LONGEST_SECONDS: u64 = 1 << 33;
 
-fn nanos(seconds: u64, fraction: u64, per_second: u64) -> Result<u64> {
+pub fn nanos(seconds: u64, fraction: u64, per_second: u64) -> Result<u64> {
     if (seconds as i64) < 0 || fraction >= per_second {
         return Err(Errno::INVAL);
     }

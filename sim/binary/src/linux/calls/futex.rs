@@ -1,10 +1,10 @@
 //! Futexes, within a process and in memory that processes share. Waiters are woken in the order in which they came.
 
 use super::{Call, Halt, Reply};
-use crate::linux::abi::read_timespec;
+use crate::linux::abi::{nanos, read_timespec};
 use crate::linux::table::options;
 use crate::linux::waiting::{Channel, FutexKey, OnSignal, Timeout};
-use crate::linux::{Linux, ProcessId};
+use crate::linux::{Linux, ProcessId, SECOND};
 use firedrill_worlds::kernel::lateness::Wake;
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
@@ -67,15 +67,18 @@ impl Linux {
         timeout_of: fn(u64) -> Timeout,
     ) -> Reply {
         let has_waited = call.timeout.is_some();
-        let timeout = call.timeout(|| {
-            if time == 0 { Ok(Timeout::Never) } else { read_timespec(call.memory, time).map(timeout_of) }
+        let (word, given) = self.copied_futex().filter(|_| !has_waited).unzip();
+        let timeout = call.timeout(|| match given {
+            _ if time == 0 => Ok(Timeout::Never),
+            Some([seconds, fraction]) => nanos(seconds, fraction, SECOND).map(timeout_of),
+            None => read_timespec(call.memory, time).map(timeout_of),
         })?;
         if has_waited && call.futex_bits == 0 {
             return Ok(0);
         }
         // After any other wake-up the thread was in no queue for a moment, so the value is checked again, as Linux does.
         let has_expired = self.has_expired(call);
-        if !has_expired && call.memory.read_u32(address)? != expected {
+        if !has_expired && word.map_or_else(|| call.memory.read_u32(address), Ok)? != expected {
             return Err(Errno::AGAIN.into());
         }
         call.futex_bits = bits;

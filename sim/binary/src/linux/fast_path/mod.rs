@@ -1,15 +1,16 @@
 //! The fast path: calls that a guest serves by itself, without stopping. These are reads and writes on TCP sockets, naps, and
-//! the calls in `answers`.
+//! the calls in `answers` and `read_ahead`.
 //!
 //! Before a thread continues, the supervisor puts the unread bytes and the free room of its busiest sockets into the shared
 //! page. Patched call sites serve themselves from there and log what they did, and the supervisor replays the log at the
 //! thread's next stop. No packet is delivered during a slice, so a run is the same with and without the fast path.
 
 mod answers;
+mod read_ahead;
 
 use super::calls::Call;
 use super::files::Kind;
-use super::{Linux, ProcessId, ThreadId};
+use super::{FileId, Linux, ProcessId, ThreadId};
 use crate::guest::layout::{SHARED_SIZE, field, record, slot};
 use crate::guest::patch::Trampolines;
 use firedrill_worlds::shared::net::SocketId;
@@ -27,6 +28,7 @@ pub(super) struct FastPath {
     is_enabled: bool,
     /// The socket behind each slot.
     offered: Vec<SocketId>,
+    offered_file: Option<FileId>,
 }
 
 #[derive(Clone, Default)]
@@ -41,11 +43,12 @@ pub struct ThreadState {
     /// The descriptors that are offered, the most recently needed first.
     descriptors: Vec<i32>,
     habits: answers::Habits,
+    reading: Option<read_ahead::Reading>,
 }
 
 impl FastPath {
     pub(super) fn new(is_enabled: bool) -> FastPath {
-        FastPath { is_enabled, offered: Vec::new() }
+        FastPath { is_enabled, offered: Vec::new(), offered_file: None }
     }
 }
 
@@ -91,7 +94,10 @@ impl Linux {
             self.expect_use(id, call.arguments[0] as i32);
         }
         self.learn_habits(call);
-        let (thread, process) = (&self.threads[id], &mut self.processes[owner]);
+        let (thread, process) = (&mut self.threads[id], &mut self.processes[owner]);
+        // A site that is not patched would not take the offer.
+        thread.fast_path.reading = read_ahead::Reading::after(call, thread.fast_path.reading)
+            .filter(|_| thread.tracee.next_instruction().is_none());
         let Some(returns_to) = thread.tracee.next_instruction() else { return };
         // A signal frame may hold the old return address, and memory that is only borrowed belongs to another process.
         if process.signal_frames > 0 || process.borrows_memory {
@@ -148,7 +154,16 @@ impl Linux {
         }
         self.supervisor.page.set(field::SLOTS_END, at as u64);
         self.supervisor.page.set(field::LOG_END, field::LOG as u64);
+        self.supervisor.page.set(field::FUTEX_WORD, u64::MAX);
         self.offer_answers(id);
+        self.offer_file(id, input);
+    }
+
+    /// The word and the timeout of the futex wait at which a thread has just stopped, if the stub has copied them.
+    pub(super) fn copied_futex(&self) -> Option<(u32, [u64; 2])> {
+        let page = &self.supervisor.page;
+        let word = page.get(field::FUTEX_WORD).try_into().ok()?;
+        Some((word, [0, 8].map(|at| page.get(field::FUTEX_TIMEOUT + at))))
     }
 
     /// Brings about the effects of the calls that the thread has served by itself.
@@ -165,6 +180,7 @@ impl Linux {
             let (socket, mut written) =
                 (self.fast_path.offered.get(detail.wrapping_sub(field::SLOTS) / slot::SIZE), 0);
             match (call, socket.copied()) {
+                (Sysno::read, _) if detail == field::FILE_SLOT => self.replay_file_read(id, length),
                 (Sysno::read | Sysno::recvfrom, Some(socket)) => self.net.consume(socket, length),
                 (Sysno::write | Sysno::writev | Sysno::sendto, Some(socket)) => {
                     let Some(bytes) = self.supervisor.page.bytes().get(at..at.saturating_add(length)) else {
