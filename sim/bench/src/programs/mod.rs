@@ -112,6 +112,21 @@ fn measure_system<W: Write>(
         "per second",
         Bar::None,
     )?;
+    print_shares(&runs, table)?;
+    table.figure("a whole further run", of(&|it| it.cpu), "CPU s", Bar::None)?;
+    let Some(program) = against else { return Ok(()) };
+    let file = tempfile::Builder::new().suffix(".json").tempfile()?;
+    std::fs::write(&file, scenario.to_json())?;
+    match builds::seconds_of(program, &file.path().to_string_lossy(), &seed(RUNS + 1).to_string()) {
+        Ok(seconds) => {
+            table.figure("one run of the other build, with its start", seconds, "CPU s", Bar::None)?
+        }
+        Err(why) => writeln!(table.out, "  the other build is not measured: {why}")?,
+    }
+    Ok(())
+}
+
+fn print_shares<W: Write>(runs: &[Cost], table: &mut Table<W>) -> Result<(), Error> {
     let parts = |it: &Cost| {
         let [servers, clients] =
             [it.programs.servers_user, it.programs.clients_user].map(|time| time.as_secs_f64());
@@ -126,20 +141,10 @@ fn measure_system<W: Write>(
     for (at, name) in names.into_iter().enumerate() {
         table.figure(
             &format!("share of {name}"),
-            of(&|it| 100.0 * parts(it)[at] / it.cpu),
+            median(runs.iter().map(|it| 100.0 * parts(it)[at] / it.cpu).collect()),
             "% of CPU",
             Bar::None,
         )?;
-    }
-    table.figure("a whole further run", of(&|it| it.cpu), "CPU s", Bar::None)?;
-    let Some(program) = against else { return Ok(()) };
-    let file = tempfile::Builder::new().suffix(".json").tempfile()?;
-    std::fs::write(&file, scenario.to_json())?;
-    match builds::seconds_of(program, &file.path().to_string_lossy(), &seed(RUNS + 1).to_string()) {
-        Ok(seconds) => {
-            table.figure("one run of the other build, with its start", seconds, "CPU s", Bar::None)?
-        }
-        Err(why) => writeln!(table.out, "  the other build is not measured: {why}")?,
     }
     Ok(())
 }
