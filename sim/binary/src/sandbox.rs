@@ -25,6 +25,8 @@ pub struct Sandbox {
     /// Process 1 is an init that passes signals on to the command and reaps orphans, as with `docker run --init`.
     pub has_init: bool,
     pub mounts: Vec<Mount>,
+    /// The host's user who owns the project. If it is known, files in bind mounts keep any owner other than that user and root.
+    pub project_owner: Option<u32>,
     /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. They are not enforced.
     pub memory_limit: Option<u64>,
     pub cpu_limit: Option<u32>,
@@ -80,6 +82,7 @@ impl Sandbox {
             has_read_only_root: false,
             has_init: false,
             mounts: Vec::new(),
+            project_owner: None,
             memory_limit: None,
             cpu_limit: None,
             image,

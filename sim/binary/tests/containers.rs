@@ -151,6 +151,23 @@ fn an_empty_volume_copies_the_image_and_a_bind_mount_has_a_fixed_owner() {
 }
 
 #[test]
+fn a_bound_folder_keeps_an_owner_who_does_not_own_the_project() {
+    use std::os::unix::fs::{MetadataExt, chown};
+    let host = tempfile::tempdir().unwrap();
+    // Only root can do this, and only root needs to.
+    let _ = chown(host.path(), Some(1001), None);
+    let real = host.path().metadata().unwrap();
+    for (project_owner, shown) in
+        [(0, format!("{}:{}", real.uid(), real.gid())), (real.uid(), "1000:1000".into())]
+    {
+        let mut sandbox = sandbox();
+        sandbox.project_owner = Some(project_owner);
+        sandbox.mounts = vec![Mount::new(Source::Bind(host.path().into()), "/host")];
+        assert_eq!(output(&sandbox, &["look", "/host"]).split_whitespace().last(), Some(&*shown));
+    }
+}
+
+#[test]
 fn a_container_that_cannot_start_says_why() {
     let fails = |change: fn(&mut Sandbox), reason: &str| {
         let mut sandbox = sandbox();

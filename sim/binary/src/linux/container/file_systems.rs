@@ -126,11 +126,12 @@ impl Linux {
             (0..self.nodes.len()).filter(|other| *other != node).filter_map(|it| self.sandbox(it));
         let is_shared =
             sandboxes.flat_map(|it| &it.mounts).filter_map(volume_name).any(|other| other == name);
+        let project_owner = self.sandbox(node).and_then(|it| it.project_owner);
         let tree = &mut self.stores[node].tree;
         let journal = if is_shared { tree.new_journal() } else { self.nodes[node].disk.journal };
         let root = match &name {
             VolumeName::Named(_) => tree.new_root(Body::empty_directory(), 0o755, Owner::ROOT, Some(journal)),
-            VolumeName::Bound(path) => tree.copy_of_host(path, journal),
+            VolumeName::Bound(path) => tree.copy_of_host(path, project_owner, journal),
         };
         self.volumes.insert(name, root);
         root

@@ -5,6 +5,7 @@ use super::tree::Lower;
 use super::{Body, Content, InodeId, Tree};
 use crate::linux::credentials::Owner;
 use firedrill_images::{Entry, Kind};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 impl Tree {
@@ -30,8 +31,8 @@ impl Tree {
     }
 
     /// A new file system that begins as a copy of a path of the host. Docker creates a missing path as a folder of root.
-    pub fn copy_of_host(&mut self, path: &Path, journal: usize) -> InodeId {
-        match self.import_bound(path) {
+    pub fn copy_of_host(&mut self, path: &Path, project_owner: Option<u32>, journal: usize) -> InodeId {
+        match self.import_bound(path, project_owner) {
             Some(id) => self.make_root(id, Some(journal)),
             // The host's sockets, pipes and devices stay out of reach, like a socket without a listener.
             None if path.exists() => self.new_root(Body::Socket, 0o666, Owner::ROOT, Some(journal)),
@@ -39,12 +40,16 @@ impl Tree {
         }
     }
 
-    /// A run must not depend on who has checked out the user's files, or when.
-    pub(super) fn import_bound(&mut self, path: &Path) -> Option<InodeId> {
-        let id = self.import(path)?;
+    /// A run must not depend on who has checked out the user's files, or when. But some images ask for a `chown` of their folders.
+    pub(super) fn import_bound(&mut self, path: &Path, project_owner: Option<u32>) -> Option<InodeId> {
+        let (real, id) = (path.symlink_metadata().ok()?, self.import(path)?);
+        let is_chosen = project_owner.is_some_and(|usual| ![0, usual].contains(&real.uid()));
+        let owner = if is_chosen { Owner { user: real.uid(), group: real.gid() } } else { Owner::USER };
         let inode = self.inode_mut(id);
-        (inode.owner, inode.modified, inode.is_host) = (Owner::USER, CREATED, false);
-        self.directory_mut(id).into_iter().for_each(|it| it.lower = Some(Lower::Bound(path.to_owned())));
+        (inode.owner, inode.modified, inode.is_host) = (owner, CREATED, false);
+        self.directory_mut(id)
+            .into_iter()
+            .for_each(|it| it.lower = Some(Lower::Bound(path.to_owned(), project_owner)));
         Some(id)
     }
 

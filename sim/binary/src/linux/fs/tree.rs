@@ -66,8 +66,8 @@ pub enum Device {
 #[derive(Clone)]
 pub(super) enum Lower {
     Host(PathBuf),
-    /// A folder of the host in a bind mount.
-    Bound(PathBuf),
+    /// A folder of the host in a bind mount, and the user who owns the project.
+    Bound(PathBuf, Option<u32>),
     Image(Arc<BTreeMap<Vec<u8>, firedrill_images::Entry>>),
 }
 
@@ -279,7 +279,9 @@ impl Tree {
         }
         let found = match lower.clone()? {
             Lower::Host(folder) => self.import(&folder.join(OsStr::from_bytes(name))),
-            Lower::Bound(folder) => self.import_bound(&folder.join(OsStr::from_bytes(name))),
+            Lower::Bound(folder, project_owner) => {
+                self.import_bound(&folder.join(OsStr::from_bytes(name)), project_owner)
+            }
             Lower::Image(entries) => entries.get(name).map(|entry| self.import_link(directory, entry)),
         };
         found.into_iter().for_each(|id| self.adopt(directory, id));
@@ -291,7 +293,7 @@ impl Tree {
     pub fn list(&mut self, directory: InodeId) -> Vec<(Vec<u8>, InodeId)> {
         let Some(Directory { entries, lower, .. }) = self.directory(directory) else { return Vec::new() };
         let mut names: Vec<Vec<u8>> = match lower {
-            Some(Lower::Host(folder) | Lower::Bound(folder)) => {
+            Some(Lower::Host(folder) | Lower::Bound(folder, _)) => {
                 let of_host = std::fs::read_dir(folder).into_iter().flatten().flatten();
                 of_host.map(|entry| entry.file_name().into_vec()).collect()
             }

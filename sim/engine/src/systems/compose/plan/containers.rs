@@ -97,6 +97,10 @@ impl Plan {
         let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         sandbox.user = given(&service.user).unwrap_or(sandbox.user);
         sandbox.working_directory = given(&service.working_dir).unwrap_or(sandbox.working_directory);
+        #[cfg(unix)]
+        if let Some(file) = self.project.files.first().and_then(|path| path.metadata().ok()) {
+            sandbox.project_owner = Some(std::os::unix::fs::MetadataExt::uid(&file));
+        }
         sandbox.groups.clone_from(&service.group_add);
         (sandbox.added_capabilities, sandbox.dropped_capabilities) = match service.privileged {
             true => (vec!["ALL".to_owned()], Vec::new()),
