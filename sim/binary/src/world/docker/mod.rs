@@ -172,6 +172,11 @@ impl BinaryWorld {
         let policy = if was_stopped { Restart::No } else { managed.spec.restart };
         let pause = managed.back_off.next(policy, exit, Duration::from_nanos(now - managed.started_at));
         (managed.exit, managed.is_finished) = (Some(exit), pause.is_none());
+        managed.health.verdict = None;
+        // `docker start` begins with a new count of restarts.
+        if was_stopped {
+            managed.back_off = BackOff::default();
+        }
         managed.is_job = managed.is_finished && !has_begun;
         if let Some(pause) = pause {
             self.plan_after(pause + Container::START_TIME, Task::Restart { node, starts });
