@@ -136,7 +136,9 @@ impl Linux {
             Target::Inode(id) => (EXT4_SUPER_MAGIC, self.mount_in_container(call.node, id)),
             Target::Open(..) => (EXT4_SUPER_MAGIC, None),
         };
-        let free = if self.nodes[call.node].disk.faults.is_full() { 0 } else { DISK_BLOCKS / 2 };
+        let is_on_disk = mounted.is_none_or(|it| it.format.magic != TMPFS_MAGIC);
+        let free =
+            if is_on_disk && self.nodes[call.node].disk.faults.is_full() { 0 } else { DISK_BLOCKS / 2 };
         let bytes = encode!(statfs {
             f_type: mounted.map_or(magic, |it| it.format.magic),
             f_flags: mounted.map_or(0, |it| HAS_FLAGS | u32::from(it.is_read_only)),
