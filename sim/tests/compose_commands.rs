@@ -185,6 +185,19 @@ services:
 
     #[test]
     #[ignore = "needs the images of .ci/images"]
+    fn a_floating_address_that_clients_bypass_draws_a_warning() {
+        let folder = project("compose-floating");
+        let other = "  vrrp:\n    image: redis:7\n    command: sh -c 'cp /bin/sleep /tmp/keepalived; exec /tmp/keepalived 1d'\n";
+        folder.write("compose.yaml", &(folder.read("compose.yaml") + other));
+        folder.says(
+            "new --from compose.yaml --real --out drills",
+            0,
+            &["bypass the floating address of vrrp"],
+        );
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
     fn a_server_that_ends_without_an_error_is_no_job() {
         let folder = project("compose-ended");
         let other = "  other:\n    image: redis:7\n    command: sh -c 'timeout 2 redis-server; true'\n";

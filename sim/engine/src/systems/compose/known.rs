@@ -125,6 +125,11 @@ pub(super) fn by_program(Running { program, arguments, .. }: &Running) -> Option
     kinds.first().map(|kind| if is_sentinel { &SENTINEL } else { *kind })
 }
 
+/// These programs listen on no port.
+pub(super) fn moves_addresses(process: &Running) -> bool {
+    matches!(process.program.rsplit('/').next(), Some("keepalived" | "vip-manager" | "ucarp"))
+}
+
 pub(super) fn by_port(ports: &[u16]) -> Option<&'static Kind> {
     let coordinators = KINDS.iter().filter(|kind| kind.programs.is_empty());
     COMPATIBLE.iter().chain(coordinators).find(|kind| ports.contains(&kind.port))

@@ -119,6 +119,11 @@ impl Survey {
                     "network_mode",
                     "all containers on the host's network share one machine",
                 ),
+                (
+                    matches!(service.network_mode, NetworkMode::Service(_)),
+                    "network_mode",
+                    "a container keeps the network of another one that stops or restarts, although Docker disconnects it",
+                ),
             ] {
                 if applies {
                     left_out.entry(what).or_default().push(service.place_of(key).to_string());

@@ -4,6 +4,7 @@ use super::Plan;
 use firedrill_binary::{Mount, Source};
 use firedrill_compose::Source as Written;
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 
 impl Plan {
     /// The mounts by their targets.
@@ -32,6 +33,17 @@ impl Plan {
             let source = match mount.source.clone() {
                 Written::Volume { name, no_copy } => Source::Volume { name, copies_image: !no_copy },
                 Written::Anonymous { no_copy } => anonymous(&mount.target, !no_copy),
+                // It would look empty, so a server would start without its data or its configuration.
+                Written::Bind { path }
+                    if path.read_dir().is_err_and(|it| it.kind() == ErrorKind::PermissionDenied) =>
+                {
+                    return Err(format!(
+                        "{}: you may not read {}, which `{}` mounts. Make it readable, or move it away if it only holds the data of an earlier start",
+                        instance.service.place_of("volumes"),
+                        path.display(),
+                        instance.service.name
+                    ));
+                }
                 Written::Bind { path } => {
                     Source::Bind(std::path::absolute(std::path::Path::new(".").join(&path)).unwrap_or(path))
                 }

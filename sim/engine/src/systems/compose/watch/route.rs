@@ -4,7 +4,7 @@ use super::formation::trial;
 use super::logins::Account;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
-use crate::systems::compose::known::{KINDS, Purpose};
+use crate::systems::compose::known::{KINDS, Purpose, moves_addresses};
 use crate::systems::compose::plan::Plan;
 use crate::systems::compose::{Config, NodeRole};
 use crate::systems::programs::client::ClientSetting;
@@ -82,6 +82,20 @@ impl Watch<'_> {
         Ok(account)
     }
 
+    /// Without this warning, a floating address that never moves would pass every drill unnoticed.
+    fn bypassed_address(&mut self) -> Option<String> {
+        let holders: Vec<String> = (0..self.plan.instances.len())
+            .filter(|node| self.world.running(*node).iter().any(moves_addresses))
+            .map(|node| self.plan.instances[node].name.clone())
+            .collect();
+        (!holders.is_empty()).then(|| {
+            format!(
+                "clients bypass the floating address of {}, so no drill tests it (`x-firedrill: {{client: {{protocol: NAME, servers: [ADDRESS:PORT]}}}}` sends them there)",
+                firedrill_reports::cover::listed(&holders)
+            )
+        })
+    }
+
     pub(super) fn find_route(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let data = formation.with_role(NodeRole::Data);
         let first = data.iter().find(|server| Some(server.node) == formation.primary).unwrap_or(&data[0]);
@@ -108,6 +122,7 @@ impl Watch<'_> {
             None => {
                 self.prefer_proxies(first, formation)?;
                 self.prefer_sentinels(formation)?;
+                formation.bypassed.extend(self.bypassed_address());
             }
         }
         Ok(())
