@@ -5,12 +5,14 @@ permissions:
 
 jobs:
   gate:
-    # One check compares replies with those of Redis 7.0, which this release of Ubuntu has.
     runs-on: ubuntu-24.04
+    # The checks install the packages of Debian 12, and need root for images, loop devices and network namespaces.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      # Without root, `.ci/run` cannot install them, and the checks that need them fail.
-      - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools etcd-server patroni postgresql python3-etcd python3-psycopg2 haproxy keepalived default-mysql-client
+      - run: rustup component add rustfmt clippy && git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
