@@ -64,6 +64,17 @@ fn an_installation_gives_the_same_run_from_any_folder_and_replay_names_a_file_th
 }
 
 #[test]
+fn the_size_of_the_loaders_cache_moves_no_library() {
+    let folder = Folder::new("linux-cache");
+    let show = "LD_TRACE_LOADED_OBJECTS=1 /bin/sh | grep libc.so";
+    // The cache grows in the simulation only.
+    let script = format!("{show} && truncate -s +20K /etc/ld.so.cache && {show}").replace(' ', "__");
+    let printed = folder.says(&format!("exec -- sh -c {script}"), 0, &["(0x"]);
+    let addresses: Vec<&str> = printed.split_whitespace().filter(|word| word.starts_with("(0x")).collect();
+    assert_eq!(addresses, [addresses[0]; 2]);
+}
+
+#[test]
 fn results_name_every_difference_from_linux_and_the_summary_those_that_can_affect_the_verdict() {
     let folder = Folder::new("linux-differences");
     describe(&folder, "ulimit -t 5000", &json!({}));

@@ -20,6 +20,9 @@ pub const STACK_SIZE: u64 = 8 << 20;
 pub const STACK_GUARD: u64 = 1 << 20;
 /// Where a position-independent program is loaded.
 pub const PROGRAM: u64 = 0x4800_0000_0000;
+/// The size of the loader's cache depends on all packages of the host. Among the libraries it would shift their addresses, from
+/// which allocators and hash tables take their seeds.
+pub const LOADER_CACHE: u64 = 0x4700_0000_0000;
 
 /// A number that no system call has. The stub asks for it when a thread has read the clock too often.
 pub const CALL_YIELD: u64 = 1_023;

@@ -5,7 +5,7 @@ use super::mappings::{SharedMapping, pages};
 use super::space::{FILE_SIZE_MAX, WRITE_SEALS};
 use super::{Call, Halt, Reply};
 use crate::guest::NativeCall;
-use crate::guest::layout::{PAGE_SIZE, page_up};
+use crate::guest::layout::{LOADER_CACHE, PAGE_SIZE, page_up};
 use crate::linux::abi::encode;
 use crate::linux::files::Kind;
 use crate::linux::fs::{Device, InodeId};
@@ -89,7 +89,10 @@ impl Linux {
                     return Err(Errno::PERM.into());
                 }
                 let writer = id.filter(|_| is_shared && can_write && !is_sealed);
-                let start = self.map_file(call, (inode, writer), writer.is_some(), mapping)?;
+                let address =
+                    if address == 0 && path == b"/etc/ld.so.cache" { LOADER_CACHE } else { address };
+                let start =
+                    self.map_file(call, (inode, writer), writer.is_some(), Mapping { address, ..mapping })?;
                 if writes {
                     self.stores[call.node].tree.watch(inode)?;
                 }

@@ -27,8 +27,14 @@ const EMPTY_FOLDERS: [&str; 15] = [
     HOME,
 ];
 /// These files would make the host's settings part of a run.
-const HIDDEN_FILES: [&str; 5] =
-    ["/etc/localtime", "/etc/timezone", "/etc/host.conf", "/etc/gai.conf", "/etc/ld.so.preload"];
+const HIDDEN_FILES: [&str; 6] = [
+    "/etc/localtime",
+    "/etc/timezone",
+    "/etc/host.conf",
+    "/etc/gai.conf",
+    "/etc/ld.so.preload",
+    "/usr/share/locale/locale.alias",
+];
 const DEVICES: [(&str, Device); 5] = [
     ("/dev/null", Device::Null),
     ("/dev/zero", Device::Zero),
