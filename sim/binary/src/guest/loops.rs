@@ -15,8 +15,8 @@ pub const FLAGS: u64 = 0x8d5;
 const STACK_POINTER: usize = 4;
 /// No instruction that is followed reads or writes more bytes at once.
 const ACCESS_MAX: usize = 16;
-/// Three turns of a loop that counts must fit into this many instructions.
-const COUNTING_STEPS: usize = 20_000;
+/// Three turns of a loop that counts must fit into this many instructions. MySQL has one whose turn takes up to 7,000.
+const COUNTING_STEPS: usize = 30_000;
 
 /// A thread that stands at one chosen instruction of a loop which changes nothing. Its state is therefore the same, however
 /// many turns it has made.
@@ -126,10 +126,11 @@ pub fn find_counting_loop(tracee: &mut Tracee, hidden: Hidden<'_>) -> io::Result
 }
 
 /// Whether the operands of a comparison approach each other, and will meet after a long computation. A loop that waits may count
-/// to a small bound again and again, or to one that it never reaches.
+/// to a small bound again and again, or to one that it never reaches. It may also search a list of pointers in each turn.
 fn is_on_a_long_way(turns: &[[u64; 2]]) -> bool {
     let [before, now] = [2, 1].map(|back| turns[turns.len() - back]).map(|[one, other]| one.abs_diff(other));
-    before > now && (10_000_000..1 << 40).contains(&(now / (before - now)))
+    let never_recedes = turns.iter().rev().map(|[one, other]| one.abs_diff(*other)).is_sorted();
+    never_recedes && before > now && (10_000_000..1 << 40).contains(&(now / (before - now)))
 }
 
 fn operand_bits(instruction: &Instruction) -> u32 {
@@ -305,5 +306,17 @@ impl<'a> Follower<'a> {
         }
         let memory = self.memory.keys().map(|at| (*at, bytes_at(self.tracee.memory(), *at))).collect();
         Ok(Spin { address: self.state().address, length, memory })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_on_a_long_way;
+
+    #[test]
+    fn a_comparison_that_keeps_returning_to_its_first_operands_has_no_end() {
+        let towards = |values: [u64; 4]| is_on_a_long_way(&values.map(|value| [value, 1 << 36]));
+        assert!(towards([0, 16, 32, 48]));
+        assert!(!towards([0, 16, 0, 16]));
     }
 }
