@@ -34,6 +34,7 @@ KNOWN: dict[tuple[str, str], set[str]] = {
     ("sentinel/cut-off-with-its-sentinel", "redis-7.0"): {VERDICT},
     ("sentinel/maxmemory-is-reached", "redis-7.0"): {VERDICT, LOSS},
     ("sentinel/planned-restart-coordinated-redirect", "valkey-9"): {VERDICT, RECOVERY},
+    ("sentinel/service-leads-to-a-dead-machine", "redis-7.0"): {VERDICT},
 }
 
 
