@@ -6,7 +6,7 @@ use super::watch::{Formation, Route};
 use super::{Config, Node, NodeRole};
 use crate::systems::programs::description::{ClientOperation, Protocol};
 use crate::units::Span;
-use firedrill_compose::{NetworkMode, Restart, Source};
+use firedrill_compose::{NetworkMode, Restart, Service, Source};
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
 use serde_json::{Value, json};
@@ -86,48 +86,8 @@ impl Survey {
                 self.not_simulated
                     .push(format!("{place}: `{}` gets only the first of its fixed addresses", service.name));
             }
-            let has_sized_tmpfs =
-                service.mounts.iter().any(|it| matches!(it.source, Source::Tmpfs { size: Some(_), .. }));
-            for (applies, key, what) in [
-                (
-                    service.networks.len() > 1,
-                    "networks",
-                    "a container has the same address on all its networks",
-                ),
-                (
-                    !service.ports.is_empty(),
-                    "ports",
-                    "ports are not published, so the clients run inside the project's networks",
-                ),
-                (
-                    service.tty || service.stdin_open,
-                    "tty",
-                    "a container gets no terminal, and its input is empty",
-                ),
-                (
-                    service.memory_limit.is_some() || service.cpu_limit.is_some() || has_sized_tmpfs,
-                    "deploy",
-                    "limits of memory and CPU are not enforced",
-                ),
-                (
-                    service.depends_on.iter().any(|it| !it.required),
-                    "depends_on",
-                    "a dependency is required in spite of `required: false`",
-                ),
-                (
-                    service.network_mode == NetworkMode::Host,
-                    "network_mode",
-                    "all containers on the host's network share one machine",
-                ),
-                (
-                    matches!(service.network_mode, NetworkMode::Service(_)),
-                    "network_mode",
-                    "a container keeps the network of another one that stops or restarts, although Docker disconnects it",
-                ),
-            ] {
-                if applies {
-                    left_out.entry(what).or_default().push(service.place_of(key).to_string());
-                }
+            for (key, what) in differences(service) {
+                left_out.entry(what).or_default().push(service.place_of(key).to_string());
             }
         }
         self.left_out.extend(left_out.into_iter().map(|(what, places)| match places.len() {
@@ -135,6 +95,42 @@ impl Survey {
             count => format!("{} and {} more: {what}", places[0], count - 1),
         }));
     }
+}
+
+/// The ways in which a service runs differently than in Docker, each with the key that causes it.
+fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let has_sized_tmpfs =
+        service.mounts.iter().any(|it| matches!(it.source, Source::Tmpfs { size: Some(_), .. }));
+    let all = [
+        (service.networks.len() > 1, "networks", "a container has the same address on all its networks"),
+        (
+            !service.ports.is_empty(),
+            "ports",
+            "ports are not published, so the clients run inside the project's networks",
+        ),
+        (service.tty || service.stdin_open, "tty", "a container gets no terminal, and its input is empty"),
+        (
+            service.memory_limit.is_some() || service.cpu_limit.is_some() || has_sized_tmpfs,
+            "deploy",
+            "limits of memory and CPU are not enforced",
+        ),
+        (
+            service.depends_on.iter().any(|it| !it.required),
+            "depends_on",
+            "a dependency is required in spite of `required: false`",
+        ),
+        (
+            service.network_mode == NetworkMode::Host,
+            "network_mode",
+            "all containers on the host's network share one machine",
+        ),
+        (
+            matches!(service.network_mode, NetworkMode::Service(_)),
+            "network_mode",
+            "a container keeps the network of another one that stops or restarts, although Docker disconnects it",
+        ),
+    ];
+    all.into_iter().filter_map(|(applies, key, what)| applies.then_some((key, what)))
 }
 
 fn nodes(plan: &Plan, formation: &Formation) -> Vec<Node> {
