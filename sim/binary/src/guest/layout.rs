@@ -20,8 +20,8 @@ pub const STACK_SIZE: u64 = 8 << 20;
 pub const STACK_GUARD: u64 = 1 << 20;
 /// Where a position-independent program is loaded.
 pub const PROGRAM: u64 = 0x4800_0000_0000;
-/// The size of the loader's cache depends on all packages of the host. Among the libraries it would shift their addresses, from
-/// which allocators and hash tables take their seeds.
+/// The address at which `/etc/ld.so.cache` is mapped. Its size depends on all packages of the host. Among the libraries it would
+/// shift their addresses, from which allocators and hash tables take their seeds.
 pub const LOADER_CACHE: u64 = 0x4700_0000_0000;
 
 /// A number that no system call has. The stub asks for it when a thread has read the clock too often.
@@ -74,8 +74,9 @@ pub mod field {
     /// Calls to run natively: the number, six arguments and the result. A negative number ends the list.
     pub const NATIVE_CALLS: usize = 1_024;
     pub const NATIVE_CALLS_MAX: usize = 47;
-    /// The stub copies the word of a futex that a thread waits for, and the two numbers of its timeout. The word is all ones otherwise.
+    /// The value of the futex for which a thread is about to wait, or `u64::MAX` if the stub has not copied it.
     pub const FUTEX_WORD: usize = 4_064;
+    /// The seconds and the nanoseconds of that wait's timeout.
     pub const FUTEX_TIMEOUT: usize = 4_072;
     /// The futexes that have waiters, each as its address and their number.
     pub const FUTEXES: usize = 4_096;

@@ -233,7 +233,7 @@ firedrill_stub:
     sub [r11 + r9 + {slot_input_left}], edx
     jmp .Lcommit
 
-    // A wait needs the supervisor, for which reading the guest's memory would cost two more system calls.
+    // Copies the futex and the timeout of a wait into the page, which saves the supervisor two reads of the guest's memory.
 .Lfutex_wait:
     and esi, 0x7f
     jz 3f // FUTEX_WAIT

@@ -7,7 +7,7 @@ use crate::linux::{FileId, Linux, ThreadId};
 use linux_raw_sys::general::{IN_ACCESS, O_DIRECT};
 use syscalls::Sysno;
 
-/// Copying a larger piece twice costs about as much as the stop that it saves.
+/// Larger reads get no bytes in advance, because only a few of them would fit into the page.
 const PIECE_MAX: u64 = 16 << 10;
 const PIECES_AHEAD: u64 = 16;
 
@@ -15,7 +15,7 @@ const PIECES_AHEAD: u64 = 16;
 #[derive(Clone, Copy)]
 pub(super) struct Reading {
     descriptor: i32,
-    /// It is zero after a first read, because many programs read only once. They still learn of the file's end.
+    /// The number of bytes to offer. It is zero after a first read, because many programs read only once.
     ahead: usize,
 }
 

@@ -125,7 +125,7 @@ pub(super) fn by_program(Running { program, arguments, .. }: &Running) -> Option
     kinds.first().map(|kind| if is_sentinel { &SENTINEL } else { *kind })
 }
 
-/// These programs listen on no port.
+/// Whether a process manages a floating address. Such programs listen on no port, so they are not among [`KINDS`].
 pub(super) fn moves_addresses(process: &Running) -> bool {
     matches!(process.program.rsplit('/').next(), Some("keepalived" | "vip-manager" | "ucarp"))
 }
