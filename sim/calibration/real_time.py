@@ -146,9 +146,6 @@ def write_until(end: float, scenario: Json, nodes: list[Node], acknowledged: lis
     """Tells whether all copies agree afterwards."""
     probe, client = nodes[-1], scenario["system"]["programs"]["client"]
     client = {"library": client} if isinstance(client, str) else client
-    if "protocol" in client:
-        # A built-in client exists only in the simulation, so the library of its protocol stands in for it.
-        client = {"library": client["protocol"], "environment": {"READS": client.get("reads", "")}}
     data = [node.variables for node in nodes if node.description.get("role") == "data"]
     # The probe comes after the workload's clients, and each client begins with another server.
     turn = next(iter(scenario["workload"].values()))["clients"] % len(data)
@@ -233,6 +230,16 @@ def measure(scenario: Json, folder: Path) -> Json:
     return {"gap": gap, "converged": converged}
 
 
+def with_library(printed: str) -> str:
+    """Replaces a built-in client, which exists only in the simulation, with the library of its protocol."""
+    scenario = json.loads(printed)
+    system = scenario["system"]["programs"]
+    client = system["client"]
+    if isinstance(client, dict) and "protocol" in client:
+        system["client"] = {"library": client["protocol"], "environment": {"READS": client.get("reads", "")}}
+    return json.dumps(scenario)
+
+
 def in_real_time(scenario: str) -> Json:
     with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
         line = ["unshare", "-nmpf", "--mount-proc", "--kill-child", sys.executable, __file__, "--inside", folder]
@@ -278,9 +285,12 @@ def main() -> int:
     print("| scenario | real time, s | virtual time, s | |\n|---|--:|--:|---|")
     differs = False
     for name in options.scenarios:
+        scenario = with_library(firedrill("validate", "--print", name))
         with ThreadPoolExecutor(options.jobs) as pool:
-            real = list(pool.map(in_real_time, [firedrill("validate", "--print", name)] * options.runs))
-        lines = firedrill("run", name, "--backend", "binary", "--format", "jsonl", "--seeds", f"1..{options.runs}")
+            real = list(pool.map(in_real_time, [scenario] * options.runs))
+        with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+            print(scenario, file=file, flush=True)
+            lines = firedrill("run", file.name, "--backend", "binary", "--format", "jsonl", "--seeds", f"1..{options.runs}")
         virtual = [in_virtual_time(line) for line in lines.splitlines()]
         agrees = agree(real, virtual)
         print(f"| `{name}` | {cell(real)} | {cell(virtual)} | {'agrees' if agrees else 'differs'} |", flush=True)
