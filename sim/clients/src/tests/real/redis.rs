@@ -100,7 +100,8 @@ fn cluster_agrees_with_redis_py() {
     });
     let cluster = settings(Protocol::RedisCluster, &[&a]);
     assert_agrees(&cluster, &shipped("redis_py.py"), &variables("cluster", &a));
-    assert_eq!([a.own_list(&cluster), b.own_list(&cluster)], [final_list(), final_list()]);
+    // Only the owner of the slot has a copy, and a final read follows no redirect.
+    assert_eq!([a.own_list(&cluster), b.own_list(&cluster)], [None, final_list()]);
 
     let (slot, id) = (call(&b, "cluster keyslot k1"), |node| call(node, "cluster myid"));
     assert_eq!(call(&a, &format!("cluster setslot {slot} importing {}", id(&b))), "OK");
