@@ -84,14 +84,19 @@ fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>>
     Ok(sites)
 }
 
-/// The ranges of a file that hold instructions, unless it has no table of sections.
-fn sections_of_code(file: &File) -> Option<Vec<Range<u64>>> {
+/// The table of a file's sections, which may be empty.
+pub(super) fn sections(file: &File) -> Option<Vec<SectionHeader64<Le>>> {
     let mut start = [0; size_of::<FileHeader64<Le>>()];
     file.read_exact_at(&mut start, 0).ok()?;
     let header = FileHeader64::<Le>::parse(&start[..]).ok()?;
     let mut table = vec![0; usize::from(header.e_shnum(Le)) * size_of::<SectionHeader64<Le>>()];
     file.read_exact_at(&mut table, header.e_shoff(Le)).ok()?;
-    let sections: &[SectionHeader64<Le>] = object::pod::slice_from_all_bytes(&table).ok()?;
+    Some(object::pod::slice_from_all_bytes(&table).ok()?.to_vec())
+}
+
+/// The ranges of a file that hold instructions, unless it has no table of sections.
+fn sections_of_code(file: &File) -> Option<Vec<Range<u64>>> {
+    let sections = sections(file)?;
     let code = sections.iter().filter(|it| it.sh_flags(Le) & SHF_EXECINSTR == SHF_EXECINSTR);
     let ranges = code.map(|it| it.sh_offset(Le)..it.sh_offset(Le).saturating_add(it.sh_size(Le)));
     (!sections.is_empty()).then(|| ranges.collect())

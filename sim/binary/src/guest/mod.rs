@@ -13,6 +13,7 @@
 mod affinity;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
 mod blank;
+mod go_loops;
 mod host_instructions;
 pub mod layout;
 mod library_paths;
@@ -38,6 +39,7 @@ mod vdso;
 mod watchdog;
 
 pub use blank::too_small_address_space;
+pub use go_loops::loop_of_client_go;
 pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
 pub use memory::{Buffer, Memory, range_of_mapping};

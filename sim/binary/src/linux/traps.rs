@@ -45,6 +45,11 @@ impl Linux {
         traps.retain(|address, _| !(start..end).contains(address));
         let mut new: Vec<(u64, Trap)> =
             sites.iter().map(|site| (start + site.offset, Trap::Replaced(*site))).collect();
+        if let Some(known) = crate::guest::loop_of_client_go(real, end - start)
+            .filter(|it| (offset..offset + end - start).contains(it))
+        {
+            new.push((start + known - offset, Trap::BusyLoop(memory.read(start + known - offset, 1)?[0])));
+        }
         // Each place gets one breakpoint, and that of a loop which counts also serves if the loop changes nothing.
         let mut places = super::busy::remembered_loops(real);
         places.extend(
