@@ -64,7 +64,9 @@ impl Net {
         if matches!(socket.state, State::Unconnected) {
             socket.error = None;
             socket.state = State::Stream(Box::new(Stream::connecting(self.now)));
-            self.send_syn(id, 0);
+            if self.translate(id, to) {
+                self.send_syn(id, 0);
+            }
         }
         Ok(())
     }
@@ -131,8 +133,8 @@ impl Net {
     /// The socket's machine and the address that it dials, while it waits for an answer.
     pub(super) fn dialling(&self, id: SocketId) -> Option<(HostIndex, SocketAddr)> {
         let socket = self.sockets.get(id)?;
-        let waits = matches!(&socket.state, State::Stream(stream) if stream.connecting && !stream.broken);
-        Some((socket.host, socket.remote.filter(|_| waits)?))
+        let State::Stream(stream) = &socket.state else { return None };
+        Some((socket.host, stream.backend.or(socket.remote).filter(|_| stream.connecting && !stream.broken)?))
     }
 
     pub(super) fn send_syn(&mut self, id: SocketId, attempt: u8) {
@@ -230,7 +232,7 @@ impl Net {
         if waiting.len() >= backlog {
             return None;
         }
-        let (origin, (source, to)) = (self.sockets[from].host, self.endpoints(from)?);
+        let ((origin, to), (source, _)) = (self.dialling(from)?, self.endpoints(from)?);
         // A service's address stands for the machine's own.
         let own = if self.holds(host, to.ip()) { to.ip() } else { self.address_of(host) };
         let (local, remote) = (Some(SocketAddr::new(own, to.port())), Some(source));

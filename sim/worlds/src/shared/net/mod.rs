@@ -26,12 +26,14 @@ mod stream;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod translation;
 
 pub use addresses::{PREFIX, host_bits};
 pub use datagram::Datagram;
 pub use listing::{Listed, TcpState};
 pub use neighbours::NeighbourState;
 pub use sockets::{IpOptions, Keepalive, Options, Protocol, Readiness};
+pub use translation::Translations;
 
 use super::network::Network;
 use crate::shared::network::Latency;
@@ -85,6 +87,7 @@ struct Host {
     /// The addresses that programs have added, with the lengths of their prefixes.
     added: Vec<(Ipv4Addr, u8)>,
     allows_nonlocal_binds: bool,
+    translations: Translations,
     neighbours: BTreeMap<Ipv4Addr, neighbours::Neighbour>,
     /// Counts changes of the address. A connection works only while both ends have the address that it began with.
     addressing: u32,
@@ -225,6 +228,7 @@ impl Net {
             ip: *ip,
             added: Vec::new(),
             allows_nonlocal_binds: false,
+            translations: Translations::default(),
             neighbours: BTreeMap::new(),
             addressing: 0,
             power: Power::On,

@@ -46,6 +46,8 @@ impl Path {
 pub(super) struct Stream {
     pub(super) peer: Option<SocketId>,
     pub(super) path: Option<Path>,
+    /// The address to which the dialled one was translated.
+    pub(super) backend: Option<std::net::SocketAddr>,
     pub(super) sender: Sender,
     pub(super) receiver: Receiver,
     pub(super) connecting: bool,
