@@ -263,6 +263,10 @@ pub struct Observation {
 #[doc(hidden)]
 pub const FAILOVER_BLOCKED: &str = "failover blocked: ";
 
+/// The beginning of a note about a decision of the control plane, such as an eviction.
+#[doc(hidden)]
+pub const KUBERNETES_STEP: &str = "Kubernetes: ";
+
 /// What a node can announce.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

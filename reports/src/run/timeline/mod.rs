@@ -12,8 +12,8 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{Measurement, Step};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
-    FAILOVER_BLOCKED, Fact, Failure, Instant, Life, Mark, NodeClass, NodeIndex, Operation, Outcome, Purpose,
-    Records, Role, SENT_AGAIN, SimTime,
+    FAILOVER_BLOCKED, Fact, Failure, Instant, KUBERNETES_STEP, Life, Mark, NodeClass, NodeIndex, Operation,
+    Outcome, Purpose, Records, Role, SENT_AGAIN, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -321,6 +321,9 @@ impl TimelineBuilder<'_> {
                 }
                 // The whole line has a note of its own, and the cause of the outage quotes the reason.
                 Fact::Note(note) if note.starts_with(FAILOVER_BLOCKED) => {}
+                Fact::Note(note) if note.starts_with(KUBERNETES_STEP) => {
+                    self.add(o.instant, self.weight(o.instant, Weight::Turn), note.clone())
+                }
                 Fact::Note(note) => {
                     // Real programs log much at once, and the first line of a second mostly says what it is about.
                     let mut is_first_of_second = || logged.insert((o.node, o.instant.at.0 / 1_000_000));
