@@ -16,6 +16,7 @@
 pub mod activity;
 mod container;
 mod fingerprint;
+pub mod orchestration;
 mod program;
 mod sandbox;
 mod snapshots;
@@ -30,7 +31,7 @@ mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod world;
 
-pub use container::{Condition, Container, HealthCheck, Restart};
+pub use container::{Condition, Container, HealthCheck, Restart, signal_number};
 pub use fingerprint::{cpu_fingerprint, file_fingerprint};
 pub use program::{Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
 pub use sandbox::{Mount, Running, Sandbox, Source};
@@ -59,6 +60,8 @@ pub struct Deployment {
     pub additions: BTreeMap<usize, Additions>,
     /// The programs that run in containers, by the same indices as `programs`.
     pub containers: BTreeMap<usize, Container>,
+    /// Decides which pods run, and where.
+    pub orchestration: Option<orchestration::Orchestration>,
     /// Decides when the containers are ready for the run.
     pub watcher: Option<Watcher>,
     /// Virtual addresses, each of which leads to a machine whatever address that has.

@@ -39,6 +39,8 @@ pub struct Mount {
     /// An absolute path in the container.
     pub target: String,
     pub is_read_only: bool,
+    /// The part of a volume that is mounted. An empty text means all of it.
+    pub sub_path: String,
 }
 
 #[derive(Clone, Debug)]
@@ -69,6 +71,13 @@ pub struct Running {
 }
 
 impl Sandbox {
+    /// The sandbox of a slot in which no pod has run yet.
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    pub(crate) fn empty() -> Sandbox {
+        let root = firedrill_images::Entry::new(firedrill_images::Kind::Directory(Arc::default()), 0o755);
+        Sandbox::new(Image::new(String::new(), Default::default(), root).into(), String::new())
+    }
+
     /// A sandbox with the image's user and working directory, and without mounts.
     pub fn new(image: Arc<Image>, host_name: String) -> Sandbox {
         Sandbox {
@@ -92,6 +101,6 @@ impl Sandbox {
 
 impl Mount {
     pub fn new(source: Source, target: impl Into<String>) -> Mount {
-        Mount { source, target: target.into(), is_read_only: false }
+        Mount { source, target: target.into(), is_read_only: false, sub_path: String::new() }
     }
 }

@@ -17,6 +17,10 @@ pub trait Startup {
     /// Returns false if the world has ended with a problem, which it has reported itself.
     fn wait(&mut self, span: Duration) -> bool;
 
+    fn orchestrator(&self) -> Option<&dyn crate::orchestration::Orchestrator> {
+        None
+    }
+
     fn state(&self, node: usize) -> ContainerState;
 
     /// The end of a sentence that quotes a node's last lines. It is empty if the node has printed nothing.

@@ -151,6 +151,16 @@ impl View {
         self
     }
 
+    /// Moves the host of a pod onto a machine, and into that machine's zone.
+    pub fn place(&mut self, host: HostIndex, machine: HostIndex) {
+        self.machines.iter_mut().for_each(|hosts| hosts.retain(|other| *other != host));
+        match self.machines.iter_mut().find(|hosts| hosts.contains(&machine)) {
+            Some(hosts) => hosts.push(host),
+            None => self.machines.push(vec![machine, host]),
+        }
+        self.zones[usize::from(host.0)].1 = self.zones[usize::from(machine.0)].1.clone();
+    }
+
     /// A node announced something.
     pub fn observed(&mut self, node: NodeIndex, shard: Shard, fact: &Observation) {
         let member = &mut self.members[usize::from(node.0)];

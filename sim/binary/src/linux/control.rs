@@ -156,11 +156,11 @@ impl Linux {
             folder,
         };
         linux.draw_lateness(settings, seed);
-        linux.create_containers();
+        linux.create_containers(0);
         Ok(linux)
     }
 
-    /// Adds machines with plain nodes, each of which still needs [`Linux::replace_tree`].
+    /// Adds machines and their nodes. A node that is no container still needs [`Linux::replace_tree`].
     pub fn add_machines(
         &mut self,
         settings: &Settings,
@@ -172,10 +172,20 @@ impl Linux {
         for (host, at) in hosts.iter().zip(self.machines.len() as u32..) {
             self.machines.push(Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0)));
         }
-        for (spec, at) in nodes.zip(self.nodes.len() as u32..) {
+        let first = self.nodes.len();
+        for (spec, at) in nodes.zip(first as u32..) {
+            match self
+                .nodes
+                .iter()
+                .position(|node| node.container.is_some())
+                .filter(|_| spec.sandbox.is_some())
+            {
+                Some(container) => self.stores.share(container),
+                None => self.stores.push(Tree::empty(self.folder.path().join(at.to_string()))),
+            }
             self.nodes.push(Node::new(spec, seed, at));
-            self.stores.push(Tree::empty(self.folder.path().join(at.to_string())));
         }
+        self.create_containers(first);
         self.draw_lateness(settings, seed);
     }
 

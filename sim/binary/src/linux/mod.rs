@@ -60,7 +60,7 @@ use pipes::Pipe;
 use processes::{Process, Thread};
 use slotmap::SlotMap;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::path::PathBuf;
 use waiting::Channel;
 
@@ -75,7 +75,7 @@ const USER: u32 = 1_000;
 /// The working directory and home of every job.
 pub const HOME: &str = crate::HOME;
 /// The resolver that every machine asks.
-pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(127, 0, 0, 53), 53);
+pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(crate::orchestration::NAME_SERVER, 53);
 
 /// Purposes of random streams. The other worlds use smaller numbers.
 mod purpose {

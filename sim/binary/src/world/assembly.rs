@@ -69,6 +69,10 @@ pub(crate) fn divide<S: System>(
     (Servers { hosts, members, names, models, settings, deployment }, clients)
 }
 
+fn is_slot(orchestration: &Option<crate::orchestration::Orchestration>, node: usize) -> bool {
+    orchestration.as_ref().is_some_and(|it| it.containers.contains(&node))
+}
+
 impl Member {
     fn of<S: System>(process: &Process<S>) -> Member {
         let Process { class, host, starts_at, .. } = *process;
@@ -76,7 +80,7 @@ impl Member {
         Member { name: process.name.clone(), class, host, ports, starts_at, is_up: false }
     }
 
-    fn spec(&self) -> NodeSpec {
+    pub(super) fn spec(&self) -> NodeSpec {
         NodeSpec {
             name: self.name.clone(),
             host: self.host,
@@ -109,7 +113,11 @@ impl Servers {
         let spec = |(at, member): (usize, &Member)| NodeSpec {
             blocks_writes_after: deployment.programs.get(&at).and_then(|program| program.blocks_writes_after),
             capabilities: deployment.additions.get(&at).map(|it| it.capabilities.clone()).unwrap_or_default(),
-            sandbox: deployment.containers.get(&at).map(|container| container.sandbox.clone()),
+            sandbox: deployment
+                .containers
+                .get(&at)
+                .map(|it| it.sandbox.clone())
+                .or_else(|| is_slot(&deployment.orchestration, at).then(crate::Sandbox::empty)),
             ..member.spec()
         };
         let nodes = self.members.iter().enumerate().map(spec).collect();
@@ -135,7 +143,7 @@ impl Servers {
         for (at, program) in deployment.programs {
             let host = &hosts[usize::from(members[at].host.0)];
             let mut disk = None;
-            if !deployment.containers.contains_key(&at) {
+            if !deployment.containers.contains_key(&at) && !is_slot(&deployment.orchestration, at) {
                 let (image, loaded) =
                     images::of(&program, &members[at].name, host, (&linux.cpu, &linux.accepted_refusals))?;
                 linux.replace_tree(at, disk.insert(image));
@@ -154,6 +162,7 @@ impl Servers {
                 members,
                 names,
                 containers,
+                pods: None,
                 happenings: Vec::new(),
                 notes: settings.notes,
             },
@@ -176,6 +185,7 @@ impl Servers {
             is_over: false,
             is_abandoned: false,
         };
+        deployment.orchestration.into_iter().for_each(|it| world.hand_over_to(it, &settings));
         world.boot(settings.seed, deployment.watcher);
         Ok(world)
     }
@@ -207,6 +217,7 @@ impl BinaryWorld {
         }
         // The new machines must not reach a container without a network.
         shared.create_networks();
+        shared.share_translations();
         self.direct_clients();
         self.plan_later_starts(seed);
         self.values = clients.values;

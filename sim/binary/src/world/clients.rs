@@ -188,7 +188,7 @@ impl BinaryWorld {
         let forwards =
             op.is_write() && self.programs.get(&node)?.role.is_some_and(|role| role != Role::Primary);
         let port = self.shared.members[node].ports.first().filter(|_| !forwards)?;
-        Some(SocketAddrV4::new(self.shared.ip_of(node), *port))
+        Some(SocketAddrV4::new(self.shared.identity_of(node), *port))
     }
 
     fn complete(&mut self, node: usize, request: RequestId, outcome: Outcome) {
@@ -293,6 +293,9 @@ impl BinaryWorld {
     fn give_order(&mut self, order: Order, target: Option<usize>, words: &str, patience: Duration) {
         let command =
             Command { environment: self.environment.clone(), ..Command::new(["/bin/sh", "-c", words]) };
+        let redirected =
+            self.shared.pods.as_ref().and_then(|pods| pods.orchestrator.as_ref()?.redirect(target?, words));
+        let (target, command) = redirected.map_or((target, command), |(node, command)| (Some(node), command));
         let target = target.filter(|node| self.shared.linux.has_power(self.shared.members[*node].host));
         let target =
             target.filter(|node| self.takes_commands(*node)).map(|node| (node, self.on_node(node, command)));

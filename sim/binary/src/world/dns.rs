@@ -11,16 +11,16 @@ use std::time::Duration;
 
 const HOSTS: &str = "/etc/hosts";
 const HEADER: usize = 12;
-const TYPE_A: u16 = 1;
-const TYPE_PTR: u16 = 12;
+pub(super) const TYPE_A: u16 = 1;
+pub(super) const TYPE_PTR: u16 = 12;
 /// The seconds for which an answer is valid in Kubernetes' CoreDNS, and in Docker.
 const TTL: u32 = 5;
 const DOCKER_TTL: u32 = 600;
 /// More addresses might not fit into the 512 bytes of a reply.
 const ADDRESSES_MAX: usize = 24;
-const NO_ERROR: u8 = 0;
-const SERVER_FAILURE: u8 = 2;
-const NO_SUCH_NAME: u8 = 3;
+pub(super) const NO_ERROR: u8 = 0;
+pub(super) const SERVER_FAILURE: u8 = 2;
+pub(super) const NO_SUCH_NAME: u8 = 3;
 /// An address that no machine has (RFC 5737).
 const BLACK_HOLE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
 
@@ -101,7 +101,7 @@ fn reply(question: &[u8], code: u8, records: &[Vec<u8>], ttl: u32) -> Vec<u8> {
     bytes
 }
 
-fn encoded(name: &str) -> Vec<u8> {
+pub(super) fn encoded(name: &str) -> Vec<u8> {
     name.split('.')
         .flat_map(|label| [label.len() as u8].into_iter().chain(label.bytes()))
         .chain([0])
@@ -127,6 +127,13 @@ impl BinaryWorld {
             self.shared.linux.net.receive_datagram(self.name_servers.sockets[usize::from(host.0)], false)
         {
             let Some((name, kind, end)) = question(&query) else { continue };
+            if self.shared.pods.is_some() {
+                if let Some((code, records, took)) = self.shared.cluster_records(host, &name, kind) {
+                    let bytes = reply(&query[..end], code, &records, TTL);
+                    self.plan_after(took, Task::Answer(Answer { host, to, bytes }));
+                }
+                continue;
+            }
             let (addresses, took) = self.addresses_of(host, &name);
             let pointer = reversed(&name)
                 .filter(|_| kind == TYPE_PTR)

@@ -62,6 +62,8 @@ impl BinaryWorld {
 
     pub(super) fn heal(&mut self, fault: FaultId) {
         self.shared.names.undo(fault);
+        self.shared.forget_link_faults(fault);
+        self.wake_orchestrator();
         self.update_hosts_files();
         for node in self.shared.linux.heal(fault) {
             if self.shared.members[node].is_up {
@@ -87,6 +89,7 @@ impl BinaryWorld {
         }
         self.shared.announce_life(node, Life::Up);
         match self.programs.contains_key(&node) {
+            true if self.shared.is_agent(node) => {}
             true => self.start_program(node, data),
             false => self.models.start(&mut self.shared, node),
         }
@@ -100,6 +103,8 @@ impl BinaryWorld {
             true => self.stop_program(node),
             false => self.models.stop(&mut self.shared, node),
         }
+        self.shared.note_exit(node, crate::Exit::Signal(linux_raw_sys::general::SIGKILL as u8));
+        self.wake_orchestrator();
         self.shared.linux.forget_pauses(node);
         self.shared.announce_life(node, life);
     }

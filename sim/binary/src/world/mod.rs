@@ -1,6 +1,6 @@
 //! The world that the harness drives. Real programs (`programs`) and models such as the load's clients (`models`) share the
 //! simulated Linux's network and clocks. `faults` maps the harness's actions onto them, and `docker` manages the programs that
-//! run in containers.
+//! run in containers. `pods` lets an orchestrator manage them instead.
 
 mod assembly;
 mod built_in;
@@ -13,6 +13,7 @@ mod journal;
 mod last_lines;
 mod models;
 mod monitors;
+mod pods;
 mod programs;
 mod snapshot;
 mod start;
@@ -42,6 +43,7 @@ mod owner {
     pub(super) const MODEL: u16 = 1 << 13;
     pub(super) const MONITOR: u16 = 1 << 14;
     pub(super) const NAME_SERVER: u16 = 1 << 15;
+    pub(super) const ORCHESTRATOR: u16 = MONITOR | NAME_SERVER;
     pub(super) const INDEX: u16 = MODEL - 1;
 }
 
@@ -63,6 +65,7 @@ struct Shared {
     members: Vec<Member>,
     names: Names,
     containers: docker::Containers,
+    pods: Option<Box<pods::Pods>>,
     happenings: Vec<Happening>,
     /// Whether anyone reads notes.
     notes: bool,
@@ -93,6 +96,7 @@ enum Task {
         starts: u32,
         chore: docker::Chore,
     },
+    Orchestrate,
     /// Keeps time from jumping past a moment for which a caller waits.
     Wake,
 }
@@ -107,6 +111,7 @@ enum Purpose {
     Query(monitors::Key),
     Inspection(usize),
     Order,
+    Transfer(crate::orchestration::Handle),
 }
 
 pub(crate) struct BinaryWorld {
@@ -172,7 +177,7 @@ impl Shared {
 
     fn member_at(&self, address: SocketAddrV4) -> Option<usize> {
         (0..self.members.len()).find(|node| {
-            self.ip_of(*node) == *address.ip() && self.members[*node].ports.contains(&address.port())
+            self.identity_of(*node) == *address.ip() && self.members[*node].ports.contains(&address.port())
         })
     }
 }
@@ -200,7 +205,7 @@ impl BinaryWorld {
         happenings: &mut Vec<Happening>,
     ) -> Progress {
         let alarm = alarm.map(|at| self.shared.linux.origin + at.0 * 1_000);
-        while self.shared.happenings.is_empty() {
+        while !self.shared.has_happenings() {
             let is_due = |alarm: u64| {
                 alarm <= self.shared.linux.now() && self.next_task().is_none_or(|at| alarm <= at)
             };
@@ -270,6 +275,7 @@ impl BinaryWorld {
             Task::GiveUpOrder(job) => self.finish_order(job, None),
             Task::Drive(user) => self.drive(user),
             Task::Chore { node, starts, chore } => self.do_chore(node, starts, chore),
+            Task::Orchestrate => self.step_orchestrator(),
             Task::Wake => {}
         }
     }
@@ -303,6 +309,7 @@ impl BinaryWorld {
                 }
                 Some(Purpose::Once(node)) => self.read_once_output(*node, &bytes),
                 Some(Purpose::Health(node)) => self.read_health_output(*node, &bytes),
+                Some(Purpose::Transfer(handle)) => self.read_transfer_output(*handle, &bytes),
                 Some(Purpose::Order) => self.read_order_output(job, &bytes),
                 Some(Purpose::Query(key)) => self.read_complaint(*key, &bytes),
                 None => {}
@@ -314,6 +321,7 @@ impl BinaryWorld {
                 Some(Purpose::Query(key)) => self.finish_query(*key, Some(exit == crate::Exit::Code(0))),
                 Some(Purpose::Inspection(number)) => self.report.inspections[*number].0 = Some(exit),
                 Some(Purpose::Health(node)) => self.finish_health_check(*node, job, Some(exit)),
+                Some(Purpose::Transfer(handle)) => self.command_ended(*handle, exit),
                 Some(Purpose::Order) => self.finish_order(job, Some(exit)),
                 None => {}
             },
@@ -329,6 +337,7 @@ impl BinaryWorld {
                 owner::MODEL => {
                     self.models.socket_changed(&mut self.shared, usize::from(owner & owner::INDEX), socket)
                 }
+                owner::ORCHESTRATOR => self.connection_changed(socket),
                 owner::MONITOR => self.exchange_changed(socket),
                 _ => self.answer_look_ups(HostIndex(owner & owner::INDEX)),
             },
@@ -386,7 +395,7 @@ impl World for BinaryWorld {
     fn act(&mut self, fault: FaultId, action: &Action) {
         self.shared.trace("fault", fault.0 as usize, &format!("{action:?}"));
         self.has_had_fault = true;
-        self.inject(fault, action);
+        self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
         self.handle_events();
     }
 
@@ -411,6 +420,7 @@ impl World for BinaryWorld {
     fn reseed(&mut self, seed: u64) {
         self.shared.linux.reseed(seed);
         self.models.reseed(seed);
+        self.shared.pods.iter_mut().for_each(|pods| pods.reseed(seed));
     }
 
     fn inspect(&self, _: NodeIndex) -> Vec<Inspection> {

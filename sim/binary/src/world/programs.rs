@@ -106,10 +106,11 @@ impl BinaryWorld {
         if data != Data::Kept {
             self.replace_disk(node, data);
         }
-        let ip = self.shared.ip_of(node);
+        let (ip, in_pod) = (self.shared.ip_of(node), self.shared.command_in_pod(node));
         let real = self.real(node);
         let is_replaced = real.last_ip.replace(ip).is_some_and(|last| last != ip);
-        let launch = (real.program.launch)(&Start { ip, is_first: real.starts == 0, is_replaced, data });
+        let mut launch = (real.program.launch)(&Start { ip, is_first: real.starts == 0, is_replaced, data });
+        launch.command = in_pod.unwrap_or(launch.command);
         (real.is_ending, real.partial) = (false, Default::default());
         real.log.restart();
         real.seen = vec![Vec::new(); real.program.monitors.len()];
@@ -132,6 +133,8 @@ impl BinaryWorld {
     fn launch(&mut self, node: usize, launch: &Launch) -> std::io::Result<JobId> {
         if self.is_container(node) {
             self.attach(node);
+        }
+        if self.has_sandbox(node) {
             return self.shared.linux.start_container(node, &launch.command);
         }
         let host = &self.shared.hosts[usize::from(self.shared.members[node].host.0)];
@@ -185,7 +188,8 @@ impl BinaryWorld {
     }
 
     fn stop_signal(&self, node: usize) -> u8 {
-        self.shared.containers.get(&node).map_or(SIGTERM, |managed| managed.spec.stop_signal)
+        let of_docker = self.shared.containers.get(&node).map(|managed| managed.spec.stop_signal);
+        of_docker.or(self.shared.stop_signal_in_pod(node)).unwrap_or(SIGTERM)
     }
 
     pub(super) fn pre_stop_ended(&mut self, node: usize, hook: JobId) {
@@ -211,7 +215,7 @@ impl BinaryWorld {
         if self.real(node).client.is_some() && !is_ending {
             self.fail(node, &format!("ended with {exit}, but a client must answer until its input ends"));
         } else if !self.has_had_fault
-            && !is_container
+            && !self.has_sandbox(node)
             && restart_after.is_none()
             && (has_failed || !self.real(node).is_ready)
         {
@@ -223,6 +227,7 @@ impl BinaryWorld {
         if has_failed && self.shared.notes {
             self.announce(node, Shard(0), Observation::Note(format!("ends with {exit}")));
         }
+        self.shared.note_exit(node, exit);
         self.end(node, Life::Exited);
         if is_container {
             self.container_ended(node, exit);
@@ -263,7 +268,7 @@ impl BinaryWorld {
                 match self.real(node).client.is_some() && !is_error {
                     true => self.read_answer(node, &line),
                     false => self
-                        .read_line(node, if self.is_container(node) { without_colours(&line) } else { line }),
+                        .read_line(node, if self.has_sandbox(node) { without_colours(&line) } else { line }),
                 }
             }
         }
@@ -293,6 +298,9 @@ impl BinaryWorld {
         let fact = match fact {
             Observation::Note(text) if !self.shared.notes && !text.starts_with(FAILOVER_BLOCKED) => return,
             Observation::Note(text) => Observation::Note(without_passwords(&text)),
+            Observation::Mark { mark, about } => {
+                Observation::Mark { mark, about: about.map(|it| self.shared.identity_at(it)) }
+            }
             other => other,
         };
         self.shared.happenings.push(Happening::Observed { node: NodeIndex(node as u16), shard, fact });
@@ -315,7 +323,7 @@ impl BinaryWorld {
                 (Some(Exit::Code(1)), "the container is not running\n".to_owned());
             return;
         }
-        let sees_host = !self.is_container(*node);
+        let sees_host = !self.has_sandbox(*node);
         let (mounts, linux) =
             (self.programs.values().flat_map(|real| &real.program.mounts), &mut self.shared.linux);
         mounts.filter(|_| sees_host).for_each(|(host, at)| linux.tree(*node).mount(host, at));

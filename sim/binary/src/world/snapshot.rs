@@ -40,6 +40,7 @@ impl Snapshot {
                 members: shared.members.clone(),
                 names: shared.names.clone(),
                 containers: shared.containers.clone(),
+                pods: shared.pods.clone(),
                 happenings: shared.happenings.clone(),
                 notes: shared.notes,
             },

@@ -35,8 +35,8 @@ impl BinaryWorld {
             let delay =
                 program.map_or(0, |it| it.start_delay.as_nanos() as u64 + random.between(0, START_JITTER));
             let is_early = member.starts_at.0 == 0 && program.is_some_and(|it| !it.is_client);
-            (is_early == before_the_run && !self.is_container(node))
-                .then_some((member.starts_at.0 * 1_000 + delay, node))
+            let is_managed = self.is_container(node) || is_early && self.shared.pods.is_some();
+            (is_early == before_the_run && !is_managed).then_some((member.starts_at.0 * 1_000 + delay, node))
         };
         self.shared.members.iter().enumerate().filter_map(start).collect()
     }

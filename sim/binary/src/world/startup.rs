@@ -40,8 +40,21 @@ impl Startup for BinaryWorld {
         !self.is_over
     }
 
+    fn orchestrator(&self) -> Option<&dyn crate::orchestration::Orchestrator> {
+        self.shared.pods.as_ref()?.orchestrator.as_deref()
+    }
+
     fn state(&self, node: usize) -> ContainerState {
-        self.container_state(node)
+        if self.is_container(node) {
+            return self.container_state(node);
+        }
+        let (real, exit) = (&self.programs[&node], self.shared.exit_in_pod(node));
+        ContainerState {
+            starts: real.starts,
+            is_running: real.job.is_some(),
+            exit,
+            ..ContainerState::default()
+        }
     }
 
     fn explanation(&mut self, node: usize) -> String {

@@ -326,6 +326,8 @@ pub enum Happening {
         to: NodeIndex,
         label: String,
     },
+    /// The host of a pod runs on this machine from now on.
+    Placed { host: HostIndex, machine: HostIndex },
 }
 
 /// The bytes sent over the network, including message framing but excluding TCP and IP headers. Traffic

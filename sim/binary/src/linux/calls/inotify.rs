@@ -169,7 +169,11 @@ impl Linux {
     }
 
     /// Reports new, removed or renamed entries, before the tree is changed. A rename has the source first.
-    pub(super) fn report_names(&mut self, node: usize, entries: &[(InodeId, Vec<u8>, Option<InodeId>)]) {
+    pub(in crate::linux) fn report_names(
+        &mut self,
+        node: usize,
+        entries: &[(InodeId, Vec<u8>, Option<InodeId>)],
+    ) {
         if self.stores[node].watches.by_inode.is_empty() {
             return;
         }

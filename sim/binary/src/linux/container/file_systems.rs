@@ -58,8 +58,10 @@ fn mount_error(target: &str, errno: Errno) -> io::Error {
 }
 
 impl Linux {
-    pub(in crate::linux) fn create_containers(&mut self) {
-        let containers: Vec<usize> = (0..self.nodes.len()).filter(|node| self.is_container(*node)).collect();
+    /// Creates the file systems of the containers among the nodes from `first` on.
+    pub(in crate::linux) fn create_containers(&mut self, first: usize) {
+        let containers: Vec<usize> =
+            (first..self.nodes.len()).filter(|node| self.is_container(*node)).collect();
         for node in &containers {
             self.nodes[*node].disk.journal = self.stores[*node].tree.new_journal();
             self.create_layer(*node);
@@ -81,6 +83,13 @@ impl Linux {
         self.create_layer(node);
         // The next start reports a mount that fails.
         let _ = self.mount_all(node);
+    }
+
+    /// Replaces a stopped container with another one.
+    pub fn replace_container(&mut self, node: usize, sandbox: Sandbox) {
+        self.container(node).sandbox = sandbox.into();
+        self.nodes[node].disk.shared.clear();
+        self.renew_container(node);
     }
 
     fn create_layer(&mut self, node: usize) {
@@ -109,7 +118,9 @@ impl Linux {
         let name = volume_name(mount)?;
         let root = self.volumes.get(&name).copied().unwrap_or_else(|| self.create_volume(node, name));
         let (tree, node) = (&mut self.stores[node].tree, &mut self.nodes[node]);
-        if node.disk.journals().all(|journal| journal != tree.inode(root).journal) {
+        if !tree.inode(root).is_volatile
+            && node.disk.journals().all(|journal| journal != tree.inode(root).journal)
+        {
             node.disk.shared.push(tree.inode(root).journal);
         }
         if matches!(mount.source, Source::Volume { copies_image: true, .. })
@@ -117,7 +128,11 @@ impl Linux {
         {
             tree.fill_volume(root, folder);
         }
-        Some(root)
+        Some(if mount.sub_path.is_empty() {
+            root
+        } else {
+            super::pod_volumes::sub_path(tree, root, &mount.sub_path)
+        })
     }
 
     /// A shared volume has a journal of its own, and any other is on the disk of its container.

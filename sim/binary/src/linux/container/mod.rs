@@ -2,6 +2,7 @@
 
 mod accounts;
 mod file_systems;
+mod pod_volumes;
 #[cfg(test)]
 mod tests;
 

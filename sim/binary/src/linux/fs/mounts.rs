@@ -67,7 +67,11 @@ impl Mounts {
     pub fn of(&self, tree: &Tree, inode: InodeId) -> Option<Mounted> {
         let root = tree.inode(inode).file_system;
         let all = self.others.iter().map(|(_, it)| *it).chain([self.top]);
-        all.filter(|it| it.root == root).min_by_key(|it| it.is_read_only)
+        let least_strict = |shows: &dyn Fn(InodeId) -> bool| {
+            all.clone().filter(|it| shows(it.root)).min_by_key(|it| it.is_read_only)
+        };
+        // A pod may mount only a part of a volume.
+        least_strict(&|top| top == root).or_else(|| least_strict(&|top| tree.inode(top).file_system == root))
     }
 
     pub fn look_up(&self, tree: &mut Tree, directory: InodeId, name: &[u8]) -> Option<InodeId> {

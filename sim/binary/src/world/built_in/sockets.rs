@@ -119,9 +119,13 @@ impl Driver {
 }
 
 /// Looks a name up as a program on that machine would. The name of a process also leads to its machine.
-fn resolve(world: &Shared, node: usize, Address { host, port }: &Address) -> Stage {
+fn resolve(world: &mut Shared, node: usize, Address { host, port }: &Address) -> Stage {
     if let Ok(ip) = host.parse::<IpAddr>() {
         return Stage::Resolving(0, Some((ip, *port).into()));
+    }
+    if world.pods.is_some() {
+        let (ip, took) = world.cluster_address(world.members[node].host, host);
+        return Stage::Resolving(world.linux.now() + took.as_nanos() as u64, ip.map(|ip| (ip, *port).into()));
     }
     if !world.containers.is_empty() {
         let (addresses, took) = world.container_addresses(world.members[node].host, host);

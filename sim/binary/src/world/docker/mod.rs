@@ -94,13 +94,18 @@ impl BinaryWorld {
         self.shared.containers.contains_key(&node)
     }
 
+    /// Whether a node is a container of Docker or of a pod.
+    pub(super) fn has_sandbox(&self, node: usize) -> bool {
+        self.is_container(node) || self.shared.is_in_pod(node)
+    }
+
     pub(super) fn is_finished_job(&self, node: usize) -> bool {
         self.shared.containers.get(&node).is_some_and(|managed| managed.is_job)
     }
 
     /// Whether a command can run on a node. Docker runs none in a container that has stopped.
     pub(super) fn takes_commands(&self, node: usize) -> bool {
-        !self.is_container(node) || self.programs[&node].job.is_some()
+        !self.has_sandbox(node) || self.programs[&node].job.is_some()
     }
 
     fn managed(&mut self, node: usize) -> &mut Managed {

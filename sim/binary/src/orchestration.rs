@@ -1,0 +1,163 @@
+//! Defines the interface between a world and an orchestrator, such as the kubelet, which decides what runs in it.
+//!
+//! A pod occupies a *slot*: a host of the layout, whose processes are the pod's containers. The orchestrator places a slot on a
+//! machine, and the slot then shares that machine's power and links. Slots and machines are named by any of their nodes.
+
+use crate::{Command, Exit, Sandbox};
+pub use firedrill_checkers::record::KUBERNETES_STEP;
+pub use firedrill_worlds::shared::net::Translations;
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::time::Duration;
+
+/// The time since 1970 at which every world begins.
+pub const EPOCH: Duration = Duration::from_micros(firedrill_worlds::kernel::clock::EPOCH_MICROS as u64);
+
+/// The address of the name server on every host.
+pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
+
+/// With an orchestrator, the world starts only the clients by itself.
+#[non_exhaustive]
+pub struct Orchestration {
+    pub orchestrator: Box<dyn Orchestrator>,
+    /// The nodes of all slots.
+    pub containers: BTreeSet<usize>,
+    /// The nodes that stand for parts of the orchestrator. Faults can strike them, but they have no process.
+    pub agents: BTreeSet<usize>,
+    /// A machine that is cut off from this node gets no answers to its look-ups.
+    pub name_server: usize,
+}
+
+impl Orchestration {
+    pub fn new(orchestrator: Box<dyn Orchestrator>, name_server: usize) -> Orchestration {
+        Orchestration { orchestrator, containers: BTreeSet::new(), agents: BTreeSet::new(), name_server }
+    }
+}
+
+pub trait Orchestrator: Any {
+    fn copy(&self) -> Box<dyn Orchestrator>;
+
+    /// Does all that is due. The world calls it after each change that the runtime can show, and at the times that it asks for.
+    fn step(&mut self, runtime: &mut dyn Runtime);
+
+    /// Returns all records of a name, or `None` if the name does not exist.
+    fn look_up(&mut self, name: &str, now: Duration, is_for_pod: bool) -> Option<Vec<Record>>;
+
+    /// Returns another node and command for an operator's words, if these are not meant to run in their target.
+    fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)>;
+}
+
+/// A record of the DNS.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Record {
+    Address(Ipv4Addr),
+    Pointer(String),
+    Service { target: String, port: u16 },
+}
+
+/// A connection or a command that the orchestrator has begun.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Handle(pub(crate) u64);
+
+/// The state of a connection or a command.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// The connection is open, or the command has started.
+    pub has_begun: bool,
+    /// The bytes that have arrived, or the command's output. The orchestrator may remove those that it has used.
+    pub bytes: Vec<u8>,
+    /// Whether the peer has closed the connection or the command has succeeded, or why not.
+    pub end: Option<Result<(), String>>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct NodeState {
+    pub is_running: bool,
+    pub is_paused: bool,
+    /// A fault has stopped the container, and does not let it return yet.
+    pub is_held: bool,
+    /// How the container's last process 1 has ended.
+    pub exit: Option<Exit>,
+    pub power_losses: u32,
+}
+
+/// A file of a volume: its relative path, its content and its permissions.
+pub type VolumeFile = (String, Vec<u8>, u32);
+
+/// The operations of a container runtime and a network plug-in. None of them waits.
+pub trait Runtime {
+    fn now(&self) -> Duration;
+
+    /// Asks for a step at this time or earlier. The request lasts until the next step.
+    fn wake_at(&mut self, time: Duration);
+
+    /// Draws a span of up to this length from the run's seed.
+    fn jitter(&mut self, longest: Duration) -> Duration;
+
+    /// Adds a line to the timeline.
+    fn note(&mut self, node: usize, text: String);
+
+    /// Ends the run as inconclusive.
+    fn abort(&mut self, problem: String);
+
+    fn state(&self, node: usize) -> NodeState;
+
+    /// Starts an agent, or a program outside the pods.
+    fn start_node(&mut self, node: usize);
+
+    fn read_file(&mut self, node: usize, path: &str) -> Option<Vec<u8>>;
+
+    fn put_file(&mut self, node: usize, path: &str, bytes: &[u8]);
+
+    /// Opens a TCP connection from a node's machine, and sends these bytes.
+    fn send(&mut self, from: usize, to: SocketAddrV4, bytes: Vec<u8>) -> Handle;
+
+    /// Runs a command on a node, with the variables of its program.
+    fn exec(&mut self, node: usize, words: Vec<String>) -> Handle;
+
+    fn transfer(&mut self, handle: Handle) -> &mut Transfer;
+
+    /// Closes a connection or kills a command. The handle must not be used afterwards.
+    fn close(&mut self, handle: Handle);
+
+    /// Whether the run has begun. A slot that is added earlier takes the indices of the clients, so no run can follow.
+    fn has_begun(&self) -> bool;
+
+    /// Adds a slot that the layout lacks, and returns the first of its consecutive nodes. Faults and checks do not see them.
+    fn add_slot(&mut self, names: &[String]) -> usize;
+
+    /// Gives an empty slot a network with this address, on a machine.
+    fn place(&mut self, slot: usize, machine: usize, ip: Ipv4Addr);
+
+    /// Removes the network of a slot whose containers have ended.
+    fn vacate(&mut self, slot: usize);
+
+    /// Gives these translations to the machines that have a link to a node. Returns whether all machines have one.
+    fn distribute(&mut self, from: usize, translations: &Translations) -> bool;
+
+    /// Creates the volume that [`crate::Source::Volume`] names, unless it exists. `slot` is any slot.
+    fn create_volume(&mut self, slot: usize, name: &str, mode_and_group: (u32, u32), is_in_memory: bool);
+
+    /// Replaces all files of a volume at once, by changing the link `..data`.
+    fn fill_volume(&mut self, slot: usize, name: &str, files: &[VolumeFile]);
+
+    /// Starts a new container, with a new writable layer.
+    fn start_container(&mut self, node: usize, sandbox: Sandbox, command: Command);
+
+    /// Sends a container the stop signal of its image.
+    fn stop_container(&mut self, node: usize);
+
+    fn kill_container(&mut self, node: usize);
+}
+
+impl Transfer {
+    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(dead_code))]
+    pub(crate) fn failed(error: impl Into<io::Error>) -> Transfer {
+        Transfer { end: Some(Err(error.into().to_string())), ..Transfer::default() }
+    }
+}

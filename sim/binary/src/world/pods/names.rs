@@ -1,0 +1,82 @@
+//! Passes look-ups on to the orchestrator, unless a fault keeps them from its name server.
+
+use crate::orchestration::Record;
+use crate::world::Shared;
+use crate::world::dns::{self, NO_ERROR, NO_SUCH_NAME, SERVER_FAILURE, TYPE_A, TYPE_PTR};
+use firedrill_protocols::contract::Random;
+use firedrill_worlds::world::HostIndex;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+const TYPE_SRV: u16 = 33;
+/// glibc gives up after two attempts of five seconds.
+const SILENCE: Duration = Duration::from_secs(10);
+
+/// The code of a reply, its records, and the time until it is sent.
+type Reply<T> = (u8, Vec<T>, Duration);
+
+impl Shared {
+    /// Returns `None` if no answer comes.
+    fn ask_orchestrator(&mut self, asker: HostIndex, name: &str) -> Option<Reply<Record>> {
+        let member = self.members.iter().position(|member| member.name == name).map(|node| self.ip_of(node));
+        let pods = self.pods.as_mut()?;
+        let (machine, server) = (pods.machine_of(asker), &self.members[pods.name_server]);
+        // The final reads must find each container, whatever the state of its Services.
+        if let Some(ip) = member.filter(|_| machine == asker) {
+            return Some((NO_ERROR, vec![Record::Address(ip)], Duration::ZERO));
+        }
+        let (took, (is_silent, fails)) =
+            (self.names.look_up(machine, "", &server.name).1, self.names.outage_of(machine));
+        if is_silent || self.linux.net.is_cut((machine, server.host)) {
+            return None;
+        } else if fails {
+            return Some((SERVER_FAILURE, Vec::new(), took));
+        }
+        let now = Duration::from_nanos(self.linux.now());
+        let Some(mut records) = pods.orchestrator.as_mut()?.look_up(name, now, machine != asker) else {
+            return Some((NO_SUCH_NAME, Vec::new(), took));
+        };
+        // CoreDNS shuffles the addresses with its plug-in `loadbalance`.
+        for last in 1..records.len() {
+            records.swap(last, pods.random.between(0, last as u64) as usize);
+        }
+        Some((NO_ERROR, records, took))
+    }
+
+    /// Answers a program's question for the records of one type.
+    pub(in crate::world) fn cluster_records(
+        &mut self,
+        asker: HostIndex,
+        name: &str,
+        kind: u16,
+    ) -> Option<Reply<Vec<u8>>> {
+        let (code, records, took) = self.ask_orchestrator(asker, name)?;
+        let data = |record| match (record, kind) {
+            (Record::Address(ip), TYPE_A) => Some(ip.octets().to_vec()),
+            (Record::Pointer(name), TYPE_PTR) => Some(dns::encoded(&name)),
+            // All targets have the same priority and weight.
+            (Record::Service { target, port }, TYPE_SRV) => {
+                Some([&[0, 0, 0, 1][..], &port.to_be_bytes(), &dns::encoded(&target)].concat())
+            }
+            _ => None,
+        };
+        Some((code, records.into_iter().filter_map(data).collect(), took))
+    }
+
+    /// Looks a name up for a built-in client, and also returns the time that this takes.
+    pub(in crate::world) fn cluster_address(
+        &mut self,
+        asker: HostIndex,
+        name: &str,
+    ) -> (Option<Ipv4Addr>, Duration) {
+        let Some((_, records, took)) = self.ask_orchestrator(asker, &name.to_ascii_lowercase()) else {
+            return (None, SILENCE);
+        };
+        (
+            records
+                .into_iter()
+                .find_map(|record| if let Record::Address(ip) = record { Some(ip) } else { None }),
+            took,
+        )
+    }
+}

@@ -1,0 +1,131 @@
+//! Lets each pod share the power, the links and the translations of the machine on which it runs now.
+
+use super::Pods;
+use crate::orchestration::Translations;
+use crate::world::{BinaryWorld, Shared};
+use firedrill_checkers::record::NodeIndex;
+use firedrill_worlds::world::{Action, FaultId, Happening, HostIndex, Pair};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
+
+impl Pods {
+    /// A host that is no occupied slot is its own machine.
+    pub(super) fn machine_of(&self, host: HostIndex) -> HostIndex {
+        self.slots.get(&host).copied().flatten().unwrap_or(host)
+    }
+
+    /// Returns a machine and the slots on it. A slot gives nothing, because faults name its machine too.
+    fn with_slots(&self, machine: HostIndex) -> Vec<HostIndex> {
+        let slots = self.slots.iter().filter(|(_, on)| **on == Some(machine)).map(|(slot, _)| *slot);
+        slots.chain((!self.slots.contains_key(&machine)).then_some(machine)).collect()
+    }
+
+    fn links_between(&self, machines: &[Pair]) -> Vec<Pair> {
+        let from = |(a, b): &Pair| self.with_slots(*a).into_iter().zip(std::iter::repeat(*b));
+        let to = |(a, b): Pair| self.with_slots(b).into_iter().map(move |b| (a, b));
+        machines.iter().flat_map(from).flat_map(to).collect()
+    }
+
+    fn hold(&mut self, node: NodeIndex, is_held: bool) -> bool {
+        self.containers.get_mut(&usize::from(node.0)).map(|container| container.is_held = is_held).is_some()
+    }
+}
+
+impl Shared {
+    /// The address by which the harness knows a node. That of a pod's container stays the same when the pod is replaced.
+    pub(in crate::world) fn identity_of(&self, node: usize) -> Ipv4Addr {
+        let of_slot = self.pods.as_ref().and_then(|pods| pods.identities.get(&self.members[node].host));
+        of_slot.copied().unwrap_or_else(|| self.ip_of(node))
+    }
+
+    /// Translates an address that a server has logged for the harness.
+    pub(in crate::world) fn identity_at(&self, address: SocketAddrV4) -> SocketAddrV4 {
+        let of_slot =
+            self.pods.as_ref().and_then(|pods| pods.identities.get(pods.holders.get(address.ip())?));
+        of_slot.map_or(address, |ip| SocketAddrV4::new(*ip, address.port()))
+    }
+
+    fn renew_link_faults(&mut self) {
+        let (Some(pods), net) = (&self.pods, &mut self.linux.net) else { return };
+        pods.link_faults.iter().for_each(|(fault, _)| net.heal(*fault));
+        for (fault, action) in &pods.link_faults {
+            match action {
+                Action::Degrade(pairs, worse) => net.degrade(*fault, pods.links_between(pairs), *worse),
+                Action::Block(pairs) => net.cut(*fault, pods.links_between(pairs)),
+                _ => unreachable!("only the faults of links are kept"),
+            }
+        }
+    }
+
+    pub(in crate::world) fn forget_link_faults(&mut self, healed: FaultId) {
+        self.pods.iter_mut().for_each(|pods| pods.link_faults.retain(|(fault, _)| *fault != healed));
+    }
+
+    /// Gives machines that have just been added the translations of the name server's machine.
+    pub(in crate::world) fn share_translations(&mut self) {
+        let Some(pods) = &self.pods else { return };
+        let from = self.members[pods.name_server].host;
+        self.distribute(from, &pods.translations.get(&from).cloned().unwrap_or_default());
+    }
+
+    pub(super) fn distribute(&mut self, from: HostIndex, translations: &Translations) -> bool {
+        let (Some(pods), net, mut is_complete) = (&mut self.pods, &mut self.linux.net, true) else {
+            return true;
+        };
+        for host in (0..self.hosts.len() as u16).map(HostIndex) {
+            if net.is_cut((pods.machine_of(host), from)) {
+                is_complete = false;
+            } else {
+                net.set_translations(host, translations.clone());
+                pods.translations.insert(host, translations.clone());
+            }
+        }
+        for (address, backends) in translations.iter() {
+            if let (IpAddr::V4(ip), [backend]) = (address.ip(), &backends[..]) {
+                pods.holders.extend(net.host_at(backend.ip()).map(|slot| (ip, slot)));
+            }
+        }
+        is_complete
+    }
+}
+
+impl BinaryWorld {
+    pub(super) fn place_slot(&mut self, host: HostIndex, machine: HostIndex, ip: Ipv4Addr) {
+        let pods = self.shared.pods();
+        pods.slots.insert(host, Some(machine));
+        pods.holders.insert(ip, host);
+        let (translations, is_known) =
+            (pods.translations.get(&machine).cloned(), pods.identities.contains_key(&host));
+        self.shared.linux.boot(host);
+        let net = &mut self.shared.linux.net;
+        net.lose_power(host);
+        net.readdress(host, ip);
+        net.power_on(host);
+        net.set_translations(host, translations.unwrap_or_default());
+        self.name_servers.open(net, host);
+        self.shared.hosts[usize::from(host.0)].ip = ip;
+        self.shared.renew_link_faults();
+        self.shared.happenings.extend(is_known.then_some(Happening::Placed { host, machine }));
+    }
+
+    /// Returns the actions that carry out one of the harness among pods. The orchestrator restarts the containers itself.
+    pub(in crate::world) fn among_pods(&mut self, fault: FaultId, action: &Action) -> Vec<Action> {
+        self.wake_orchestrator();
+        let Some(pods) = &mut self.shared.pods else { return vec![action.clone()] };
+        match *action {
+            Action::Kill(node) | Action::Terminate(node) => _ = pods.hold(node, true),
+            Action::Start { node, .. } if pods.hold(node, false) => return Vec::new(),
+            Action::LoseHost(host) => {
+                *pods.power_losses.entry(host).or_default() += 1;
+                return pods.with_slots(host).into_iter().map(Action::LoseHost).collect();
+            }
+            Action::Suspend(host) => return pods.with_slots(host).into_iter().map(Action::Suspend).collect(),
+            Action::Block(_) | Action::Degrade(..) => {
+                pods.link_faults.push((fault, action.clone()));
+                self.shared.renew_link_faults();
+                return Vec::new();
+            }
+            _ => {}
+        }
+        vec![action.clone()]
+    }
+}

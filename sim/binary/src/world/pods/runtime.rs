@@ -1,0 +1,161 @@
+//! Carries out the requests of the orchestrator.
+
+use super::PodContainer;
+use crate::linux::NodeSpec;
+use crate::orchestration::{Handle, NodeState, Runtime, Transfer, Translations, VolumeFile};
+use crate::world::programs::RealNode;
+use crate::world::{BinaryWorld, Member};
+use crate::{Additions, Command, Program, Sandbox};
+use firedrill_checkers::record::{Life, NodeClass, SimTime};
+use firedrill_protocols::contract::{Observation, Random, Shard};
+use firedrill_worlds::world::{Data, Host, HostIndex};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::time::Duration;
+
+impl Runtime for BinaryWorld {
+    fn now(&self) -> Duration {
+        Duration::from_nanos(self.shared.linux.now())
+    }
+
+    fn wake_at(&mut self, time: Duration) {
+        self.wake_orchestrator_at(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX));
+    }
+
+    fn jitter(&mut self, longest: Duration) -> Duration {
+        Duration::from_micros(self.shared.pods().random.between(0, longest.as_micros() as u64))
+    }
+
+    fn note(&mut self, node: usize, text: String) {
+        tracing::debug!("{:?} {}: {text}", Runtime::now(self), self.shared.members[node].name);
+        self.announce(node, Shard(0), Observation::Note(text));
+    }
+
+    fn abort(&mut self, problem: String) {
+        if !std::mem::replace(&mut self.is_over, true) {
+            self.shared.linux.report_problem(problem);
+        }
+    }
+
+    fn state(&self, node: usize) -> NodeState {
+        let (shared, member) = (&self.shared, &self.shared.members[node]);
+        NodeState {
+            is_running: member.is_up,
+            is_paused: shared.linux.is_paused(node),
+            is_held: shared.pod_container(node).is_some_and(|container| container.is_held),
+            exit: shared.exit_in_pod(node),
+            power_losses: shared
+                .pods
+                .as_ref()
+                .and_then(|pods| pods.power_losses.get(&member.host))
+                .copied()
+                .unwrap_or(0),
+        }
+    }
+
+    fn start_node(&mut self, node: usize) {
+        self.start(node, Data::Kept);
+    }
+
+    fn read_file(&mut self, node: usize, path: &str) -> Option<Vec<u8>> {
+        self.shared.linux.read_file(node, path)
+    }
+
+    fn put_file(&mut self, node: usize, path: &str, bytes: &[u8]) {
+        self.shared.linux.put_file(node, path, bytes);
+    }
+
+    fn send(&mut self, from: usize, to: SocketAddrV4, bytes: Vec<u8>) -> Handle {
+        self.open_connection(from, to, bytes)
+    }
+
+    fn exec(&mut self, node: usize, words: Vec<String>) -> Handle {
+        self.open_command(node, words)
+    }
+
+    fn transfer(&mut self, handle: Handle) -> &mut Transfer {
+        &mut self.shared.pods().transfers.get_mut(&handle).expect("the handle is not closed").transfer
+    }
+
+    fn close(&mut self, handle: Handle) {
+        self.close_transfer(handle);
+    }
+
+    fn has_begun(&self) -> bool {
+        self.has_begun
+    }
+
+    fn add_slot(&mut self, names: &[String]) -> usize {
+        let shared = &mut self.shared;
+        let (first, host, settings) =
+            (shared.members.len(), HostIndex(shared.hosts.len() as u16), shared.pods().settings.clone());
+        for name in names.iter().cloned() {
+            let (node, program) = (shared.members.len(), Program::new(Command::default()));
+            shared.members.push(Member {
+                name,
+                class: NodeClass::Service,
+                host,
+                ports: Vec::new(),
+                starts_at: SimTime(0),
+                is_up: false,
+            });
+            shared.pods().containers.insert(node, PodContainer::default());
+            self.programs.insert(node, RealNode::new(program, Additions::default(), None));
+        }
+        shared.hosts.push(Host {
+            name: names[0].clone(),
+            zone: String::new(),
+            region: String::new(),
+            ip: Ipv4Addr::UNSPECIFIED,
+        });
+        let specs = shared.members[first..]
+            .iter()
+            .map(|member| NodeSpec { sandbox: Some(Sandbox::empty()), ..member.spec() });
+        shared.linux.add_machines(&settings, &shared.hosts[usize::from(host.0)..], specs);
+        self.name_servers.add(&mut shared.linux.net, 1);
+        let pods = shared.pods();
+        pods.slots.insert(host, None);
+        pods.first_added = pods.first_added.min(first);
+        first
+    }
+
+    fn place(&mut self, slot: usize, machine: usize, ip: Ipv4Addr) {
+        self.shared.trace("placed", slot, &(machine, ip));
+        self.place_slot(self.shared.members[slot].host, self.shared.members[machine].host, ip);
+    }
+
+    fn vacate(&mut self, slot: usize) {
+        let host = self.shared.members[slot].host;
+        self.shared.pods().slots.insert(host, None);
+        self.shared.linux.net.lose_power(host);
+    }
+
+    fn distribute(&mut self, from: usize, translations: &Translations) -> bool {
+        self.shared.distribute(self.shared.members[from].host, translations)
+    }
+
+    fn create_volume(&mut self, slot: usize, name: &str, mode_and_group: (u32, u32), is_in_memory: bool) {
+        self.shared.linux.create_pod_volume(slot, name, mode_and_group, is_in_memory);
+    }
+
+    fn fill_volume(&mut self, slot: usize, name: &str, files: &[VolumeFile]) {
+        self.shared.linux.fill_pod_volume(slot, name, files);
+    }
+
+    fn start_container(&mut self, node: usize, sandbox: Sandbox, command: Command) {
+        let stop_signal = crate::signal_number(&sandbox.image.config.stop_signal);
+        self.shared
+            .pods()
+            .containers
+            .insert(node, PodContainer { command, stop_signal, ..PodContainer::default() });
+        self.shared.linux.replace_container(node, sandbox);
+        self.start(node, Data::Kept);
+    }
+
+    fn stop_container(&mut self, node: usize) {
+        self.terminate_program(node);
+    }
+
+    fn kill_container(&mut self, node: usize) {
+        self.end(node, Life::Killed);
+    }
+}

@@ -1,0 +1,214 @@
+//! Joins the parts of the cluster into the orchestrator of a world.
+
+use crate::api::{Mirror, Objects};
+use crate::control_plane::{API_SERVER, KUBECTL};
+use crate::dns::Dns;
+use crate::installation::Installation;
+use crate::node::Kubelet;
+use crate::object::{Object, has_ended};
+use crate::services::Services;
+use crate::storage::Storage;
+use crate::{ServicePort, Settings, Slot, steps};
+use firedrill_binary::Command;
+use firedrill_binary::orchestration::{KUBERNETES_STEP, Orchestrator, Record, Runtime};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+#[derive(Clone)]
+pub struct Cluster {
+    common: Common,
+    installation: Installation,
+    kubelets: Vec<Kubelet>,
+    dns: Dns,
+    pods_use_dns: bool,
+    pods: Mirror,
+    /// The pods and the nodes as the timeline has shown them last.
+    shown: [Objects; 2],
+    /// The power losses of the control plane's machine, after each of which the watches begin again.
+    power_losses: u32,
+}
+
+/// The parts that all kubelets use.
+#[derive(Clone)]
+pub(crate) struct Common {
+    pub(crate) settings: Rc<Settings>,
+    pub(crate) slots: Vec<Slot>,
+    pub(crate) nodes: Mirror,
+    pub(crate) services: Services,
+    pub(crate) storage: Storage,
+    omissions: BTreeSet<String>,
+}
+
+impl Common {
+    /// Records what is not simulated. A run must not pass with an omission of which the user has not been told.
+    pub(crate) fn omit(&mut self, runtime: &mut dyn Runtime, omissions: Vec<String>) {
+        let known = self.settings.known_omissions.as_ref();
+        if let Some(new) = omissions.iter().find(|it| known.is_some_and(|known| !known.contains(it))) {
+            runtime.abort(format!("{new} is not simulated: leave it out"));
+        }
+        self.omissions.extend(omissions);
+    }
+}
+
+impl Cluster {
+    /// A cluster with the slots that a survey has found, or without any for the survey itself.
+    pub fn new(settings: Settings, slots: Vec<Slot>) -> Cluster {
+        let from = settings.process(KUBECTL);
+        Cluster {
+            installation: Installation::New,
+            kubelets: (1..=settings.nodes).map(|number| Kubelet::new(&settings, number)).collect(),
+            dns: Dns::default(),
+            pods_use_dns: false,
+            pods: Mirror::new(from, "/api/v1/pods", ""),
+            shown: Default::default(),
+            power_losses: 0,
+            common: Common {
+                settings: settings.into(),
+                slots,
+                nodes: Mirror::new(from, "/api/v1/nodes", ""),
+                services: Services::new(from),
+                storage: Storage::new(from),
+                omissions: BTreeSet::new(),
+            },
+        }
+    }
+
+    pub fn settings(&self) -> &Settings {
+        &self.common.settings
+    }
+
+    pub fn has_applied_manifests(&self) -> bool {
+        matches!(self.installation, Installation::Done)
+    }
+
+    pub fn slots(&self) -> &[Slot] {
+        &self.common.slots
+    }
+
+    pub fn pods(&self) -> impl Iterator<Item = &Value> {
+        self.pods.all()
+    }
+
+    pub fn routes(&self) -> &BTreeSet<ServicePort> {
+        &self.common.services.routes
+    }
+
+    pub fn omissions(&self) -> &BTreeSet<String> {
+        &self.common.omissions
+    }
+
+    /// Whether a pod has found a name in the DNS.
+    pub fn pods_use_dns(&self) -> bool {
+        self.pods_use_dns
+    }
+
+    /// Says why a pod is neither ready nor complete, with the node whose output may explain it.
+    pub fn obstacle(&self, pod: &Value) -> Option<(String, Option<usize>)> {
+        // A Job may form the cluster, so it must complete.
+        let owner = |pod: &Value| pod["metadata"]["ownerReferences"][0].clone();
+        let is_done = match owner(pod)["kind"] == "Job" {
+            true => {
+                has_ended(pod)
+                    && self.pods().any(|it| owner(it) == owner(pod) && it["status"]["phase"] == "Succeeded")
+            }
+            false => pod.is_ready() && !pod.is_deleted() || has_ended(pod),
+        };
+        if is_done {
+            return None;
+        }
+        let unscheduled = || {
+            (
+                format!(
+                    "it is not scheduled: {}",
+                    pod.condition("PodScheduled")["message"].text().trim_end_matches('.')
+                ),
+                None,
+            )
+        };
+        Some(
+            self.kubelets
+                .iter()
+                .find_map(|kubelet| kubelet.pods.get(pod.uid()))
+                .map_or_else(unscheduled, |pod| pod.obstacle()),
+        )
+    }
+
+    fn follow_api_server(&mut self, runtime: &mut dyn Runtime) {
+        let Common { settings, nodes, services, storage, .. } = &mut self.common;
+        let (api_server, mut all) = (settings.process(API_SERVER), Vec::new());
+        let power_losses = runtime.state(api_server).power_losses;
+        if std::mem::replace(&mut self.power_losses, power_losses) != power_losses {
+            [&mut self.pods, &mut *nodes, &mut services.services, &mut services.slices, &mut storage.claims]
+                .into_iter()
+                .for_each(|it| it.close(runtime));
+        }
+        if !runtime.state(settings.process(KUBECTL)).is_running {
+            return;
+        }
+        let [shown_pods, shown_nodes] = &mut self.shown;
+        if nodes.step(runtime) {
+            all.extend(steps::of_nodes(
+                &std::mem::replace(shown_nodes, nodes.objects.clone()),
+                &nodes.objects,
+            ));
+        }
+        if self.pods.step(runtime) {
+            all.extend(steps::of_pods(
+                &std::mem::replace(shown_pods, self.pods.objects.clone()),
+                &self.pods.objects,
+            ));
+        }
+        all.extend(steps::of_routes(&services.step(runtime, settings), &self.pods));
+        all.into_iter().for_each(|step| runtime.note(api_server, format!("{KUBERNETES_STEP}{step}")));
+        storage.step(runtime, settings);
+        let omissions = services.omissions().collect();
+        self.common.omit(runtime, omissions);
+    }
+}
+
+impl Orchestrator for Cluster {
+    fn copy(&self) -> Box<dyn Orchestrator> {
+        Box::new(self.clone())
+    }
+
+    fn step(&mut self, runtime: &mut dyn Runtime) {
+        let Common { settings, nodes, .. } = &self.common;
+        let accept_pods =
+            || nodes.all().filter(|node| node["spec"]["taints"].is_null()).count() >= settings.nodes.into();
+        self.installation.step(runtime, settings, accept_pods);
+        if self.installation.has_api_server() {
+            self.follow_api_server(runtime);
+            self.kubelets.iter_mut().for_each(|kubelet| kubelet.step(runtime, &mut self.common));
+        }
+    }
+
+    fn look_up(&mut self, name: &str, now: Duration, is_for_pod: bool) -> Option<Vec<Record>> {
+        // The clients have no search list of their own, and count as pods of the default namespace.
+        let endings: &[&str] = if is_for_pod {
+            &[""]
+        } else {
+            &["", ".default.svc.cluster.local", ".svc.cluster.local", ".cluster.local"]
+        };
+        let Common { services, settings, .. } = &self.common;
+        let found = endings.iter().find_map(|ending| {
+            self.dns.look_up(services, &format!("{name}{ending}"), now, settings.dns_cache)
+        });
+        self.pods_use_dns |= is_for_pod && found.is_some() && !name.ends_with(".arpa");
+        found
+    }
+
+    fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)> {
+        words.trim_start().strip_prefix("kubectl ")?;
+        let slot = self
+            .slots()
+            .iter()
+            .find(|slot| (slot.first_node..slot.first_node + slot.names.len()).contains(&target));
+        let mut command = Command::new(["/bin/sh", "-euc", words]);
+        command.environment.extend(
+            slot.into_iter().flat_map(|slot| slot.variables()).map(|(name, value)| (name.to_owned(), value)),
+        );
+        Some((self.settings().process(KUBECTL), command))
+    }
+}

@@ -1,0 +1,100 @@
+//! The parts of Kubernetes that cannot run in the simulation as they are. The API server, the controller manager, the scheduler and
+//! etcd are real, and [`control_plane`] has their command lines.
+//!
+//! - `installation` starts the control plane and applies the manifests, and `api` is the client of the API server.
+//! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`.
+//! - `services` does the work of kube-proxy, `dns` that of CoreDNS, and `storage` that of a volume provisioner.
+//! - `steps` reports the decisions of the control plane in the timeline, and `cluster` joins all parts.
+//!
+//! Each part is a state machine that can be cloned, so that snapshots include it. Comments name the places in Kubernetes' source
+//! that have the defaults. This crate is a part of `firedrill-engine`, and has no stable interface of its own.
+
+#![forbid(unsafe_code)]
+
+mod api;
+mod cluster;
+pub mod control_plane;
+mod dns;
+mod installation;
+mod node;
+pub mod object;
+mod pod;
+mod services;
+mod slots;
+mod steps;
+mod storage;
+
+pub use cluster::Cluster;
+pub use services::ServicePort;
+pub use slots::Slot;
+pub use storage::storage_class;
+
+use firedrill_binary::orchestration::Runtime;
+use firedrill_images::Image;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Finds an image by its name, or says how to provide it.
+pub type Images = Box<dyn Fn(&str) -> Result<Arc<Image>, String>>;
+
+#[non_exhaustive]
+pub struct Settings {
+    /// The index of the first process of [`control_plane::PROCESSES`] in the layout. The others follow, and then the kubelets.
+    pub first_process: usize,
+    pub nodes: u8,
+    pub zones: u8,
+    pub images: Images,
+    /// The time from a change of the endpoints until connections follow it.
+    pub proxy_delay: Duration,
+    pub dns_cache: Duration,
+    /// The time that a volume needs to attach to a node. Without it, volumes are local to their node.
+    pub attach_time: Option<Duration>,
+    /// The names that a new slot must not have.
+    pub reserved_names: Vec<String>,
+    /// The omissions that the survey has reported. It is `None` in the survey itself, which also adds all slots.
+    pub known_omissions: Option<Vec<String>>,
+}
+
+impl Settings {
+    pub fn new(first_process: usize, (nodes, zones): (u8, u8), images: Images) -> Settings {
+        let (proxy_delay, dns_cache, attach_time, reserved_names, known_omissions) = Default::default();
+        Settings {
+            first_process,
+            nodes,
+            zones,
+            images,
+            proxy_delay,
+            dns_cache,
+            attach_time,
+            reserved_names,
+            known_omissions,
+        }
+    }
+
+    /// Returns the index of a process of the control plane in the layout.
+    pub fn process(&self, name: &str) -> usize {
+        self.first_process
+            + control_plane::PROCESSES.iter().position(|own| *own == name).expect("it is one of them")
+    }
+}
+
+/// The name, the zone and the address of a node. Nodes are numbered from 1.
+pub fn node_place(number: u8, zones: u8) -> (String, String, Ipv4Addr) {
+    (
+        format!("kube-node-{number}"),
+        format!("zone-{}", (number - 1) % zones.max(1) + 1),
+        Ipv4Addr::new(10, 0, 1, number),
+    )
+}
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Returns whether a time has come. If not, it asks for a step at that time.
+fn is_due(runtime: &mut dyn Runtime, time: Duration) -> bool {
+    let is_due = time <= runtime.now();
+    if !is_due {
+        runtime.wake_at(time);
+    }
+    is_due
+}

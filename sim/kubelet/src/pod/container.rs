@@ -1,0 +1,385 @@
+//! Follows the life of one container: its hooks, the effects of its probes, its graceful stop and the back-off of its restarts.
+
+use super::handlers::{Handler, Place};
+use super::probes::{LIVENESS, Probe, READINESS, STARTUP};
+use crate::object::{Object, containers_of, timestamp};
+use crate::{SECOND, is_due};
+use firedrill_binary::Exit;
+use firedrill_binary::orchestration::Runtime;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// The kubelet lists its containers this often (`genericPlegRelistPeriod`), and learns only then that one has ended.
+const RELIST: Duration = SECOND;
+/// A container gets this much time after its signal, even if its hook has used up the grace period (`minimumGracePeriodInSeconds`).
+const GRACE_MIN: Duration = Duration::from_secs(2);
+/// The limits of the back-off, and the time after which it begins anew (`pkg/kubelet/kubelet.go`).
+const BACK_OFF: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs(300)];
+const STABLE_AFTER: Duration = Duration::from_secs(600);
+/// containerd reports this code for a container that a reboot has ended.
+const UNKNOWN_EXIT: u8 = 255;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Init,
+    Sidecar,
+    Main,
+}
+
+#[derive(Clone)]
+pub(super) struct Container {
+    pub(super) kind: Kind,
+    /// Its position in the slot, and its node once the pod has a slot.
+    pub(super) index: usize,
+    pub(super) node: usize,
+    life: Option<Life>,
+    /// The exit code and the end of its last life.
+    last: Option<(u8, Duration)>,
+    starts: u64,
+    back_off: BackOff,
+    startup: Probe,
+    liveness: Probe,
+    pub(super) readiness: Probe,
+}
+
+#[derive(Clone)]
+struct Life {
+    began: Duration,
+    image: String,
+    stage: Stage,
+    hook: Option<Handler>,
+    /// The time at which it has ended, and that at which the kubelet notices this.
+    end: Option<(Duration, Duration)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    PostStart,
+    Running,
+    /// The hook runs until the deadline. A sidecar also `waits` for the other containers until then.
+    PreStop {
+        deadline: Duration,
+        waits: bool,
+        hook_has_ended: bool,
+    },
+    Signalled {
+        deadline: Duration,
+    },
+}
+
+/// The pause before the next restart, and the time at which it was set. The first restart has no pause.
+#[derive(Clone, Default)]
+struct BackOff(Duration, Duration);
+
+impl BackOff {
+    fn pause_after(&self, end: Duration) -> Duration {
+        if end.saturating_sub(self.1) > STABLE_AFTER { Duration::ZERO } else { self.0 }
+    }
+
+    fn count_restart(&mut self, end: Duration, now: Duration) {
+        *self = BackOff((self.pause_after(end) * 2).clamp(BACK_OFF[0], BACK_OFF[1]), now);
+    }
+}
+
+impl Container {
+    /// After a reboot, the pod's status tells how often the container has started before.
+    pub(super) fn new(pod: &Value, index: usize, now: Duration) -> Container {
+        let spec = containers_of(pod).nth(index).expect("the pod has this container");
+        let (kind, statuses) = match index < pod["spec"]["containers"].items().len() {
+            true => (Kind::Main, "containerStatuses"),
+            false => (
+                if spec["restartPolicy"] == "Always" { Kind::Sidecar } else { Kind::Init },
+                "initContainerStatuses",
+            ),
+        };
+        let earlier = pod["status"][statuses]
+            .items()
+            .iter()
+            .find(|it| it["name"] == spec["name"] && it["containerID"].is_string());
+        let code = |status: &Value| {
+            status["state"]["terminated"]["exitCode"].as_u64().map_or(UNKNOWN_EXIT, |code| code as u8)
+        };
+        let [startup, liveness, readiness] =
+            [STARTUP, LIVENESS, READINESS].map(|field| Probe::new(field, spec, now));
+        Container {
+            kind,
+            index,
+            node: 0,
+            life: None,
+            last: earlier
+                .filter(|_| pod["spec"]["restartPolicy"] != "Always")
+                .map(|status| (code(status), now)),
+            starts: earlier.and_then(|status| status["restartCount"].as_u64()).map_or(0, |count| count + 1),
+            back_off: BackOff::default(),
+            startup,
+            liveness,
+            readiness,
+        }
+    }
+
+    pub(super) fn spec<'a>(&self, pod: &'a Value) -> &'a Value {
+        containers_of(pod).nth(self.index).expect("a pod keeps its containers")
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.life.is_some()
+    }
+
+    pub(super) fn has_run(&self) -> bool {
+        self.is_running() || self.last.is_some()
+    }
+
+    pub(super) fn has_succeeded(&self) -> bool {
+        !self.is_running() && self.last.is_some_and(|(code, _)| code == 0)
+    }
+
+    /// Whether it has ended, and its policy does not restart it.
+    pub(super) fn has_finished(&self, pod: &Value) -> bool {
+        match (self.kind, pod["spec"]["restartPolicy"].text()) {
+            (Kind::Sidecar, _) | (Kind::Main, "Always") => false,
+            (_, "Never") => self.has_run() && !self.is_running(),
+            _ => self.has_succeeded(),
+        }
+    }
+
+    fn has_started(&self) -> bool {
+        self.life.as_ref().is_some_and(|life| life.stage != Stage::PostStart) && self.startup.passes()
+    }
+
+    pub(super) fn is_ready(&self) -> bool {
+        if self.kind == Kind::Init {
+            self.has_succeeded()
+        } else {
+            self.has_started() && self.readiness.passes()
+        }
+    }
+
+    pub(super) fn lets_next_start(&self) -> bool {
+        if self.kind == Kind::Init { self.has_succeeded() } else { self.has_started() }
+    }
+
+    pub(super) fn is_in_post_start(&self) -> bool {
+        self.life.as_ref().is_some_and(|life| life.stage == Stage::PostStart)
+    }
+
+    pub(super) fn blocks_pod(&self) -> bool {
+        self.life.as_ref().is_some_and(|life| life.stage != Stage::Running)
+    }
+
+    pub(super) fn is_due(&self, runtime: &mut dyn Runtime, pod: &Value) -> bool {
+        !self.is_running()
+            && !self.has_finished(pod)
+            && !runtime.state(self.node).is_held
+            && self.last.is_none_or(|(_, end)| is_due(runtime, end + self.back_off.pause_after(end)))
+    }
+
+    pub(super) fn begin_life(&mut self, pod: &Value, now: Duration) {
+        if self.starts > 0 {
+            self.back_off.count_restart(self.last.map_or(now, |(_, end)| end), now);
+        }
+        self.life = Some(Life {
+            began: now,
+            image: self.spec(pod)["image"].text().to_owned(),
+            stage: Stage::PostStart,
+            hook: None,
+            end: None,
+        });
+        self.starts += 1;
+        [&mut self.startup, &mut self.liveness, &mut self.readiness]
+            .into_iter()
+            .for_each(|probe| probe.reset(now));
+    }
+
+    /// Begins to stop it, or shortens its grace period.
+    pub(super) fn stop(&mut self, runtime: &mut dyn Runtime, grace: Duration, waits: bool) {
+        let (Some(life), now) = (&mut self.life, runtime.now()) else { return };
+        let stage = match life.stage {
+            Stage::PostStart | Stage::Running => {
+                life.hook.take().into_iter().for_each(|hook| hook.close(runtime));
+                Stage::PreStop { deadline: now + grace, waits, hook_has_ended: false }
+            }
+            Stage::PreStop { deadline, hook_has_ended, .. } => {
+                Stage::PreStop { deadline: deadline.min(now + grace), waits, hook_has_ended }
+            }
+            Stage::Signalled { deadline } => {
+                Stage::Signalled { deadline: deadline.min(now + grace.max(GRACE_MIN)) }
+            }
+        };
+        if std::mem::replace(&mut life.stage, stage) != stage {
+            runtime.wake_at(now);
+        }
+    }
+
+    pub(super) fn step(&mut self, place: &mut Place<'_>, is_deleted: bool) {
+        if !self.is_running() || self.sees_end(place.runtime) {
+            return;
+        }
+        let spec = self.spec(place.pod);
+        let failure = self
+            .advance(place, spec)
+            .err()
+            .map(|why| (why, None))
+            .or_else(|| self.probe(place, spec, is_deleted));
+        if let Some((why, grace)) = failure {
+            place.runtime.note(self.node, format!("the kubelet stops it, because {why}"));
+            self.stop(
+                place.runtime,
+                grace.or(place.pod["spec"]["terminationGracePeriodSeconds"].seconds()).unwrap_or_default(),
+                false,
+            );
+        }
+    }
+
+    /// Returns whether the process has ended, even if the kubelet does not know it yet.
+    fn sees_end(&mut self, runtime: &mut dyn Runtime) -> bool {
+        let (Some(life), Some(exit), now) = (&mut self.life, runtime.state(self.node).exit, runtime.now())
+        else {
+            return false;
+        };
+        let longest = if matches!(life.stage, Stage::Signalled { .. }) { Duration::ZERO } else { RELIST };
+        let (end, noticed) = *life.end.get_or_insert_with(|| (now, now + runtime.jitter(longest)));
+        if is_due(runtime, noticed) {
+            self.close(runtime);
+            self.last = Some((
+                match exit {
+                    Exit::Code(code) => code,
+                    Exit::Signal(signal) => 128 + signal,
+                },
+                end,
+            ));
+            if let pause @ 1.. = self.back_off.pause_after(end).as_secs() {
+                runtime.note(self.node, format!("a restart must wait {pause} s (CrashLoopBackOff)"));
+            }
+        }
+        true
+    }
+
+    /// Takes its hooks and its stop as far as they can go now. An error is a reason to stop it.
+    fn advance(&mut self, place: &mut Place<'_>, spec: &Value) -> Result<(), String> {
+        let (Some(life), node, now) = (&mut self.life, self.node, place.runtime.now()) else { return Ok(()) };
+        let mut run_hook =
+            |place: &mut Place<'_>, name: &str, deadline: Duration| match &spec["lifecycle"][name] {
+                action if action.is_null() || life.hook.is_none() && deadline <= now => Some(Ok(())),
+                action => Handler::poll(&mut life.hook, place, |place| {
+                    Handler::of_hook(place, node, spec, action, deadline)
+                }),
+            };
+        match life.stage {
+            Stage::PostStart => {
+                let Some(result) = run_hook(place, "postStart", Duration::MAX) else { return Ok(()) };
+                result.map_err(|why| format!("its postStart hook has failed: {why}"))?;
+                life.stage = Stage::Running;
+            }
+            Stage::Running if spec["image"] != life.image => return Err("its image has changed".to_owned()),
+            Stage::PreStop { deadline, waits, hook_has_ended } => {
+                let is_late = is_due(place.runtime, deadline);
+                let result = if hook_has_ended { Some(Ok(())) } else { run_hook(place, "preStop", deadline) };
+                if let Some(Err(why)) = &result {
+                    place.runtime.note(node, format!("its preStop hook has failed: {why}"));
+                }
+                life.stage = Stage::PreStop { deadline, waits, hook_has_ended: result.is_some() };
+                if is_late || result.is_some() && !waits {
+                    place.runtime.note(node, "the kubelet sends its stop signal".to_owned());
+                    place.runtime.stop_container(node);
+                    life.stage = Stage::Signalled { deadline: deadline.max(now + GRACE_MIN) };
+                    place.runtime.wake_at(now + GRACE_MIN);
+                }
+            }
+            Stage::Signalled { deadline } if is_due(place.runtime, deadline) => {
+                place.runtime.note(node, "its grace period is over".to_owned());
+                place.runtime.kill_container(node);
+            }
+            Stage::Running | Stage::Signalled { .. } => {}
+        }
+        Ok(())
+    }
+
+    /// Runs the probes that apply now. Returns why one of them stops the container, with that probe's own grace period.
+    fn probe(
+        &mut self,
+        place: &mut Place<'_>,
+        spec: &Value,
+        is_deleted: bool,
+    ) -> Option<(String, Option<Duration>)> {
+        let stage = self.life.as_ref().map(|life| life.stage).filter(|stage| *stage != Stage::PostStart)?;
+        let may_stop = stage == Stage::Running && !is_deleted;
+        if may_stop && !self.startup.passes() {
+            self.startup.step(place, self.node, spec);
+        }
+        if self.startup.passes() || is_deleted {
+            self.readiness.step(place, self.node, spec);
+        }
+        if may_stop && self.startup.passes() {
+            self.liveness.step(place, self.node, spec);
+        }
+        let failed =
+            [&self.startup, &self.liveness].into_iter().find(|probe| may_stop && probe.has_failed())?;
+        Some((
+            format!("it {}", failed.complaint()),
+            spec[failed.field]["terminationGracePeriodSeconds"].seconds(),
+        ))
+    }
+
+    /// Ends its life, with all that is still open for it.
+    pub(super) fn close(&mut self, runtime: &mut dyn Runtime) {
+        self.life.take().and_then(|life| life.hook).into_iter().for_each(|hook| hook.close(runtime));
+        [&mut self.startup, &mut self.liveness, &mut self.readiness]
+            .into_iter()
+            .for_each(|probe| probe.close(runtime));
+    }
+
+    /// Continues a sentence about a container that is not ready.
+    pub(super) fn trouble(&self) -> String {
+        match (self.last, [&self.startup, &self.readiness].into_iter().find(|probe| !probe.passes())) {
+            (Some((code, _)), _) => format!("has ended with exit code {code}"),
+            _ if !self.is_running() => "has not started".to_owned(),
+            (None, Some(probe)) => probe.complaint(),
+            (None, None) => "has not finished its work".to_owned(),
+        }
+    }
+
+    /// Returns its entry in the status of a pod, which may be ending.
+    pub(super) fn status(&self, pod: &Value, is_ending: bool) -> Value {
+        let ended = self.last.map(|(code, end)| {
+            json!({ "terminated": { "exitCode": code, "reason": if code == 0 { "Completed" } else { "Error" }, "finishedAt": timestamp(end) } })
+        });
+        let waiting = |reason: &str| json!({ "waiting": { "reason": reason } });
+        let (state, last_state) = match (&self.life, ended) {
+            (Some(life), ended) => (json!({ "running": { "startedAt": timestamp(life.began) } }), ended),
+            (None, Some(ended)) if is_ending || self.has_finished(pod) => (ended, None),
+            (None, ended @ Some(_)) => (waiting("CrashLoopBackOff"), ended),
+            (None, None) => (waiting("ContainerCreating"), None),
+        };
+        json!({
+            "name": self.spec(pod)["name"],
+            "image": self.spec(pod)["image"],
+            "imageID": self.spec(pod)["image"],
+            "containerID": (self.starts > 0).then(|| format!("firedrill://{}-{}-{}", pod.uid(), self.index, self.starts)),
+            "ready": self.is_ready(),
+            "started": self.has_started(),
+            "restartCount": self.starts.saturating_sub(1),
+            "state": state,
+            "lastState": last_state,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_restart_is_immediate_and_later_pauses_double_up_to_five_minutes() {
+        let (mut back_off, mut now) = (BackOff::default(), Duration::ZERO);
+        let pause_after_running = |seconds: u32| {
+            let end = now + SECOND * seconds;
+            now = end + back_off.pause_after(end);
+            back_off.count_restart(end, now);
+            (now - end).as_secs()
+        };
+        assert_eq!(
+            [1, 1, 1, 1, 1, 1, 1, 600, 601, 1].map(pause_after_running),
+            [0, 10, 20, 40, 80, 160, 300, 300, 0, 10]
+        );
+    }
+}

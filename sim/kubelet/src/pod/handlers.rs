@@ -1,0 +1,152 @@
+//! Carries out the action of a probe or a hook: a command, an HTTP request, a connection or a sleep.
+
+use super::environment::expand;
+use crate::api::head_of;
+use crate::is_due;
+use crate::object::Object;
+use firedrill_binary::orchestration::{Handle, Runtime};
+use serde_json::Value;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::time::Duration;
+
+/// The beginning of the error for a command that the runtime could not start.
+pub(super) const NOT_STARTED: &str = "it cannot run";
+
+/// The pod in which actions run, and the kubelet from which their connections come.
+pub(super) struct Place<'a> {
+    pub(super) runtime: &'a mut dyn Runtime,
+    pub(super) pod: &'a Value,
+    pub(super) address: Ipv4Addr,
+    pub(super) kubelet: usize,
+}
+
+#[derive(Clone)]
+pub(super) struct Handler {
+    action: Action,
+    deadline: Duration,
+    /// A hook accepts any HTTP status, and its command goes on when the kubelet stops waiting.
+    is_hook: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Action {
+    Command(Handle),
+    Request(Handle),
+    Connection(Handle),
+    Sleep(Duration),
+}
+
+fn http_request(get: &Value, to: SocketAddrV4) -> Vec<u8> {
+    let given =
+        get["httpHeaders"].items().iter().map(|header| (header["name"].text(), header["value"].text()));
+    let host = to.to_string();
+    let usual =
+        [("Host", &*host), ("User-Agent", "kube-probe/1.34"), ("Accept", "*/*"), ("Connection", "close")];
+    let usual =
+        usual.into_iter().filter(|(name, _)| given.clone().all(|(own, _)| !own.eq_ignore_ascii_case(name)));
+    let headers: String =
+        usual.chain(given.clone()).flat_map(|(name, value)| [name, ": ", value, "\r\n"]).collect();
+    format!("GET /{} HTTP/1.1\r\n{headers}\r\n", get["path"].text().trim_start_matches('/')).into_bytes()
+}
+
+impl Action {
+    /// An action with TLS or gRPC only opens its connection, which `fields` reports.
+    fn begin(
+        place: &mut Place<'_>,
+        node: usize,
+        container: &Value,
+        action: &Value,
+        words: Vec<String>,
+    ) -> Action {
+        let Some(target) = ["httpGet", "tcpSocket", "grpc"].iter().find_map(|kind| action.get(kind)) else {
+            return match action["sleep"]["seconds"].seconds() {
+                Some(span) => Action::Sleep(place.runtime.now() + span),
+                None => Action::Command(place.runtime.exec(node, words)),
+            };
+        };
+        let named = container["ports"].items().iter().find(|port| port["name"] == target["port"]);
+        let port = named.map_or(&target["port"], |port| &port["containerPort"]).as_u64().unwrap_or(0);
+        let to = SocketAddrV4::new(place.address, port as u16);
+        match target["scheme"] == "HTTP" {
+            true => Action::Request(place.runtime.send(place.kubelet, to, http_request(target, to))),
+            false => Action::Connection(place.runtime.send(place.kubelet, to, Vec::new())),
+        }
+    }
+}
+
+impl Handler {
+    pub(super) fn of_hook(
+        place: &mut Place<'_>,
+        node: usize,
+        container: &Value,
+        hook: &Value,
+        deadline: Duration,
+    ) -> Handler {
+        Handler {
+            action: Action::begin(place, node, container, hook, hook["exec"]["command"].texts()),
+            deadline,
+            is_hook: true,
+        }
+    }
+
+    /// The command of a probe can use only the variables that have a plain value (`ExpandContainerCommandOnlyStatic`).
+    pub(super) fn of_probe(place: &mut Place<'_>, node: usize, container: &Value, probe: &Value) -> Handler {
+        let plain = container["env"]
+            .items()
+            .iter()
+            .map(|it| (it["name"].text().to_owned(), it["value"].text().to_owned()))
+            .collect();
+        let words = probe["exec"]["command"].items().iter().map(|word| expand(word.text(), &plain)).collect();
+        let deadline = place.runtime.now() + probe["timeoutSeconds"].seconds().unwrap_or_default();
+        Handler { action: Action::begin(place, node, container, probe, words), deadline, is_hook: false }
+    }
+
+    /// Begins a handler unless one is open, and returns its result once it has one. Only a hook that is late stays open then.
+    pub(super) fn poll(
+        open: &mut Option<Handler>,
+        place: &mut Place<'_>,
+        begin: impl FnOnce(&mut Place<'_>) -> Handler,
+    ) -> Option<Result<(), String>> {
+        let handler = open.get_or_insert_with(|| begin(place));
+        let result = handler.result(place.runtime);
+        if result.is_none() && !is_due(place.runtime, handler.deadline) {
+            return None;
+        }
+        open.take_if(|it| result.is_some() || !it.is_hook)
+            .into_iter()
+            .for_each(|handler| handler.close(place.runtime));
+        Some(result.unwrap_or_else(|| Err("it has timed out".to_owned())))
+    }
+
+    fn result(&self, runtime: &mut dyn Runtime) -> Option<Result<(), String>> {
+        let transfer = match self.action {
+            Action::Sleep(until) => return is_due(runtime, until).then_some(Ok(())),
+            Action::Command(handle) | Action::Request(handle) | Action::Connection(handle) => {
+                runtime.transfer(handle)
+            }
+        };
+        match (self.action, head_of(&transfer.bytes)) {
+            (Action::Command(_), _) if !transfer.has_begun => {
+                Some(transfer.end.clone()?.map_err(|why| format!("{NOT_STARTED}: {why}")))
+            }
+            (Action::Connection(_), _) if transfer.has_begun => Some(Ok(())),
+            (Action::Request(_), Some((code, _))) if self.is_hook || (200..400).contains(&code) => {
+                Some(Ok(()))
+            }
+            (Action::Request(_), Some((code, _))) => Some(Err(format!("HTTP status {code}"))),
+            (Action::Request(_), None) => Some(transfer.end.clone()?.and(Err("no HTTP reply".to_owned()))),
+            _ => Some(transfer.end.clone()?.map_err(|why| {
+                match String::from_utf8_lossy(&transfer.bytes).trim_end().lines().last() {
+                    Some(line) => format!("{why}: {line}"),
+                    None => why,
+                }
+            })),
+        }
+    }
+
+    pub(super) fn close(self, runtime: &mut dyn Runtime) {
+        if let Action::Command(handle) | Action::Request(handle) | Action::Connection(handle) = self.action {
+            runtime.close(handle);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Runs one probe of a container, as `pkg/kubelet/prober/worker.go` does.
+
+use super::handlers::{Handler, NOT_STARTED, Place};
+use crate::object::Object;
+use crate::{SECOND, is_due};
+use firedrill_binary::orchestration::Runtime;
+use serde_json::Value;
+use std::time::Duration;
+
+pub(super) const STARTUP: &str = "startupProbe";
+pub(super) const LIVENESS: &str = "livenessProbe";
+pub(super) const READINESS: &str = "readinessProbe";
+
+#[derive(Clone, Default)]
+pub(super) struct Probe {
+    pub(super) field: &'static str,
+    /// It is null if the container has no such probe, which then always passes.
+    spec: Value,
+    /// The ticker runs from the pod's admission on, whatever the container does.
+    next_tick: Duration,
+    /// The end of the initial delay.
+    not_before: Duration,
+    /// The probe has not had a step since the container started, or since a change of the pod has triggered it.
+    is_new: bool,
+    open: Option<Handler>,
+    verdict: Option<bool>,
+    /// The last result, and how often it has come in a row.
+    streak: (bool, u64),
+    last_failure: Option<String>,
+}
+
+impl Probe {
+    pub(super) fn new(field: &'static str, container: &Value, now: Duration) -> Probe {
+        Probe { field, spec: container[field].clone(), next_tick: now, ..Probe::default() }
+    }
+
+    pub(super) fn reset(&mut self, now: Duration) {
+        self.not_before = now + self.spec["initialDelaySeconds"].seconds().unwrap_or_default();
+        (self.is_new, self.verdict, self.streak) = (true, None, (false, 0));
+    }
+
+    /// Lets a readiness probe that does not pass yet run at once.
+    pub(super) fn trigger(&mut self) {
+        self.is_new |= !self.passes();
+    }
+
+    pub(super) fn passes(&self) -> bool {
+        self.spec.is_null() || self.verdict == Some(true)
+    }
+
+    pub(super) fn has_failed(&self) -> bool {
+        self.verdict == Some(false)
+    }
+
+    /// Continues a sentence about the container.
+    pub(super) fn complaint(&self) -> String {
+        match &self.last_failure {
+            Some(why) => format!("fails its {} ({why})", self.field),
+            None => format!("has not passed its {} yet", self.field),
+        }
+    }
+
+    pub(super) fn step(&mut self, place: &mut Place<'_>, node: usize, container: &Value) {
+        while !self.spec.is_null() && (self.open.is_some() || self.is_due(place.runtime)) {
+            let Some(result) = Handler::poll(&mut self.open, place, |place| {
+                Handler::of_probe(place, node, container, &self.spec)
+            }) else {
+                return;
+            };
+            self.count(result);
+        }
+    }
+
+    fn is_due(&mut self, runtime: &mut dyn Runtime) -> bool {
+        let (now, is_new) = (runtime.now(), std::mem::take(&mut self.is_new));
+        // Earlier ticks found no started container. But its start triggers the readiness probe at once (`UpdatePodStatus`).
+        let is_triggered = if is_new { self.field == READINESS } else { self.next_tick <= now };
+        while is_due(runtime, self.next_tick) {
+            self.next_tick += self.spec["periodSeconds"].seconds().unwrap_or_default().max(SECOND);
+        }
+        is_triggered && self.not_before <= now
+    }
+
+    fn count(&mut self, result: Result<(), String>) {
+        let is_success = result.is_ok();
+        self.last_failure = result.err();
+        // The kubelet throws an error of the runtime away.
+        if self.last_failure.as_ref().is_some_and(|why| why.starts_with(NOT_STARTED)) {
+            return;
+        }
+        self.streak = (is_success, if self.streak.0 == is_success { self.streak.1 + 1 } else { 1 });
+        if self.streak.1
+            >= self.spec[if is_success { "successThreshold" } else { "failureThreshold" }]
+                .as_u64()
+                .unwrap_or(1)
+        {
+            self.verdict = Some(is_success);
+        }
+    }
+
+    pub(super) fn close(&mut self, runtime: &mut dyn Runtime) {
+        self.open.take().into_iter().for_each(|handler| handler.close(runtime));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_results_in_a_row_reach_a_threshold() {
+        let container = serde_json::json!({ READINESS: { "successThreshold": 2, "failureThreshold": 3 } });
+        let mut probe = Probe::new(READINESS, &container, Duration::ZERO);
+        let after = |result: char| {
+            probe.count(if result == '+' { Ok(()) } else { Err(String::new()) });
+            if probe.passes() { '+' } else { '-' }
+        };
+        assert_eq!("+-++--+---".chars().map(after).collect::<String>(), "---++++++-");
+    }
+}

@@ -1,0 +1,138 @@
+//! Reports the status of a pod to the API server, and completes the deletion of a pod whose containers have ended.
+
+use super::container::{Container, Kind};
+use super::{Context, Pod};
+use crate::api::{Client, INVALID};
+use crate::object::{Object, has_ended, timestamp};
+use serde_json::{Value, json};
+
+/// A status is also invalid for a moment when a new pod has taken the name. If it stays so, the fault is ours.
+const REJECTIONS_MAX: u32 = 20;
+
+#[derive(Clone)]
+pub(super) struct Reporter {
+    pub(super) client: Client,
+    /// The status that was sent last, unless that has failed.
+    sent: Option<Summary>,
+    has_deleted: bool,
+    rejections: u32,
+}
+
+/// The facts whose change makes a new status necessary.
+#[derive(Clone, PartialEq)]
+struct Summary {
+    phase: &'static str,
+    /// The values of [`CONDITIONS`].
+    conditions: [bool; 4],
+    /// Whether each container runs, lets the next one start, and is ready.
+    containers: Vec<[bool; 3]>,
+}
+
+const CONDITIONS: [&str; 4] = ["Ready", "ContainersReady", "Initialized", "PodReadyToStartContainers"];
+
+impl Reporter {
+    pub(super) fn new(kubelet: usize) -> Reporter {
+        Reporter { client: Client::new(kubelet), sent: None, has_deleted: false, rejections: 0 }
+    }
+
+    /// The node controller marks the pods of a silent node as not ready, which the kubelet must take back.
+    pub(super) fn compare_with(&mut self, pod: &Value) {
+        self.sent.take_if(|sent| sent.conditions[0] != pod.is_ready());
+    }
+}
+
+impl Pod {
+    pub(super) fn report(&mut self, context: &mut Context<'_>) {
+        let (runtime, reporter) = (&mut *context.runtime, &mut self.reporter);
+        if let Some(reply) = reporter.client.take_reply(runtime).filter(|reply| !reply.is_success()) {
+            (reporter.sent, reporter.has_deleted) = (None, false);
+            reporter.rejections += u32::from(reply.code == INVALID);
+            if reporter.rejections >= REJECTIONS_MAX {
+                runtime.abort(format!(
+                    "the API server rejects the status from Firedrill's kubelet: {}",
+                    reply.body["message"].text()
+                ));
+            }
+        }
+        // The pod worker reports nothing while it waits for a postStart hook, not even the address.
+        let is_blocked = self.containers.iter().any(Container::is_in_post_start);
+        if self.is_gone || is_blocked || !self.reporter.client.is_free(runtime) {
+            return;
+        }
+        let (pod, summary) = (&self.object, self.summary());
+        let path = || format!("/api/v1/namespaces/{}/pods/{}", pod.namespace(), pod.name());
+        if !has_ended(pod) && self.reporter.sent.as_ref() != Some(&summary) {
+            let patch = json!({ "metadata": { "uid": pod.uid() }, "status": self.status(&summary, context) });
+            self.reporter.client.send(context.runtime, "PATCH", &(path() + "/status"), &patch);
+            if self.reporter.sent.as_ref().is_some_and(|sent| sent.containers != summary.containers) {
+                self.containers.iter_mut().for_each(|it| it.readiness.trigger());
+            }
+            self.reporter.sent = Some(summary);
+        } else if pod.is_deleted()
+            && self.slot.is_none()
+            && !std::mem::replace(&mut self.reporter.has_deleted, true)
+        {
+            self.reporter.client.send(
+                runtime,
+                "DELETE",
+                &path(),
+                &json!({ "gracePeriodSeconds": 0, "preconditions": { "uid": pod.uid() } }),
+            );
+        }
+    }
+
+    fn summary(&self) -> Summary {
+        let phase = match self.slot.is_none() && self.is_ending() {
+            true if self.of_kind(Kind::Main).all(Container::has_succeeded) => "Succeeded",
+            true => "Failed",
+            false
+                if self.of_kind(Kind::Main).all(Container::has_run)
+                    || self.object["status"]["phase"] == "Running" =>
+            {
+                "Running"
+            }
+            false => "Pending",
+        };
+        let are_ready = self.containers.iter().all(Container::is_ready);
+        let is_open = |gate: &Value| self.object.condition(gate["conditionType"].text())["status"] == "True";
+        let is_ready = are_ready && self.object["spec"]["readinessGates"].items().iter().all(is_open);
+        Summary {
+            phase,
+            conditions: [is_ready, are_ready, self.is_initialized(), self.slot.and(self.address).is_some()],
+            containers: self
+                .containers
+                .iter()
+                .map(|it| [it.is_running(), it.lets_next_start(), it.is_ready()])
+                .collect(),
+        }
+    }
+
+    fn status(&self, summary: &Summary, context: &Context<'_>) -> Value {
+        let (pod, now) = (&self.object, json!(timestamp(context.runtime.now())));
+        let condition = |(kind, holds): (&str, bool)| {
+            let (status, before) = (if holds { "True" } else { "False" }, pod.condition(kind));
+            json!({ "type": kind, "status": status, "lastTransitionTime": if before["status"] == status { &before["lastTransitionTime"] } else { &now } })
+        };
+        let containers = |are_main: bool| -> Vec<Value> {
+            self.containers
+                .iter()
+                .filter(|it| (it.kind == Kind::Main) == are_main)
+                .map(|it| it.status(pod, self.is_ending()))
+                .collect()
+        };
+        let mut status = json!({
+            "phase": summary.phase,
+            "conditions": Vec::from_iter(CONDITIONS.into_iter().zip(summary.conditions).map(condition)),
+            "hostIP": context.machine.address,
+            "hostIPs": [{ "ip": context.machine.address }],
+            "startTime": pod["status"].get("startTime").unwrap_or(&now),
+            "initContainerStatuses": containers(false),
+            "containerStatuses": containers(true),
+        });
+        // The kubelet learns the address from its next list of containers, and so not before one of them runs.
+        if let Some(ip) = self.address.filter(|_| self.containers.iter().any(Container::has_run)) {
+            (status["podIP"], status["podIPs"]) = (json!(ip), json!([{ "ip": ip }, { "$patch": "replace" }]));
+        }
+        status
+    }
+}

@@ -1,0 +1,160 @@
+//! Assigns pods to slots. Faults and checks need a fixed list of nodes, so a pod takes over the slot of the pod that it replaces.
+
+use crate::Settings;
+use crate::object::{Object, containers_of};
+use firedrill_binary::orchestration::Runtime;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// Each container is at least one real process of this machine.
+const CONTAINERS_MAX: usize = 100;
+
+/// The nodes in which one pod at a time runs.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Slot {
+    /// The namespace and the name that the pods share which can use it.
+    pub group: String,
+    /// The names of its nodes. The first is also the name of the slot.
+    pub names: Vec<String>,
+    pub first_node: usize,
+    /// The checks follow one of its containers, so no pod of its group may run in a slot that they do not know.
+    pub is_checked: bool,
+    /// The pod that uses it, or that used it last.
+    pub pod: Rc<Value>,
+    /// The variables with which each of its nodes started last.
+    pub environments: BTreeMap<usize, BTreeMap<String, String>>,
+    /// The time that this pod needed until all its containers ran, and until it was ready.
+    pub start_time: Option<Duration>,
+    pub ready_time: Option<Duration>,
+    pub(crate) is_taken: bool,
+}
+
+impl Slot {
+    /// The StatefulSet, Deployment or DaemonSet of its pod, as `kubectl` names it.
+    pub fn workload(&self) -> Option<String> {
+        let owner = &self.pod["metadata"]["ownerReferences"][0];
+        match owner["kind"].text() {
+            "ReplicaSet" if self.pod["metadata"]["labels"]["pod-template-hash"].is_string() => {
+                Some(format!("deployment/{}", stem(&self.pod).0))
+            }
+            kind @ ("StatefulSet" | "DaemonSet") => {
+                Some(format!("{}/{}", kind.to_lowercase(), owner["name"].text()))
+            }
+            _ => None,
+        }
+    }
+
+    pub fn claims(&self) -> Vec<&str> {
+        self.pod["spec"]["volumes"]
+            .items()
+            .iter()
+            .filter_map(|it| it["persistentVolumeClaim"]["claimName"].as_str())
+            .collect()
+    }
+
+    /// The variables by which an operator's command refers to its pod.
+    pub(crate) fn variables(&self) -> [(&'static str, String); 5] {
+        [
+            ("POD", self.pod.name().to_owned()),
+            ("NAMESPACE", self.pod.namespace().to_owned()),
+            ("NODE", self.pod["spec"]["nodeName"].text().to_owned()),
+            ("WORKLOAD", self.workload().unwrap_or_default()),
+            ("CLAIMS", self.claims().join(" ")),
+        ]
+    }
+}
+
+/// Returns the name of a pod without its generated parts, and whether it had any.
+fn stem(pod: &Value) -> (&str, bool) {
+    let (metadata, prefix) = (&pod["metadata"], pod["metadata"]["generateName"].text().trim_end_matches('-'));
+    let hash = metadata["labels"]["pod-template-hash"].text();
+    match metadata["ownerReferences"][0]["kind"].text() {
+        kind if kind == "StatefulSet" || prefix.is_empty() => (pod.name(), false),
+        // The Jobs of a CronJob have their time in their names.
+        "Job" => (
+            prefix.rsplit_once('-').filter(|(_, time)| time.parse::<u64>().is_ok()).map_or(prefix, |it| it.0),
+            true,
+        ),
+        _ => (prefix.strip_suffix(hash).unwrap_or(prefix).trim_end_matches('-'), true),
+    }
+}
+
+/// As in `kubectl`, the name of a pod alone means its first container.
+fn node_names(slot: &str, pod: &Value) -> Vec<String> {
+    let others = containers_of(pod).skip(1).map(|container| format!("{slot}.{}", container["name"].text()));
+    [slot.to_owned()].into_iter().chain(others).collect()
+}
+
+/// Takes a slot for a pod and returns its index, or says why there is none now.
+pub(crate) fn take(
+    slots: &mut Vec<Slot>,
+    runtime: &mut dyn Runtime,
+    settings: &Settings,
+    pod: &Rc<Value>,
+) -> Result<usize, String> {
+    let (stem, is_generated) = stem(pod);
+    let group = format!("{}/{stem}", pod.namespace());
+    let fits =
+        |slot: &Slot| !slot.is_taken && slot.group == group && slot.names == node_names(&slot.names[0], pod);
+    // After a reboot, a pod returns to its own slot.
+    let free =
+        (0..slots.len()).filter(|at| fits(&slots[*at])).min_by_key(|at| slots[*at].pod.uid() != pod.uid());
+    if free.is_none() {
+        check_addition(slots, runtime, settings, pod, &group)?;
+        let is_free = |name: &String| {
+            !settings.reserved_names.contains(name) && slots.iter().all(|slot| slot.names[0] != *name)
+        };
+        let mut candidates = (!is_generated)
+            .then(|| stem.to_owned())
+            .into_iter()
+            .chain((1..).map(|number| format!("{stem}-pod{number}")));
+        let names = node_names(&candidates.find(is_free).expect("the numbers do not end"), pod);
+        slots.push(Slot { group, first_node: runtime.add_slot(&names), names, ..Slot::default() });
+    }
+    let at = free.unwrap_or(slots.len() - 1);
+    let slot = &mut slots[at];
+    (slot.is_taken, slot.pod, slot.start_time, slot.ready_time) = (true, pod.clone(), None, None);
+    Ok(at)
+}
+
+fn check_addition(
+    slots: &[Slot],
+    runtime: &dyn Runtime,
+    settings: &Settings,
+    pod: &Value,
+    group: &str,
+) -> Result<(), String> {
+    let owner = |pod: &Value| pod["metadata"]["ownerReferences"][0]["uid"].as_str().map(str::to_owned);
+    let is_sibling =
+        |slot: &Slot| slot.group == group || owner(pod).is_some() && owner(pod) == owner(&slot.pod);
+    let why = if settings.known_omissions.is_some() && !runtime.has_begun() {
+        "is not among the pods of the drills: run `firedrill new --update --real --out FOLDER` for their folder".to_owned()
+    } else if slots.iter().any(|slot| slot.is_checked && is_sibling(slot)) {
+        "would be one more server than the drills know, for example beside the pod that it replaces. The checks cannot follow that".to_owned()
+    } else if slots.iter().map(|slot| slot.names.len()).sum::<usize>() + containers_of(pod).count()
+        > CONTAINERS_MAX
+    {
+        format!("exceeds the limit of {CONTAINERS_MAX} containers: leave out what has no part in a failover")
+    } else {
+        return Ok(());
+    };
+    Err(format!("the pod {} {why}", pod.name()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_pod_and_its_replacement_have_the_same_stem() {
+        let pod = |kind: &str, prefix: &str| json!({ "metadata": { "name": "db-0", "generateName": prefix, "ownerReferences": [{ "kind": kind }], "labels": { "pod-template-hash": "5d4f" } } });
+        assert_eq!(stem(&pod("StatefulSet", "db-")), ("db-0", false));
+        assert_eq!(stem(&pod("ReplicaSet", "proxy-5d4f-")), ("proxy", true));
+        assert_eq!(stem(&pod("Job", "backup-29453760-")), ("backup", true));
+        assert_eq!(stem(&pod("Cluster", "")), ("db-0", false));
+    }
+}

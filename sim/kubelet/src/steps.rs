@@ -1,0 +1,58 @@
+//! Puts the changes of nodes, pods and routes into words for the timeline.
+
+use crate::ServicePort;
+use crate::api::{Mirror, Objects};
+use crate::object::Object;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+fn facts_of_pod(pod: &Value) -> [Option<String>; 4] {
+    let (scheduled, ready) = (pod.condition("PodScheduled"), pod.condition("Ready"));
+    let deletion =
+        if pod.condition("DisruptionTarget")["status"] == "True" { "is evicted" } else { "is being deleted" };
+    [
+        pod["spec"]["nodeName"].as_str().map(|node| format!("is scheduled on {node}")),
+        (scheduled["status"] == "False").then(|| "cannot be scheduled".to_owned()),
+        (pod["status"]["phase"] == "Running" && !ready.is_null())
+            .then(|| if pod.is_ready() { "is ready" } else { "is not ready" }.to_owned()),
+        pod.is_deleted().then(|| deletion.to_owned()),
+    ]
+}
+
+pub(crate) fn of_pods(before: &Objects, now: &Objects) -> Vec<String> {
+    let gone = before.values().filter(|pod| !now.contains_key(pod.uid()));
+    let mut steps: Vec<String> = gone.map(|pod| format!("pod {} is gone", pod.name())).collect();
+    for (uid, pod) in now {
+        let known = before.get(uid).map(|pod| facts_of_pod(pod)).unwrap_or_default();
+        let new = facts_of_pod(pod).into_iter().filter(|fact| !known.contains(fact)).flatten();
+        steps.extend(new.map(|fact| format!("pod {} {fact}", pod.name())));
+    }
+    steps
+}
+
+pub(crate) fn of_nodes(before: &Objects, now: &Objects) -> Vec<String> {
+    let changed = now
+        .values()
+        .filter(|node| before.get(node.uid()).is_some_and(|old| old.is_ready() != node.is_ready()));
+    changed
+        .map(|node| format!("{} is {}", node.name(), if node.is_ready() { "ready" } else { "unreachable" }))
+        .collect()
+}
+
+pub(crate) fn of_routes(changed: &[ServicePort], pods: &Mirror) -> BTreeSet<String> {
+    let name = |ip: String| {
+        pods.all().find(|pod| pod["status"]["podIP"] == *ip).map_or(ip, |pod| pod.name().to_owned())
+    };
+    let step = |route: &ServicePort| {
+        let names = Vec::from_iter(
+            route.backends.iter().map(|it| name(it.ip().to_string())).collect::<BTreeSet<_>>(),
+        )
+        .join(", ");
+        format!(
+            "Service {} leads to {}",
+            route.host.split('.').next().unwrap_or_default(),
+            if names.is_empty() { "no pod" } else { &names }
+        )
+    };
+    changed.iter().map(step).collect()
+}
