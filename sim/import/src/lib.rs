@@ -81,7 +81,7 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     files.iter_mut().filter(|_| !runs_containers).for_each(|(_, file)| ledger.secrets().hide_in_file(file));
     folder::reservations::add(&mut files, &deployment, &unread, ledger.secrets());
 
-    let changes = if options.update {
+    let mut changes = if options.update {
         // An objective that is given now replaces the user's edits. One that is only remembered does not.
         let replaced = [given.rto.map(|_| RTO_METRICS), given.rpo.map(|_| RPO_METRICS)];
         let replaced: Vec<&str> = replaced.into_iter().flatten().flatten().collect();
@@ -89,6 +89,7 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     } else {
         Changes::create(&options.out, &files, &deployment.copies)?
     };
+    changes.add_piped(&options.out, &deployment.piped, options.update)?;
     record.assumed_recovery_ms = Some(assumed_recovery_ms);
     record.first_detection_ms = Some(first_detection_ms);
     record.generated = files.into_iter().collect();

@@ -75,7 +75,7 @@ pub struct Options {
     pub update: bool,
     /// With `update`: the earlier import's options and targets no longer apply. The user's edits are still kept.
     pub forget_options: bool,
-    /// Whether the drills of a Compose project run its containers. The import then starts them once, in the simulation, with
+    /// Whether the drills of a Compose project or of manifests run their containers. The import then starts them once, in the simulation, with
     /// the variables of this process.
     pub real: bool,
     /// The places in which those drills look for images.

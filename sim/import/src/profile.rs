@@ -3,7 +3,7 @@
 use crate::Error;
 use crate::formats::yaml;
 use crate::input::{Ledger, Place};
-use crate::standard::is_standard;
+use crate::standard::{OF_KUBERNETES, is_standard};
 use firedrill_engine::scenario::Span;
 use serde::Deserialize;
 use serde_json::Value;
@@ -149,7 +149,11 @@ impl Profile {
             }
             names.push(name);
         }
-        match self.changed_drills().chain(self.without.keys()).find(|name| !is_standard(name)) {
+        match self
+            .changed_drills()
+            .chain(self.without.keys())
+            .find(|name| !is_standard(name) && !OF_KUBERNETES.contains(&name.as_str()))
+        {
             Some(name) => Err(format!("`{name}` is not a standard drill")),
             None => Ok(()),
         }

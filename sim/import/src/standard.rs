@@ -75,6 +75,17 @@ impl Standard {
     }
 }
 
+/// The drills that Kubernetes adds. `pod-deleted` takes the place of `planned-restart`.
+pub(crate) const OF_KUBERNETES: [&str; 7] = [
+    "pod-deleted",
+    "pod-force-deleted",
+    "node-drained",
+    "zone-lost",
+    "rolling-update",
+    "api-server-down",
+    "dns-down",
+];
+
 /// Whether a standard drill has this name.
 pub(crate) fn is_standard(name: &str) -> bool {
     Standard::ALL.iter().any(|drill| drill.name() == name)

@@ -8,8 +8,9 @@ use super::starts;
 use crate::faults::Fault;
 use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
-use crate::systems::compose::{self, Findings, SURVEYED, Survey};
+use crate::systems::deployment::{Findings, SURVEYED};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
+use crate::systems::{compose, kubernetes};
 use crate::world::Layout;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::SimTime;
@@ -193,18 +194,33 @@ impl compose::Config {
     ///
     /// # Errors
     /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<Survey, String> {
-        super::installation::check_host()?;
-        let text = serde_json::json!({ "name": "survey", "system": { "compose": self.before_survey()? } })
-            .to_string();
-        let scenario =
-            crate::scenario::load_recorded(&text, "survey").map_err(|error| error.to_string())?.scenario;
-        let Ran { outcome, findings, .. } =
-            run_with(&scenario, 1, &Detail::default(), Extras { from_beginning: true, ..Extras::default() });
-        let mut problems = outcome.records.programs.unwrap_or_default().problems;
-        problems.retain(|problem| problem != SURVEYED);
-        findings.survey.filter(|_| problems.is_empty()).ok_or_else(|| problems.join("\n"))
+    pub fn surveyed(&self) -> Result<compose::Survey, String> {
+        survey(&serde_json::json!({ "compose": self.before_survey()? }), |findings| findings.survey)
     }
+}
+
+impl kubernetes::Config {
+    /// Applies the manifests once, and finds their pods, their servers and the way to them.
+    ///
+    /// # Errors
+    /// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
+    pub fn surveyed(&self) -> Result<kubernetes::Survey, String> {
+        survey(&serde_json::json!({ "kubernetes": self.before_survey()? }), |findings| {
+            findings.survey_of_pods
+        })
+    }
+}
+
+fn survey<T>(system: &serde_json::Value, result_in: fn(Findings) -> Option<T>) -> Result<T, String> {
+    super::installation::check_host()?;
+    let text = serde_json::json!({ "name": "survey", "system": system }).to_string();
+    let scenario =
+        crate::scenario::load_recorded(&text, "survey").map_err(|error| error.to_string())?.scenario;
+    let Ran { outcome, findings, .. } =
+        run_with(&scenario, 1, &Detail::default(), Extras { from_beginning: true, ..Extras::default() });
+    let mut problems = outcome.records.programs.unwrap_or_default().problems;
+    problems.retain(|problem| problem != SURVEYED);
+    result_in(findings).filter(|_| problems.is_empty()).ok_or_else(|| problems.join("\n"))
 }
 
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> Ran {

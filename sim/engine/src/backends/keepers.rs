@@ -5,7 +5,7 @@
 //! busy, but has the same start made once more.
 
 use super::starts::Start;
-use crate::systems::compose::Findings;
+use crate::systems::deployment::Findings;
 use firedrill_binary::Snapshots;
 use std::panic::resume_unwind;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};

@@ -14,6 +14,7 @@ pub(super) fn count(system: &SystemConfig) -> u32 {
     match system {
         SystemConfig::Programs(config) => config.starts.unwrap_or(USUAL_STARTS),
         SystemConfig::Compose(config) => config.starts.unwrap_or(USUAL_STARTS),
+        SystemConfig::Kubernetes(config) => config.starts,
         // Redis starts in a fiftieth of a run, and draws its ids and the seed of all its delays then.
         _ => 0,
     }

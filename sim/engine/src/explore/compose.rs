@@ -1,5 +1,5 @@
-//! Names the variables and images of a Compose project for `sweep` and `compare`. They stand in the project's files, so the schema
-//! does not list them.
+//! Names the variables and images of a Compose project, and the images of manifests, for `sweep` and `compare`.
+//! They stand in the user's files, so the schema does not list them.
 
 use super::fields::{Field, Kind};
 use crate::scenario::Scenario;
@@ -7,21 +7,27 @@ use crate::systems::SystemConfig;
 use crate::systems::compose::NodeRole;
 
 const VARIABLES: &str = "system.compose.variables.";
-const IMAGES: &str = "system.compose.replace_images.";
+const IMAGES: [&str; 2] = ["system.compose.replace_images", "system.kubernetes.replace_images"];
 
 /// Returns the values that a name can mean. `TTL` and `variables.ttl` are variables. `image.db` is the image of a service, and
 /// `image` is that of the data nodes, wherever it is used.
 pub(super) fn named(scenario: &Scenario, name: &str) -> Vec<(String, Field)> {
-    let SystemConfig::Compose(config) = &scenario.system else { return Vec::new() };
+    let (images, containers) = match &scenario.system {
+        SystemConfig::Compose(config) => (IMAGES[0], config.containers.clone()),
+        SystemConfig::Kubernetes(config) if name.starts_with("image") => {
+            (IMAGES[1], config.containers.iter().map(|it| it.as_node()).collect())
+        }
+        _ => return Vec::new(),
+    };
     let field = |path: String, kind| Field { path, other_names: Vec::new(), value: None, kind };
-    let image = |key: &str| (format!("image.{key}"), field(format!("{IMAGES}{key}"), Kind::Other));
+    let image = |key: &str| (format!("image.{key}"), field(format!("{images}.{key}"), Kind::Other));
     // This kind lets a range of numbers stand for its steps, and leaves all other values as they are.
     let variable = |key: &str| (name.to_owned(), field(format!("{VARIABLES}{key}"), Kind::Whole));
     match name.split_once('.') {
         Some(("image", key)) => vec![image(key)],
         Some(("variables", key)) => vec![variable(key)],
         None if name == "image" => {
-            let data = config.containers.iter().filter(|node| node.role == NodeRole::Data);
+            let data = containers.iter().filter(|node| node.role == NodeRole::Data);
             std::collections::BTreeSet::from_iter(data.map(|node| &*node.image))
                 .into_iter()
                 .map(image)
@@ -34,5 +40,8 @@ pub(super) fn named(scenario: &Scenario, name: &str) -> Vec<(String, Field)> {
 
 /// Splits the path of an image into that of its mapping and its key, which may contain dots.
 pub(super) fn split(path: &str) -> (&str, Option<&str>) {
-    path.strip_prefix(IMAGES).map_or((path, None), |key| (IMAGES.trim_end_matches('.'), Some(key)))
+    IMAGES
+        .into_iter()
+        .find_map(|images| Some((images, Some(path.strip_prefix(images)?.strip_prefix('.')?))))
+        .unwrap_or((path, None))
 }

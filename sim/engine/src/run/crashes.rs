@@ -20,7 +20,7 @@ pub(super) fn cause<'a>(
     // Entry points exit when a peer is missing. That is a part of the deployment's behaviour, which the expectations judge.
     let is_abort =
         [Exit::Signal(SIGABRT), Exit::Code(128 + SIGABRT)].iter().any(|it| crash.how == it.to_string());
-    if matches!(system, SystemConfig::Compose(_)) && is_deliberate(crash) && !is_abort {
+    if system.runs_containers() && is_deliberate(crash) && !is_abort {
         return records.journal.faults.iter().rfind(|fault| fault.began.at <= crash.at && fault.effects > 0);
     }
     // A child process is called `NAME on NODE`.

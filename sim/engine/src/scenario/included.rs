@@ -13,7 +13,7 @@ const FILE_MAX: usize = 1 << 20;
 pub(super) fn include_files(value: &mut Value, folder: &Path) -> Result<bool, LoadError> {
     let mut has_any = false;
     for (key, inner) in value.as_object_mut().into_iter().flatten() {
-        if key == "compose" && inner["files"].is_array() {
+        if (key == "compose" || key == "kubernetes") && inner["files"].is_array() {
             locate_project(inner, folder);
             has_any = true;
         } else if key != "files" {
@@ -29,7 +29,7 @@ pub(super) fn include_files(value: &mut Value, folder: &Path) -> Result<bool, Lo
     Ok(has_any)
 }
 
-/// Makes the paths of a Compose project work from the working directory. Its files may hold passwords, and are never inlined.
+/// Makes the paths of a system of containers work from the working directory. Its files may hold passwords, and are never inlined.
 fn locate_project(project: &mut Value, folder: &Path) {
     let here = Path::new(".").canonicalize().unwrap_or_default();
     let located = |path: &str| {

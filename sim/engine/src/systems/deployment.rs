@@ -1,11 +1,24 @@
 //! Defines what every system hands to the backend `binary`, whether a description or the settings of a model produce it.
 
-use super::compose::Findings;
 use super::installed::Installed;
+use super::{compose, kubernetes};
 use firedrill_binary::{Deployment, Program};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+
+/// The problem with which a survey ends its world, because it needs no run.
+pub(crate) const SURVEYED: &str = "the survey is complete";
+
+/// The facts that a run learns only while its containers start.
+#[derive(Clone, Default)]
+pub(crate) struct Findings {
+    pub(crate) software: String,
+    pub(crate) digests: BTreeMap<String, String>,
+    pub(crate) passwords: BTreeSet<String>,
+    pub(crate) survey: Option<compose::Survey>,
+    pub(crate) survey_of_pods: Option<kubernetes::Survey>,
+}
 
 /// What runs on the backend `binary`.
 #[doc(hidden)]

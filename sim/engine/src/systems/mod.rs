@@ -4,8 +4,10 @@
 mod agent;
 pub mod cluster;
 pub mod compose;
-mod deployment;
+pub(crate) mod deployment;
+mod discovery;
 pub(crate) mod installed;
+pub mod kubernetes;
 mod layout;
 mod log_notes;
 mod memgraph;
@@ -254,12 +256,19 @@ systems! { $
     sentinel::Sentinel
     /// The containers of a Compose project, as they are. They run with `--real`.
     compose::Compose
+    /// Manifests as they are, on a real control plane of Kubernetes. They run with `--real`.
+    kubernetes::Kubernetes
 }
 
 impl SystemConfig {
     /// Whether it consists of real programs, and has no model.
     pub fn needs_real_programs(&self) -> bool {
-        matches!(self, SystemConfig::Programs(_) | SystemConfig::Compose(_))
+        matches!(self, SystemConfig::Programs(_)) || self.runs_containers()
+    }
+
+    /// Whether it consists of the user's own containers.
+    pub fn runs_containers(&self) -> bool {
+        matches!(self, SystemConfig::Compose(_) | SystemConfig::Kubernetes(_))
     }
 
     /// What is wrong with its settings.

@@ -98,6 +98,7 @@ pub(crate) fn add_releases(system: &SystemConfig, programs: &mut Programs) {
 pub fn show_failovers(system: &SystemConfig) -> bool {
     match system {
         SystemConfig::Programs(config) => config.recognises_primary(),
+        SystemConfig::Kubernetes(_) => true,
         SystemConfig::Compose(config) => config.has_primary,
         _ => true,
     }

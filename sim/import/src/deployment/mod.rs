@@ -94,6 +94,8 @@ pub(crate) struct Deployment {
     pub real_release: Option<Stated>,
     /// The name and the text of each file for real servers.
     pub copies: Vec<(String, String)>,
+    /// The name and the text of each file that keeps manifests from a pipe. They may hold passwords, so the record lacks them.
+    pub piped: Vec<(String, String)>,
     /// Nodes that share a machine, as scenarios have them.
     pub machines: Vec<Vec<String>>,
     /// `resolve-hostnames` and `announce-hostnames` of the sentinels, where they are on.
@@ -104,7 +106,7 @@ pub(crate) struct Deployment {
     pub start_script: Option<String>,
     /// What the drills must know about real programs. Only the kind `Programs` has it.
     pub profile: Option<Profile>,
-    /// It is set if the drills run the containers of a Compose project.
+    /// It is set if the drills run the containers of a Compose project or of manifests.
     pub docker: Option<Docker>,
     /// What the user should know, and no report of a run needs to repeat.
     pub notes: Vec<String>,
@@ -127,6 +129,8 @@ pub(crate) struct Docker {
     pub measures_loss: bool,
     /// Whether each data node can be read at the end.
     pub compares_copies: bool,
+    /// It is set if the containers run in Kubernetes.
+    pub pods: Option<firedrill_engine::systems::kubernetes::PodFacts>,
     /// The reason and the name of each key that cannot affect a failover.
     pub without_effect: Vec<(String, String)>,
 }

@@ -6,7 +6,36 @@ use crate::Error;
 use serde_json::Value;
 use std::path::Path;
 
+/// Writes a file that only its owner can read.
+pub(crate) fn write_privately(path: &Path, text: &str) -> std::io::Result<()> {
+    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+    std::io::Write::write_all(&mut file, text.as_bytes())?;
+    Ok(file.persist(path).map(drop)?)
+}
+
 impl Changes {
+    /// Adds the files with the manifests from a pipe. An update keeps the text that it replaces as a backup.
+    pub fn add_piped(&mut self, folder: &Path, files: &Copies, is_update: bool) -> Result<(), Error> {
+        for (name, fresh) in files {
+            let (path, backup) = (folder.join(name), format!("{name}.bak"));
+            self.copies.push(name.clone());
+            match read_text(&path)? {
+                Some(old) if old == *fresh => continue,
+                Some(old) if is_update => self.write.push((backup.clone(), old)),
+                Some(_) => {
+                    return Err(Error::Usage(format!(
+                        "{} exists already\n  help: name another folder with --out",
+                        path.display()
+                    )));
+                }
+                None => {}
+            }
+            self.write.push((name.clone(), fresh.clone()));
+            self.private.extend([name.clone(), backup]);
+        }
+        Ok(())
+    }
+
     /// A copy that the user has edited stays until its input changes. It is then replaced, and kept as a backup.
     pub(super) fn renew_copies(
         &mut self,

@@ -5,6 +5,8 @@ mod merge;
 pub(crate) mod record;
 pub(crate) mod reservations;
 
+pub(crate) use copies::write_privately;
+
 use crate::Error;
 use crate::deployment::copies::COPIES;
 use crate::scenarios::KEYS;
@@ -31,6 +33,8 @@ pub(crate) type Copies = [(String, String)];
 pub(crate) struct Changes {
     write: Vec<(String, String)>,
     remove: Vec<String>,
+    /// The files that only their owner may read.
+    private: Vec<String>,
     /// The names of the deployment and the scenarios that the folder has afterwards.
     pub names: Vec<String>,
     /// The names of the files for real servers.
@@ -168,7 +172,12 @@ impl Changes {
         let all = || self.write.iter().chain([&record]);
         let staged = |name: &str| -> PathBuf { folder.join(format!("{name}.new")) };
         let written = all().try_for_each(|(name, text)| {
-            std::fs::write(staged(name), text).map_err(unwritable(&folder.join(name)))
+            if self.private.contains(name) {
+                write_privately(&staged(name), text)
+            } else {
+                std::fs::write(staged(name), text)
+            }
+            .map_err(unwritable(&folder.join(name)))
         });
         let placed = written.and_then(|()| {
             all().try_for_each(|(name, _)| {

@@ -75,7 +75,10 @@ impl Record {
 
     /// Fails if an update would turn drills of containers into others, or the reverse.
     pub fn check_kind(&self, folder: &Path, runs_containers: bool) -> Result<(), Error> {
-        let ran_containers = self.generated.get(DEPLOYMENT).is_some_and(|file| file.get("compose").is_some());
+        let ran_containers = self
+            .generated
+            .get(DEPLOYMENT)
+            .is_some_and(|file| file.get("compose").or(file.get("kubernetes")).is_some());
         let why = match (ran_containers, runs_containers) {
             (true, false) => "run containers, which an update must start once\n  help: add --real",
             (false, true) => {

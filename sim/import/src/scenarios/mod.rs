@@ -1,5 +1,6 @@
 //! Generates the scenarios for a deployment, each with its faults and expectations.
 
+pub(crate) mod cluster;
 mod disks;
 pub(crate) mod expect;
 mod kubernetes;
@@ -162,7 +163,8 @@ pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &st
     let recovery = usual_recovery_ms(deployment).max(objectives.recovery_ms());
     if let Some(profile) = &deployment.profile {
         let docker = deployment.docker.as_ref();
-        let programs = &deployment.system[if docker.is_some() { "compose" } else { "programs" }];
+        let programs = &deployment.system
+            [docker.map_or("programs", |it| if it.pods.is_some() { "kubernetes" } else { "compose" })];
         let drills = programs::Drills { programs, docker, profile, objectives, recovery };
         return [vec![(DEPLOYMENT.to_owned(), shared)], drills.files(prefix)].concat();
     }

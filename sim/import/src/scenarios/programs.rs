@@ -11,6 +11,7 @@ use crate::profile::{Profile, Workload, millis};
 use crate::standard::Standard;
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::merge;
+use firedrill_engine::systems::kubernetes::PodFacts;
 use serde_json::{Value, json};
 
 /// The name of the drill which shows that the others could find a loss.
@@ -21,13 +22,23 @@ const REPAIR_AFTER_MS: u64 = 5_000;
 
 /// The drills of one description.
 pub(super) struct Drills<'a> {
-    /// The value of `programs` or `compose` in its deployment.
+    /// The value of `programs`, `compose` or `kubernetes` in its deployment.
     pub programs: &'a Value,
     pub docker: Option<&'a Docker>,
     pub profile: &'a Profile,
     pub objectives: Objectives,
     /// The time in ms that the drills leave for a failover.
     pub recovery: u64,
+}
+
+/// The parts in which the scenarios of one description differ.
+pub(super) struct Outline {
+    pub name: &'static str,
+    pub story: String,
+    pub faults: Vec<Value>,
+    /// The time in ms from the first fault until the cluster should work again.
+    pub lasts: u64,
+    pub expect: Vec<Expect>,
 }
 
 /// Whether a description has the part that the standard drill of this name strikes.
@@ -52,8 +63,11 @@ pub(super) fn assumed_load(programs: &Value) -> String {
 impl Drills<'_> {
     /// Returns the scenarios by the names of their files.
     pub fn files(&self, prefix: &str) -> Vec<(String, Value)> {
-        let wanted =
-            Standard::ALL.into_iter().filter(|drill| !self.profile.without.contains_key(drill.name()));
+        let outlines = match self.pods() {
+            Some(pods) => super::cluster::InCluster { drills: self, pods }.outlines(),
+            None => Standard::ALL.into_iter().filter_map(|drill| self.outline(drill)).collect(),
+        };
+        let wanted = outlines.iter().filter(|outline| !self.profile.without.contains_key(outline.name));
         let file = |mut scenario: Value| {
             let name = scenario["name"].as_str().unwrap_or_default().to_owned();
             scenario["name"] = json!(format!("{prefix}{name}"));
@@ -62,27 +76,45 @@ impl Drills<'_> {
             }
             (format!("{name}.json"), scenario)
         };
-        wanted.filter_map(|drill| self.scenario(drill)).chain(self.with_unsafe_settings()).map(file).collect()
+        wanted
+            .map(|outline| self.scenario(outline))
+            .chain(self.with_unsafe_settings(&outlines))
+            .map(file)
+            .collect()
     }
 
-    fn with_unsafe_settings(&self) -> Option<Value> {
+    fn with_unsafe_settings(&self, outlines: &[Outline]) -> Option<Value> {
         let risk = self.profile.unsafe_settings.as_ref()?;
-        let mut scenario =
-            self.scenario(Standard::ALL.into_iter().find(|drill| drill.name() == risk.drill)?)?;
+        let mut scenario = self.scenario(outlines.iter().find(|outline| outline.name == risk.drill)?);
         merge(&mut scenario, &json!({ "name": UNSAFE, "expect": ["rpo.writes_min >= 1"] }));
         merge(&mut scenario, &risk.changes);
         Some(scenario)
     }
 
-    /// Returns `None` if the description lacks the part that the drill strikes.
-    fn scenario(&self, drill: Standard) -> Option<Value> {
-        let (profile, target) = (self.profile, self.target(drill)?);
-        // The times of a scenario include the warm-up, and a fault needs writes before it.
+    fn pods(&self) -> Option<&PodFacts> {
+        self.docker?.pods.as_ref()
+    }
+
+    fn has_primary(&self) -> bool {
+        self.pods().is_some() || has_primary(self.programs)
+    }
+
+    /// The latest time in ms at which the first fault begins. It includes the warm-up, and a fault needs writes before it.
+    pub fn latest_start(&self) -> u64 {
         let warmup = self.programs["warmup"].as_str().and_then(|time| time.parse().ok()).map_or(0, millis);
-        let first = millis(profile.settles).max(warmup + 1_000);
-        let last = first + millis(profile.round);
+        millis(self.profile.settles).max(warmup + 1_000) + millis(self.profile.round)
+    }
+
+    /// The range in which the first fault begins.
+    pub fn at(&self) -> String {
+        format!("{}..{}", ms(self.latest_start() - millis(self.profile.round)), ms(self.latest_start()))
+    }
+
+    /// Returns `None` if the description lacks the part that the drill strikes.
+    pub fn outline(&self, drill: Standard) -> Option<Outline> {
+        let (profile, target, last) = (self.profile, self.target(drill)?, self.latest_start());
         let (span, mut lasts) = self.lengths(drill);
-        let mut faults = vec![drill.fault(&target, &format!("{}..{}", ms(first), ms(last)), span)];
+        let mut faults = vec![drill.fault(&target, &self.at(), span)];
         let mut story = self.story(drill, span);
         if let Some((changes, own)) = self.in_docker(drill) {
             merge(&mut faults[0], &changes);
@@ -99,10 +131,14 @@ impl Drills<'_> {
             story += " An operator then repairs the cluster.";
             lasts = lasts.max(span + REPAIR_AFTER_MS);
         }
-        let heal = last + lasts + 1_000;
+        Some(Outline { name: drill.name(), story, faults, lasts, expect: self.expect(drill) })
+    }
+
+    fn scenario(&self, Outline { name, story, faults, lasts, expect }: &Outline) -> Value {
+        let (profile, heal) = (self.profile, self.latest_start() + lasts + 1_000);
         let mut scenario = json!({
             "version": 1,
-            "name": drill.name(),
+            "name": name,
             "story": story,
             "system": DEPLOYMENT,
             "workload": { profile.workload.name(): { "clients": 2, "rate": "10/s", "op_timeout": "2s" } },
@@ -110,14 +146,14 @@ impl Drills<'_> {
             "duration": ms(heal + millis(profile.rejoins)),
             "heal_at": ms(heal),
             "faults": faults,
-            "expect": self.expect(drill).into_iter().map(|expect| self.objectives.text(expect)).collect::<Vec<_>>(),
+            "expect": expect.iter().map(|expect| self.objectives.text(*expect)).collect::<Vec<_>>(),
             "seeds": "1..3",
         });
         if self.docker.is_some_and(|docker| !docker.measures_loss) {
             scenario["workload"][profile.workload.name()]["reads"] = json!("0%");
         }
-        profile.drills.get(drill.name()).into_iter().for_each(|changes| merge(&mut scenario, changes));
-        Some(scenario)
+        profile.drills.get(*name).into_iter().for_each(|changes| merge(&mut scenario, changes));
+        scenario
     }
 
     /// Returns the changes of the fault, and the story, of a drill in which Docker has a part.
@@ -147,7 +183,7 @@ impl Drills<'_> {
     }
 
     fn struck(&self) -> &'static str {
-        if has_primary(self.programs) { "the primary" } else { "a node" }
+        if self.has_primary() { "the primary" } else { "a node" }
     }
 
     fn target(&self, drill: Standard) -> Option<String> {
@@ -166,7 +202,7 @@ impl Drills<'_> {
                     .collect();
                 Some(all.join("+"))
             }
-            _ if has_primary(self.programs) => Some("primary".to_owned()),
+            _ if self.has_primary() => Some("primary".to_owned()),
             _ => nodes("data").into_iter().next(),
         }
     }
@@ -236,10 +272,15 @@ impl Drills<'_> {
         }
     }
 
+    /// Allows this many lost writes if replication is asynchronous.
+    pub fn lost(&self, writes: u64) -> Expect {
+        LostWrites(if self.profile.asynchronous { writes } else { 0 })
+    }
+
     fn expect(&self, drill: Standard) -> Vec<Expect> {
-        let lost = |writes: u64| LostWrites(if self.profile.asynchronous { writes } else { 0 });
+        let lost = |writes: u64| self.lost(writes);
         let pause = millis(self.profile.pause);
-        let mut all = match drill {
+        self.checkable(match drill {
             Standard::ProcessKilled => vec![Recovery, lost(0)],
             Standard::ProxyLost => vec![Recovery, lost(0), Expect::OneHolder],
             Standard::MachineLost | Standard::Frozen | Standard::VolumeLost | Standard::AllRestart => {
@@ -250,8 +291,12 @@ impl Drills<'_> {
             Standard::SlowDisk => vec![WriteGapWithin(pause), NoFailover, lost(0)],
             Standard::PlannedRestart => vec![WriteGap, lost(0)],
             Standard::Switchover | Standard::CoordinatorDown => vec![WriteGapWithin(pause), lost(0)],
-        };
-        all.retain(|expect| has_primary(self.programs) || !matches!(expect, NoFailover));
+        })
+    }
+
+    /// Adds the agreement of the copies, and removes what cannot be checked in this deployment.
+    pub fn checkable(&self, mut all: Vec<Expect>) -> Vec<Expect> {
+        all.retain(|expect| self.has_primary() || !matches!(expect, NoFailover));
         // A queue is read only once, so its copies cannot be compared.
         all.extend((self.profile.workload != Workload::Queue).then_some(Converged));
         all.retain(|expect| match (expect, self.docker) {

@@ -33,7 +33,7 @@ pub(crate) struct Inputs<'a> {
     pub profiles: &'a [String],
     pub env_files: &'a [PathBuf],
     pub environment: &'a BTreeMap<String, String>,
-    /// Whether the containers of a Compose project are to run.
+    /// Whether the containers of a Compose project or of manifests are to run.
     pub real: bool,
     pub images: &'a [PathBuf],
     /// The folder of the drills, from which they refer to the files.
@@ -48,6 +48,8 @@ struct Documents {
     values: Vec<Node>,
     experiments: Vec<Node>,
     patroni: Vec<Node>,
+    /// The text of each file with resources.
+    manifests: Vec<(PathBuf, String)>,
 }
 
 /// Reads the deployment that all given files describe together.
@@ -63,11 +65,11 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
             TextKind::Empty => {}
             TextKind::Yaml => match yaml::documents(ledger, &text, &place) {
                 Ok(found) if found.iter().all(|document| document.cursor().is_map()) => {
-                    documents.add(path, found)?
+                    documents.add(path, &text, found)?
                 }
                 found => match kind::of_broken_yaml(path, &text) {
                     Some(software) => texts.push((TextKind::Other(software), path.clone(), text)),
-                    None => documents.add(path, found?)?,
+                    None => documents.add(path, &text, found?)?,
                 },
             },
             TextKind::Variables => {
@@ -82,6 +84,9 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
     }
     if let Some(files) = documents.files_to_run(inputs)? {
         return compose::real::deployment(ledger, files, env_files, inputs).map(without_repetitions);
+    }
+    if inputs.real && !documents.manifests.is_empty() {
+        return kubernetes::real::deployment(ledger, &documents.manifests, inputs).map(without_repetitions);
     }
     if !documents.patroni.is_empty() {
         return documents.read_patroni(ledger, inputs, texts, env_files).map(without_repetitions);
@@ -160,7 +165,8 @@ fn without_repetitions(mut deployment: Deployment) -> Deployment {
 const DETECTION_MAX_MS: u64 = 86_400_000;
 
 impl Documents {
-    fn add(&mut self, path: &Path, documents: Vec<Node>) -> Result<(), Error> {
+    fn add(&mut self, path: &Path, text: &str, documents: Vec<Node>) -> Result<(), Error> {
+        let earlier = self.resources.len();
         for document in documents {
             match kind::of_document(document.cursor(), !self.compose.is_empty())? {
                 DocumentKind::Compose => self.compose.push((path.to_owned(), document)),
@@ -170,6 +176,7 @@ impl Documents {
                 DocumentKind::Values => self.values.push(document),
             }
         }
+        self.manifests.extend((self.resources.len() > earlier).then(|| (path.to_owned(), text.to_owned())));
         Ok(())
     }
 
@@ -178,16 +185,15 @@ impl Documents {
     fn files_to_run(&self, inputs: &Inputs<'_>) -> Result<Option<Vec<PathBuf>>, Error> {
         let mut files: Vec<PathBuf> = self.compose.iter().map(|(path, _)| path.clone()).collect();
         files.dedup();
-        let of_kubernetes = self.resources.iter().chain(&self.values).next();
-        if let Some(document) = of_kubernetes.filter(|_| inputs.real && files.is_empty()) {
+        if let Some(document) = self.values.first().filter(|_| inputs.real && files.is_empty()) {
             return Err(Error::Usage(format!(
-                "{}: this is no Compose file, and --real does not run the containers of manifests or charts\n  help: `firedrill new` \
-                 without --real translates them into drills, which `firedrill run DIR --real` runs on installed servers",
+                "{}: --real runs Compose files and manifests, and these look like the values of a chart\n  help: render the chart: \
+                 `helm template NAME CHART -f VALUES | firedrill new --from - --real --out drills`",
                 document.entry.place().file
             )));
         }
-        if files.is_empty() && !inputs.images.is_empty() {
-            return Err(Error::Usage("--images needs a Compose file".to_owned()));
+        if files.is_empty() && self.manifests.is_empty() && !inputs.images.is_empty() {
+            return Err(Error::Usage("--images needs a Compose file or manifests".to_owned()));
         }
         Ok(Some(files).filter(|files| inputs.real && !files.is_empty()))
     }

@@ -32,7 +32,7 @@ pub(crate) struct Args {
     chart: Option<ChartVersion>,
     #[command(flatten)]
     import: ImportArgs,
-    /// Write drills that run the containers of a Compose file as they are. This starts them once, in the simulation, to find their roles.
+    /// Write drills that run the containers of a Compose file or of manifests as they are. This starts them once, in the simulation, to find their roles.
     #[arg(long)]
     pub(crate) real: bool,
     #[command(flatten)]

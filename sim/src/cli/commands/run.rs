@@ -27,7 +27,7 @@ use std::sync::atomic::Ordering;
 /// Arguments of `run`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, folders, files or patterns, or with --real the files of a Compose project. Default: all but the known bugs.
+    /// Scenarios, folders, files or patterns, or with --real the files of a Compose project, or manifests. Default: all but the known bugs.
     names: Vec<String>,
     #[command(flatten)]
     seeds: SeedArgs,

@@ -34,6 +34,13 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 
 /// Reads a Compose project without starting it.
 fn validate_project(files: &[String]) -> Result<Exit, Failure> {
+    let has_manifests = |file: &&String| {
+        std::fs::read_to_string(file)
+            .is_ok_and(|text| text.lines().any(|line| line.starts_with("apiVersion:")))
+    };
+    if let Some(file) = files.iter().find(has_manifests) {
+        return Err(compose::needs_drills(file, "validate"));
+    }
     let project = firedrill_compose::load(&firedrill_compose::Request {
         files: files.iter().map(Into::into).collect(),
         variables: compose::environment(),

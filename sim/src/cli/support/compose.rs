@@ -1,4 +1,4 @@
-//! Lets commands take Compose files in the place of scenarios, and keeps drills of containers in step with their files.
+//! Lets commands take Compose files and manifests in the place of scenarios, and keeps drills of containers in step with their files.
 
 use super::images::ImageArgs;
 use super::real::{BackendArgs, check_host, warn_once};
@@ -75,7 +75,7 @@ impl From<Error> for Failure {
 }
 
 #[derive(Debug, Default, PartialEq, clap::Args)]
-#[command(next_help_heading = "With a Compose file")]
+#[command(next_help_heading = "With a Compose file or manifests")]
 pub(crate) struct ComposeArgs {
     #[command(flatten)]
     import: ImportArgs,
@@ -107,7 +107,7 @@ impl ComposeArgs {
         results: Option<&Path>,
     ) -> Result<Drills, Failure> {
         let Some(first) = names.iter().find(|name| is_file(name)) else {
-            let what = "--rto, --rpo, --profile, --env-file and --drill need a Compose file\n  \
+            let what = "--rto, --rpo, --profile, --env-file and --drill need a Compose file or manifests\n  \
                 help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`";
             let unchanged = Drills { names: names.to_vec(), temporary: None };
             return if *self == ComposeArgs::default() {
@@ -174,7 +174,7 @@ fn check(first: &str, names: &[String], real: &BackendArgs) -> Result<(), Failur
     if real.backend() != Backend::Binary {
         return Err(Failure::Usage(format!(
             "{file} is no scenario, and containers start only if the command line asks for them\n  \
-             help: if it is a Compose file, add --real to test its containers in the simulation\n  \
+             help: if it is a Compose file or has manifests, add --real to test its containers in the simulation\n  \
              help: `firedrill new --from {file} --out drills` writes drills for the models, which need no images"
         )));
     }
@@ -195,16 +195,19 @@ pub(crate) fn needs_drills(name: &str, what: &str) -> Failure {
     let file = printable(&shell_word(name));
     Failure::Usage(format!(
         "{what} needs scenarios, and {file} is none\n  help: `firedrill new --from {file} --real --out drills` writes the drills of a \
-         Compose file, and `firedrill run --out DIR` keeps them in DIR/{DRILLS}"
+         Compose file or of manifests, and `firedrill run --out DIR` keeps them in DIR/{DRILLS}"
     ))
 }
 
 /// Returns the present digests of a scenario's files and images, and how they differ from the recorded ones. It returns `None`
 /// if they cannot be read, which the backend reports.
 pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<String>)> {
-    let SystemConfig::Compose(config) = system else { return None };
     let (mut earlier, mut now) = (Fingerprints::default(), Fingerprints::default());
-    (earlier.files, now.files) = (config.digests.clone(), config.current_digests().ok()?);
+    (earlier.files, now.files) = match system {
+        SystemConfig::Compose(config) => (config.digests.clone(), config.current_digests().ok()?),
+        SystemConfig::Kubernetes(config) => (config.digests.clone(), config.current_digests().ok()?),
+        _ => return None,
+    };
     // An image that `compare` or `sweep` has exchanged is no change.
     let changed =
         now.differences(&earlier).into_iter().filter(|text| text.ends_with("has changed")).collect();
@@ -215,7 +218,9 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
 pub(crate) fn renew_digests(loaded: &mut Loaded, since: &str) {
     let Some((digests, changed)) = changes(&loaded.scenario.system) else { return };
     changed.iter().for_each(|change| warn_once(format!("since {since}, {change}")));
-    if let SystemConfig::Compose(config) = &mut loaded.scenario.system {
-        config.digests = digests;
+    match &mut loaded.scenario.system {
+        SystemConfig::Compose(config) => config.digests = digests,
+        SystemConfig::Kubernetes(config) => config.digests = digests,
+        _ => {}
     }
 }

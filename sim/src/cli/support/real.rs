@@ -16,7 +16,7 @@ use std::sync::{Mutex, PoisonError};
 
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct BackendArgs {
-    /// Run real programs in virtual time: the containers of a Compose file, or the installed servers in the place of the model.
+    /// Run real programs in virtual time: the containers of a Compose file or of manifests, or the installed servers in the place of the model.
     #[arg(long, conflicts_with = "backend")]
     real: bool,
     /// Where to run. Default: the model on the kernel, or binary with --real or --run.

@@ -241,7 +241,7 @@ fn names_of(root: &Path, path: &Path) -> Vec<String> {
 }
 
 pub(crate) fn has_model(job: &Job) -> bool {
-    !["programs", "compose"].contains(&job.loaded.scenario.system.name())
+    !job.loaded.scenario.system.needs_real_programs()
 }
 
 /// Returns the jobs that their backend can run. The other jobs are reported on stderr and skipped.

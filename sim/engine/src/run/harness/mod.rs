@@ -350,6 +350,7 @@ impl<'a> Harness<'a> {
             Happening::Address { node, address, is_held } => {
                 self.clients.recorder.address(now, node, address.into(), is_held);
             }
+            Happening::Placed { host, machine } => self.view.place(host, machine),
             Happening::Message { sent, from, to, label } => {
                 self.clients.recorder.message(now, sent, from, to, label);
             }

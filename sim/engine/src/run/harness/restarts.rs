@@ -9,22 +9,22 @@ use crate::world::{Action, World};
 use firedrill_checkers::record::{NodeIndex, SimTime};
 
 impl Harness<'_> {
-    /// Lets Docker restart the containers whose processes a fault kills, unless the fault says when they return.
+    /// Lets Docker or the kubelet restart the containers whose processes a fault kills, unless the fault says when they return.
     pub(super) fn apply_restart_policies(&self, fault: &Fault, plan: &mut Plan) {
-        let (SystemConfig::Compose(project), Fault::Crash(crash)) = (&self.scenario.system, fault) else {
-            return;
+        let (true, Fault::Crash(crash)) = (self.scenario.system.runs_containers(), fault) else { return };
+        let restart_time = |node| match &self.scenario.system {
+            SystemConfig::Compose(project) => project.restart_time(node),
+            SystemConfig::Kubernetes(cluster) => cluster.release_time(node),
+            _ => None,
         };
         if crash.restart_after.is_some() || crash.forever {
             return;
         }
-        let times: Option<Vec<_>> = plan.targets.iter().map(|node| project.restart_time(*node)).collect();
+        let times: Option<Vec<_>> = plan.targets.iter().map(|node| restart_time(*node)).collect();
         plan.heal_after = times.and_then(|times| times.into_iter().max());
         for (after, action) in &mut plan.later {
-            let by_policy = if let Action::Start { node, .. } = action {
-                project.restart_time(*node)
-            } else {
-                plan.heal_after
-            };
+            let by_policy =
+                if let Action::Start { node, .. } = action { restart_time(*node) } else { plan.heal_after };
             *after = by_policy.unwrap_or(*after);
         }
     }

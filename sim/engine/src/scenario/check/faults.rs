@@ -9,6 +9,7 @@ use crate::view::View;
 use std::time::Duration;
 
 pub(super) fn check(scenario: &Scenario, view: &View) -> Checked {
+    super::kubernetes::check(scenario)?;
     for (at, fault) in scenario.faults.iter().enumerate() {
         let place = format!("faults[{at}].{}", fault.kind());
         if let Some((what, help)) = fault.is_nothing() {

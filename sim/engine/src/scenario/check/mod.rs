@@ -2,6 +2,7 @@
 //! clients are active.
 
 mod faults;
+mod kubernetes;
 mod names;
 
 use super::{Latency, Load, Scenario, Span, Workload, load_begins, view_of};

@@ -1,21 +1,19 @@
 //! Defines the system `compose`, which runs the containers of a Compose project as they are, on the backend `binary`.
 //!
-//! Every run reads the user's files again, and `plan` turns them into containers. While these start, `watch` sees which of the
-//! `known` servers they run, finds the logins, and waits for the cluster. A scenario therefore holds no password. Its `description`
+//! Every run reads the user's files again, and `plan` turns them into containers. At their `start`, the module
+//! `discovery` finds the servers and their logins. A scenario therefore holds no password. Its `description`
 //! only lists the containers with their roles, which a first start, the `survey`, has found.
 
 mod description;
-mod hints;
-mod known;
 mod plan;
+mod start;
 mod survey;
-mod watch;
 
-pub use description::{Config, Node, NodeRole};
 #[doc(hidden)]
-pub use hints::check_hints;
+pub use super::discovery::hints::check_hints;
+pub use super::discovery::nodes::{Node, NodeRole};
+pub use description::Config;
 pub use survey::Survey;
-pub(crate) use watch::{Findings, SURVEYED};
 
 use super::own::OwnCode;
 use super::programs::no_model;
@@ -24,7 +22,7 @@ use crate::units::Span;
 use crate::world::{Layout, Resolution};
 use firedrill_binary::Container;
 use firedrill_checkers::measure::Voters;
-use firedrill_checkers::record::{NodeClass, NodeIndex};
+use firedrill_checkers::record::NodeIndex;
 use firedrill_protocols::cluster::slots::slot_of_number;
 use firedrill_protocols::contract::{Ipv4Addr, Key, Shard};
 use plan::Plan;
@@ -90,11 +88,7 @@ impl SystemUnderTest for Config {
                 addresses.push(node.address);
                 build.host(&node.name, "containers", "here")
             });
-            let (class, shard) = match node.role {
-                NodeRole::Data => (NodeClass::Data, Some(Shard(node.shard.unwrap_or(0)))),
-                NodeRole::Arbiter => (NodeClass::Arbiter, None),
-                _ => (NodeClass::Service, None),
-            };
+            let (class, shard) = node.class_and_shard();
             // Containers that share an address are told apart by their ports.
             build.process(&node.name, class, host, &[(node.port.unwrap_or(at), ())], shard, no_model);
             build.names().everywhere(&node.name, Resolution::Ip(node.address));
@@ -108,7 +102,7 @@ impl SystemUnderTest for Config {
     }
 
     fn shard_of(&self, key: Key) -> Shard {
-        description::shard_with(&self.shards, slot_of_number(key.0).0).unwrap_or(Shard(0))
+        super::discovery::nodes::shard_with(&self.shards, slot_of_number(key.0).0).unwrap_or(Shard(0))
     }
 
     fn programs(&self, layout: &Layout<OwnCode>) -> Result<RealPrograms, String> {
@@ -116,7 +110,7 @@ impl SystemUnderTest for Config {
         plan.check_against(self)?;
         let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
         plan.add_containers(&mut real.deployment)?;
-        watch::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
+        start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
         Ok(real)
     }
 

@@ -41,14 +41,14 @@ pub(in crate::sources) fn deployment(
     let mut survey = config.surveyed().map_err(|why| not_started(&why, &project))?;
     let out = without_links(inputs.out);
     set_paths(&mut survey.config, &|path| seen_from(&out, path));
-    let profile = profile(ledger, &survey, &project)?;
+    let profile = profile(ledger, &survey.profile, &format!("{}: x-firedrill", project.hints_place))?;
     let mut deployment = of_survey(survey, profile);
     account(&project, &request, &mut deployment);
     Ok(deployment)
 }
 
 /// Resolves the links in the path of a folder that may not exist yet, because a run follows `..` from the real folder.
-fn without_links(folder: &Path) -> PathBuf {
+pub(in crate::sources) fn without_links(folder: &Path) -> PathBuf {
     let resolved = |start: &Path| Some(start.canonicalize().ok()?.join(folder.strip_prefix(start).ok()?));
     folder.ancestors().find_map(resolved).unwrap_or_else(|| folder.to_owned())
 }
@@ -86,12 +86,14 @@ fn unset_variables(project: &Project) -> Option<String> {
     (!names.is_empty()).then(|| format!("these variables are not set, so they are empty: {names}"))
 }
 
-fn profile(ledger: &Ledger, survey: &Survey, project: &Project) -> Result<Profile, Error> {
-    let refusal = |why: &str, help: &str| {
-        Error::BadInput(format!("{}: x-firedrill.drills: {why}\n  help: {help}", project.hints_place))
-    };
-    let profile =
-        Profile::of_value(survey.profile.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
+/// Checks the profile of a survey. Errors begin with `hints`, which says where the user has changed it.
+pub(in crate::sources) fn profile(
+    ledger: &Ledger,
+    fields: &serde_json::Value,
+    hints: &str,
+) -> Result<Profile, Error> {
+    let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
+    let profile = Profile::of_value(fields.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
     let written = json!([profile.switchover, profile.repairs, profile.drills]);
     let mut hidden = written.clone();
     ledger.secrets().hide_in_file(&mut hidden);
@@ -123,7 +125,7 @@ fn of_survey(survey: Survey, profile: Profile) -> Deployment {
             restarts: survey.restarts,
             measures_loss: survey.measures_loss,
             compares_copies: survey.compares_copies,
-            without_effect: Vec::new(),
+            ..Docker::default()
         }),
         ..Deployment::default()
     }

@@ -5,6 +5,7 @@ mod network;
 mod objects;
 mod operator;
 mod pod;
+pub(super) mod real;
 
 use super::{haproxy, memgraph, other_software};
 use crate::Error;

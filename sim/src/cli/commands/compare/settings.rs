@@ -13,7 +13,14 @@ const NAMED_MAX: usize = 5;
 const WORDS: [&str; 7] = ["$schema", "version", "name", "story", "tags", "seeds", "expect"];
 
 /// What Firedrill has recorded about a Compose project. Only the images among it are the user's settings.
-const SURVEYED: [&str; 3] = ["system.compose.digests", "system.compose.containers", "system.compose.files"];
+const SURVEYED: [&str; 6] = [
+    "system.kubernetes.digests",
+    "system.kubernetes.containers",
+    "system.kubernetes.files",
+    "system.compose.digests",
+    "system.compose.containers",
+    "system.compose.files",
+];
 
 /// Each setting that differs between scenarios of a pair, with both values: `down-after-milliseconds 5s -> 15s`.
 pub(super) fn differences(a: &[Scenario], b: &[Scenario]) -> Vec<String> {
@@ -37,7 +44,7 @@ pub(super) fn differences(a: &[Scenario], b: &[Scenario]) -> Vec<String> {
         paths
             .retain(|path| !SURVEYED.iter().any(|start| path.starts_with(start)) || path.ends_with(".image"));
         for path in paths.into_iter().filter(|path| a.get(*path) != b.get(*path)) {
-            let is_image = path.starts_with("system.compose.replace_images.");
+            let is_image = path.contains(".replace_images.");
             let name = if is_image { "image" } else { path.rsplit('.').next().unwrap_or(path) };
             // A value may be a password on one side only.
             let hidden = |value: &String| match path.starts_with("system.") {

@@ -20,6 +20,7 @@ const PAGES: &[(&str, &str)] = &[
     ("servers", include_str!("../../../../manual/servers.md")),
     ("any-server", include_str!("../../../../manual/any-server.md")),
     ("compose", include_str!("../../../../manual/compose.md")),
+    ("kubernetes", include_str!("../../../../manual/kubernetes.md")),
     ("images", include_str!("../../../../manual/images.md")),
     ("speed", include_str!("../../../../manual/speed.md")),
     ("clients", include_str!("../../../../manual/clients.md")),

@@ -1,11 +1,13 @@
-//! Describes the containers of a Compose project.
+//! Describes the containers of a Compose project or of manifests.
 
 use super::distinct;
 use super::system::Description;
 use crate::scenario::Scenario;
 use crate::systems::compose::{Config, Node, NodeRole};
+use crate::systems::kubernetes;
 use firedrill_engine::passwords::Passwords;
 use firedrill_reports::cover::listed;
+use firedrill_reports::text::plural;
 
 /// Each role with its noun for one container and for several.
 const ROLES: [(NodeRole, [&str; 2]); 5] = [
@@ -20,7 +22,8 @@ pub(super) fn describe(scenario: &Scenario, config: &Config) -> Description {
     let passwords = Passwords::of(scenario);
     let settings =
         config.variables.iter().map(|(name, value)| format!("{name} {}", passwords.shown(name, value)));
-    let groups: Vec<String> = ROLES.iter().filter_map(|(role, nouns)| group(config, *role, nouns)).collect();
+    let groups: Vec<String> =
+        ROLES.iter().filter_map(|(role, nouns)| group(&config.containers, *role, nouns)).collect();
     Description {
         software: listed(&distinct(config.containers.iter().map(|node| node.product.clone()))),
         topology: format!("{}. {}", listed(&groups), machines(config)),
@@ -29,9 +32,31 @@ pub(super) fn describe(scenario: &Scenario, config: &Config) -> Description {
     }
 }
 
+pub(super) fn describe_pods(config: &kubernetes::Config) -> Description {
+    let in_pod = |container: &kubernetes::Container| {
+        let mut node = container.as_node();
+        node.name.clone_from(&container.pod);
+        node
+    };
+    let nodes: Vec<Node> =
+        config.containers.iter().filter(|it| it.role < NodeRole::Service).map(in_pod).collect();
+    let groups: Vec<String> = ROLES.iter().filter_map(|(role, nouns)| group(&nodes, *role, nouns)).collect();
+    let (machines, zones) =
+        (plural(config.nodes.into(), "node"), plural(config.zones.min(config.nodes).into(), "zone"));
+    Description {
+        software: listed(&distinct(nodes.iter().map(|node| node.product.clone()))),
+        topology: format!(
+            "{}. The pods ran on {machines} in {zones}, with the real control plane and Firedrill's kubelet.",
+            listed(&groups)
+        ),
+        settings: String::new(),
+        accuracy: String::new(),
+    }
+}
+
 /// Such as `3 data nodes (Redis: cache and replica)`.
-fn group(config: &Config, role: NodeRole, nouns: &[&str; 2]) -> Option<String> {
-    let nodes: Vec<&Node> = config.containers.iter().filter(|node| node.role == role).collect();
+fn group(all: &[Node], role: NodeRole, nouns: &[&str; 2]) -> Option<String> {
+    let nodes: Vec<&Node> = all.iter().filter(|node| node.role == role).collect();
     let products = listed(&distinct(nodes.iter().map(|node| node.product.clone())));
     let names = distinct(nodes.iter().map(|node| node.name.clone())).join(", ");
     let about = distinct([products, names].into_iter()).join(": ");

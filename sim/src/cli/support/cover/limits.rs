@@ -80,7 +80,7 @@ fn clients(job: &Job) -> String {
     match (real, config["client"]["library"].as_str().or(config["client"]["driver"].as_str())) {
         (Some(library), _) => format!("The clients use the real library {library}."),
         _ if scenario.system.name() == "programs" => "The clients are real programs that the scenarios name.".to_owned(),
-        _ if scenario.system.name() == "compose" => "The load comes from Firedrill's clients. Your client library may recover later.".to_owned(),
+        _ if scenario.system.runs_containers() => "The load comes from Firedrill's clients. Your client library may recover later.".to_owned(),
         (None, Some(library)) => format!("The clients are models that behave like the library or driver `{library}`."),
         (None, None) => "The clients are models that look for the new primary after an error or a timeout. Your client library \
                          may recover later."

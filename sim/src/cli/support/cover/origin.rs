@@ -59,7 +59,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         jobs.iter().partition(|job| !is_recorded || is_removed || job.loaded.reservations().is_some());
     if !derived.is_empty() {
         let files = import.files();
-        let how = if derived[0].loaded.scenario.system.name() == "compose" {
+        let how = if derived[0].loaded.scenario.system.runs_containers() {
             "The containers of"
         } else {
             "Derived from"

@@ -90,7 +90,7 @@ pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
             .extend((!servers::show_failovers(&scenario.system)).then(|| scenario.name.clone()));
     }
     let is_installed =
-        |job: &Job| job.backend == Backend::Binary && job.loaded.scenario.system.name() != "compose";
+        |job: &Job| job.backend == Backend::Binary && !job.loaded.scenario.system.runs_containers();
     cover.assumptions.extend(jobs.iter().any(is_installed).then(|| INSTALLED.to_owned()));
     let why = if jobs.iter().any(is_installed) { WITHOUT_ROLES } else { WITHOUT_PRIMARY };
     cover.untested.extend((!cover.without_roles.is_empty()).then(|| why.to_owned()));

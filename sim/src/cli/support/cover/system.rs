@@ -76,6 +76,7 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
             accuracy: String::new(),
         },
         SystemConfig::Programs(config) => super::programs::describe(scenario, config),
+        SystemConfig::Kubernetes(config) => super::containers::describe_pods(config),
         SystemConfig::Compose(config) => super::containers::describe(scenario, config),
         _ => Description {
             topology: listed(&view_of_system(&scenario.system).node_names()),

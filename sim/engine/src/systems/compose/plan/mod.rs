@@ -5,8 +5,9 @@ mod containers;
 mod digests;
 mod mounts;
 
-use super::hints::{ProjectHints, ServiceHints};
 use super::{CONTAINERS_MAX, Config, Node};
+use crate::systems::discovery::hints::{ProjectHints, ServiceHints};
+use crate::systems::discovery::{HOW_TO_IGNORE, HOW_TO_UPDATE};
 use crate::view::WORDS;
 use firedrill_compose::{Project, Request, Service};
 use firedrill_images::{Image, Store};
@@ -14,11 +15,6 @@ use firedrill_protocols::contract::Ipv4Addr;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-
-pub(super) const HOW_TO_IGNORE: &str =
-    "If the service has no part in a failover, give it `x-firedrill: {ignore: true}`";
-pub(super) const HOW_TO_UPDATE: &str =
-    "run `firedrill new --update --real --out FOLDER` for the folder of the drills";
 
 pub(super) struct Plan {
     pub(super) project: Project,

@@ -4,9 +4,8 @@ use super::formation::trial;
 use super::logins::Account;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
-use crate::systems::compose::known::{KINDS, Purpose, moves_addresses};
-use crate::systems::compose::plan::Plan;
-use crate::systems::compose::{Config, NodeRole};
+use crate::systems::discovery::known::{KINDS, Purpose, moves_addresses};
+use crate::systems::discovery::{NodeRole, Subject};
 use crate::systems::programs::client::ClientSetting;
 use crate::systems::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program};
@@ -14,7 +13,7 @@ use firedrill_clients::{Action, Address, Cause, Failure, Protocol, Request, Sett
 use std::ops::Range;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::systems::compose) enum Route {
+pub(in crate::systems) enum Route {
     /// The clients know all data nodes.
     #[default]
     Direct,
@@ -27,17 +26,16 @@ pub(in crate::systems::compose) enum Route {
 }
 
 /// Adds the client program of the hints, or clients whose settings follow when the cluster has formed.
-pub(super) fn add_clients(
-    plan: &Plan,
-    config: &Config,
+pub(in crate::systems) fn add_clients(
+    subject: &Subject,
     nodes: Range<usize>,
     deployment: &mut Deployment,
 ) -> Result<(), String> {
-    let data = config.containers.iter().filter(|node| node.role == NodeRole::Data);
+    let data = subject.nodes.iter().filter(|node| node.role == NodeRole::Data);
     let servers = data.filter_map(|node| Some(format!("{}:{}", node.name, node.port?))).collect();
     let setting = ClientSetting { servers, ..ClientSetting::default() };
-    let placed = |mistake| format!("{}: x-firedrill.client: {mistake}", plan.project.hints_place);
-    match &plan.hints.client {
+    let placed = |mistake| format!("{}: x-firedrill.client: {mistake}", subject.hints_place);
+    match &subject.hints.client {
         Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
         Some(program) => {
             program.check(&setting).map_err(placed)?;
@@ -56,7 +54,7 @@ impl Watch<'_> {
         servers.iter().map(|server| self.address(server)).collect()
     }
 
-    fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
+    pub(in crate::systems) fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
         let request = Request::Perform(trial(Action::Write("1".to_owned())));
         self.world.request(self.clients.start, settings.clone(), request).map(drop)
     }
@@ -84,9 +82,9 @@ impl Watch<'_> {
 
     /// Without this warning, a floating address that never moves would pass every drill unnoticed.
     fn bypassed_address(&mut self) -> Option<String> {
-        let holders: Vec<String> = (0..self.plan.instances.len())
+        let holders: Vec<String> = (0..self.subject.instances.len())
             .filter(|node| self.world.running(*node).iter().any(moves_addresses))
-            .map(|node| self.plan.instances[node].name.clone())
+            .map(|node| self.subject.instances[node].name.clone())
             .collect();
         (!holders.is_empty()).then(|| {
             format!(
@@ -112,7 +110,7 @@ impl Watch<'_> {
             formation.client = Some(Settings { servers: servers.clone(), ..client(&account) });
             formation.login = Some(account.in_words());
         }
-        match &self.plan.hints.client {
+        match &self.subject.hints.client {
             Some(ClientProgram::BuiltIn(client)) => return self.follow_hint(client, formation),
             Some(_) => (formation.route, formation.client, formation.login) = (Route::Hinted, None, None),
             None if formation.client.is_none() => {
@@ -176,7 +174,7 @@ impl Watch<'_> {
         primary: &Server,
         formation: &Formation,
     ) -> Result<(Server, Settings), String> {
-        let given = self.plan.instances[proxy.node].hints.port.or(self.config.containers[proxy.node].port);
+        let given = self.subject.instances[proxy.node].hints.port.or(self.subject.nodes[proxy.node].port);
         let is_fixed = given == Some(proxy.port);
         let others = proxy.ports.iter().copied().filter(|port| !is_fixed && *port != proxy.port);
         let (protocol, mut failures) =
@@ -261,7 +259,7 @@ impl Watch<'_> {
     }
 
     /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` strikes.
-    pub(super) fn direct_clients(&mut self, formation: &Formation) {
+    pub(in crate::systems) fn direct_clients(&mut self, formation: &Formation) {
         let Some(settings) = formation.client.clone() else { return };
         let (rotates, reads_copies) =
             (formation.route != Route::Proxies, formation.route != Route::Application);

@@ -1,10 +1,10 @@
 //! Asks sentinels and the nodes of a Redis or Valkey cluster what they know.
 
 use super::{Formation, Obstacle, Server, Watch};
-use crate::systems::compose::NodeRole;
-use crate::systems::compose::description::{Shards, shard_with};
-use crate::systems::compose::known::Purpose;
-use crate::systems::compose::plan::HOW_TO_UPDATE;
+use crate::systems::discovery::HOW_TO_UPDATE;
+use crate::systems::discovery::NodeRole;
+use crate::systems::discovery::known::Purpose;
+use crate::systems::discovery::nodes::{Shards, shard_with};
 use crate::systems::programs::description::Protocol;
 use crate::systems::redis_server::quoted;
 use firedrill_binary::Query;
@@ -91,7 +91,7 @@ impl Watch<'_> {
         }
         let never_syncs = |info: String| info.contains("role:master") && info.contains("aof_enabled:0");
         formation.never_syncs =
-            !self.config.is_surveyed() && data.iter().any(|it| never_syncs(self.ask_redis(it, "INFO")));
+            !self.subject.is_surveyed() && data.iter().any(|it| never_syncs(self.ask_redis(it, "INFO")));
         if data.iter().any(|server| self.ask_redis(server, "INFO cluster").contains("cluster_enabled:1")) {
             return self.examine_cluster(&data, formation);
         }
@@ -109,7 +109,7 @@ impl Watch<'_> {
         let reply = self.ask_redis(sentinel, "SENTINEL MASTERS");
         let (groups, hinted) = (
             values(&reply, "name"),
-            self.plan.hints.built_in_client().and_then(|client| client.group.clone()),
+            self.subject.hints.built_in_client().and_then(|client| client.group.clone()),
         );
         match (hinted, &groups[..]) {
             (Some(group), _) if groups.contains(&group.as_str()) => Ok(group),
@@ -135,13 +135,15 @@ impl Watch<'_> {
         let states = values(&known, "flags").into_iter().zip(values(&known, "master-link-status"));
         let working = states.filter(|state| *state == ("slave", "ok")).count();
         let peers = number(&primary, "num-other-sentinels").unwrap_or(0) as usize;
+        let names_replica = values(&primary, "role-reported") == ["slave"];
         let flaws = [
+            (names_replica, "takes a replica for the primary".to_owned()),
             (
-                values(&primary, "flags") != ["master"],
+                values(&primary, "flags") != ["master"] && !names_replica,
                 "cannot reach the primary, or cannot log in to it".to_owned(),
             ),
             (
-                working < replicas,
+                working < replicas && !names_replica,
                 format!(
                     "sees only {working} of {replicas} replicas working (check their passwords and announced addresses)"
                 ),
@@ -152,7 +154,7 @@ impl Watch<'_> {
             .flaws
             .extend(flaws.into_iter().filter(|(applies, _)| *applies).map(|(_, flaw)| (sentinel.node, flaw)));
         formation.logs_votes &=
-            self.config.is_surveyed() || self.world.explanation(sentinel.node).contains(":X ");
+            self.subject.is_surveyed() || self.world.explanation(sentinel.node).contains(":X ");
         if let Some(millis) = number(&primary, "down-after-milliseconds") {
             formation.timing.follow_redis("down-after-milliseconds", Duration::from_millis(millis));
         }
@@ -181,7 +183,7 @@ impl Watch<'_> {
             formation.shard_of.insert(server.node, shard);
             (formation.members, formation.shards) = (members, shards);
         }
-        if self.config.is_surveyed() && formation.shards != self.config.shards {
+        if self.subject.is_surveyed() && formation.shards != self.subject.shards {
             return Err(Obstacle::new(format!(
                 "the shards have other slots than when the drills were written: {HOW_TO_UPDATE}"
             )));

@@ -1,9 +1,11 @@
 //! Sees which servers run in the containers, and decides which of them are tested.
 
 use super::{Obstacle, Watch};
-use crate::systems::compose::NodeRole;
-use crate::systems::compose::known::{self, DESCRIBED, GALERA_TRANSFER, GROUP_PORTS, Kind, PATRONI, Purpose};
-use crate::systems::compose::plan::HOW_TO_UPDATE;
+use crate::systems::discovery::HOW_TO_UPDATE;
+use crate::systems::discovery::known::{
+    self, DESCRIBED, GALERA_TRANSFER, GROUP_PORTS, Kind, PATRONI, Purpose,
+};
+use crate::systems::discovery::{NodeRole, Presence};
 use crate::systems::programs::description::Protocol;
 use firedrill_binary::{Exit, Running};
 use std::collections::BTreeSet;
@@ -11,12 +13,12 @@ use std::collections::BTreeSet;
 const ETCD: Purpose = Purpose::Store(Protocol::Etcd);
 
 #[derive(Clone)]
-pub(in crate::systems::compose) struct Server {
-    pub(in crate::systems::compose) node: usize,
-    pub(in crate::systems::compose) kind: &'static Kind,
-    pub(in crate::systems::compose) role: NodeRole,
+pub(in crate::systems) struct Server {
+    pub(in crate::systems) node: usize,
+    pub(in crate::systems::discovery) kind: &'static Kind,
+    pub(in crate::systems) role: NodeRole,
     /// The port for clients. It is 0 for a manager that does not listen.
-    pub(in crate::systems::compose) port: u16,
+    pub(in crate::systems) port: u16,
     pub(super) ports: Vec<u16>,
     pub(super) process: Running,
 }
@@ -33,7 +35,7 @@ pub(super) fn with_role(servers: &[Server], role: NodeRole) -> Vec<Server> {
 
 impl Watch<'_> {
     fn servers_in(&mut self, node: usize) -> Vec<Server> {
-        let (hints, mut servers) = (&self.plan.instances[node].hints, Vec::<Server>::new());
+        let (hints, mut servers) = (&self.subject.instances[node].hints, Vec::<Server>::new());
         for process in self.world.running(node) {
             let ports = open_ports(&process);
             let is_meant = hints.port.is_none_or(|port| ports.contains(&port));
@@ -44,7 +46,7 @@ impl Watch<'_> {
                 (Some(own), Some(hinted)) if [hinted.purpose, Purpose::Manager].contains(&own.purpose) => own,
                 (own, hinted) => hinted.or(own).or(known::by_port(&ports)).unwrap_or(&DESCRIBED),
             };
-            let preferred = self.config.containers[node].port.filter(|_| hints.port.is_none()).or(hints.port);
+            let preferred = self.subject.nodes[node].port.filter(|_| hints.port.is_none()).or(hints.port);
             let usual = preferred.into_iter().chain([kind.port]).find(|port| ports.contains(port));
             let Some(port) = usual
                 .or(ports.iter().copied().find(|port| !GROUP_PORTS.contains(port)))
@@ -62,7 +64,7 @@ impl Watch<'_> {
 
     /// Returns the servers of all containers, with their roles. At least one holds data.
     pub(super) fn servers(&mut self) -> Result<Vec<Server>, Obstacle> {
-        let nodes = 0..self.plan.instances.len();
+        let nodes = self.subject.watched();
         let mut servers: Vec<Server> = nodes.clone().flat_map(|node| self.servers_in(node)).collect();
         for server in servers.iter().filter(|server| *server.kind != DESCRIBED) {
             if self.given_role(server.node).is_none_or(|role| role < NodeRole::Service) {
@@ -79,7 +81,7 @@ impl Watch<'_> {
     }
 
     fn role_of(&self, server: &Server, tested: Purpose, has_patroni: bool) -> NodeRole {
-        let (hints, purpose) = (&self.plan.instances[server.node].hints, server.kind.purpose);
+        let (hints, purpose) = (&self.subject.instances[server.node].hints, server.kind.purpose);
         let is_meant = hints.port.is_none_or(|port| server.port == port);
         match (self.given_role(server.node), purpose) {
             (Some(NodeRole::Service | NodeRole::Job), _) | (_, Purpose::Manager) => NodeRole::Service,
@@ -94,10 +96,9 @@ impl Watch<'_> {
 
     /// Chooses the kind of server that is tested: the one that hints name, the only one, or the only one with several nodes.
     fn tested_store(&self, servers: &[Server], has_patroni: bool) -> Result<Purpose, Obstacle> {
-        let is_named =
-            (0..self.plan.instances.len()).any(|node| self.given_role(node) == Some(NodeRole::Data));
+        let is_named = self.subject.watched().any(|node| self.given_role(node) == Some(NodeRole::Data));
         let is_candidate = |server: &&Server| {
-            let hints = &self.plan.instances[server.node].hints;
+            let hints = &self.subject.instances[server.node].hints;
             let can_hold_data = match server.kind.purpose {
                 ETCD => !has_patroni || hints.role == Some(NodeRole::Data),
                 Purpose::Store(_) => true,
@@ -127,7 +128,7 @@ impl Watch<'_> {
             another server, give its services `x-firedrill: {role: data, port: PORT}` (`firedrill manual compose`)";
         let is_idle =
             |node: &usize| servers.iter().all(|it| it.node != *node || it.kind.purpose == Purpose::Manager);
-        match (0..self.plan.instances.len()).find(is_idle) {
+        match self.subject.watched().find(is_idle) {
             Some(node) => Obstacle {
                 node: Some(node),
                 ..Obstacle::new(format!("{what}. {} runs no server", self.name(node)))
@@ -149,7 +150,7 @@ impl Watch<'_> {
             || self.world.running(node).iter().flat_map(open_ports).any(|port| port == GALERA_TRANSFER);
         let role = self.given_role(node).or(is_joining.then_some(NodeRole::Data));
         let Some(role) = role.filter(|role| *role < NodeRole::Service) else { return Ok(()) };
-        match (self.config.containers[node].port, own(role).next()) {
+        match (self.subject.nodes[node].port, own(role).next()) {
             (_, None) => {
                 Err(self.obstacle(node, "does not run its server where other containers can reach it"))
             }
@@ -164,9 +165,12 @@ impl Watch<'_> {
     /// The containers without a server that have done their work, and those that may still start one.
     pub(super) fn jobs_and_silent(&self, servers: &[Server]) -> (Vec<usize>, Vec<usize>) {
         let is_open = |node: &usize| {
-            self.given_role(*node).is_none() && servers.iter().all(|server| server.node != *node)
+            self.subject.instances[*node].presence == Presence::Required
+                && self.given_role(*node).is_none()
+                && servers.iter().all(|server| server.node != *node)
         };
-        (0..self.plan.instances.len())
+        self.subject
+            .watched()
             .filter(is_open)
             .partition(|node| self.world.state(*node).exit == Some(Exit::Code(0)))
     }

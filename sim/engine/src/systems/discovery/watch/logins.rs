@@ -2,13 +2,13 @@
 
 use super::{Obstacle, Server, Watch};
 use crate::CompactSort;
-use crate::systems::compose::known::Purpose;
-use crate::systems::compose::plan::Plan;
+use crate::systems::discovery::known::Purpose;
 use crate::systems::programs::description::Protocol;
 use firedrill_binary::Running;
 use firedrill_clients::{self as clients, Address, Cause, Login, Reply, Request, Role, Settings};
 use regex_lite::Regex;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 /// A larger file is no configuration.
@@ -104,17 +104,13 @@ fn in_configuration(text: &str, origin: &str) -> Vec<Account> {
     accounts
 }
 
-/// The passwords that are known before any container starts. An entry point may print one and then fail.
-pub(super) fn written_passwords(plan: &Plan) -> BTreeSet<String> {
-    let files = plan
-        .mounted_files()
-        .into_iter()
-        .filter(|path| path.metadata().is_ok_and(|it| it.len() <= FILE_MAX as u64));
-    let accounts = files.flat_map(std::fs::read_to_string).flat_map(|text| in_configuration(&text, ""));
-    accounts
+/// The passwords in these configuration files of the host.
+pub(in crate::systems) fn passwords_in(files: BTreeSet<PathBuf>) -> impl Iterator<Item = String> {
+    let files = files.into_iter().filter(|path| path.metadata().is_ok_and(|it| it.len() <= FILE_MAX as u64));
+    files
+        .flat_map(std::fs::read_to_string)
+        .flat_map(|text| in_configuration(&text, ""))
         .map(|account| account.password)
-        .chain(plan.project.passwords.iter().map(|it| it.to_string()))
-        .collect()
 }
 
 impl Watch<'_> {
@@ -130,7 +126,7 @@ impl Watch<'_> {
     fn accounts_of(&mut self, Server { node, process, .. }: &Server) -> Vec<Account> {
         // Entry points remove some variables before they start the server, and add others.
         let mut variables = process.environment.clone();
-        variables.extend(self.plan.instances[*node].service.environment.clone());
+        variables.extend(self.subject.instances[*node].environment.clone());
         for (name, path) in variables.clone() {
             if let Some(name) =
                 name.strip_suffix("_FILE").filter(|name| name.contains("PASS") || name.contains("USER"))
@@ -170,7 +166,7 @@ impl Watch<'_> {
         found.compact_sort_by_key(|it| {
             (it.password.is_empty(), it.user.contains("repl") || it.origin.contains("REPL"))
         });
-        let hints = &self.plan.instances[server.node].hints;
+        let hints = &self.subject.instances[server.node].hints;
         let as_administrator =
             |it: &Account| Account { user: String::new(), database: String::new(), ..it.clone() };
         let mut accounts: Vec<Account> = Vec::new();

@@ -11,21 +11,18 @@ mod route;
 mod servers;
 mod software;
 
-pub(super) use formation::Formation;
-pub(super) use route::Route;
-pub(super) use servers::Server;
+pub(in crate::systems) use formation::Formation;
+pub(in crate::systems) use logins::passwords_in;
+pub(in crate::systems) use observe::follow_hints;
+pub(in crate::systems) use route::{Route, add_clients};
+pub(in crate::systems) use servers::Server;
 
-use super::plan::{HOW_TO_IGNORE, Plan};
-use super::{Config, NodeRole, Survey};
-use crate::systems::RealPrograms;
+use super::{HOW_TO_IGNORE, NodeRole, Subject};
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::{Exit, Startup};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
-
-/// The problem with which a survey ends its world, because it needs no run.
-pub(crate) const SURVEYED: &str = "the survey is complete";
 
 const ROUND: Duration = Duration::from_secs(1);
 /// The start is given up if nothing new has happened for the first time, and in any case after the second.
@@ -33,15 +30,6 @@ const PATIENCE: Duration = Duration::from_secs(240);
 const START_WITHIN: Duration = Duration::from_secs(900);
 /// A cluster that takes writes but is incomplete is tested as it is, once it has not changed for this long.
 const FLAWED_FOR: Duration = Duration::from_secs(70);
-
-/// The facts that a run learns only while its containers start.
-#[derive(Clone, Default)]
-pub(crate) struct Findings {
-    pub(crate) software: String,
-    pub(crate) digests: BTreeMap<String, String>,
-    pub(crate) passwords: BTreeSet<String>,
-    pub(crate) survey: Option<Survey>,
-}
 
 /// The reason why the run cannot begin yet.
 struct Obstacle {
@@ -58,10 +46,9 @@ impl Obstacle {
     }
 }
 
-struct Watch<'a> {
-    world: &'a mut dyn Startup,
-    plan: &'a Plan,
-    config: &'a Config,
+pub(in crate::systems) struct Watch<'a> {
+    pub(in crate::systems) world: &'a mut dyn Startup,
+    subject: &'a Subject,
     clients: Range<usize>,
     /// The login that has worked at each node and port.
     accounts: BTreeMap<(usize, u16), logins::Account>,
@@ -70,46 +57,21 @@ struct Watch<'a> {
     have_served: BTreeSet<usize>,
 }
 
-/// Adds the clients and the watcher to the containers of a plan.
-pub(super) fn prepare(
-    plan: Plan,
-    config: &Config,
-    clients: Range<usize>,
-    real: &mut RealPrograms,
-) -> Result<(), String> {
-    let hide = |message: String| plan.project.passwords.hide(&message);
-    observe::follow_hints(&plan, &mut real.deployment).map_err(hide)?;
-    route::add_clients(&plan, config, clients.clone(), &mut real.deployment).map_err(hide)?;
-    let (findings, config) = (real.findings.clone(), config.clone());
-    let passwords = logins::written_passwords(&plan);
-    findings.replace(Findings { digests: plan.digests(), passwords, ..Findings::default() });
-    real.deployment.watcher = Some(Box::new(move |world| {
-        let Findings { software, passwords, survey, .. } = &mut *findings.borrow_mut();
-        let mut watch = Watch {
-            world,
-            plan: &plan,
-            config: &config,
-            clients,
-            accounts: BTreeMap::new(),
-            have_served: BTreeSet::new(),
-            passwords,
-        };
-        let formation = watch.await_cluster()?;
-        *software = watch.software(&formation);
-        if !config.is_surveyed() {
-            *survey = Some(Survey::new(&plan, &config, &formation, software));
-            return Err(SURVEYED.to_owned());
-        }
-        watch.observe(&formation)?;
-        watch.direct_clients(&formation);
-        Ok(())
-    }));
-    Ok(())
+impl<'a> Watch<'a> {
+    /// The watch adds each password that it tries to `passwords`.
+    pub(in crate::systems) fn new(
+        world: &'a mut dyn Startup,
+        subject: &'a Subject,
+        clients: Range<usize>,
+        passwords: &'a mut BTreeSet<String>,
+    ) -> Self {
+        Watch { world, subject, clients, accounts: BTreeMap::new(), have_served: BTreeSet::new(), passwords }
+    }
 }
 
 impl Watch<'_> {
     fn name(&self, node: usize) -> &str {
-        &self.plan.instances[node].name
+        &self.subject.instances[node].name
     }
 
     fn names<'a>(&self, servers: impl IntoIterator<Item = &'a Server>) -> String {
@@ -125,16 +87,17 @@ impl Watch<'_> {
 
     /// The role that the survey has found, or in the survey the role that a hint gives.
     fn given_role(&self, node: usize) -> Option<NodeRole> {
-        match self.config.is_surveyed() {
-            true => Some(self.config.containers[node].role),
-            false => self.plan.instances[node].hints.role,
+        match self.subject.is_surveyed() {
+            true => Some(self.subject.nodes[node].role),
+            false => self.subject.instances[node].hints.role,
         }
     }
 
-    fn await_cluster(&mut self) -> Result<Formation, String> {
+    pub(in crate::systems) fn await_cluster(&mut self) -> Result<Formation, String> {
+        let limit = self.world.now() + START_WITHIN;
         let (mut seen, mut progress_at, mut stable) = (BTreeSet::new(), Duration::ZERO, None);
         activity::enter(Phase::Starting(vec!["the containers".to_owned()]));
-        while self.world.wait(ROUND) && self.world.now() < START_WITHIN + PATIENCE {
+        while self.world.wait(ROUND) && self.world.now() < limit + PATIENCE {
             let (examined, now) = (self.check_containers().and_then(|()| self.examine()), self.world.now());
             match examined {
                 Ok(formation) => {
@@ -158,7 +121,7 @@ impl Watch<'_> {
                     if seen.insert(what.clone()) {
                         progress_at = now;
                     }
-                    if is_final || now > START_WITHIN.min(progress_at + PATIENCE) {
+                    if is_final || now > limit.min(progress_at + PATIENCE) {
                         let Obstacle { node, what, .. } = self
                             .crash_loop()
                             .filter(|_| !is_final)
@@ -178,7 +141,7 @@ impl Watch<'_> {
     /// A container that keeps failing explains a failed start best, even if it happens to run at the moment.
     fn crash_loop(&self) -> Option<Obstacle> {
         const STARTS_MIN: u32 = 6;
-        let states = (0..self.plan.instances.len()).map(|node| (node, self.world.state(node)));
+        let states = self.subject.watched().map(|node| (node, self.world.state(node)));
         let failing = states.filter(|(_, it)| it.starts >= STARTS_MIN && it.exit != Some(Exit::Code(0)));
         let (node, state) = failing.max_by_key(|(_, it)| (!it.is_running, it.starts))?;
         Some(self.obstacle(
@@ -192,7 +155,7 @@ impl Watch<'_> {
 
     /// Fails while a container is broken, has not been started, or has not done its work.
     fn check_containers(&self) -> Result<(), Obstacle> {
-        let states = || (0..self.plan.instances.len()).map(|node| (node, self.world.state(node)));
+        let states = || self.subject.watched().map(|node| (node, self.world.state(node)));
         for (node, state) in states().filter(|(_, state)| !state.is_running) {
             if let Some(exit) =
                 state.exit.filter(|exit| *exit != Exit::Code(0) || self.have_served.contains(&node))

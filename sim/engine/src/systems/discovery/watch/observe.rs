@@ -3,9 +3,9 @@
 
 use super::redis::{CLUSTER_STATE, Member, sentinels_in};
 use super::{Formation, Server, Watch};
-use crate::systems::compose::NodeRole;
-use crate::systems::compose::known::Purpose;
-use crate::systems::compose::plan::{Instance, Plan};
+use crate::systems::discovery::NodeRole;
+use crate::systems::discovery::known::Purpose;
+use crate::systems::discovery::{Instance, Subject};
 use crate::systems::programs::description::{Command, ProcessRole, Protocol};
 use crate::systems::programs::{Mistake, Patterns, Variables, facts_of_role};
 use crate::systems::redis_server::programs::with_notes;
@@ -32,7 +32,7 @@ fn process_role(role: Option<NodeRole>) -> ProcessRole {
 }
 
 /// Applies `log` and `status` from the first line on, because a server may state its role only once.
-pub(super) fn follow_hints(plan: &Plan, deployment: &mut Deployment) -> Result<(), String> {
+pub(in crate::systems) fn follow_hints(subject: &Subject, deployment: &mut Deployment) -> Result<(), String> {
     let follow = |instance: &Instance, program: &mut Program| -> Result<(), Mistake> {
         let (hints, environment) = (&instance.hints, instance.command(Vec::new()).environment);
         let me = SocketAddrV4::new(instance.address, hints.port.unwrap_or_default());
@@ -45,10 +45,9 @@ pub(super) fn follow_hints(plan: &Plan, deployment: &mut Deployment) -> Result<(
         }
         Ok(())
     };
-    plan.instances.iter().zip(deployment.programs.values_mut()).try_for_each(|(instance, program)| {
-        follow(instance, program).map_err(|mistake| {
-            format!("{}: x-firedrill: {mistake}", instance.service.place_of("x-firedrill"))
-        })
+    subject.instances.iter().zip(deployment.programs.values_mut()).try_for_each(|(instance, program)| {
+        follow(instance, program)
+            .map_err(|mistake| format!("{}: x-firedrill: {mistake}", instance.hints_place))
     })
 }
 
@@ -74,9 +73,9 @@ fn cluster_log(
 }
 
 impl Watch<'_> {
-    pub(super) fn observe(&mut self, formation: &Formation) -> Result<(), String> {
-        for (node, instance) in self.plan.instances.iter().enumerate() {
-            let role = self.config.containers[node].role;
+    pub(in crate::systems) fn observe(&mut self, formation: &Formation) -> Result<(), String> {
+        for (node, instance) in self.subject.instances.iter().enumerate() {
+            let role = self.subject.nodes[node].role;
             let main = formation
                 .servers
                 .iter()
@@ -104,14 +103,18 @@ impl Watch<'_> {
         me: SocketAddrV4,
         formation: &Formation,
     ) -> Result<Box<dyn Fn() -> Log>, Mistake> {
-        let hinted = &self.plan.instances[server.node].hints.log;
+        let hinted = &self.subject.instances[server.node].hints.log;
         if hinted.is_empty()
             && server.role == NodeRole::Arbiter
             && sentinels_in(formation).iter().any(|it| it.node == server.node)
         {
             let names = |it: Server| {
-                let address = self.plan.instances[it.node].address;
-                self.plan.names_of(it.node).into_values().flatten().map(move |name| (address, name.into()))
+                let address = self.subject.instances[it.node].address;
+                self.subject.instances[it.node]
+                    .host_names
+                    .iter()
+                    .cloned()
+                    .map(move |name| (address, name.into()))
             };
             let hosts = Hosts::new(formation.with_role(NodeRole::Data).into_iter().flat_map(names));
             return Ok(Box::new(move || with_notes(sentinel_log(Vec::new(), hosts.clone()))));

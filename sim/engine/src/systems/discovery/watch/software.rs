@@ -1,8 +1,8 @@
 //! Asks the servers for their releases and their timeouts.
 
 use super::{Formation, Server, Watch};
-use crate::systems::compose::NodeRole;
-use crate::systems::compose::known::{GROUP_PORTS, PATRONI, Purpose};
+use crate::systems::discovery::NodeRole;
+use crate::systems::discovery::known::{GROUP_PORTS, PATRONI, Purpose};
 use crate::systems::installed::release_in;
 use crate::systems::programs::description::Protocol;
 use crate::units::Span;
@@ -16,14 +16,14 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// The times that fit the drills to a deployment. `server.yaml` has fields with the same names.
 #[derive(Default)]
-pub(in crate::systems::compose) struct Timing {
-    pub(in crate::systems::compose) detection: Duration,
-    pub(in crate::systems::compose) recovery: Duration,
-    pub(in crate::systems::compose) round: Duration,
-    pub(in crate::systems::compose) rejoins: Duration,
-    pub(in crate::systems::compose) is_asynchronous: bool,
+pub(in crate::systems) struct Timing {
+    pub(in crate::systems) detection: Duration,
+    pub(in crate::systems) recovery: Duration,
+    pub(in crate::systems) round: Duration,
+    pub(in crate::systems) rejoins: Duration,
+    pub(in crate::systems) is_asynchronous: bool,
     /// The setting from which the times follow, with its value. Without one, they are those of the server's defaults.
-    pub(in crate::systems::compose) setting: Option<String>,
+    pub(in crate::systems) setting: Option<String>,
     /// A cluster has formed when it has been complete for this long.
     pub(super) settles: Duration,
 }
@@ -113,7 +113,7 @@ impl Watch<'_> {
     }
 
     fn product_and_release(&mut self, server: &Server) -> String {
-        let (kind, instance) = (server.kind, &self.plan.instances[server.node]);
+        let (kind, instance) = (server.kind, &self.subject.instances[server.node]);
         let output = match kind.version_flag {
             _ if *kind == PATRONI => self.get_json(server, "/patroni")["patroni"]["version"].to_string(),
             "" => String::new(),
@@ -135,19 +135,19 @@ impl Watch<'_> {
         let product = if output.contains("MariaDB") { "MariaDB" } else { kind.product };
         match release_in(&output) {
             Some(release) => format!("{product} {release}"),
-            None if product.is_empty() => instance.service.image.clone(),
-            None => format!("{product} of {}", instance.service.image),
+            None if product.is_empty() => instance.image.clone(),
+            None => format!("{product} of {}", instance.image),
         }
     }
 
     /// Names the servers with their releases, as `PostgreSQL 15.4 with Patroni 3.0.2 and etcd 3.4.23`.
-    pub(super) fn software(&mut self, formation: &Formation) -> String {
+    pub(in crate::systems) fn software(&mut self, formation: &Formation) -> String {
         let managers = managers(&formation.servers).cloned().collect();
         let [data, arbiters, proxies] =
             [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy].map(|role| formation.with_role(role));
         let (mut asked, mut names) = (BTreeSet::new(), Vec::new());
         for server in [data, managers, arbiters, proxies].concat() {
-            if asked.insert((server.kind.product, &self.plan.instances[server.node].service.image)) {
+            if asked.insert((server.kind.product, &self.subject.instances[server.node].image)) {
                 let name = self.product_and_release(&server);
                 names.extend((!names.contains(&name)).then_some(name));
             }

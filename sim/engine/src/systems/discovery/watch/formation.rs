@@ -4,39 +4,41 @@ use super::redis::Member;
 use super::servers::with_role;
 use super::software::Timing;
 use super::{Obstacle, Route, Server, Watch};
-use crate::systems::compose::NodeRole;
-use crate::systems::compose::description::Shards;
+use crate::systems::discovery::NodeRole;
+use crate::systems::discovery::nodes::Shards;
 use firedrill_clients::{Action, Operation, Reply, Request, Role, Settings};
 use firedrill_protocols::contract::Shard;
 use std::collections::BTreeMap;
 
 /// A cluster that takes writes.
 #[derive(Default)]
-pub(in crate::systems::compose) struct Formation {
-    pub(in crate::systems::compose) servers: Vec<Server>,
+pub(in crate::systems) struct Formation {
+    pub(in crate::systems) servers: Vec<Server>,
     /// The node of the primary, unless there are shards or only hints tell it.
-    pub(in crate::systems::compose) primary: Option<usize>,
-    pub(in crate::systems::compose) shards: Shards,
-    pub(in crate::systems::compose) shard_of: BTreeMap<usize, Shard>,
+    pub(in crate::systems) primary: Option<usize>,
+    pub(in crate::systems) shards: Shards,
+    pub(in crate::systems) shard_of: BTreeMap<usize, Shard>,
     /// The nodes of a Redis cluster.
     pub(super) members: Vec<Member>,
     /// The name by which sentinels know the primary, and whether they print their events.
-    pub(in crate::systems::compose) group: Option<String>,
-    pub(in crate::systems::compose) logs_votes: bool,
-    pub(in crate::systems::compose) route: Route,
+    pub(in crate::systems) group: Option<String>,
+    pub(in crate::systems) logs_votes: bool,
+    pub(in crate::systems) route: Route,
+    /// The Service of Kubernetes at which that route begins.
+    pub(in crate::systems) service: Option<String>,
     /// The built-in client, and its login in words.
-    pub(super) client: Option<Settings>,
-    pub(in crate::systems::compose) login: Option<String>,
-    pub(in crate::systems::compose) timing: Timing,
+    pub(in crate::systems) client: Option<Settings>,
+    pub(in crate::systems) login: Option<String>,
+    pub(in crate::systems) timing: Timing,
     /// The ways in which the cluster is incomplete, each with the node that shows it.
-    pub(in crate::systems::compose) flaws: Vec<(usize, String)>,
+    pub(in crate::systems) flaws: Vec<(usize, String)>,
     /// A warning for each proxy that the clients do not use, because it passed no writes on.
-    pub(in crate::systems::compose) bypassed: Vec<String>,
+    pub(in crate::systems) bypassed: Vec<String>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
-    pub(in crate::systems::compose) never_syncs: bool,
-    pub(in crate::systems::compose) jobs: Vec<usize>,
+    pub(in crate::systems) never_syncs: bool,
+    pub(in crate::systems) jobs: Vec<usize>,
     /// The containers that run without listening, and may still start a server.
-    pub(in crate::systems::compose) silent: Vec<usize>,
+    pub(in crate::systems) silent: Vec<usize>,
 }
 
 /// An operation on a key that the workload never uses.
@@ -45,7 +47,12 @@ pub(super) fn trial(action: Action) -> Operation {
 }
 
 impl Formation {
-    pub(in crate::systems::compose) fn with_role(&self, role: NodeRole) -> Vec<Server> {
+    /// The primary, or else the first data node.
+    pub(in crate::systems) fn first_target(&self) -> usize {
+        self.primary.unwrap_or_else(|| self.with_role(NodeRole::Data)[0].node)
+    }
+
+    pub(in crate::systems) fn with_role(&self, role: NodeRole) -> Vec<Server> {
         with_role(&self.servers, role)
     }
 }
@@ -68,7 +75,7 @@ impl Watch<'_> {
         }
         self.examine_redis(&mut formation)?;
         let is_asked = |server: &Server| {
-            server.protocol().is_some() && !self.plan.instances[server.node].hints.tell_primary()
+            server.protocol().is_some() && !self.subject.instances[server.node].hints.tell_primary()
         };
         if formation.shards.is_empty() && data.iter().all(is_asked) {
             formation.primary = Some(self.only_primary(&primaries, &data)?);
@@ -84,7 +91,7 @@ impl Watch<'_> {
             }
         }
         match formation.flaws.first() {
-            Some((node, flaw)) if self.config.is_surveyed() && !self.config.starts_degraded => {
+            Some((node, flaw)) if self.subject.is_surveyed() && !self.subject.starts_degraded => {
                 Err(self.obstacle(*node, &format!("{flaw}, unlike when the drills were written")))
             }
             _ => Ok(formation),

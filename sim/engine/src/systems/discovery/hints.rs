@@ -10,29 +10,29 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct ProjectHints {
-    pub(super) client: Option<ClientProgram>,
+pub(in crate::systems) struct ProjectHints {
+    pub(in crate::systems) client: Option<ClientProgram>,
     /// A URL that answers with a status of 2xx while the application works.
-    pub(super) check: Option<String>,
+    pub(in crate::systems) check: Option<String>,
     /// The fields of a `server.yaml`.
-    pub(super) drills: Map<String, Value>,
-    pub(super) accept_refusals: Vec<String>,
-    pub(super) cpu_features: Vec<String>,
+    pub(in crate::systems) drills: Map<String, Value>,
+    pub(in crate::systems) accept_refusals: Vec<String>,
+    pub(in crate::systems) cpu_features: Vec<String>,
 }
 
 #[derive(Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct ServiceHints {
-    pub(super) ignore: bool,
-    pub(super) role: Option<NodeRole>,
-    pub(super) machine: Option<String>,
-    pub(super) protocol: Option<Protocol>,
-    pub(super) port: Option<u16>,
-    pub(super) user: Option<String>,
-    pub(super) password: Option<String>,
-    pub(super) database: Option<String>,
-    pub(super) log: BTreeMap<Event, String>,
-    pub(super) status: Option<Status>,
+pub(in crate::systems) struct ServiceHints {
+    pub(in crate::systems) ignore: bool,
+    pub(in crate::systems) role: Option<NodeRole>,
+    pub(in crate::systems) machine: Option<String>,
+    pub(in crate::systems) protocol: Option<Protocol>,
+    pub(in crate::systems) port: Option<u16>,
+    pub(in crate::systems) user: Option<String>,
+    pub(in crate::systems) password: Option<String>,
+    pub(in crate::systems) database: Option<String>,
+    pub(in crate::systems) log: BTreeMap<Event, String>,
+    pub(in crate::systems) status: Option<Status>,
 }
 
 fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place) -> Result<T, String> {
@@ -68,7 +68,7 @@ pub fn check_hints(project: &Project) -> Result<(), String> {
 }
 
 impl ProjectHints {
-    pub(super) fn read(value: &Value, place: &Place) -> Result<ProjectHints, String> {
+    pub(in crate::systems) fn read(value: &Value, place: &Place) -> Result<ProjectHints, String> {
         let mut hints: ProjectHints = read(value, place)?;
         let refusals = firedrill_binary::refusal_names();
         if let Some(name) = hints.accept_refusals.iter().find(|name| !refusals.contains(&name.as_str())) {
@@ -85,7 +85,7 @@ impl ProjectHints {
         Ok(hints)
     }
 
-    pub(super) fn built_in_client(&self) -> Option<&BuiltInClient> {
+    pub(in crate::systems) fn built_in_client(&self) -> Option<&BuiltInClient> {
         if let Some(ClientProgram::BuiltIn(client)) = &self.client { Some(client) } else { None }
     }
 }
@@ -104,7 +104,7 @@ fn checking_client(url: &str) -> Option<ClientProgram> {
 }
 
 impl ServiceHints {
-    pub(super) fn read(value: &Value, place: &Place) -> Result<ServiceHints, String> {
+    pub(in crate::systems) fn read(value: &Value, place: &Place) -> Result<ServiceHints, String> {
         let hints: ServiceHints = read(value, place)?;
         let tells_roles = !hints.log.is_empty() || hints.status.is_some();
         let what = match hints.protocol {
@@ -123,7 +123,7 @@ impl ServiceHints {
     }
 
     /// Whether the hints say how to recognise the primary.
-    pub(super) fn tell_primary(&self) -> bool {
+    pub(in crate::systems) fn tell_primary(&self) -> bool {
         self.status.is_some() || self.log.contains_key(&Event::Primary)
     }
 }

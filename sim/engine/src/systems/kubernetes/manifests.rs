@@ -1,0 +1,264 @@
+//! Reads manifests. The API server gets each document as it is written, and this module only chooses the documents.
+
+use super::Config;
+use super::hints::{self, Hints};
+use firedrill_input::secrets::Passwords;
+use firedrill_input::{Ledger, Place, text, yaml};
+use firedrill_kubelet::object::{Object, data_of};
+use firedrill_kubelet::storage_class;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// The objects that the API server accepts, but on which nothing acts in this cluster.
+const WITHOUT_EFFECT: [(&str, &str); 3] = [
+    ("NetworkPolicy", "it is not enforced"),
+    ("Ingress", "the clients run inside the cluster"),
+    ("HorizontalPodAutoscaler", "no load is measured"),
+];
+
+#[derive(Default)]
+pub(super) struct Manifests {
+    /// The documents that are applied.
+    documents: Vec<Document>,
+    pub(super) hints: Hints,
+    pub(super) passwords: Passwords,
+    /// A sentence for each object that is left out or has no effect.
+    pub(super) left_out: Vec<String>,
+}
+
+struct Document {
+    text: String,
+    line: usize,
+    object: Value,
+}
+
+impl Document {
+    fn is_secret(&self) -> bool {
+        self.object["kind"] == "Secret"
+    }
+}
+
+/// Splits a text at its lines `---`, as `kubectl` does. Each item of a list becomes a document.
+fn documents_in(ledger: &Ledger, text: &str, place: &Place) -> Result<Vec<Document>, String> {
+    let (lines, mut documents) = (Vec::from_iter(text.lines()), Vec::new());
+    let is_separator = |line: &&str| line.starts_with("---");
+    if let Some(at) =
+        lines.iter().position(|line| is_separator(line) && line[3..].trim().starts_with(|next| next != '#'))
+    {
+        return Err(format!(
+            "{}: `kubectl` allows only a comment after `---`: begin the document on the next line",
+            place.at(at + 1)
+        ));
+    }
+    for node in yaml::documents(ledger, text, place).map_err(|error| error.to_string())? {
+        let (line, object) = (node.entry.place().line, node.cursor().peek_json());
+        if let Some(items) = object["items"].as_array() {
+            documents.extend(items.iter().map(|item| Document {
+                text: as_text([item.clone()].into_iter()),
+                line,
+                object: item.clone(),
+            }));
+            continue;
+        }
+        let at = line.clamp(1, lines.len());
+        let first = lines[..at].iter().rposition(is_separator).map_or(0, |before| before + 1);
+        let end = lines[at..].iter().position(is_separator).map_or(lines.len(), |after| at + after);
+        documents.push(Document { text: format!("---\n{}\n", lines[first..end].join("\n")), line, object });
+    }
+    documents.iter().for_each(|document| learn_secrets(ledger, &document.object));
+    Ok(documents)
+}
+
+/// Divides manifests into the documents without Secrets and those with them. The ledger learns their passwords.
+///
+/// # Errors
+/// The text is no YAML.
+pub fn separate_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], String> {
+    let documents = documents_in(ledger, text, &Place::of(Path::new("-")))?;
+    Ok([false, true]
+        .map(|wanted| documents.iter().filter(|it| it.is_secret() == wanted).map(|it| &*it.text).collect()))
+}
+
+/// Says why an object is not applied.
+fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
+    let hook = object["metadata"]["annotations"]["helm.sh/hook"].as_str();
+    Ok(match object["apiVersion"].text().split('/').next() {
+        _ if hints::is_ignored(object)? => Some("it has the hint `ignore`"),
+        _ if hook.is_some_and(|events| !events.contains("install")) => {
+            Some("`helm install` does not apply this hook")
+        }
+        Some("monitoring.coreos.com") => Some("the cluster has no Prometheus"),
+        Some("chaos-mesh.org") => Some("experiments of Chaos Mesh become drills only without --real"),
+        _ => None,
+    })
+}
+
+/// Collects the texts of all fields with this name, at any depth.
+fn find<'a>(value: &'a Value, name: &str, found: &mut BTreeSet<&'a str>) {
+    found.extend(value[name].as_str().filter(|text| !text.is_empty()));
+    value
+        .items()
+        .iter()
+        .chain(value.fields().map(|(_, inner)| inner))
+        .for_each(|inner| find(inner, name, found));
+}
+
+impl Manifests {
+    pub(super) fn read(config: &Config) -> Result<Manifests, String> {
+        let (ledger, mut manifests) = (Ledger::default(), Manifests::default());
+        let result = config.files.iter().try_for_each(|file| manifests.add_file(&ledger, Path::new(file)));
+        manifests.passwords = ledger.secrets().passwords();
+        result.map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
+        Ok(manifests)
+    }
+
+    fn add_file(&mut self, ledger: &Ledger, path: &Path) -> Result<(), String> {
+        let text = text::read(ledger, path).map_err(|error| {
+            format!("{error}. If the manifests came through a pipe, pipe them into `firedrill new --update --real --from - --out FOLDER`")
+        })?;
+        for document in documents_in(ledger, &text, &Place::of(path))? {
+            let place = firedrill_compose::Place {
+                file: path.file_name().unwrap_or_default().display().to_string(),
+                line: document.line,
+            };
+            let (object, skipped) = (&document.object, reason_to_skip(&document.object)?);
+            let idle = WITHOUT_EFFECT.iter().find(|(kind, _)| object["kind"] == *kind).map(|(_, why)| *why);
+            self.left_out.extend(skipped.or(idle).map(|why| {
+                format!("the {} {} has no effect, because {why}", object["kind"].text(), object.name())
+            }));
+            if skipped.is_none() {
+                self.hints.add(object, &place)?;
+                self.documents.push(document);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn objects(&self) -> impl Iterator<Item = &Value> {
+        self.documents.iter().map(|document| &document.object)
+    }
+
+    /// Returns the workloads that should have a pod as soon as they are applied.
+    pub(super) fn workloads(&self) -> impl Iterator<Item = &Value> {
+        self.objects().filter(|it| {
+            ["StatefulSet", "Deployment"].contains(&it["kind"].text()) && it["spec"]["replicas"] != 0
+        })
+    }
+
+    /// Whether a change of this workload replaces all its pods one by one. An operator decides that itself for those that it has made.
+    pub(super) fn rolls(&self, workload: &str) -> bool {
+        self.workloads().any(|it| {
+            workload.strip_prefix("statefulset/") == Some(it.name())
+                && it["spec"]["updateStrategy"]["type"] != "OnDelete"
+                && it["spec"]["updateStrategy"]["rollingUpdate"]["partition"].as_u64().unwrap_or(0) == 0
+        })
+    }
+
+    pub(super) fn has_hooks(&self) -> bool {
+        self.objects().any(|it| it["metadata"]["annotations"]["helm.sh/hook"].is_string())
+    }
+
+    /// Returns the distinctive lines of all Secrets, because messages quote single lines of what a container has printed.
+    pub(super) fn secret_lines(&self) -> impl Iterator<Item = String> {
+        const LENGTH_MIN: usize = 12;
+        let values = self
+            .objects()
+            .filter(|it| it["kind"] == "Secret")
+            .flat_map(|it| data_of(it).into_values())
+            .flat_map(String::from_utf8);
+        values.flat_map(|text| {
+            Vec::from_iter(
+                text.lines().map(str::trim).filter(|line| line.len() >= LENGTH_MIN).map(str::to_owned),
+            )
+        })
+    }
+
+    /// Returns the text for `kubectl apply`. It begins with the namespaces and classes that the manifests expect in a cluster.
+    pub(super) fn applied_text(&self) -> String {
+        let is_defined =
+            |kind: &str, name: &str| self.objects().any(|it| it["kind"] == kind && it.name() == name);
+        let missing = |field: &str, kind: &str| {
+            let mut names = BTreeSet::new();
+            self.objects().for_each(|object| find(&object["spec"], field, &mut names));
+            Vec::from_iter(
+                names.into_iter().filter(|name| !is_defined(kind, name) && !name.starts_with("system-")),
+            )
+        };
+        let namespaces: BTreeSet<&str> =
+            self.objects().map(Object::namespace).filter(|name| *name != "default").collect();
+        let namespaces = namespaces
+            .into_iter()
+            .map(|name| json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name } }));
+        let priority = |name| json!({ "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": { "name": name }, "value": 0 });
+        let classes = ["storageClassName", "storageClass"]
+            .into_iter()
+            .flat_map(|field| missing(field, "StorageClass"))
+            .map(|name| storage_class(name, false));
+        let priorities = missing("priorityClassName", "PriorityClass").into_iter().map(priority);
+        let mut text =
+            as_text(namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities));
+        // The order must not depend on whether the Secrets have a file of their own.
+        for is_secret in [true, false] {
+            text.extend(self.documents.iter().filter(|it| it.is_secret() == is_secret).map(|it| &*it.text));
+        }
+        text
+    }
+
+    /// A password could be guessed from a digest that included the Secrets.
+    pub(super) fn digest(&self) -> String {
+        let text: String = self.documents.iter().filter(|it| !it.is_secret()).map(|it| &*it.text).collect();
+        format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
+    }
+}
+
+fn as_text(objects: impl Iterator<Item = Value>) -> String {
+    objects.map(|object| format!("---\n{object}\n")).collect()
+}
+
+fn learn_secrets(ledger: &Ledger, object: &Value) {
+    if object["kind"] == "Secret" {
+        object["data"].fields().for_each(|(_, encoded)| ledger.secrets().learn(encoded.text()));
+        for text in data_of(object).into_values().flat_map(String::from_utf8) {
+            ledger.secrets().learn(&text);
+            ledger.secrets().learn_text(&text);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "# A comment\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\ndata:\n  x: |\n    ---\n    0.5\n--- # Another\n---\n\
+        kind: Secret\ndata: {key: aHVudGVyLTI=}\n---\nkind: Pod\nmetadata: {name: t, annotations: {helm.sh/hook: test}}\n";
+
+    #[test]
+    fn documents_keep_their_text_and_secrets_are_set_apart() {
+        let [public, secret] = separate_secrets(&Ledger::default(), TEXT).unwrap();
+        assert_eq!(secret, "---\nkind: Secret\ndata: {key: aHVudGVyLTI=}\n");
+        assert!(
+            public.starts_with("---\n# A comment\n") && public.contains("    ---\n    0.5\n---\nkind: Pod\n"),
+            "{public}"
+        );
+    }
+
+    #[test]
+    fn a_test_hook_is_reported_and_a_namespace_is_created() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("\u{feff}{}", TEXT.replace('\n', "\r\n"))).unwrap();
+        let manifests =
+            Manifests::read(&Config { files: vec![file.path().display().to_string()], ..Config::default() })
+                .unwrap();
+        assert_eq!(
+            manifests.left_out,
+            ["the Pod t has no effect, because `helm install` does not apply this hook"]
+        );
+        let text = manifests.applied_text();
+        assert!(
+            text.contains(r#""kind":"Namespace","metadata":{"name":"shop"}"#) && !text.contains("Pod"),
+            "{text}"
+        );
+        assert_eq!(manifests.passwords.hide("hunter-2 aHVudGVyLTI="), "*** ***");
+    }
+}
