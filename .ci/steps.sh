@@ -37,7 +37,7 @@ need_micromamba() {
   fi
 }
 
-# install_conda FOLDER PACKAGE: installs a package of conda-forge in a folder, unless that exists.
+# install_conda FOLDER PACKAGE...: installs packages of conda-forge in a folder, unless that exists.
 install_conda() {
-  [ -d "$1/conda-meta" ] || micromamba create -y -q -p "$1" -c conda-forge "$2" > /dev/null
+  [ -d "$1/conda-meta" ] || micromamba create -y -q -p "$1" -c conda-forge "${@:2}" > /dev/null
 }

@@ -9,7 +9,7 @@ fn a_compose_file_starts_nothing_without_real_and_each_refusal_names_the_next_st
     let folder = Folder::new("compose-refusals");
     folder.write("compose.yaml", POSTGRES);
     folder.write("redis.conf", "appendonly yes\n");
-    folder.write("pod.yaml", "apiVersion: v1\nkind: Pod\n");
+    folder.write("values.yaml", "replicas: 3\n");
     for (line, words) in [
         ("run compose.yaml --out results", "add --real"),
         ("compare compose.yaml compose.yaml", "add --real"),
@@ -24,7 +24,7 @@ fn a_compose_file_starts_nothing_without_real_and_each_refusal_names_the_next_st
         ("list compose.yaml", "firedrill new --from compose.yaml --real"),
         ("run sentinel/primary-crash --rto 5s", "need a Compose file"),
         ("new --from compose.yaml redis.conf --real --out results", "give only Compose files"),
-        ("new --from pod.yaml --real --out results", "manifests"),
+        ("new --from values.yaml --real --out results", "helm template"),
     ] {
         folder.says(line, 2, &[words]);
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Who may depend on whom inside the workspace.
-const ALLOWED: [(&str, &[&str]); 19] = [
+const ALLOWED: [(&str, &[&str]); 20] = [
     ("firedrill-terms", &[]),
     ("firedrill-contract", &["firedrill-terms"]),
     ("firedrill-protocols", &["firedrill-terms", "firedrill-contract"]),
@@ -32,12 +32,14 @@ const ALLOWED: [(&str, &[&str]); 19] = [
             "firedrill-checkers",
         ],
     ),
+    ("firedrill-kubelet", &["firedrill-binary", "firedrill-images"]),
     ("firedrill-libc", &["firedrill-worlds"]),
     (
         "firedrill-engine",
         &[
             "firedrill-compose",
             "firedrill-input",
+            "firedrill-kubelet",
             "firedrill-libc",
             "firedrill-binary",
             "firedrill-clients",

@@ -21,6 +21,7 @@ mod figures;
 mod frozen;
 mod headlines;
 mod known_bugs;
+mod kubernetes;
 mod ladder;
 mod live;
 mod memgraph;

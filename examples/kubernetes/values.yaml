@@ -1,0 +1,4 @@
+image: valkey/valkey:9
+# `none`, `hook` for a preStop hook, or `sigterm` for `shutdown-on-sigterm failover`.
+handOver: none
+gracePeriod: 10

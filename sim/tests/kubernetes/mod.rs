@@ -1,0 +1,93 @@
+//! Tests manifests on the real control plane. `.ci/kubernetes` provides its programs and the images.
+
+use crate::user::Folder;
+use serde_json::{Value, json};
+
+const STORE: &str = include_str!("store.yaml");
+const PASSWORD: &str = "Hush-4711-Hush";
+
+#[test]
+fn wrong_hints_are_refused_before_anything_starts() {
+    let folder = Folder::new("kubernetes-hints");
+    for (right, wrong, words) in [
+        ("nodes: 2", "nodes: 0", "from 1 to 30 `nodes`"),
+        ("nodes: 2", "node: 2", "store.yaml:7: firedrill/hints.node"),
+        ("firedrill/hints", "firedrill/nodes", "write the hints in `firedrill/hints`"),
+    ] {
+        folder.write("store.yaml", &STORE.replace(right, wrong));
+        folder.says("new --from store.yaml --real --out drills", 65, &[words]);
+    }
+    assert!(!folder.0.join("drills").exists());
+}
+
+#[test]
+fn a_fault_that_would_bypass_the_kubelet_is_refused() {
+    let folder = Folder::new("kubernetes-faults");
+    let system =
+        json!({ "kubernetes": { "files": ["a.yaml"], "containers": [{ "name": "db-0", "role": "data" }] } });
+    let scenario = json!({ "name": "a", "system": system, "faults": [{ "terminate": { "target": "db-0", "at": "5s" } }] });
+    folder.write("a.json", &scenario.to_string());
+    folder.says("validate a.json", 65, &["faults[0].terminate", "kubectl delete pod"]);
+}
+
+/// Returns a scenario of commands. One that fails has no effect, which makes the run inconclusive.
+fn commands(steps: &[(u32, &str)]) -> String {
+    let fault = |(at, words): &(u32, &str)| json!({ "command": { "target": "store-0", "at": format!("{at}s"), "words": words, "unplanned": true } });
+    let end = steps.last().unwrap().0;
+    let scenario = json!({
+        "name": "commands",
+        "system": "drills/deployment.json",
+        "workload": { "append": { "clients": 1, "rate": "2/s", "op_timeout": "1s" } },
+        "probe": { "every": "500ms", "deadline": "1s" },
+        "heal_at": format!("{}s", end + 1),
+        "duration": format!("{}s", end + 5),
+        "faults": steps.iter().map(fault).collect::<Vec<Value>>(),
+        "expect": ["rpo.writes_max == 0"],
+        "seeds": "1",
+    });
+    scenario.to_string()
+}
+
+#[test]
+#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself() {
+    let folder = Folder::new("kubernetes-store");
+    folder.write("store.yaml", STORE);
+    let mut new = std::process::Command::new(env!("CARGO_BIN_EXE_firedrill"));
+    new.args("new --from - --real --out drills".split(' ')).current_dir(&folder.0);
+    let output = new.stdin(std::fs::File::open(folder.0.join("store.yaml")).unwrap()).output().unwrap();
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(said.contains("the Service store.shop:7000") && !said.contains(PASSWORD), "{said}");
+
+    let life = "init sidecar starts stops sidecar-stops init sidecar starts stops starts";
+    let steps = [
+        (2, "[ $(id -u):$STORE_SERVICE_PORT = 1234:7000 ] && ! touch /tmp/a && ! touch /config/a"),
+        (
+            3,
+            "getent hosts store | grep $STORE_SERVICE_HOST && [ -s /var/run/secrets/kubernetes.io/serviceaccount/token ]",
+        ),
+        (4, "kubectl drain $NODE"),
+        (25, "touch /data/sick"),
+        (
+            40,
+            &format!(
+                "echo $(cat /data/log) | tee /dev/stderr | grep -x '{life}' && [ $(sort -u /data/nodes | wc -l) = 2 ]"
+            ),
+        ),
+        (
+            41,
+            r#"kubectl patch --namespace $NAMESPACE configmap store --patch '{"data": {"colour": "blue"}}'"#,
+        ),
+        (125, "[ $(cat /config/colour /etc/colour) = bluered ]"),
+    ];
+    folder.write("commands.json", &commands(&steps));
+    folder.says("run commands.json --real --out results", 0, &["passed"]);
+
+    let found = std::process::Command::new("grep")
+        .args(["-rl", PASSWORD, "drills", "results"])
+        .current_dir(&folder.0)
+        .output()
+        .unwrap();
+    assert_eq!(String::from_utf8_lossy(&found.stdout), "drills/real/secrets.yaml\n");
+    assert_eq!(std::fs::read_to_string(folder.0.join("drills/real/.gitignore")).unwrap(), "secrets.yaml*\n");
+}
