@@ -170,11 +170,13 @@ mod tests {
         let (mut count, mut refused) = (0, Vec::new());
         // A single word is the command's name, in a sentence about it.
         for command in commands.filter(|command| command.contains(' ')) {
-            let command =
-                command.split(['#', '>']).next().unwrap_or(command).replace(['\'', '[', ']', '\\'], "");
-            // A number that the reader chooses.
-            let words =
-                command.split_whitespace().map(|word| if matches!(word, "K" | "N") { "1" } else { word });
+            let command = command.split(['#', '>']).next().unwrap_or(command).replace(['[', ']', '\\'], "");
+            // Text in quotes is one word.
+            let words = command.split('\'').enumerate().flat_map(|(index, part)| {
+                if index % 2 == 1 { vec![part] } else { part.split_whitespace().collect() }
+            });
+            // These letters stand for a number that the reader chooses.
+            let words = words.map(|word| if matches!(word, "K" | "N") { "1" } else { word });
             let words = std::iter::once("firedrill").chain(words);
             let parsed = crate::cli::Cli::try_parse_from(words);
             refused.extend(
