@@ -21,7 +21,7 @@ pub(crate) fn capacity() -> Value {
     json!({ "cpu": "64", "memory": "512Gi", "ephemeral-storage": "4Ti", "pods": "110" })
 }
 
-/// What the pods need to know about their node.
+/// The facts about a node that its pods need.
 #[derive(Clone)]
 pub(crate) struct Machine {
     /// The index of the kubelet in the layout.

@@ -47,7 +47,7 @@ pub(super) struct Instance {
     pub(super) presence: Presence,
 }
 
-/// What the watch expects of a node.
+/// The expectations that the watch has of a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presence {
     /// It must run or finish its work, and gets some time to start a server.

@@ -37,7 +37,7 @@ pub struct Survey {
     pub compares_copies: bool,
 }
 
-/// What the drills must know about the pods of the data nodes. Each time is the longest among those pods.
+/// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct PodFacts {
