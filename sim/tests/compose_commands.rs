@@ -145,7 +145,7 @@ services:
         folder.says(
             "new --from compose.yaml --real --out drills",
             0,
-            &["data nodes: db", "end before a drill begins: job"],
+            &["data nodes: db", "end before a drill begins: job", "192.168.7.7 is the Docker host"],
         );
         let replay = "replay drills/process-killed.json --real --seed 1";
         let seen = [
@@ -154,6 +154,9 @@ services:
             "reverse: shop-db-1.shop_back",
             "stopped job: unknown",
             "replicas: 2",
+            "published: addr=10.9.0.1\n",
+            "bound to loopback: unreachable",
+            "10.9.0.1:7002: Connection refused",
             "other network: unknown unreachable",
             "sidecar: PONG",
             "attempt 3",

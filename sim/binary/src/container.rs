@@ -10,12 +10,18 @@ pub struct Container {
     pub sandbox: Sandbox,
     /// The first start waits for these nodes. Later starts do not, as in Docker.
     pub dependencies: Vec<(usize, Condition)>,
+    /// The dependencies whose failure does not keep it from starting.
+    pub optional_dependencies: Vec<usize>,
     pub health_check: Option<HealthCheck>,
     pub restart: Restart,
     pub stop_signal: u8,
     /// The names that lead to it on each of its networks, in small letters. A reverse look-up gives the first one.
     pub networks: BTreeMap<String, Vec<String>>,
     pub prefix_length: u8,
+    /// The host's address in its network, unless it is on the host's own network.
+    pub gateway: Option<std::net::Ipv4Addr>,
+    /// The addresses of the host that lead to its TCP ports.
+    pub published: BTreeMap<std::net::SocketAddrV4, u16>,
     /// The names that only this container resolves, with their nodes.
     pub links: Vec<(String, usize)>,
     /// The lines that `/etc/hosts` and `/etc/resolv.conf` have in addition to Docker's own.
@@ -72,6 +78,9 @@ impl Container {
             stop_signal: 15,
             networks: BTreeMap::new(),
             prefix_length: 16,
+            gateway: None,
+            published: BTreeMap::new(),
+            optional_dependencies: Vec::new(),
             links: Vec::new(),
             hosts_lines: Vec::new(),
             resolver_lines: Vec::new(),

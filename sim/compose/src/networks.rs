@@ -76,13 +76,15 @@ fn extra_hosts(hosts: Cursor<'_>) -> Result<Vec<(String, String)>, Error> {
 fn ports(list: Cursor<'_>) -> Result<Vec<Port>, Error> {
     let mut all = Vec::new();
     for item in list.items() {
-        let [published, target, protocol] = match item.text() {
+        let [host_ip, published, target, protocol] = match item.text() {
             Some(text) => {
                 let (numbers, protocol) = text.split_once('/').unwrap_or((text, ""));
                 let (before, target) = numbers.rsplit_once(':').unwrap_or(("", numbers));
-                [before.rsplit(':').next().unwrap_or_default(), target, protocol]
+                let (host_ip, published) = before.rsplit_once(':').unwrap_or(("", before));
+                [host_ip, published, target, protocol]
             }
-            None => ["published", "target", "protocol"].map(|key| item.get(key).text().unwrap_or_default()),
+            None => ["host_ip", "published", "target", "protocol"]
+                .map(|key| item.get(key).text().unwrap_or_default()),
         };
         let read = |text| {
             range(text).ok_or_else(|| invalid(item, "ports such as 6379, \"6380:6379\" or \"7000-7005\""))
@@ -93,10 +95,15 @@ fn ports(list: Cursor<'_>) -> Result<Vec<Port>, Error> {
         item.entry()
             .iter()
             .try_for_each(|entry| entry.ledger().charge_text(8 * targets.len(), &item.place()))?;
+        let host_ip = (!host_ip.is_empty())
+            .then(|| host_ip.trim_matches(['[', ']']).parse())
+            .transpose()
+            .map_err(|_| invalid(item, "an address before the ports, such as \"127.0.0.1:6380:6379\""))?;
         let is_udp = protocol.eq_ignore_ascii_case("udp");
         all.extend(targets.map(|target| Port {
             target,
             published: published.next().filter(|port| *port > 0),
+            host_ip,
             is_udp,
         }));
     }

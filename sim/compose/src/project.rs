@@ -275,6 +275,8 @@ pub struct Port {
     pub target: u16,
     /// The port of the host. For a range from which Docker picks one, it is the first.
     pub published: Option<u16>,
+    /// The only address of the host at which it is published.
+    pub host_ip: Option<std::net::IpAddr>,
     pub is_udp: bool,
 }
 

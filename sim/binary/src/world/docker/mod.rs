@@ -1,8 +1,9 @@
 //! Does for containers what Docker and Compose do: starts them in the order of their dependencies, and restarts them by their
-//! policies. `health` checks them, and `network` gives them their names.
+//! policies. `health` checks them, `network` gives them their names, and `ports` publishes them.
 
 mod health;
 mod network;
+mod ports;
 
 pub(super) use network::NAME_SERVER;
 
@@ -31,6 +32,8 @@ pub(super) struct Managed {
     is_attached: bool,
     /// Its address answers no packet, although its machine may have power.
     is_unplugged: bool,
+    /// Its published ports pass connections on. They do not refuse any while its machine has no power.
+    has_proxy: bool,
     started_at: u64,
     exit: Option<Exit>,
     is_finished: bool,
@@ -79,6 +82,7 @@ impl Managed {
             first_start: Some(Container::START_TIME + Duration::from_nanos(jitter)),
             is_attached: false,
             is_unplugged: false,
+            has_proxy: false,
             started_at: 0,
             exit: None,
             is_finished: false,
@@ -131,6 +135,7 @@ impl BinaryWorld {
             for (other, condition) in self.managed(node).spec.dependencies.clone() {
                 match self.meets(other, condition) {
                     Ok(is_met) => is_due &= is_met,
+                    Err(_) if self.managed(node).spec.optional_dependencies.contains(&other) => {}
                     Err(why) => {
                         let name = self.shared.members[node].name.clone();
                         return self

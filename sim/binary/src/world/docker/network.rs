@@ -21,7 +21,7 @@ const LOCAL_HOSTS: &str = "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip
     ff00::\tip6-mcastprefix\nff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n";
 
 impl Shared {
-    fn containers_on(&self, host: HostIndex) -> impl Iterator<Item = (usize, &Managed)> {
+    pub(super) fn containers_on(&self, host: HostIndex) -> impl Iterator<Item = (usize, &Managed)> {
         let all = self.containers.iter().map(|(node, managed)| (*node, managed));
         all.filter(move |(node, _)| self.members[*node].host == host)
     }
@@ -90,6 +90,7 @@ impl Shared {
         if !apart.is_empty() {
             self.linux.net.cut(ISOLATION, apart);
         }
+        self.publish_ports();
     }
 
     /// Writes the files that Docker renews at each start of a container.
@@ -128,6 +129,8 @@ impl BinaryWorld {
             self.name_servers.open(&mut self.shared.linux.net, host);
         }
         self.managed(node).is_attached = true;
+        self.managed(node).has_proxy = true;
+        self.shared.publish_ports();
         self.shared.write_network_files(node);
     }
 
@@ -139,6 +142,8 @@ impl BinaryWorld {
     /// Removes the network namespace of a stopped container, so that connections to it time out and are not refused.
     pub(super) fn unplug(&mut self, node: usize) {
         let host = self.shared.members[node].host;
+        self.managed(node).has_proxy = !self.shared.linux.net.is_running(host);
+        self.shared.publish_ports();
         if self.shared.containers_on(host).all(|(_, managed)| !managed.is_attached) {
             self.managed(node).is_unplugged = true;
             self.shared.linux.remove_added_addresses(host);

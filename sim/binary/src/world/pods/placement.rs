@@ -41,7 +41,10 @@ impl Shared {
     pub(in crate::world) fn identity_at(&self, address: SocketAddrV4) -> SocketAddrV4 {
         let of_slot =
             self.pods.as_ref().and_then(|pods| pods.identities.get(pods.holders.get(address.ip())?));
-        of_slot.map_or(address, |ip| SocketAddrV4::new(*ip, address.port()))
+        of_slot
+            .map(|ip| SocketAddrV4::new(*ip, address.port()))
+            .or(self.behind_port(address))
+            .unwrap_or(address)
     }
 
     fn renew_link_faults(&mut self) {

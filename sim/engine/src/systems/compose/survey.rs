@@ -45,10 +45,6 @@ impl Survey {
         software: &str,
     ) -> Survey {
         let primary = &plan.instances[formation.first_target()];
-        let of_docker = vec![
-        "a container returns with its old address, and an operator starts it after a fault if no restart policy does".to_owned(),
-        "the look-up of a stopped container's name fails at once (Docker asks the host's name server, which can take seconds)".to_owned(),
-    ];
         let config = Config {
             containers: summary::nodes(subject, formation),
             shards: formation.shards.clone(),
@@ -63,7 +59,7 @@ impl Survey {
             software: software.to_owned(),
             choices: summary::choices(&config.containers, formation),
             warnings: summary::warnings(&config.containers, formation),
-            assumed: [of_docker, summary::assumed(formation)].concat(),
+            assumed: [assumed(plan), summary::assumed(formation)].concat(),
             left_out: Vec::new(),
             not_simulated: Vec::new(),
             profile: summary::profile(subject, formation, software),
@@ -103,6 +99,17 @@ impl Survey {
     }
 }
 
+fn assumed(plan: &Plan) -> Vec<String> {
+    let of_docker = [
+        "a container returns with its old address, and an operator starts it after a fault if no restart policy does",
+        "the look-up of a stopped container's name fails at once (Docker asks the host's name server, which can take seconds)",
+    ];
+    let guessed = plan.host_address.filter(|_| plan.hints.host_address.is_none()).map(|address| {
+        format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)")
+    });
+    of_docker.into_iter().map(str::to_owned).chain(guessed).collect()
+}
+
 /// The ways in which a service runs differently than in Docker, each with the key that causes it.
 fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'static str)> {
     let has_sized_tmpfs =
@@ -110,20 +117,18 @@ fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'stati
     let all = [
         (service.networks.len() > 1, "networks", "a container has the same address on all its networks"),
         (
-            !service.ports.is_empty(),
+            service
+                .ports
+                .iter()
+                .any(|port| port.published.is_some() && (port.is_udp || service.replicas > 1)),
             "ports",
-            "ports are not published, so the clients run inside the project's networks",
+            "only TCP ports are published, and only for the first replica",
         ),
         (service.tty || service.stdin_open, "tty", "a container gets no terminal, and its input is empty"),
         (
             service.memory_limit.is_some() || service.cpu_limit.is_some() || has_sized_tmpfs,
             "deploy",
             "limits of memory and CPU are not enforced",
-        ),
-        (
-            service.depends_on.iter().any(|it| !it.required),
-            "depends_on",
-            "a dependency is required in spite of `required: false`",
         ),
         (
             service.network_mode == NetworkMode::Host,

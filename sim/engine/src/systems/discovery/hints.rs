@@ -14,6 +14,8 @@ pub(in crate::systems) struct ProjectHints {
     pub(in crate::systems) client: Option<ClientProgram>,
     /// A URL that answers with a status of 2xx while the application works.
     pub(in crate::systems) check: Option<String>,
+    /// The address of the Docker host in its LAN.
+    pub(in crate::systems) host_address: Option<std::net::Ipv4Addr>,
     /// The fields of a `server.yaml`.
     pub(in crate::systems) drills: Map<String, Value>,
     pub(in crate::systems) accept_refusals: Vec<String>,

@@ -86,6 +86,9 @@ impl Hints {
     pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
         let fields = annotation(object, HINTS)?;
         if object["kind"] != "Pod" && !fields.is_empty() {
+            if fields.contains_key("host_address") {
+                return Err(format!("{place}: {HINTS}.host_address is only for Compose files: leave it out"));
+            }
             self.fields.extend(fields);
             let of_project = self
                 .fields

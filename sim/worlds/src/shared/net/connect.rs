@@ -235,7 +235,8 @@ impl Net {
         let ((origin, to), (source, _)) = (self.dialling(from)?, self.endpoints(from)?);
         // A service's address stands for the machine's own.
         let own = if self.holds(host, to.ip()) { to.ip() } else { self.address_of(host) };
-        let (local, remote) = (Some(SocketAddr::new(own, to.port())), Some(source));
+        let (local, remote) =
+            (Some(SocketAddr::new(own, to.port())), Some(self.apparent_source(host, from, source)));
         let mut stream = Stream::between(from, self.path((host, origin), [own, source.ip()]));
         (stream.last_arrival, stream.was_accepted) = (answered, true);
         let state = State::Stream(Box::new(stream));

@@ -88,6 +88,8 @@ struct Host {
     added: Vec<(Ipv4Addr, u8)>,
     allows_nonlocal_binds: bool,
     translations: Translations,
+    /// The address from which translated connections seem to come.
+    proxy_address: Option<Ipv4Addr>,
     neighbours: BTreeMap<Ipv4Addr, neighbours::Neighbour>,
     /// Counts changes of the address. A connection works only while both ends have the address that it began with.
     addressing: u32,
@@ -229,6 +231,7 @@ impl Net {
             added: Vec::new(),
             allows_nonlocal_binds: false,
             translations: Translations::default(),
+            proxy_address: None,
             neighbours: BTreeMap::new(),
             addressing: 0,
             power: Power::On,
@@ -308,7 +311,7 @@ impl Net {
         &mut self.hosts[usize::from(host.0)]
     }
 
-    fn is_running(&self, host: HostIndex) -> bool {
+    pub fn is_running(&self, host: HostIndex) -> bool {
         self.host(host).power == Power::On
     }
 

@@ -6,7 +6,7 @@ use firedrill_protocols::contract::Ipv4Addr;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Docker's default bridge, and the host's address on it.
-const BRIDGE: Subnet = Subnet { address: Ipv4Addr::new(172, 17, 0, 0), prefix: 16 };
+pub(super) const BRIDGE: Subnet = Subnet { address: Ipv4Addr::new(172, 17, 0, 0), prefix: 16 };
 pub(super) const HOST_GATEWAY: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
 
 fn fixed_addresses(service: &Service) -> impl Iterator<Item = (&String, Ipv4Addr)> {
@@ -24,7 +24,7 @@ impl Plan {
     }
 
     /// A network that declares no subnet gets the next one of Docker's pool.
-    fn subnets(&self) -> BTreeMap<String, Subnet> {
+    pub(super) fn subnets(&self) -> BTreeMap<String, Subnet> {
         let declared = |(key, network): (&String, &Network)| {
             let fixed = self.project.services.iter().flat_map(fixed_addresses).find(|(own, _)| *own == key);
             Some((key.clone(), network.subnet.or(fixed.map(|(_, address)| Subnet::around(address, 16)))?))
@@ -52,6 +52,8 @@ impl Plan {
             let (subnet, network) =
                 (key.map_or(BRIDGE, |key| subnets[key]), key.map(|key| &self.project.networks[key]));
             instance.prefix_length = subnet.prefix;
+            instance.gateway =
+                (service.network_mode != NetworkMode::Host).then(|| gateway_of(subnet, network));
             instance.address = match (&service.network_mode, fixed) {
                 (NetworkMode::Service(_), _) => continue,
                 (NetworkMode::Host, _) => HOST_GATEWAY,
@@ -75,11 +77,18 @@ impl Plan {
     }
 }
 
+fn next(address: Ipv4Addr) -> Ipv4Addr {
+    Ipv4Addr::from_bits(address.to_bits().wrapping_add(1))
+}
+
+fn gateway_of(subnet: Subnet, network: Option<&Network>) -> Ipv4Addr {
+    network.and_then(|network| network.gateway).unwrap_or(next(subnet.address))
+}
+
 /// The addresses of a network without its first, its last and its gateway.
 fn assignable(subnet: Subnet, network: Option<&Network>) -> impl Iterator<Item = Ipv4Addr> {
-    let next = |address: Ipv4Addr| Ipv4Addr::from_bits(address.to_bits().wrapping_add(1));
     let range = network.and_then(|network| network.ip_range).unwrap_or(subnet);
-    let gateway = network.and_then(|network| network.gateway).unwrap_or(next(subnet.address));
+    let gateway = gateway_of(subnet, network);
     (range.address..=Ipv4Addr::BROADCAST)
         .take_while(move |address| range.contains(*address) && subnet.contains(next(*address)))
         .filter(move |address| ![subnet.address, gateway].contains(address))

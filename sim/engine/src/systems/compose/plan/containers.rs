@@ -110,6 +110,9 @@ impl Plan {
                 compose::Condition::CompletedSuccessfully => Condition::Completed,
             };
             container.dependencies.extend(self.nodes_of(&dependency.service).map(|other| (other, condition)));
+            container
+                .optional_dependencies
+                .extend(self.nodes_of(&dependency.service).filter(|_| !dependency.required));
         }
         container.health_check = instance.health_check();
         container.restart = match service.restart {
@@ -126,6 +129,7 @@ impl Plan {
         };
         container.stop_signal = signal_number(signal).ok_or_else(unknown)?;
         (container.networks, container.prefix_length) = (self.names_of(node), instance.prefix_length);
+        (container.gateway, container.published) = (owner.gateway, self.published_by(node));
         self.add_resolver(&owner.service, &mut container);
         Ok(container)
     }

@@ -4,6 +4,7 @@ mod addresses;
 mod containers;
 mod digests;
 mod mounts;
+mod ports;
 
 use super::{CONTAINERS_MAX, Config, Node};
 use crate::systems::discovery::hints::{ProjectHints, ServiceHints};
@@ -21,6 +22,8 @@ pub(super) struct Plan {
     pub(super) hints: ProjectHints,
     /// In the order of the nodes.
     pub(super) instances: Vec<Instance>,
+    /// The address of the Docker host in its LAN.
+    pub(super) host_address: Option<Ipv4Addr>,
 }
 
 /// One container of a service.
@@ -33,6 +36,7 @@ pub(super) struct Instance {
     image: Arc<Image>,
     pub(super) address: Ipv4Addr,
     prefix_length: u8,
+    gateway: Option<Ipv4Addr>,
 }
 
 pub(super) fn load(config: &Config) -> Result<Project, String> {
@@ -131,10 +135,12 @@ impl Plan {
                     image: image_of(service, &store)?,
                     address: Ipv4Addr::UNSPECIFIED,
                     prefix_length: 0,
+                    gateway: None,
                 });
             }
         }
-        let mut plan = Plan { project, hints, instances };
+        let mut plan = Plan { project, hints, instances, host_address: None };
+        plan.host_address = plan.hints.host_address.or_else(|| plan.guess_host_address());
         plan.assign_addresses()?;
         Ok(plan)
     }

@@ -253,7 +253,7 @@ impl Watch<'_> {
         client.protocol = Protocol::RedisSentinel { group, login: self.account(&sentinels[0]).login() };
         (client.servers, formation.route) = (self.addresses(&sentinels), Route::Sentinels);
         self.write(client).map_err(|failure| {
-            let hint = "Published ports are not simulated, so it must know the primary by the name or address of a container";
+            let hint = "If that is a published port of a Docker host, give the project `x-firedrill: {host_address: ADDRESS}`";
             self.obstacle(sentinels[0].node, &format!("names a primary to which clients cannot write ({}). {hint}", failure.reason))
         })
     }
