@@ -17,8 +17,7 @@ data:
   hand-over.sh: |
     # The Service needs a moment to drop the pod.
     sleep 5
-    # A replica that was just replaced may still be listed with its old address.
-    replica=$(valkey-cli info replication | grep state=online | tail -n 1 | cut -d= -f2 | cut -d, -f1)
+    replica=$(valkey-cli info replication | grep -m 1 state=online | cut -d= -f2 | cut -d, -f1)
     [ -n "$replica" ] || exit 0
     valkey-cli -h "$replica" cluster failover
     while valkey-cli role | grep -q master; do sleep 0.2; done

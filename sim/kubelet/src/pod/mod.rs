@@ -29,6 +29,8 @@ use std::time::Duration;
 /// The times that the runtime is assumed to need for the network of a pod, and for each container. Up to half as much is added.
 const NETWORK_TIME: Duration = Duration::from_millis(600);
 const CONTAINER_TIME: Duration = Duration::from_millis(200);
+/// The runtime removes the network this long after the containers have ended, so their last packets leave.
+const TEARDOWN_TIME: Duration = Duration::from_millis(200);
 /// A pod that was deleted by force ends within 3 s. Its successor waits this long for the slot, and then ends the run.
 const SLOT_PATIENCE: Duration = Duration::from_secs(5);
 
@@ -51,6 +53,7 @@ pub(crate) struct Pod {
     containers: Vec<Container>,
     /// The time at which the runtime has prepared the next container.
     next_start: Option<Duration>,
+    teardown_at: Option<Duration>,
     sources: sources::Sources,
     /// The runtime's name of each volume, and the files that the kubelet has written into it.
     volumes: BTreeMap<String, (String, Vec<VolumeFile>)>,
@@ -75,6 +78,7 @@ impl Pod {
             address: None,
             containers,
             next_start: None,
+            teardown_at: None,
             sources: sources::Sources::new(context.machine.process, &object),
             volumes: BTreeMap::new(),
             volumes_are_stale: true,
@@ -241,7 +245,8 @@ impl Pod {
             container.stop(context.runtime, grace, container.kind == Kind::Sidecar && others_run);
             others_run |= container.is_running();
         }
-        if !others_run {
+        let now = context.runtime.now();
+        if !others_run && is_due(context.runtime, *self.teardown_at.get_or_insert(now + TEARDOWN_TIME)) {
             self.release_slot(context);
         }
     }
