@@ -15,9 +15,18 @@ const SECRET_WORDS: [&str; 5] = ["pass", "pwd", "pw", "token", "cookie"];
 /// So is a name that ends with one of these. Elsewhere in a name, as in `auth_plugin`, they say nothing.
 const SECRET_ENDINGS: [&str; 4] = ["auth", "key", "apikeys", "tokens"];
 
-/// The keys that a database stores are no secrets.
-const KEYS_OF_DATA: [&str; 8] =
-    ["lockkey", "leaderkey", "primarykey", "shardkey", "partitionkey", "sortkey", "cachekey", "routingkey"];
+/// The keys that a database stores are no secrets, and neither is the name Valkey.
+const KEYS_OF_DATA: [&str; 9] = [
+    "lockkey",
+    "leaderkey",
+    "primarykey",
+    "shardkey",
+    "partitionkey",
+    "sortkey",
+    "cachekey",
+    "routingkey",
+    "valkey",
+];
 
 /// A name with one of these endings says where or how a secret is kept, as `password_file` does.
 const HARMLESS_ENDINGS: [&str; 16] = [
