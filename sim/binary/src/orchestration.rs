@@ -7,9 +7,10 @@ use crate::{Command, Exit, Sandbox};
 pub use firedrill_checkers::record::KUBERNETES_STEP;
 pub use firedrill_worlds::shared::net::Translations;
 use std::any::Any;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::rc::Rc;
 use std::time::Duration;
 
 /// The time since 1970 at which every world begins.
@@ -70,6 +71,9 @@ pub struct Transfer {
     pub has_begun: bool,
     /// The bytes that have arrived, or the command's output. The orchestrator may remove those that it has used.
     pub bytes: Vec<u8>,
+    /// The standard error of an attached command.
+    pub errors: Vec<u8>,
+    pub exit: Option<Exit>,
     /// Whether the peer has closed the connection or the command has succeeded, or why not.
     pub end: Option<Result<(), String>>,
 }
@@ -84,6 +88,38 @@ pub struct NodeState {
     /// How the container's last process 1 has ended.
     pub exit: Option<Exit>,
     pub power_losses: u32,
+}
+
+/// The lines that one life of a container has printed, each with its time.
+#[derive(Clone, Debug, Default)]
+pub struct Output {
+    lines: VecDeque<(Duration, Rc<str>)>,
+    dropped: usize,
+    bytes: usize,
+}
+
+impl Output {
+    /// Older lines are dropped, because each copy of a world holds the others.
+    const BYTES_MAX: usize = 1 << 20;
+
+    pub fn push(&mut self, time: Duration, line: &str) {
+        self.bytes += line.len() + 1;
+        self.lines.push_back((time, line.into()));
+        while self.bytes > Self::BYTES_MAX
+            && let Some((_, oldest)) = self.lines.pop_front()
+        {
+            (self.bytes, self.dropped) = (self.bytes - oldest.len() - 1, self.dropped + 1);
+        }
+    }
+
+    /// Counts all lines, including the dropped ones.
+    pub fn count(&self) -> usize {
+        self.dropped + self.lines.len()
+    }
+
+    pub fn lines_from(&self, first: usize) -> impl Iterator<Item = &(Duration, Rc<str>)> {
+        self.lines.iter().skip(first.saturating_sub(self.dropped))
+    }
 }
 
 /// A file of a volume: its relative path, its content and its permissions.
@@ -119,6 +155,22 @@ pub trait Runtime {
 
     /// Runs a command on a node, with the variables of its program.
     fn exec(&mut self, node: usize, words: Vec<String>) -> Handle;
+
+    /// Runs a command that takes input, and whose two outputs stay apart.
+    fn exec_attached(&mut self, node: usize, words: Vec<String>) -> Handle;
+
+    /// Opens a TCP port on a node's machine.
+    fn listen(&mut self, node: usize, port: u16) -> Handle;
+
+    fn accept(&mut self, listener: Handle) -> Option<Handle>;
+
+    /// Sends bytes to the peer of a connection, or to an attached command.
+    fn write(&mut self, handle: Handle, bytes: &[u8]);
+
+    fn end_input(&mut self, command: Handle);
+
+    /// Returns the output of a node's latest container, or of the one before.
+    fn output(&self, node: usize, is_previous: bool) -> &Output;
 
     fn transfer(&mut self, handle: Handle) -> &mut Transfer;
 

@@ -17,7 +17,7 @@ pub const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 /// The node `kubectl` applies this file.
 pub const MANIFESTS: &str = "/data/manifests.yaml";
 
-/// Our parts reach the API server through `kubectl proxy`, because a TLS session could not be copied into a snapshot.
+/// Our parts reach the API server through `kubectl proxy`, which saves them a handshake of TLS for each request.
 pub const GATEWAY: SocketAddrV4 = SocketAddrV4::new(ADDRESS, 8001);
 /// The API server makes its own certificate from the run's random numbers. Its key also signs the tokens of service accounts.
 pub(crate) const CERTIFICATE: &str = "/data/apiserver.crt";

@@ -2,7 +2,7 @@
 //! etcd are real, and [`control_plane`] has their command lines.
 //!
 //! - `installation` starts the control plane and applies the manifests, and `api` is the client of the API server.
-//! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`.
+//! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`. `server` answers `exec` and `logs`, over `tls`.
 //! - `services` does the work of kube-proxy, `dns` that of CoreDNS, and `storage` that of a volume provisioner.
 //! - `steps` reports the decisions of the control plane in the timeline, and `cluster` joins all parts.
 //!
@@ -19,16 +19,20 @@ mod installation;
 mod node;
 pub mod object;
 mod pod;
+mod server;
 mod services;
 mod slots;
 mod steps;
 mod storage;
+#[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
+mod tls;
 
 pub use cluster::Cluster;
 pub use services::ServicePort;
 pub use slots::Slot;
 pub use storage::storage_class;
 
+use firedrill_binary::Exit;
 use firedrill_binary::orchestration::Runtime;
 use firedrill_images::Image;
 use std::net::Ipv4Addr;
@@ -97,4 +101,12 @@ fn is_due(runtime: &mut dyn Runtime, time: Duration) -> bool {
         runtime.wake_at(time);
     }
     is_due
+}
+
+/// Returns the code that a container runtime reports for the end of a process.
+fn exit_code(exit: Exit) -> u8 {
+    match exit {
+        Exit::Code(code) => code,
+        Exit::Signal(signal) => 128 + signal,
+    }
 }

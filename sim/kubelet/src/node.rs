@@ -5,6 +5,7 @@ use crate::cluster::Common;
 use crate::control_plane::PROCESSES;
 use crate::object::{Object, timestamp};
 use crate::pod::{Context, Pod};
+use crate::server::Server;
 use crate::{Settings, node_place};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
@@ -56,6 +57,7 @@ pub(crate) struct Kubelet {
     /// The request that is open, or that comes next.
     heartbeat: Heartbeat,
     bound: Mirror,
+    server: Server,
     pub(crate) pods: BTreeMap<String, Pod>,
 }
 
@@ -70,6 +72,7 @@ impl Kubelet {
             heartbeat: Heartbeat::Register,
             bound: Mirror::new(process, "/api/v1/pods", &format!("fieldSelector=spec.nodeName%3D{name}")),
             pods: BTreeMap::new(),
+            server: Server::default(),
             machine: Machine { process, name, address, power_losses: 0, zone, pod_networks: 0 },
         }
     }
@@ -79,6 +82,7 @@ impl Kubelet {
         if std::mem::replace(&mut self.machine.power_losses, state.power_losses) != state.power_losses {
             self.client.close(runtime);
             self.bound.close(runtime);
+            self.server.close(runtime);
             (self.client, self.heartbeat) = (Client::new(self.machine.process), Heartbeat::Register);
             let context = &mut Context { runtime, common, machine: &mut self.machine };
             std::mem::take(&mut self.pods).into_values().for_each(|mut pod| pod.discard(context));
@@ -87,6 +91,7 @@ impl Kubelet {
             return;
         }
         self.beat(runtime, common);
+        self.server.step(runtime, self.machine.process, &self.pods);
         let has_changed = self.bound.step(runtime);
         let context = &mut Context { runtime, common, machine: &mut self.machine };
         if has_changed {

@@ -78,6 +78,18 @@ fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself()
             41,
             r#"kubectl patch --namespace $NAMESPACE configmap store --patch '{"data": {"colour": "blue"}}'"#,
         ),
+        (
+            45,
+            "kubectl logs -n shop $POD --previous --tail 1 | grep 'bye bye' && kubectl logs -n shop $POD | grep 'Ready to'",
+        ),
+        (
+            50,
+            "kubectl exec -n shop $POD -- sh -c 'echo a; echo b >&2; exit 3' > out 2> err || [ $?$(cat out)$(grep -x b err) = 3ab ]",
+        ),
+        (
+            55,
+            "kubectl exec -n shop $POD -- seq 50000 | KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false kubectl exec -n shop $POD -i -- wc -l | grep -x 50000",
+        ),
         (125, "[ $(cat /config/colour /etc/colour) = bluered ]"),
     ];
     folder.write("commands.json", &commands(&steps));

@@ -31,6 +31,7 @@ metadata: {name: operator}
 rules:
   - {apiGroups: [firedrill.test], resources: [stores], verbs: [list]}
   - {apiGroups: [""], resources: [pods], verbs: [list, create]}
+  - {apiGroups: [""], resources: [pods/exec], verbs: [get, create]}
   - {apiGroups: [admissionregistration.k8s.io], resources: [mutatingwebhookconfigurations], verbs: [patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -64,5 +65,6 @@ spec:
         - name: operator
           image: firedrill.test/python:3
           command: [python3, /code/store_operator.py]
+          readinessProbe: {httpGet: {port: 9443, scheme: HTTPS}}
           volumeMounts: [{name: code, mountPath: /code}]
       volumes: [{name: code, configMap: {name: operator}}]

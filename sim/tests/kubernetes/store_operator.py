@@ -1,4 +1,4 @@
-"""An operator that keeps one Redis pod for each Store. Only its admission webhook makes that Redis durable."""
+"""An operator that keeps one Redis pod for each Store. Its webhook makes that Redis durable, and its `exec` admits clients."""
 
 import base64
 import json
@@ -10,6 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from kubernetes import client, config
+from kubernetes.stream import stream
 
 
 def encoded(text):
@@ -17,6 +18,10 @@ def encoded(text):
 
 
 class Webhook(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.end_headers()
+
     def do_POST(self):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         patch = [{"op": "add", "path": "/spec/containers/0/args", "value": ["--appendonly", "yes"]}]
@@ -44,7 +49,7 @@ def pod_of(store):
     container = {
         "name": "redis",
         "image": store["spec"]["image"],
-        "command": ["redis-server", "--protected-mode", "no"],
+        "command": ["redis-server"],
         "volumeMounts": [{"name": "data", "mountPath": "/data"}],
     }
     return {
@@ -53,14 +58,24 @@ def pod_of(store):
     }
 
 
+def admit_clients(name):
+    command = ["redis-cli", "config", "set", "protected-mode", "no"]
+    output = stream(client.CoreV1Api().connect_get_namespaced_pod_exec, name, "default", command=command, stdout=True)
+    assert output in ("OK\n", ""), output
+
+
 config.load_incluster_config()
 serve_webhook()
 core, custom = client.CoreV1Api(), client.CustomObjectsApi()
 while True:
     try:
         for store in custom.list_namespaced_custom_object("firedrill.test", "v1", "default", "stores")["items"]:
-            if not core.list_namespaced_pod("default", field_selector=f"metadata.name={store['metadata']['name']}").items:
+            name = store["metadata"]["name"]
+            pods = core.list_namespaced_pod("default", field_selector=f"metadata.name={name}").items
+            if not pods:
                 core.create_namespaced_pod("default", pod_of(store))
+            elif pods[0].status.phase == "Running":
+                admit_clients(name)
     except client.ApiException as error:
         print(error.body, flush=True)
     time.sleep(2)

@@ -320,7 +320,7 @@ impl Linux {
         }
     }
 
-    fn close_input(&mut self, job: JobId) {
+    pub(crate) fn close_input(&mut self, job: JobId) {
         let output = self.jobs.get_mut(&job).and_then(|job| job.input.take());
         self.close_ends(Ends { input: None, output });
     }

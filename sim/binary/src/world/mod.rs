@@ -309,7 +309,7 @@ impl BinaryWorld {
                 }
                 Some(Purpose::Once(node)) => self.read_once_output(*node, &bytes),
                 Some(Purpose::Health(node)) => self.read_health_output(*node, &bytes),
-                Some(Purpose::Transfer(handle)) => self.read_transfer_output(*handle, &bytes),
+                Some(Purpose::Transfer(handle)) => self.read_transfer_output(*handle, is_error, &bytes),
                 Some(Purpose::Order) => self.read_order_output(job, &bytes),
                 Some(Purpose::Query(key)) => self.read_complaint(*key, &bytes),
                 None => {}

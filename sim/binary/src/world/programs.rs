@@ -288,6 +288,7 @@ impl BinaryWorld {
         real.has_logged_forming |= real.additions.formed.as_ref().is_some_and(passes);
         let now = self.shared.linux.now();
         self.real(node).last_lines.push(&line, now);
+        self.shared.keep_pod_output(node, &line);
     }
 
     pub(super) fn announce(&mut self, node: usize, shard: Shard, fact: Observation) {

@@ -4,7 +4,6 @@ use super::handlers::{Handler, Place};
 use super::probes::{LIVENESS, Probe, READINESS, STARTUP};
 use crate::object::{Object, containers_of, timestamp};
 use crate::{SECOND, is_due};
-use firedrill_binary::Exit;
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -35,7 +34,7 @@ pub(super) struct Container {
     life: Option<Life>,
     /// The exit code and the end of its last life.
     last: Option<(u8, Duration)>,
-    starts: u64,
+    pub(super) starts: u64,
     back_off: BackOff,
     startup: Probe,
     liveness: Probe,
@@ -240,13 +239,7 @@ impl Container {
         let (end, noticed) = *life.end.get_or_insert_with(|| (now, now + runtime.jitter(longest)));
         if is_due(runtime, noticed) {
             self.close(runtime);
-            self.last = Some((
-                match exit {
-                    Exit::Code(code) => code,
-                    Exit::Signal(signal) => 128 + signal,
-                },
-                end,
-            ));
+            self.last = Some((crate::exit_code(exit), end));
             if let pause @ 1.. = self.back_off.pause_after(end).as_secs() {
                 runtime.note(self.node, format!("a restart must wait {pause} s (CrashLoopBackOff)"));
             }

@@ -31,10 +31,10 @@ const KNOWN: [(&str, &str); 12] = [
     ("lifecycle", "postStart:action preStop:action"),
     (
         "action",
-        "exec httpGet:target sleep tcpSocket:target failureThreshold initialDelaySeconds periodSeconds successThreshold \
+        "exec grpc httpGet:target sleep tcpSocket:target failureThreshold initialDelaySeconds periodSeconds successThreshold \
          terminationGracePeriodSeconds timeoutSeconds",
     ),
-    ("target", "httpHeaders path port scheme=HTTP"),
+    ("target", "httpHeaders path port scheme"),
     ("port", "containerPort name protocol"),
     ("mount", "mountPath mountPropagation name readOnly recursiveReadOnly subPath subPathExpr"),
     (
@@ -75,15 +75,15 @@ mod tests {
 
     #[test]
     fn unknown_fields_and_values_are_reported_at_any_depth() {
-        let probe = |scheme: &str| serde_json::json!({ "httpGet": { "port": 1, "scheme": scheme } });
+        let probe = |key: &str| serde_json::json!({ "httpGet": { "port": 1, key: "a" } });
         let pod = serde_json::json!({ "spec": {
             "hostNetwork": true,
             "shareProcessNamespace": false,
-            "containers": [{ "name": "db", "livenessProbe": probe("HTTPS"), "readinessProbe": probe("HTTP") }],
+            "containers": [{ "name": "db", "livenessProbe": probe("host"), "readinessProbe": probe("path") }],
             "volumes": [{ "name": "a", "emptyDir": {} }, { "name": "b", "nfs": {} }],
         } });
         let paths =
-            ["spec.containers[db].livenessProbe.httpGet.scheme", "spec.hostNetwork", "spec.volumes[b].nfs"];
+            ["spec.containers[db].livenessProbe.httpGet.host", "spec.hostNetwork", "spec.volumes[b].nfs"];
         assert_eq!(omissions(&pod), paths.map(|path| format!("`{path}` of the pods with the container db")));
     }
 }

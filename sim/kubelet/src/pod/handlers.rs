@@ -1,9 +1,11 @@
-//! Carries out the action of a probe or a hook: a command, an HTTP request, a connection or a sleep.
+//! Carries out the action of a probe or a hook: a command, an HTTP request, a call of gRPC, a connection or a sleep.
 
 use super::environment::expand;
+use super::grpc;
 use crate::api::head_of;
 use crate::is_due;
 use crate::object::Object;
+use crate::tls::Tls;
 use firedrill_binary::orchestration::{Handle, Runtime};
 use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -28,10 +30,12 @@ pub(super) struct Handler {
     is_hook: bool,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 enum Action {
     Command(Handle),
-    Request(Handle),
+    /// With HTTPS, it has its session and the decrypted reply.
+    Request(Handle, Option<(Tls, Vec<u8>)>),
+    Grpc(Handle),
     Connection(Handle),
     Sleep(Duration),
 }
@@ -50,7 +54,6 @@ fn http_request(get: &Value, to: SocketAddrV4) -> Vec<u8> {
 }
 
 impl Action {
-    /// An action with TLS or gRPC only opens its connection, which `fields` reports.
     fn begin(
         place: &mut Place<'_>,
         node: usize,
@@ -67,9 +70,28 @@ impl Action {
         let named = container["ports"].items().iter().find(|port| port["name"] == target["port"]);
         let port = named.map_or(&target["port"], |port| &port["containerPort"]).as_u64().unwrap_or(0);
         let to = SocketAddrV4::new(place.address, port as u16);
-        match target["scheme"] == "HTTP" {
-            true => Action::Request(place.runtime.send(place.kubelet, to, http_request(target, to))),
-            false => Action::Connection(place.runtime.send(place.kubelet, to, Vec::new())),
+        let mut send = |bytes| place.runtime.send(place.kubelet, to, bytes);
+        match target["scheme"].text() {
+            "HTTP" => Action::Request(send(http_request(target, to)), None),
+            "HTTPS" => {
+                let handle = send(Vec::new());
+                let mut tls = Tls::new(handle, false);
+                tls.send(place.runtime, &http_request(target, to));
+                Action::Request(handle, Some((tls, Vec::new())))
+            }
+            _ if action["grpc"].is_object() => {
+                Action::Grpc(send(grpc::request(&to.to_string(), target["service"].text())))
+            }
+            _ => Action::Connection(send(Vec::new())),
+        }
+    }
+
+    fn handle(&self) -> Option<Handle> {
+        match self {
+            Action::Command(it) | Action::Request(it, _) | Action::Grpc(it) | Action::Connection(it) => {
+                Some(*it)
+            }
+            Action::Sleep(_) => None,
         }
     }
 }
@@ -118,23 +140,28 @@ impl Handler {
         Some(result.unwrap_or_else(|| Err("it has timed out".to_owned())))
     }
 
-    fn result(&self, runtime: &mut dyn Runtime) -> Option<Result<(), String>> {
-        let transfer = match self.action {
-            Action::Sleep(until) => return is_due(runtime, until).then_some(Ok(())),
-            Action::Command(handle) | Action::Request(handle) | Action::Connection(handle) => {
-                runtime.transfer(handle)
-            }
+    fn result(&mut self, runtime: &mut dyn Runtime) -> Option<Result<(), String>> {
+        let secure_head = match &mut self.action {
+            Action::Sleep(until) => return is_due(runtime, *until).then_some(Ok(())),
+            Action::Request(_, Some((tls, reply))) => match tls.receive(runtime, reply) {
+                Ok(()) => head_of(reply),
+                error => return Some(error),
+            },
+            _ => None,
         };
-        match (self.action, head_of(&transfer.bytes)) {
+        let transfer = runtime.transfer(self.action.handle()?);
+        match (&self.action, secure_head.or_else(|| head_of(&transfer.bytes))) {
+            (Action::Grpc(_), _) => grpc::result(&transfer.bytes)
+                .or_else(|| Some(transfer.end.clone()?.and(Err("no gRPC reply".to_owned())))),
             (Action::Command(_), _) if !transfer.has_begun => {
                 Some(transfer.end.clone()?.map_err(|why| format!("{NOT_STARTED}: {why}")))
             }
             (Action::Connection(_), _) if transfer.has_begun => Some(Ok(())),
-            (Action::Request(_), Some((code, _))) if self.is_hook || (200..400).contains(&code) => {
+            (Action::Request(..), Some((code, _))) if self.is_hook || (200..400).contains(&code) => {
                 Some(Ok(()))
             }
-            (Action::Request(_), Some((code, _))) => Some(Err(format!("HTTP status {code}"))),
-            (Action::Request(_), None) => Some(transfer.end.clone()?.and(Err("no HTTP reply".to_owned()))),
+            (Action::Request(..), Some((code, _))) => Some(Err(format!("HTTP status {code}"))),
+            (Action::Request(..), None) => Some(transfer.end.clone()?.and(Err("no HTTP reply".to_owned()))),
             _ => Some(transfer.end.clone()?.map_err(|why| {
                 match String::from_utf8_lossy(&transfer.bytes).trim_end().lines().last() {
                     Some(line) => format!("{why}: {line}"),
@@ -145,8 +172,6 @@ impl Handler {
     }
 
     pub(super) fn close(self, runtime: &mut dyn Runtime) {
-        if let Action::Command(handle) | Action::Request(handle) | Action::Connection(handle) = self.action {
-            runtime.close(handle);
-        }
+        self.action.handle().into_iter().for_each(|handle| runtime.close(handle));
     }
 }

@@ -7,6 +7,7 @@
 mod container;
 mod environment;
 mod fields;
+mod grpc;
 mod handlers;
 mod probes;
 mod sandbox;
@@ -275,6 +276,18 @@ impl Pod {
         self.sources.client.close(context.runtime);
         self.reporter.client.close(context.runtime);
         self.release_slot(context);
+    }
+
+    /// Returns the node of a container with the number of its starts, if this is that pod and the container has started.
+    pub(crate) fn started_container(&self, namespace: &str, pod: &str, name: &str) -> Option<(usize, u64)> {
+        let is_meant = !self.is_gone
+            && self.address.is_some()
+            && (self.object.namespace(), self.object.name()) == (namespace, pod);
+        let found = self
+            .containers
+            .iter()
+            .find(|it| is_meant && it.has_run() && it.spec(&self.object)["name"] == name);
+        found.map(|container| (container.node, container.starts))
     }
 
     /// Says why the pod is not ready, with the node whose output may explain it.

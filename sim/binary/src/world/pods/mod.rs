@@ -7,7 +7,7 @@ mod runtime;
 mod transfers;
 
 use super::{BinaryWorld, Shared, Task};
-use crate::orchestration::{Handle, Orchestration, Orchestrator, Translations};
+use crate::orchestration::{Handle, Orchestration, Orchestrator, Output, Translations};
 use crate::{Command, Exit};
 use firedrill_protocols::contract::{ChaCha8Rng, stream};
 use firedrill_worlds::kernel::Settings;
@@ -50,6 +50,8 @@ struct PodContainer {
     stop_signal: Option<u8>,
     exit: Option<Exit>,
     is_held: bool,
+    /// The output of this container, and of the one before it.
+    outputs: [Output; 2],
 }
 
 impl Clone for Box<dyn Orchestrator> {
@@ -97,6 +99,12 @@ impl Shared {
     pub(super) fn note_exit(&mut self, node: usize, exit: Exit) {
         if let Some(container) = self.pods.as_mut().and_then(|pods| pods.containers.get_mut(&node)) {
             container.exit.get_or_insert(exit);
+        }
+    }
+
+    pub(super) fn keep_pod_output(&mut self, node: usize, line: &str) {
+        if let Some(container) = self.pods.as_mut().and_then(|pods| pods.containers.get_mut(&node)) {
+            container.outputs[0].push(std::time::Duration::from_nanos(self.linux.now()), line);
         }
     }
 

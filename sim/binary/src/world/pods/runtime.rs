@@ -2,7 +2,7 @@
 
 use super::PodContainer;
 use crate::linux::NodeSpec;
-use crate::orchestration::{Handle, NodeState, Runtime, Transfer, Translations, VolumeFile};
+use crate::orchestration::{Handle, NodeState, Output, Runtime, Transfer, Translations, VolumeFile};
 use crate::world::programs::RealNode;
 use crate::world::{BinaryWorld, Member};
 use crate::{Additions, Command, Program, Sandbox};
@@ -69,7 +69,31 @@ impl Runtime for BinaryWorld {
     }
 
     fn exec(&mut self, node: usize, words: Vec<String>) -> Handle {
-        self.open_command(node, words)
+        self.open_command(node, words, false)
+    }
+
+    fn exec_attached(&mut self, node: usize, words: Vec<String>) -> Handle {
+        self.open_command(node, words, true)
+    }
+
+    fn listen(&mut self, node: usize, port: u16) -> Handle {
+        self.open_listener(node, port)
+    }
+
+    fn accept(&mut self, listener: Handle) -> Option<Handle> {
+        self.accept_transfer(listener)
+    }
+
+    fn write(&mut self, handle: Handle, bytes: &[u8]) {
+        self.write_transfer(handle, bytes);
+    }
+
+    fn end_input(&mut self, command: Handle) {
+        self.end_transfer_input(command);
+    }
+
+    fn output(&self, node: usize, is_previous: bool) -> &Output {
+        &self.shared.pod_container(node).expect("it is a node of a slot").outputs[usize::from(is_previous)]
     }
 
     fn transfer(&mut self, handle: Handle) -> &mut Transfer {
@@ -143,10 +167,9 @@ impl Runtime for BinaryWorld {
 
     fn start_container(&mut self, node: usize, sandbox: Sandbox, command: Command) {
         let stop_signal = crate::signal_number(&sandbox.image.config.stop_signal);
-        self.shared
-            .pods()
-            .containers
-            .insert(node, PodContainer { command, stop_signal, ..PodContainer::default() });
+        let container = self.shared.pods().containers.entry(node).or_default();
+        let outputs = [Output::default(), std::mem::take(&mut container.outputs[0])];
+        *container = PodContainer { command, stop_signal, outputs, ..PodContainer::default() };
         self.shared.linux.replace_container(node, sandbox);
         self.start(node, Data::Kept);
     }

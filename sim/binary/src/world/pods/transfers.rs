@@ -24,7 +24,9 @@ pub(super) struct Open {
 enum Way {
     /// The socket, and the bytes that it has not taken yet.
     Socket(SocketId, Vec<u8>),
+    Listener(SocketId),
     Job(JobId),
+    AttachedJob(JobId),
     NotStarted,
 }
 
@@ -38,8 +40,11 @@ fn serve(
     net.connected(socket)?;
     transfer.has_begun = true;
     while !unsent.is_empty() {
-        let taken = net.send(socket, unsent)?;
-        unsent.drain(..taken);
+        match net.send(socket, unsent) {
+            // The peer may read only after it has sent its own bytes.
+            Err(ErrorKind::WouldBlock) => break,
+            taken => drop(unsent.drain(..taken?)),
+        }
     }
     while let bytes @ [_, ..] = net.receive(socket)? {
         transfer.bytes.extend_from_slice(bytes);
@@ -59,20 +64,56 @@ impl BinaryWorld {
         Handle(pods.last_handle)
     }
 
-    pub(super) fn open_connection(&mut self, from: usize, to: SocketAddrV4, bytes: Vec<u8>) -> Handle {
+    fn new_socket(&mut self, node: usize) -> (&mut Net, SocketId) {
         let net = &mut self.shared.linux.net;
-        let socket = net.tcp_socket(self.shared.members[from].host, owner::ORCHESTRATOR);
+        let socket = net.tcp_socket(self.shared.members[node].host, owner::ORCHESTRATOR);
         net.set_options(socket, Options { no_delay: true, keepalive: KEEPALIVE, ..Options::default() });
+        (net, socket)
+    }
+
+    pub(super) fn open_listener(&mut self, node: usize, port: u16) -> Handle {
+        let (net, socket) = self.new_socket(node);
+        let result = net.bind(socket, ([0; 4], port).into()).and_then(|_| net.listen(socket, usize::MAX));
+        self.add_transfer(Way::Listener(socket), result.err().map(Transfer::failed).unwrap_or_default())
+    }
+
+    pub(super) fn accept_transfer(&mut self, listener: Handle) -> Option<Handle> {
+        let Way::Listener(listener) = self.shared.pods().transfers[&listener].way else { return None };
+        let socket = self.shared.linux.net.accept(listener).ok()?;
+        let handle = self.add_transfer(Way::Socket(socket, Vec::new()), Transfer::default());
+        self.connection_changed(socket);
+        Some(handle)
+    }
+
+    pub(super) fn write_transfer(&mut self, handle: Handle, bytes: &[u8]) {
+        match self.shared.pods().transfers.get_mut(&handle).map(|open| &mut open.way) {
+            Some(&mut Way::Socket(socket, ref mut unsent)) => {
+                unsent.extend(bytes);
+                self.connection_changed(socket);
+            }
+            Some(&mut Way::AttachedJob(job)) => self.shared.linux.write_input(job, bytes),
+            _ => {}
+        }
+    }
+
+    pub(super) fn end_transfer_input(&mut self, handle: Handle) {
+        if let Way::AttachedJob(job) = self.shared.pods().transfers[&handle].way {
+            self.shared.linux.close_input(job);
+        }
+    }
+
+    pub(super) fn open_connection(&mut self, from: usize, to: SocketAddrV4, bytes: Vec<u8>) -> Handle {
+        let (net, socket) = self.new_socket(from);
         let transfer = net.connect(socket, to.into()).err().map(Transfer::failed).unwrap_or_default();
         self.add_transfer(Way::Socket(socket, bytes), transfer)
     }
 
-    pub(super) fn open_command(&mut self, node: usize, words: Vec<String>) -> Handle {
+    pub(super) fn open_command(&mut self, node: usize, words: Vec<String>, is_attached: bool) -> Handle {
         let command = self.on_node(node, Command::new(words));
-        match self.shared.linux.start_job(node, &command, false) {
+        match self.shared.linux.start_job(node, &command, is_attached) {
             Ok(job) => {
-                let handle =
-                    self.add_transfer(Way::Job(job), Transfer { has_begun: true, ..Transfer::default() });
+                let way = if is_attached { Way::AttachedJob(job) } else { Way::Job(job) };
+                let handle = self.add_transfer(way, Transfer { has_begun: true, ..Transfer::default() });
                 self.jobs.insert(job, Purpose::Transfer(handle));
                 handle
             }
@@ -82,8 +123,8 @@ impl BinaryWorld {
 
     pub(super) fn close_transfer(&mut self, handle: Handle) {
         match self.shared.pods().transfers.remove(&handle).map(|open| open.way) {
-            Some(Way::Socket(socket, _)) => self.shared.linux.net.close(socket),
-            Some(Way::Job(job)) => {
+            Some(Way::Socket(socket, _) | Way::Listener(socket)) => self.shared.linux.net.close(socket),
+            Some(Way::Job(job) | Way::AttachedJob(job)) => {
                 self.jobs.remove(&job);
                 self.shared.linux.kill_leader(job);
             }
@@ -106,18 +147,20 @@ impl BinaryWorld {
         self.wake_orchestrator();
     }
 
-    pub(in crate::world) fn read_transfer_output(&mut self, handle: Handle, bytes: &[u8]) {
-        let open = self
-            .shared
-            .pods()
-            .transfers
-            .get_mut(&handle)
-            .filter(|open| open.transfer.bytes.len() < OUTPUT_MAX);
-        open.into_iter().for_each(|open| open.transfer.bytes.extend_from_slice(bytes));
+    pub(in crate::world) fn read_transfer_output(&mut self, handle: Handle, is_error: bool, bytes: &[u8]) {
+        let Some(Open { transfer, way }) = self.shared.pods().transfers.get_mut(&handle) else { return };
+        if matches!(way, Way::AttachedJob(_)) {
+            let output = if is_error { &mut transfer.errors } else { &mut transfer.bytes };
+            output.extend(bytes);
+            self.wake_orchestrator();
+        } else if transfer.bytes.len() < OUTPUT_MAX {
+            transfer.bytes.extend(bytes);
+        }
     }
 
     pub(in crate::world) fn command_ended(&mut self, handle: Handle, exit: Exit) {
         if let Some(open) = self.shared.pods().transfers.get_mut(&handle) {
+            open.transfer.exit = Some(exit);
             open.transfer.end = Some(if exit == Exit::Code(0) { Ok(()) } else { Err(exit.to_string()) });
         }
         self.wake_orchestrator();
