@@ -18,6 +18,9 @@ settings! {
         /// Other images to run. A key is an image, or the name of an image without its tag.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         replace_images: BTreeMap<String, String> = BTreeMap::new(),
+        /// The images with the programs of the control plane. A program that none of them has comes from the `PATH`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        control_plane: Vec<String> = Vec::new(),
         /// The number of nodes that run pods.
         nodes: u8 = 3,
         /// The number of zones, which get the nodes in turns.

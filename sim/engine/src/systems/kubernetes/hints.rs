@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 const HINTS: &str = "firedrill/hints";
 /// The settings of the system that hints can give.
-const OF_CLUSTER: [&str; 5] = ["nodes", "zones", "proxy_delay", "dns_cache", "attach_time"];
+const OF_CLUSTER: [&str; 6] = ["control_plane", "nodes", "zones", "proxy_delay", "dns_cache", "attach_time"];
 
 /// The hints of all objects, apart from those of pods.
 #[derive(Default)]

@@ -1,9 +1,10 @@
 //! Defines the system `kubernetes`, which applies manifests as they are to a real control plane, on the backend `binary`.
 //!
-//! Every run reads the `manifests` again. `programs` finds the control plane and the images, and `firedrill-kubelet` runs the pods.
+//! Every run reads the `manifests` again. `programs` joins the `control_plane` and the images, and `firedrill-kubelet` runs the pods.
 //! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
 //! containers that a first start, the `survey`, has shown.
 
+mod control_plane;
 mod description;
 mod hints;
 mod manifests;
@@ -25,7 +26,8 @@ use crate::units::Span;
 use crate::world::{Layout, Resolution};
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::{NodeClass, NodeIndex};
-use firedrill_kubelet::{Slot, control_plane, node_place};
+use firedrill_kubelet::control_plane::{ADDRESS, API_SERVER, PROCESSES};
+use firedrill_kubelet::{Slot, node_place};
 use firedrill_protocols::cluster::slots::slot_of_number;
 use firedrill_protocols::contract::{Ipv4Addr, Key, Shard};
 use manifests::Manifests;
@@ -108,11 +110,11 @@ impl SystemUnderTest for Config {
             }
         }
         let host = build.host("control-plane", "control-plane", "here");
-        addresses.push(control_plane::ADDRESS);
-        for (name, at) in control_plane::PROCESSES.iter().zip(1..) {
+        addresses.push(ADDRESS);
+        for (name, at) in PROCESSES.iter().zip(1..) {
             build.process(name, NodeClass::Service, host, &[(at, ())], None, no_model);
         }
-        build.names().everywhere(control_plane::API_SERVER, Resolution::Ip(control_plane::ADDRESS));
+        build.names().everywhere(API_SERVER, Resolution::Ip(ADDRESS));
         for (name, zone, address) in (1..=self.nodes).map(|number| node_place(number, self.zones)) {
             let host = build.host(&name, &zone, "here");
             addresses.push(address);

@@ -1,15 +1,14 @@
-//! Finds the programs of the control plane and the images, and hands them to the kubelet.
+//! Finds the images, and hands them to the kubelet.
 
 use super::Config;
 use super::manifests::Manifests;
 use crate::systems::RealPrograms;
-use crate::systems::installed::Installed;
 use crate::systems::redis_server::programs::with_notes;
 use crate::view::WORDS;
 use firedrill_binary::orchestration::Orchestration;
 use firedrill_binary::{Command, Program};
-use firedrill_kubelet::control_plane::{self, API_SERVER, KUBECTL, MANIFESTS, PROCESSES};
-use firedrill_kubelet::object::{Object, containers_of};
+use firedrill_kubelet::control_plane::{API_SERVER, PROCESSES};
+use firedrill_kubelet::object::containers_of;
 use firedrill_kubelet::{Cluster, Images, Settings, node_place};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -22,7 +21,7 @@ fn replaced<'a>(config: &'a Config, image: &'a str) -> &'a str {
     config.replace_images.iter().rfind(|(key, _)| names_image(key, image)).map_or(image, |(_, other)| other)
 }
 
-fn images(config: &Config) -> Images {
+pub(super) fn images(config: &Config) -> Images {
     let (store, config) =
         (crate::images::store(&Vec::from_iter(config.images.iter().map(PathBuf::from))), config.clone());
     Box::new(move |name| store.image(replaced(&config, name)).map_err(|error| error.to_string()))
@@ -33,7 +32,8 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
     let written = manifests
         .workloads()
         .flat_map(|it| containers_of(&it["spec"]["template"]))
-        .filter_map(|it| it["image"].as_str());
+        .filter_map(|it| it["image"].as_str())
+        .chain(config.control_plane.iter().map(String::as_str));
     let (written, find): (BTreeSet<&str>, _) = (written.collect(), images(config));
     // An operator chooses its images itself. If the manifests have changed, those of the first start may be gone.
     let seen: BTreeSet<&str> = config.containers.iter().map(|it| &*it.image).collect();
@@ -50,16 +50,6 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
     of_images.chain([Ok(("a manifest".to_owned(), manifests.digest()))]).collect()
 }
 
-fn installed(process: &str) -> Result<Installed, String> {
-    let name = control_plane::program(process);
-    Installed::all(name).find(Installed::is_compiled).ok_or_else(|| {
-        format!(
-            "manifests run on the real control plane, and `{name}` is not in the PATH. Install `kubernetes-server` and `kubernetes-client` \
-             from conda-forge, and etcd (`firedrill manual kubernetes`). Without --real, `firedrill new` writes drills for the models"
-        )
-    })
-}
-
 fn settings(config: &Config) -> Settings {
     let mut settings = Settings::new(config.containers.len(), (config.nodes, config.zones), images(config));
     (settings.proxy_delay, settings.dns_cache) = (config.proxy_delay.0, config.dns_cache.0);
@@ -74,25 +64,12 @@ fn settings(config: &Config) -> Settings {
 
 /// Returns all programs but the clients, in the order of the layout.
 pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms, String> {
-    let kinds = manifests.objects().map(|object| object["kind"].text()).collect();
     let in_pod = |_| Program {
         log: Box::new(|| with_notes(Box::new(|_| Vec::new()))),
         ..Program::new(Command::default())
     };
     let mut programs: Vec<Program> = config.containers.iter().map(in_pod).collect();
-    for process in PROCESSES {
-        let installed = installed(process)?;
-        let mut command = installed.command(control_plane::arguments(process, &kinds));
-        command.environment = Installed::search_path(std::slice::from_ref(&installed));
-        // Only one thread runs at a time, so further processors would only look for work.
-        command.environment.insert("GOMAXPROCS".to_owned(), "1".to_owned());
-        let mut program = Program { files: control_plane::files(), ..Program::new(command) };
-        program
-            .files
-            .extend((process == KUBECTL).then(|| (MANIFESTS.to_owned(), manifests.applied_text().into())));
-        installed.show_to(&mut program);
-        programs.push(program);
-    }
+    programs.extend(super::control_plane::programs(config, manifests)?);
     let settings = settings(config);
     let name_server = settings.process(API_SERVER);
     let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);
