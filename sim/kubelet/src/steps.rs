@@ -6,13 +6,16 @@ use crate::object::Object;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-fn facts_of_pod(pod: &Value) -> [Option<String>; 4] {
+fn facts_of_pod(pod: &Value) -> [Option<String>; 5] {
     let (scheduled, ready) = (pod.condition("PodScheduled"), pod.condition("Ready"));
+    let containers = pod["status"]["containerStatuses"].items();
+    let all_run = !containers.is_empty() && containers.iter().all(|it| it["state"]["running"].is_object());
     let deletion =
         if pod.condition("DisruptionTarget")["status"] == "True" { "is evicted" } else { "is being deleted" };
     [
         pod["spec"]["nodeName"].as_str().map(|node| format!("is scheduled on {node}")),
         (scheduled["status"] == "False").then(|| "cannot be scheduled".to_owned()),
+        all_run.then(|| "has started".to_owned()),
         (pod["status"]["phase"] == "Running" && !ready.is_null())
             .then(|| if pod.is_ready() { "is ready" } else { "is not ready" }.to_owned()),
         pod.is_deleted().then(|| deletion.to_owned()),

@@ -17,6 +17,7 @@ mod injections;
 mod legend;
 mod overview;
 mod parts;
+mod pod_steps;
 mod scenario;
 mod systems;
 mod targets;

@@ -394,6 +394,7 @@ fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
         @for (at, series) in Series::of(&run.records).into_iter().enumerate() {
             (figure("wide", &series.draw(&format!("{id}-e{at}"), scenario, &run.records), &series.words()))
         }
+        (super::pod_steps::of_run(id, run))
         (backups::of_run(&run.records))
         (incident::of_run(run))
         pre { (run.replay) } "\n"

@@ -1,0 +1,47 @@
+//! Draws Kubernetes' steps for a struck pod as a staircase, below the recovery that the clients saw.
+
+use super::parts::figure;
+use crate::formats::svg::{Drawing, Scale, round_ticks};
+use crate::result::StoredRun;
+use crate::run::pod_steps::{self, Step};
+use crate::text::ms;
+use maud::Markup;
+
+const WIDTH: f64 = 960.0;
+const MARGIN: f64 = 110.0;
+const ROW: f64 = 24.0;
+
+/// The figure is empty for a run without such steps.
+pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
+    let Some((pod, steps)) = pod_steps::of(run) else { return Markup::default() };
+    let recovery = run.measurement.rto.first.filter(|span| span.ms > 0.0).map(|span| {
+        let (name, event) =
+            if span.censored { ("no recovery", "the run ends") } else { ("recovery", "a write succeeds") };
+        Step { name, event, span: (0.0, span.ms) }
+    });
+    let rows: Vec<_> =
+        recovery.iter().map(|it| ("bar-tail", it)).chain(steps.iter().map(|it| ("bar", it))).collect();
+    let ticks = round_ticks(rows.iter().map(|(_, step)| step.span.1).fold(0.0, f64::max), 6);
+    let scale = Scale::new((0.0, ticks.last().copied().unwrap_or(1.0)), (MARGIN, WIDTH - MARGIN));
+    let (title, bottom) = (format!("Kubernetes' steps for the pod {pod}"), ROW * rows.len() as f64);
+    let mut drawing =
+        Drawing::new(&format!("{id}-k"), &title, "Times count from the fault.", WIDTH, bottom + ROW);
+    for tick in ticks {
+        drawing.line("grid", (scale.at(tick), 0.0), (scale.at(tick), bottom));
+        drawing.text("num mid", scale.at(tick), bottom + 16.0, &ms(tick));
+    }
+    for (row, (class, Step { name, event, span: (from, to) })) in rows.into_iter().enumerate() {
+        let (y, left, right, length) = (ROW * row as f64, scale.at(*from), scale.at(*to), ms(to - from));
+        drawing.text("label end", MARGIN - 8.0, y + 16.0, name);
+        drawing.rect_titled(
+            class,
+            (left, y + 4.0),
+            ((right - left).max(1.0), ROW - 8.0),
+            &format!("until {event}"),
+        );
+        drawing.text("label", right + 6.0, y + 16.0, &length);
+        drawing.describe(&format!("{name}: {length}, until {event}."));
+    }
+    let caption = format!("{title}, counted from the fault. A step includes any wait for the pod's node.");
+    figure("wide", &drawing.finish(), &caption)
+}
