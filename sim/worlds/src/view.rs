@@ -35,6 +35,8 @@ pub const WORDS: [(&str, &str); 16] = [
 const OF_A_SHARD: [&str; 5] = ["primary", "replica", "replicas", "minority", "majority"];
 /// Places that take a name (`zone:a`), or the node that stands there (`rack:primary`).
 const PLACES: [&str; 3] = ["rack", "zone", "region"];
+/// `pod:db-0` means all containers of that pod, and spares the node on which it runs.
+const POD: &str = "pod:";
 /// The words that need a system with arbiters.
 const OF_ARBITERS: [&str; 3] = ["leader", "arbiter", "arbiters"];
 
@@ -254,6 +256,9 @@ impl View {
     }
 
     fn resolve_part(&self, word: &str, random: &mut ChaCha8Rng) -> Vec<NodeIndex> {
+        if let Some(inside) = word.strip_prefix(POD) {
+            return self.on(&self.hosts_meant(word, &self.resolve_part(inside, random)));
+        }
         let (word, shard) = match word.split_once(':') {
             Some((first, shard)) if OF_A_SHARD.contains(&first) => {
                 shard.parse().map_or((word, Shard(0)), |shard| (first, Shard(shard)))
@@ -352,6 +357,9 @@ impl View {
     /// # Errors
     /// Why it cannot.
     pub fn check_target(&self, part: &str) -> Result<(), String> {
+        if let Some(inside) = part.strip_prefix(POD).filter(|inside| !inside.starts_with(POD)) {
+            return self.check_target(inside);
+        }
         let (word, shard) = part.split_once(':').map_or((part, None), |(word, shard)| (word, Some(shard)));
         if !WORDS.iter().any(|(known, _)| *known == word) {
             if !self.by_name(part).is_empty() {
@@ -460,6 +468,16 @@ impl View {
         }
         hosts.compact_sort();
         hosts.dedup();
+        hosts
+    }
+
+    /// The hosts that a fault strikes for these nodes of its target: their pods if the target names pods, or else their machines.
+    #[doc(hidden)]
+    pub fn hosts_meant(&self, target: &str, nodes: &[NodeIndex]) -> Vec<HostIndex> {
+        let mut hosts = self.hosts_of(nodes);
+        if target.split('+').any(|part| part.starts_with(POD)) {
+            hosts.retain(|host| nodes.iter().any(|node| self.members[usize::from(node.0)].host == *host));
+        }
         hosts
     }
 

@@ -40,7 +40,7 @@ impl FaultKind for Clock {
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
         let targets = view.resolve(&self.target, random);
         let mut actions = Vec::new();
-        for host in view.hosts_of(&targets) {
+        for host in view.hosts_meant(&self.target, &targets) {
             let jump = self.jump.map_or(0, |span| span.micros() as i64)
                 - self.jump_back.map_or(0, |span| span.micros() as i64);
             if jump != 0 {

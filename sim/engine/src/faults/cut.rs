@@ -89,9 +89,9 @@ impl FaultKind for Cut {
         let targets = view.resolve(&self.target, random);
         let cut_clients =
             if self.with_clients > 0 { view.cut_side_clients(self.with_clients) } else { Vec::new() };
-        let inside = view.hosts_of(&[targets.clone(), cut_clients.clone()].concat());
+        let inside = view.hosts_meant(&self.target, &[targets.clone(), cut_clients.clone()].concat());
         let outside = match &self.from {
-            Some(word) => view.hosts_of(&view.resolve(word, random)),
+            Some(word) => view.hosts_meant(word, &view.resolve(word, random)),
             None => view.all_hosts(),
         };
         let outside: Vec<HostIndex> = outside.into_iter().filter(|host| !inside.contains(host)).collect();

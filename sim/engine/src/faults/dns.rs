@@ -59,7 +59,11 @@ impl FaultKind for Dns {
         };
         Plan {
             label: format!("look-ups of names {how} at {}", named(view, &targets)),
-            actions: view.hosts_of(&targets).into_iter().map(|host| Action::LookUps(host, trouble)).collect(),
+            actions: view
+                .hosts_meant(&self.target, &targets)
+                .into_iter()
+                .map(|host| Action::LookUps(host, trouble))
+                .collect(),
             targets,
             heal_after: self.lasts().map(|span| span.draw(random)),
             ..Plan::default()

@@ -56,9 +56,9 @@ impl FaultKind for Slow {
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
         let targets = view.resolve(&self.target, random);
-        let inside = view.hosts_of(&targets);
+        let inside = view.hosts_meant(&self.target, &targets);
         let mut outside = match &self.from {
-            Some(word) => view.hosts_of(&view.resolve(word, random)),
+            Some(word) => view.hosts_meant(word, &view.resolve(word, random)),
             None => view.all_hosts(),
         };
         outside.retain(|host| !inside.contains(host));

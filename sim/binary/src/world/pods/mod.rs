@@ -32,6 +32,8 @@ pub(super) struct Pods {
     holders: BTreeMap<Ipv4Addr, HostIndex>,
     /// The faults of links between machines, which must follow the pods.
     link_faults: Vec<(FaultId, Action)>,
+    /// The pods that a fault of links or look-ups has struck without their machines. Their successors are spared.
+    struck_alone: BTreeSet<(HostIndex, FaultId)>,
     translations: BTreeMap<HostIndex, Translations>,
     power_losses: BTreeMap<HostIndex, u32>,
     transfers: BTreeMap<Handle, transfers::Open>,
@@ -137,6 +139,7 @@ impl BinaryWorld {
             identities,
             holders: BTreeMap::new(),
             link_faults: Vec::new(),
+            struck_alone: BTreeSet::new(),
             translations: BTreeMap::new(),
             power_losses: BTreeMap::new(),
             transfers: BTreeMap::new(),

@@ -25,9 +25,10 @@ impl Shared {
         if let Some(ip) = member.filter(|_| machine == asker) {
             return Some((NO_ERROR, vec![Record::Address(ip)], Duration::ZERO));
         }
+        let resolver = pods.resolver_of(asker);
         let (took, (is_silent, fails)) =
-            (self.names.look_up(machine, "", &server.name).1, self.names.outage_of(machine));
-        if is_silent || self.linux.net.is_cut((machine, server.host)) {
+            (self.names.look_up(resolver, "", &server.name).1, self.names.outage_of(resolver));
+        if is_silent || self.linux.net.is_cut((asker, server.host)) {
             return None;
         } else if fails {
             return Some((SERVER_FAILURE, Vec::new(), took));

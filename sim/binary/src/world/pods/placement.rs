@@ -19,10 +19,36 @@ impl Pods {
         slots.chain((!self.slots.contains_key(&machine)).then_some(machine)).collect()
     }
 
-    fn links_between(&self, machines: &[Pair]) -> Vec<Pair> {
-        let from = |(a, b): &Pair| self.with_slots(*a).into_iter().zip(std::iter::repeat(*b));
-        let to = |(a, b): Pair| self.with_slots(b).into_iter().map(move |b| (a, b));
-        machines.iter().flat_map(from).flat_map(to).collect()
+    fn links_between(&self, fault: FaultId, hosts: &[Pair]) -> Vec<Pair> {
+        let is_alone = |host: &HostIndex| self.struck_alone.contains(&(*host, fault));
+        let struck = |host| {
+            self.with_slots(host)
+                .into_iter()
+                .filter(move |it| !is_alone(it))
+                .chain(Some(host).filter(is_alone))
+        };
+        hosts
+            .iter()
+            .flat_map(|(a, b)| struck(*a).flat_map(move |a| struck(*b).map(move |b| (a, b))))
+            .collect()
+    }
+
+    /// Remembers the pods that have a link among these which their machine has not.
+    fn note_lone_pods(&mut self, fault: FaultId, links: &[Pair]) {
+        for &(a, b) in links {
+            for (pod, of_machine) in [(a, (self.machine_of(a), b)), (b, (a, self.machine_of(b)))] {
+                if !links.contains(&of_machine) {
+                    self.struck_alone.insert((pod, fault));
+                }
+            }
+        }
+    }
+
+    /// Returns the host whose faults of look-ups apply to a pod.
+    pub(super) fn resolver_of(&self, host: HostIndex) -> HostIndex {
+        let is_of_links = |fault: &FaultId| self.link_faults.iter().any(|(own, _)| own == fault);
+        let is_alone = self.struck_alone.iter().any(|(pod, fault)| *pod == host && !is_of_links(fault));
+        if is_alone { host } else { self.machine_of(host) }
     }
 
     fn hold(&mut self, node: NodeIndex, is_held: bool) -> bool {
@@ -52,15 +78,19 @@ impl Shared {
         pods.link_faults.iter().for_each(|(fault, _)| net.heal(*fault));
         for (fault, action) in &pods.link_faults {
             match action {
-                Action::Degrade(pairs, worse) => net.degrade(*fault, pods.links_between(pairs), *worse),
-                Action::Block(pairs) => net.cut(*fault, pods.links_between(pairs)),
+                Action::Degrade(pairs, worse) => {
+                    net.degrade(*fault, pods.links_between(*fault, pairs), *worse)
+                }
+                Action::Block(pairs) => net.cut(*fault, pods.links_between(*fault, pairs)),
                 _ => unreachable!("only the faults of links are kept"),
             }
         }
     }
 
     pub(in crate::world) fn forget_link_faults(&mut self, healed: FaultId) {
-        self.pods.iter_mut().for_each(|pods| pods.link_faults.retain(|(fault, _)| *fault != healed));
+        let Some(pods) = &mut self.pods else { return };
+        pods.link_faults.retain(|(fault, _)| *fault != healed);
+        pods.struck_alone.retain(|(_, fault)| *fault != healed);
     }
 
     /// Gives machines that have just been added the translations of the name server's machine.
@@ -96,6 +126,7 @@ impl BinaryWorld {
         let pods = self.shared.pods();
         pods.slots.insert(host, Some(machine));
         pods.holders.insert(ip, host);
+        pods.struck_alone.retain(|(pod, _)| *pod != host);
         let (translations, is_known) =
             (pods.translations.get(&machine).cloned(), pods.identities.contains_key(&host));
         self.shared.linux.boot(host);
@@ -122,7 +153,15 @@ impl BinaryWorld {
                 return pods.with_slots(host).into_iter().map(Action::LoseHost).collect();
             }
             Action::Suspend(host) => return pods.with_slots(host).into_iter().map(Action::Suspend).collect(),
-            Action::Block(_) | Action::Degrade(..) => {
+            Action::LookUps(host, _) if pods.slots.contains_key(&host) => {
+                _ = pods.struck_alone.insert((host, fault))
+            }
+            // A fault names a machine after its slots.
+            Action::LookUps(host, _) => {
+                pods.with_slots(host).iter().for_each(|slot| _ = pods.struck_alone.remove(&(*slot, fault)))
+            }
+            Action::Block(ref links) | Action::Degrade(ref links, _) => {
+                pods.note_lone_pods(fault, links);
                 pods.link_faults.push((fault, action.clone()));
                 self.shared.renew_link_faults();
                 return Vec::new();

@@ -35,7 +35,11 @@ pub(super) fn check(scenario: &Scenario) -> Checked {
 
 fn unsupported(fault: &Fault) -> Option<(&'static str, &'static str)> {
     const DELETE_POD: &str = "use a `command` with the words `kubectl delete pod $POD --wait=false`";
+    let names_pod = fault.names().iter().any(|(_, target)| target.contains("pod:"));
     let (data, name_vanishes) = match fault {
+        Fault::HostCrash(_) | Fault::Suspend(_) if names_pod => {
+            return Some(("this fault of a pod without its node", "leave `pod:` out"));
+        }
         Fault::Crash(it) => (it.data, it.name_vanishes),
         Fault::HostCrash(it) => (it.data, it.name_vanishes),
         Fault::Terminate(_) => return Some(("a stop without the kubelet", DELETE_POD)),

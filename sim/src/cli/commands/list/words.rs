@@ -17,6 +17,7 @@ pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
         "{:<12} all processes of the zone in which a target stands, as `rack:primary`",
         "zone:TARGET"
     );
+    let _ = writeln!(out, "{:<12} the pod of a target without its node, as `pod:primary`", "pod:TARGET");
     let _ = writeln!(out, "{:<12} several targets at once, as `primary+sentinel-1`", "A+B");
     if names.is_empty() {
         for system in SystemConfig::defaults() {
