@@ -60,7 +60,11 @@ fn run(ledger: &Ledger, given: &Options) -> Result<Report, Error> {
     let runs_containers = deployment.docker.is_some();
     earlier.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
     // The parser of Compose projects keeps a ledger of its own.
-    let account = if runs_containers { Default::default() } else { ledger.account() };
+    let account = if runs_containers && deployment.experiments.is_empty() {
+        Default::default()
+    } else {
+        ledger.account()
+    };
     let known = deployment.warnings.len();
     report::add_not_understood(&account, &mut deployment);
     let unread = deployment.warnings[known..].to_vec();

@@ -3,6 +3,7 @@
 use super::expect::Expect::{self, NoFailover, Recovery, WriteGap, WriteGapWithin};
 use super::programs::{Drills, Outline};
 use super::{RESTART_MS, in_words, ms};
+use crate::deployment::Experiment;
 use crate::profile::millis;
 use crate::standard::{OF_KUBERNETES, Standard};
 use firedrill_engine::systems::kubernetes::PodFacts;
@@ -12,9 +13,11 @@ use serde_json::{Value, json};
 const NOTICED_MS: u64 = 55_000;
 /// Pods tolerate an unreachable node for this long.
 const TOLERATED_MS: u64 = 300_000;
+/// An experiment begins at this time or earlier.
+const EXPERIMENT_MS: u64 = 30_000;
 /// Most pods end long before their grace period does, which some operators set to half an hour.
 const GRACE_MAX_MS: u64 = 120_000;
-const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
+pub(crate) const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
 
 /// Returns the drills that do not apply, with the reasons.
 pub(crate) fn without(pods: &PodFacts) -> impl Iterator<Item = (&'static str, &'static str)> {
@@ -43,6 +46,18 @@ impl InCluster<'_> {
     pub fn outlines(&self) -> Vec<Outline> {
         let standard = Standard::ALL.into_iter().filter_map(|drill| self.standard(drill));
         standard.chain(OF_KUBERNETES.into_iter().map(|name| self.added(name))).collect()
+    }
+
+    pub fn experiment(&self, experiment: &Experiment) -> Outline {
+        let (drills, is_planned) =
+            (self.drills, experiment.faults.iter().all(|fault| fault.get("command").is_some()));
+        Outline {
+            name: "experiment",
+            story: experiment.story.clone(),
+            faults: experiment.faults.clone(),
+            lasts: EXPERIMENT_MS + experiment.lasts_ms + drills.recovery + millis(self.pods.start_time),
+            expect: drills.checkable(vec![if is_planned { WriteGap } else { Recovery }, drills.lost(5)]),
+        }
     }
 
     /// The length of a fault that both the servers and Kubernetes must notice.
@@ -141,19 +156,7 @@ impl InCluster<'_> {
                 &planned,
                 "The primary's node is drained within the disruption budgets, and later accepts pods again.",
             )),
-            "zone-lost" => {
-                let span = long.max(NOTICED_MS + TOLERATED_MS + 10_000);
-                let story = format!(
-                    "The primary's zone loses power for {}, so that Kubernetes evicts its pods.",
-                    in_words(span)
-                );
-                outline(
-                    &[Standard::MachineLost.fault("zone:primary", &at, span)],
-                    span + start,
-                    &[Recovery, drills.lost(5)],
-                    &story,
-                )
-            }
+            "zone-lost" => self.lose_zone(outline(&[], start, &[Recovery, drills.lost(5)], "")),
             "rolling-update" => {
                 self.roll(outline(&[], 0, &planned, "A rolling update replaces each pod of the data nodes."))
             }
@@ -174,6 +177,19 @@ impl InCluster<'_> {
                 // A start script that has failed meanwhile is in its back-off.
                 outline(&[outage, deletion], replaced + drills.recovery + start, &planned, &story)
             }
+        }
+    }
+
+    fn lose_zone(&self, outline: Outline) -> Outline {
+        let span = self.long().max(NOTICED_MS + TOLERATED_MS + 10_000);
+        Outline {
+            story: format!(
+                "The primary's zone loses power for {}, so that Kubernetes evicts its pods.",
+                in_words(span)
+            ),
+            faults: vec![Standard::MachineLost.fault("zone:primary", &self.drills.at(), span)],
+            lasts: span + outline.lasts,
+            ..outline
         }
     }
 

@@ -166,7 +166,11 @@ pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &st
         let programs = &deployment.system
             [docker.map_or("programs", |it| if it.pods.is_some() { "kubernetes" } else { "compose" })];
         let drills = programs::Drills { programs, docker, profile, objectives, recovery };
-        return [vec![(DEPLOYMENT.to_owned(), shared)], drills.files(prefix)].concat();
+        let experiments = deployment
+            .experiments
+            .iter()
+            .filter_map(|it| Some(file_of(it, drills.of_experiment(it)?, prefix)));
+        return [vec![(DEPLOYMENT.to_owned(), shared)], drills.files(prefix), experiments.collect()].concat();
     }
     let file = |drill: Drill| (format!("{}.json", drill.name), drill.to_json(prefix, deployment, objectives));
     let drills = if deployment.is_assumed {
@@ -174,19 +178,20 @@ pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &st
     } else {
         drills(deployment, recovery, objectives.first_detection_ms)
     };
-    let experiment = |experiment: &Experiment| {
-        let (_, mut scenario) = file(of_experiment(experiment, deployment, recovery));
-        scenario["name"] = json!(format!("{prefix}{}", experiment.name));
-        if !experiment.not_simulated.is_empty() {
-            scenario[NOT_SIMULATED] = json!(experiment.not_simulated);
-        }
-        (format!("{}.json", experiment.name), scenario)
-    };
+    let experiment = |it: &Experiment| file_of(it, file(of_experiment(it, deployment, recovery)).1, prefix);
     [(DEPLOYMENT.to_owned(), shared)]
         .into_iter()
         .chain(drills.into_iter().map(file))
         .chain(deployment.experiments.iter().map(experiment))
         .collect()
+}
+
+fn file_of(experiment: &Experiment, mut scenario: Value, prefix: &str) -> (String, Value) {
+    scenario["name"] = json!(format!("{prefix}{}", experiment.name));
+    if !experiment.not_simulated.is_empty() {
+        scenario[NOT_SIMULATED] = json!(experiment.not_simulated);
+    }
+    (format!("{}.json", experiment.name), scenario)
 }
 
 /// An experiment gets the targets of a failover, and the time for one after its last fault.

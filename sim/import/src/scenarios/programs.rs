@@ -5,7 +5,7 @@ use super::expect::Expect::{
 };
 use super::expect::Objectives;
 use super::{RESTART_MS, SHORT_MS, in_words, ms};
-use crate::deployment::Docker;
+use crate::deployment::{Docker, Experiment};
 use crate::description::{has_primary, nodes_with_role};
 use crate::profile::{Profile, Workload, millis};
 use crate::standard::Standard;
@@ -81,6 +81,14 @@ impl Drills<'_> {
             .chain(self.with_unsafe_settings(&outlines))
             .map(file)
             .collect()
+    }
+
+    pub fn of_experiment(&self, experiment: &Experiment) -> Option<Value> {
+        Some(
+            self.scenario(
+                &super::cluster::InCluster { drills: self, pods: self.pods()? }.experiment(experiment),
+            ),
+        )
     }
 
     fn with_unsafe_settings(&self, outlines: &[Outline]) -> Option<Value> {

@@ -48,15 +48,22 @@ struct Documents {
     values: Vec<Node>,
     experiments: Vec<Node>,
     patroni: Vec<Node>,
-    /// The text of each file with resources.
+    /// The text of each file with resources or experiments.
     manifests: Vec<(PathBuf, String)>,
 }
 
-/// Reads the deployment that all given files describe together.
-pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, Error> {
+/// The inputs by their kinds.
+struct Sorted {
+    documents: Documents,
+    texts: Vec<(TextKind, PathBuf, String)>,
+    env_files: Vec<PathBuf>,
+    /// The error for a file of variables without a Compose file.
+    stray_variables: Option<Error>,
+}
+
+fn sort(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Sorted, Error> {
     let (mut documents, mut texts, mut env_files) =
         (Documents::default(), Vec::new(), inputs.env_files.to_vec());
-    // The error for a file of variables without a Compose file.
     let mut stray_variables = None;
     for path in inputs.from {
         let (text, place) = (text::read(ledger, path)?, Place::of(path));
@@ -82,16 +89,26 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
             kind => texts.push((kind, path.clone(), text)),
         }
     }
-    if let Some(files) = documents.files_to_run(inputs)? {
-        return compose::real::deployment(ledger, files, env_files, inputs).map(without_repetitions);
-    }
-    if inputs.real && !documents.manifests.is_empty() {
-        return kubernetes::real::deployment(ledger, &documents.manifests, inputs).map(without_repetitions);
-    }
-    if !documents.patroni.is_empty() {
-        return documents.read_patroni(ledger, inputs, texts, env_files).map(without_repetitions);
-    }
-    for (kind, path, _) in &texts {
+    Ok(Sorted { documents, texts, env_files, stray_variables })
+}
+
+/// Reads the deployment that all given files describe together.
+pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, Error> {
+    let sorted = sort(ledger, inputs)?;
+    let deployment = if let Some(files) = sorted.documents.files_to_run(inputs)? {
+        compose::real::deployment(ledger, files, sorted.env_files, inputs)
+    } else if inputs.real && !sorted.documents.resources.is_empty() {
+        sorted.documents.read_manifests(ledger, inputs)
+    } else if !sorted.documents.patroni.is_empty() {
+        sorted.documents.read_patroni(ledger, inputs, sorted.texts, sorted.env_files)
+    } else {
+        read_for_models(ledger, inputs, sorted)
+    };
+    deployment.map(without_repetitions)
+}
+
+fn refuse_other_software(texts: &[(TextKind, PathBuf, String)], inputs: &Inputs<'_>) -> Result<(), Error> {
+    for (kind, path, _) in texts {
         if let TextKind::Other(software) = kind {
             let error = software.refusal_of_file(&Place::of(path));
             let others = if inputs.from.len() > 1 {
@@ -102,6 +119,12 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
             return Err(Error::BadInput(format!("{error}{others}")));
         }
     }
+    Ok(())
+}
+
+fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Result<Deployment, Error> {
+    let Sorted { mut documents, texts, env_files, stray_variables } = sorted;
+    refuse_other_software(&texts, inputs)?;
     let named = inputs.version;
     let release =
         Release { is_valkey: inputs.from.iter().any(|path| is_of_valkey(path)), ..Release::default() };
@@ -148,7 +171,7 @@ pub(crate) fn read(ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, E
     deployment.warn_of_priorities();
     deployment.assume_surroundings();
     deployment.say_start_script();
-    Ok(without_repetitions(deployment))
+    Ok(deployment)
 }
 
 /// Several files often say the same.
@@ -166,7 +189,7 @@ const DETECTION_MAX_MS: u64 = 86_400_000;
 
 impl Documents {
     fn add(&mut self, path: &Path, text: &str, documents: Vec<Node>) -> Result<(), Error> {
-        let earlier = self.resources.len();
+        let earlier = self.resources.len() + self.experiments.len();
         for document in documents {
             match kind::of_document(document.cursor(), !self.compose.is_empty())? {
                 DocumentKind::Compose => self.compose.push((path.to_owned(), document)),
@@ -176,7 +199,10 @@ impl Documents {
                 DocumentKind::Values => self.values.push(document),
             }
         }
-        self.manifests.extend((self.resources.len() > earlier).then(|| (path.to_owned(), text.to_owned())));
+        self.manifests.extend(
+            (self.resources.len() + self.experiments.len() > earlier)
+                .then(|| (path.to_owned(), text.to_owned())),
+        );
         Ok(())
     }
 
@@ -192,10 +218,18 @@ impl Documents {
                 document.entry.place().file
             )));
         }
-        if files.is_empty() && self.manifests.is_empty() && !inputs.images.is_empty() {
+        if files.is_empty() && self.resources.is_empty() && !inputs.images.is_empty() {
             return Err(Error::Usage("--images needs a Compose file or manifests".to_owned()));
         }
         Ok(Some(files).filter(|files| inputs.real && !files.is_empty()))
+    }
+
+    fn read_manifests(&self, ledger: &Ledger, inputs: &Inputs<'_>) -> Result<Deployment, Error> {
+        let mut deployment = kubernetes::real::deployment(ledger, &self.manifests, inputs)?;
+        // The API server has read these.
+        self.resources.iter().for_each(|document| mark_all_used(document.cursor()));
+        chaos_mesh::add_experiments(ledger, &self.experiments, &mut deployment)?;
+        Ok(deployment)
     }
 
     /// Reads a cluster of Patroni and its proxies. All other documents and files are reported.
@@ -289,4 +323,9 @@ impl Documents {
 fn is_of_valkey(path: &Path) -> bool {
     let names = [path.file_name(), path.parent().and_then(Path::file_name)];
     names.into_iter().flatten().any(|name| name.to_string_lossy().to_lowercase().contains("valkey"))
+}
+
+fn mark_all_used(at: yaml::Cursor<'_>) {
+    at.mark_used();
+    at.fields().map(|(_, field)| field).chain(at.items().filter(|_| at.is_list())).for_each(mark_all_used);
 }

@@ -89,7 +89,6 @@ fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
             Some("`helm install` does not apply this hook")
         }
         Some("monitoring.coreos.com") => Some("the cluster has no Prometheus"),
-        Some("chaos-mesh.org") => Some("experiments of Chaos Mesh become drills only without --real"),
         _ => None,
     })
 }
@@ -118,6 +117,10 @@ impl Manifests {
             format!("{error}. If the manifests came through a pipe, pipe them into `firedrill new --update --real --from - --out FOLDER`")
         })?;
         for document in documents_in(ledger, &text, &Place::of(path))? {
+            // The import turns these into drills.
+            if document.object["apiVersion"].text().starts_with("chaos-mesh.org/") {
+                continue;
+            }
             let place = firedrill_compose::Place {
                 file: path.file_name().unwrap_or_default().display().to_string(),
                 line: document.line,

@@ -16,7 +16,7 @@ mod survey;
 pub use description::{Config, Container};
 #[doc(hidden)]
 pub use manifests::separate_secrets;
-pub use survey::{PodFacts, Survey};
+pub use survey::{PodFacts, SeenPod, Survey};
 
 use super::discovery::nodes::{NodeRole, shard_with};
 use super::own::OwnCode;

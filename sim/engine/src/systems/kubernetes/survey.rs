@@ -3,11 +3,11 @@
 use super::hints::reworded;
 use super::{Config, Container};
 use crate::CompactSort;
-use crate::systems::discovery::nodes::NodeRole;
+use crate::systems::discovery::nodes::{Node, NodeRole};
 use crate::systems::discovery::watch::{Formation, Route};
 use crate::systems::discovery::{Subject, summary};
 use crate::units::Span;
-use firedrill_kubelet::object::Object;
+use firedrill_kubelet::object::{Object, containers_of, has_ended};
 use firedrill_kubelet::{Cluster, Slot, node_place};
 use firedrill_reports::text::plural;
 use serde_json::Value;
@@ -53,6 +53,42 @@ pub struct PodFacts {
     pub uses_dns: bool,
     /// The names of the cluster's nodes.
     pub nodes: Vec<String>,
+    /// All running pods, including those without data.
+    pub seen: Vec<SeenPod>,
+}
+
+/// A pod as the first start has shown it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SeenPod {
+    /// The name by which faults know it.
+    pub name: String,
+    pub metadata: Value,
+    /// The name of each container in the pod, and in faults.
+    pub containers: Vec<(String, String)>,
+    /// The index of the container that is a data node.
+    pub data_container: Option<usize>,
+    pub is_primary: bool,
+}
+
+impl SeenPod {
+    fn new(slot: &Slot, nodes: &[Node], primary: Option<usize>) -> SeenPod {
+        let data_container = nodes
+            .iter()
+            .skip(slot.first_node)
+            .take(slot.names.len())
+            .position(|node| node.role == NodeRole::Data);
+        SeenPod {
+            name: slot.names[0].clone(),
+            metadata: slot.pod["metadata"].clone(),
+            containers: containers_of(&slot.pod)
+                .map(|it| it["name"].text().to_owned())
+                .zip(slot.names.clone())
+                .collect(),
+            data_container,
+            is_primary: data_container.is_some_and(|at| Some(slot.first_node + at) == primary),
+        }
+    }
 }
 
 impl Survey {
@@ -80,9 +116,6 @@ impl Survey {
         };
         // The slots are in the order in which their pods happened to start.
         config.containers.compact_sort_by_key(|container| container.pod.clone());
-        let has_data = |slot: &&Slot| {
-            nodes.iter().skip(slot.first_node).take(slot.names.len()).any(|node| node.role == NodeRole::Data)
-        };
         let for_manifests = |texts: Vec<String>| texts.iter().map(|text| reworded(text)).collect();
         Survey {
             software: software.to_owned(),
@@ -91,7 +124,7 @@ impl Survey {
             assumed: for_manifests([assumed(&config), summary::assumed(formation)].concat()),
             left_out: Vec::new(),
             profile: summary::profile(subject, formation, software),
-            pods: pod_facts(cluster, &Vec::from_iter(cluster.slots().iter().filter(has_data))),
+            pods: pod_facts(cluster, &nodes, formation.primary),
             measures_loss: subject.hints.check.is_none(),
             compares_copies: formation.route != Route::Application,
             config,
@@ -99,7 +132,10 @@ impl Survey {
     }
 }
 
-fn pod_facts(cluster: &Cluster, slots: &[&Slot]) -> PodFacts {
+fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFacts {
+    let seen = |slot: &Slot| SeenPod::new(slot, nodes, primary);
+    let is_live = |slot: &&Slot| cluster.pods().any(|pod| pod.uid() == slot.pod.uid() && !has_ended(pod));
+    let slots = Vec::from_iter(cluster.slots().iter().filter(|slot| seen(slot).data_container.is_some()));
     let longest = |time: fn(&Slot) -> Option<Duration>| {
         Span::secs(
             slots.iter().filter_map(|slot| time(slot)).max().unwrap_or_default().as_secs_f64().ceil() as u64
@@ -107,6 +143,7 @@ fn pod_facts(cluster: &Cluster, slots: &[&Slot]) -> PodFacts {
     };
     PodFacts {
         count: slots.len(),
+        seen: cluster.slots().iter().filter(is_live).map(seen).collect(),
         grace_period: longest(|slot| slot.pod["spec"]["terminationGracePeriodSeconds"].seconds()),
         start_time: longest(|slot| slot.start_time),
         ready_time: longest(|slot| slot.ready_time),

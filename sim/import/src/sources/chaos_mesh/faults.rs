@@ -7,6 +7,7 @@ use crate::Error;
 use crate::deployment::pods::NEW_POD_MS;
 use crate::deployment::{Deployment, Experiment, Kind};
 use crate::formats::yaml::Cursor;
+use crate::scenarios::cluster::DELETE;
 use crate::scenarios::expect::usual_recovery_ms;
 use firedrill_engine::scenario::merge;
 use serde_json::{Value, json};
@@ -57,7 +58,9 @@ impl<'a> Translator<'a> {
     /// Returns the experiment, and what was assumed for it.
     pub fn finish(mut self) -> (Experiment, Vec<String>) {
         let faults = &mut self.experiment.faults;
-        join_lost_machines(faults);
+        if self.pods.running.is_none() {
+            join_lost_machines(faults);
+        }
         // A single fault begins at a drawn time, so that the seeds meet every phase of the timers.
         if let [only] = &mut faults[..] {
             only.as_object_mut()
@@ -75,12 +78,13 @@ impl<'a> Translator<'a> {
     pub fn add(&mut self, step: &Step<'_>) -> Result<(), Error> {
         let one = |(kind, fields)| (kind, vec![fields]);
         let (kind, each) = match step.kind {
+            "PodChaos" if self.pods.running.is_some() => one(self.running_pod(step)?),
             "PodChaos" => one(self.pod(step)?),
             "NetworkChaos" => self.network(step.spec)?,
             "TimeChaos" => one(self.time(step.spec)?),
             "IOChaos" => one(self.io(step)?),
             "DNSChaos" => one(self.dns(step.spec)?),
-            "Task" => one(self.task(step.spec)?),
+            "Task" if self.pods.running.is_none() => one(self.task(step.spec)?),
             other => return Err(lacks(step.named_at, &format!("`{other}`"))),
         };
         for mut fields in each {
@@ -130,6 +134,9 @@ impl<'a> Translator<'a> {
     /// The target for a fault of the containers in `containerNames`. Without that key, Chaos Mesh takes the first one of each pod.
     fn containers(&mut self, spec: Cursor<'_>) -> Result<String, Error> {
         let (selection, names) = (self.servers(spec)?, spec.get("containerNames").texts());
+        if let Some(pods) = self.pods.running {
+            return super::running::containers(&selection, spec.get("containerNames"), pods);
+        }
         let is_helper = |name: &String| {
             ["metrics", "exporter", "proxy", "split-brain"].iter().any(|word| name.contains(word))
         };
@@ -151,6 +158,33 @@ impl<'a> Translator<'a> {
             )),
         };
         Ok(selection.servers.iter().map(of_pod).collect::<Result<Vec<_>, _>>()?.join("+"))
+    }
+
+    /// Leaves the restarts and replacements to Kubernetes.
+    fn running_pod(&mut self, step: &Step<'_>) -> Result<(&'static str, Value), Error> {
+        let (spec, grace) = (step.spec, step.spec.get("gracePeriod").number()?.unwrap_or(0));
+        let action = required(spec.get("action").text(), spec, "action")?;
+        if action == "container-kill" {
+            return Ok(("crash", json!({ "target": self.containers(spec)? })));
+        }
+        spec.get("containerNames").ignore("this action concerns the whole pod");
+        let selection = self.servers(spec)?;
+        match action {
+            "pod-failure" => {
+                self.assume("pod-failure ends the containers with SIGKILL, and without their hooks");
+                Ok(("crash", json!({ "target": selection.pods(), "restart_after": ms(step.lasts_ms) })))
+            }
+            "pod-kill" => {
+                let option =
+                    if grace == 0 { "--force".to_owned() } else { format!("--grace-period={grace}") };
+                self.lasts_until(step.at_ms + u64::from(grace) * 1_000);
+                Ok((
+                    "command",
+                    json!({ "target": selection.target(), "each": true, "words": format!("{DELETE} pod $POD {option}") }),
+                ))
+            }
+            other => Err(lacks(spec.get("action"), &format!("the action `{other}`"))),
+        }
     }
 
     fn pod(&mut self, step: &Step<'_>) -> Result<(&'static str, Value), Error> {
@@ -263,7 +297,7 @@ impl<'a> Translator<'a> {
         }
         let of_node = |node: &String| {
             let mut fields = fields.clone();
-            fields["target"] = json!(node);
+            fields["target"] = json!(format!("{}{node}", own.prefix));
             fields
         };
         Ok((kind, own.servers.iter().map(of_node).collect()))
@@ -276,7 +310,12 @@ impl<'a> Translator<'a> {
         }
         let offset = required(units::offset(spec.get("timeOffset"))?, spec, "timeOffset")?;
         let key = if offset < 0 { "jump_back" } else { "jump" };
-        Ok(("clock", json!({ "target": self.containers(spec)?, key: units::text(offset.unsigned_abs()) })))
+        let mut target = self.containers(spec)?;
+        if self.pods.running.is_some() {
+            self.assume("TimeChaos moves the clock of all containers of a pod");
+            target.insert_str(0, "pod:");
+        }
+        Ok(("clock", json!({ "target": target, key: units::text(offset.unsigned_abs()) })))
     }
 
     fn io(&mut self, step: &Step<'_>) -> Result<(&'static str, Value), Error> {
@@ -333,7 +372,10 @@ impl<'a> Translator<'a> {
     }
 
     fn look_ups(&mut self, spec: Cursor<'_>, harm: &str) -> Result<(&'static str, Value), Error> {
-        if self.deployment.kind != Kind::Memgraph && !self.deployment.uses_names() {
+        if self.pods.running.is_none()
+            && self.deployment.kind != Kind::Memgraph
+            && !self.deployment.uses_names()
+        {
             return Err(spec.error(
                 "no server of this deployment looks host names up, so this experiment would have no effect",
                 "leave it out, or give the files of a deployment with `resolve-hostnames`",

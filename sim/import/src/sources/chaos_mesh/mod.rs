@@ -1,8 +1,10 @@
 //! Experiments, schedules and workflows of Chaos Mesh 2.8. Each object becomes one scenario.
 //!
-//! `steps` finds out what runs when, `selector` which nodes it hits, and `faults` what it does to them.
+//! `steps` finds out what runs when, `selector` which nodes it hits, and `faults` what it does to them. `running` selects
+//! among real pods.
 
 mod faults;
+mod running;
 mod selector;
 mod steps;
 mod units;

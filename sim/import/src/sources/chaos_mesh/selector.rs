@@ -5,6 +5,7 @@ use crate::Error;
 use crate::deployment::{Deployment, Kind};
 use crate::formats::yaml::Cursor;
 use firedrill_engine::CompactSort;
+use firedrill_engine::systems::kubernetes::SeenPod;
 use std::collections::BTreeMap;
 
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -22,6 +23,8 @@ pub(super) struct Selection {
     pub role: Option<&'static str>,
     /// The number of pods that are no servers, and so are taken for clients.
     pub clients: usize,
+    /// The prefix with which a target spares the machines of its pods. The pods of a model are machines, and need none.
+    pub prefix: &'static str,
 }
 
 impl Selection {
@@ -30,9 +33,14 @@ impl Selection {
         self.role.map_or_else(|| self.servers.join("+"), str::to_owned)
     }
 
+    /// The same for a fault of the whole pods.
+    pub fn pods(&self) -> String {
+        Vec::from_iter(self.target().split('+').map(|part| format!("{}{part}", self.prefix))).join("+")
+    }
+
     /// The same with the clients.
     pub fn everything(&self) -> String {
-        let all = [self.target(), if self.clients > 0 { "clients".to_owned() } else { String::new() }];
+        let all = [self.pods(), if self.clients > 0 { "clients".to_owned() } else { String::new() }];
         all.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("+")
     }
 }
@@ -40,6 +48,9 @@ impl Selection {
 /// The pods of a deployment.
 pub(super) struct Pods<'a> {
     deployment: &'a Deployment,
+    /// The pods of manifests that run as they are.
+    pub running: Option<&'a [SeenPod]>,
+    namespace: Option<&'a str>,
     data: Vec<String>,
     /// The sentinels or coordinators.
     arbiters: Vec<String>,
@@ -58,6 +69,8 @@ impl<'a> Pods<'a> {
         let exported = object.at("metadata/annotations").get("firedrill/pods").peek().unwrap_or_default();
         Pods {
             deployment,
+            running: deployment.docker.as_ref().and_then(|it| Some(&it.pods.as_ref()?.seen[..])),
+            namespace: object.at("metadata/namespace").peek(),
             data: names(
                 if deployment.kind == Kind::Cluster { "node" } else { "data" },
                 deployment.nodes.into(),
@@ -98,15 +111,12 @@ impl<'a> Pods<'a> {
         }
         let named: Vec<Cursor<'_>> =
             selector.get("pods").fields().flat_map(|(_, names)| names.items()).collect();
-        let selection = match named.is_empty() {
-            true => self.by_labels(selector)?,
-            false => {
-                selector
-                    .fields()
-                    .filter(|(key, _)| *key != "pods")
-                    .for_each(|(_, other)| other.ignore("Chaos Mesh ignores it beside `pods`"));
-                self.by_names(named)?
-            }
+        let ignored = selector.fields().filter(|(key, _)| *key != "pods" && !named.is_empty());
+        ignored.for_each(|(_, other)| other.ignore("Chaos Mesh ignores it beside `pods`"));
+        let selection = match self.running {
+            Some(pods) => super::running::select(selector, self.namespace, pods)?,
+            None if named.is_empty() => self.by_labels(selector)?,
+            None => self.by_names(named)?,
         };
         let (all, value) = (
             selection.servers.len().max(selection.clients),
@@ -135,7 +145,12 @@ impl<'a> Pods<'a> {
             _ => None,
         };
         let servers: Vec<String> = selection.servers.into_iter().take(count).collect();
-        Ok(Selection { clients: selection.clients.min(count - servers.len()), servers, role })
+        Ok(Selection {
+            clients: selection.clients.min(count - servers.len()),
+            servers,
+            role,
+            prefix: selection.prefix,
+        })
     }
 
     fn by_names(&self, names: Vec<Cursor<'_>>) -> Result<Selection, Error> {
@@ -198,7 +213,8 @@ impl<'a> Pods<'a> {
         let words = labels.iter().filter_map(|(_, value)| value.text()).collect::<Vec<_>>().join(" ");
         let named: Vec<Cursor<'_>> =
             labels.iter().filter(|(key, _)| *key == POD_NAME).map(|(_, pod)| *pod).collect();
-        let of = |servers: &[String], role| Selection { servers: servers.to_vec(), role, clients: 0 };
+        let of =
+            |servers: &[String], role| Selection { servers: servers.to_vec(), role, ..Selection::default() };
         let (primaries, replicas) = self.data.split_at(self.primaries().min(self.data.len()));
         let has_own_pods = self.data.first().is_none_or(|first| self.sidecar(first).is_none());
         let selection = match () {
