@@ -6,7 +6,7 @@ pub use super::keepers::drop_snapshots;
 use super::keepers::{self, Kept};
 use super::starts;
 use crate::faults::Fault;
-use crate::run::{Detail, Outcome, Setup, drive, kernel_settings};
+use crate::run::{Detail, Injected, Outcome, Setup, drive_with_plans, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
 use crate::systems::deployment::{Findings, SURVEYED};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
@@ -69,6 +69,7 @@ struct Ran {
     report: Report,
     cost: Cost,
     findings: Findings,
+    injected: Vec<Injected>,
 }
 
 /// Finds the programs of a scenario on this machine.
@@ -113,6 +114,13 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
 /// Runs one seed. If the programs cannot be started, the records say why.
 pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
     run_with(scenario, seed, detail, Extras::default()).outcome
+}
+
+/// Makes the same run as [`run`], and also returns the faults that began.
+#[doc(hidden)]
+pub fn injected(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Injected>) {
+    let Ran { outcome, injected, .. } = run_with(scenario, seed, &Detail::default(), Extras::default());
+    (outcome, injected)
 }
 
 /// Makes the same run as [`run`] without any snapshot.
@@ -308,7 +316,13 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
     let system = scenario.system.with_usual_program();
     system.visit(Go(scenario, seed, detail, extras, kept)).unwrap_or_else(|problem| {
         let outcome = super::not_started(problem);
-        Ran { outcome, report: Report::default(), cost: Cost::default(), findings: Findings::default() }
+        Ran {
+            outcome,
+            report: Report::default(),
+            cost: Cost::default(),
+            findings: Findings::default(),
+            injected: Vec::new(),
+        }
     })
 }
 
@@ -339,7 +353,7 @@ fn complete(
         world.keep_events(detail.events.clone());
     }
     extras.until.into_iter().for_each(|at| crate::run::end_at(&mut *world, SimTime(at.micros())));
-    let mut records = drive(scenario, setup, &mut *world, seed);
+    let (mut records, injected) = drive_with_plans(scenario, setup, &mut *world, seed);
     let report = world.report();
     // Nobody can look into real programs, and an empty truth would be taken for a loss of all data.
     records.truth = None;
@@ -360,7 +374,7 @@ fn complete(
         is_from_snapshot: report.is_from_snapshot,
         ..Cost::default()
     };
-    Ran { outcome, report, cost, findings: Findings::default() }
+    Ran { outcome, report, cost, findings: Findings::default(), injected }
 }
 
 fn programs_in(report: &Report) -> Programs {

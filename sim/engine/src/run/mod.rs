@@ -8,6 +8,7 @@ mod harness;
 mod judge;
 mod stoppable;
 
+pub(crate) use harness::drive_with_plans;
 pub(crate) use harness::end_at;
 pub use harness::{
     Branch, Detail, Injected, Outcome, Setup, Way, beginning, drive, injected, kernel_settings, run,

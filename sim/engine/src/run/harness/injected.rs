@@ -4,6 +4,7 @@ use super::{Detail, Harness, Setup, kernel_settings};
 use crate::faults::Plan;
 use crate::scenario::{Scenario, layout_of};
 use crate::systems::{SIMULATED, SystemUnderTest, Visit};
+use crate::world::World;
 use firedrill_checkers::record::{Records, SimTime};
 use std::cell::RefCell;
 
@@ -29,28 +30,34 @@ pub fn injected(scenario: &Scenario, seed: u64) -> Option<(Records, Vec<Injected
     impl Visit for Go<'_> {
         type Out = (Records, Vec<Injected>);
         fn visit<T: SystemUnderTest>(self, system: &T) -> Self::Out {
-            let (Go(scenario, seed), plans) = (self, Plans::default());
+            let Go(scenario, seed) = self;
             let layout = layout_of(scenario, system, SIMULATED);
-            let mut harness = Harness {
-                plans: Some(&plans),
-                ..Harness::new(scenario, Setup::new(scenario, system, &layout), seed)
-            };
+            let setup = Setup::new(scenario, system, &layout);
             let settings = kernel_settings(scenario, &layout, seed, &Detail::default());
-            let mut kernel = (T::worlds().kernel)(layout, settings);
-            harness.prepare(&mut *kernel);
-            let records = harness.complete(&mut *kernel);
-            // The journal has the same order, and ends with the faults that never began.
-            let all = plans.take().into_iter().zip(&records.journal.faults).map(|((fault, plan), record)| {
-                Injected {
-                    fault,
-                    began: record.began.at,
-                    until: record.healed.map_or(records.end, |healed| healed.at),
-                    plan,
-                }
-            });
-            let all = all.collect();
-            (records, all)
+            drive_with_plans(scenario, setup, &mut *(T::worlds().kernel)(layout, settings), seed)
         }
     }
     scenario.system.accept(Go(scenario, seed))
+}
+
+/// Makes a run in any world, and also returns the faults that began.
+pub(crate) fn drive_with_plans(
+    scenario: &Scenario,
+    setup: Setup<'_>,
+    world: &mut dyn World,
+    seed: u64,
+) -> (Records, Vec<Injected>) {
+    let plans = Plans::default();
+    let mut harness = Harness { plans: Some(&plans), ..Harness::new(scenario, setup, seed) };
+    harness.prepare(world);
+    let records = harness.complete(world);
+    // The journal has the same order, and ends with the faults that never began.
+    let all = plans.take().into_iter().zip(&records.journal.faults).map(|((fault, plan), record)| Injected {
+        fault,
+        began: record.began.at,
+        until: record.healed.map_or(records.end, |healed| healed.at),
+        plan,
+    });
+    let all = all.collect();
+    (records, all)
 }

@@ -6,6 +6,7 @@ mod injected;
 mod restarts;
 mod shared_prefix;
 
+pub(crate) use self::injected::drive_with_plans;
 pub use self::injected::{Injected, injected};
 pub use super::harness::shared_prefix::{Way, beginning, run_alike};
 

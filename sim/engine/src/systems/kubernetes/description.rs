@@ -68,6 +68,12 @@ settings! {
         pod: String = String::new(),
         /// The namespace and the name that the pods share which can take the place of this one.
         group: String = String::new(),
+        /// The name that the container has in its pod.
+        #[serde(skip_serializing_if = "String::is_empty")]
+        container: String = String::new(),
+        /// The grace period of its pod.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        grace_period: Option<Span> = None,
         /// The name of the image.
         image: String = String::new(),
         /// The server that it runs, if that is a known one.
@@ -97,13 +103,14 @@ impl Container {
             role,
             port,
             shard,
+            ..Container::default()
         }
     }
 
     /// Returns the same facts in the form that Compose projects have.
     #[doc(hidden)]
     pub fn as_node(&self) -> Node {
-        let Container { name, pod, group, image, product, role, port, shard } = self.clone();
+        let Container { name, pod, group, image, product, role, port, shard, .. } = self.clone();
         Node {
             name,
             service: group,

@@ -101,12 +101,7 @@ impl Survey {
     ) -> Survey {
         let nodes = summary::nodes(subject, formation);
         let mut config = Config {
-            containers: nodes
-                .iter()
-                .filter(|node| !node.name.is_empty())
-                .cloned()
-                .map(Container::of_node)
-                .collect(),
+            containers: cluster.slots().iter().flat_map(|slot| containers_in(slot, &nodes)).collect(),
             shards: formation.shards.clone(),
             service: formation.service.clone(),
             logs_votes: formation.logs_votes,
@@ -130,6 +125,14 @@ impl Survey {
             config,
         }
     }
+}
+
+fn containers_in(slot: &Slot, nodes: &[Node]) -> impl Iterator<Item = Container> {
+    containers_of(&slot.pod).zip(nodes.iter().skip(slot.first_node)).map(|(spec, node)| Container {
+        container: spec["name"].text().to_owned(),
+        grace_period: slot.pod["spec"]["terminationGracePeriodSeconds"].seconds().map(Span),
+        ..Container::of_node(node.clone())
+    })
 }
 
 fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFacts {

@@ -49,6 +49,19 @@ fn split(words: &str) -> Vec<String> {
     typed(words).unwrap_or_default().iter().map(|word| String::from_utf8_lossy(word).into_owned()).collect()
 }
 
+/// Recognises a command that only deletes the pod of its target, and returns the grace period in seconds if it gives one.
+pub(super) fn deletion(words: &str) -> Option<Option<u64>> {
+    let words = words
+        .split_whitespace()
+        .filter(|word| !["--namespace", "-n", "$NAMESPACE", "--wait=false"].contains(word));
+    match Vec::from_iter(words).strip_prefix(&["kubectl", "delete", "pod", "$POD"])? {
+        [] => Some(None),
+        ["--force"] => Some(Some(0)),
+        [option] => option.strip_prefix("--grace-period=")?.parse().ok().map(Some),
+        _ => None,
+    }
+}
+
 impl Args {
     /// Why a command cannot become a task. Its arguments are not repeated, because one may be a password.
     pub fn refusal(&self, scenario: &Scenario, words: &str) -> Option<String> {
@@ -56,6 +69,10 @@ impl Args {
         let is_redis = ["sentinel", "cluster"].contains(&scenario.system.name());
         if self.without_commands {
             None
+        } else if scenario.system.name() == "kubernetes" {
+            deletion(words).is_none().then(|| {
+                "of the commands in Kubernetes, only `kubectl delete pod $POD` is exported".to_owned()
+            })
         } else if !is_redis || !PORTABLE.iter().any(|known| name.starts_with(known)) {
             Some(format!(
                 "`command` `{name}`: only these commands of Redis are exported: {}",

@@ -56,6 +56,9 @@ fn loses_data(data: Keeps, is_new_pod: bool) -> bool {
     data == Keeps::Wiped || data == Keeps::VolumeLost && !is_new_pod
 }
 
+/// Experiments of one kind and length, with the specification of each.
+type Experiments = (&'static str, Option<Duration>, Vec<Value>);
+
 /// The steps of a workflow so far.
 pub(super) struct Export<'a> {
     scenario: &'a Scenario,
@@ -103,15 +106,38 @@ impl<'a> Export<'a> {
     }
 
     fn add(&mut self, fault: &Fault, injected: &Injected) {
+        let is_of_machine = matches!(
+            fault,
+            Fault::HostCrash(_) | Fault::Cut(_) | Fault::Slow(_) | Fault::Clock(_) | Fault::Dns(_)
+        );
+        if is_of_machine
+            && !self.pods.containers.is_empty()
+            && !fault.names().iter().any(|(_, target)| target.contains("pod:"))
+        {
+            self.note("the drill strikes a whole node and the experiment only pods, so Kubernetes may react differently");
+        }
+        let at = Duration::from_micros(injected.began.0);
+        for (kind, lasts, specs) in self.experiments(fault, injected) {
+            self.steps.extend(specs.into_iter().map(|spec| Step {
+                fault: fault.kind(),
+                at,
+                lasts,
+                kind,
+                spec,
+            }));
+        }
+    }
+
+    fn experiments(&mut self, fault: &Fault, injected: &Injected) -> Vec<Experiments> {
         let (targets, lasts) =
             (&injected.plan.targets, Duration::from_micros(injected.until.0 - injected.began.0));
         let hosts = self.pods.hosts_of(targets);
         if hosts.is_empty() {
-            return;
+            return Vec::new();
         }
         let (pods, lasting) = (self.pods, Some(lasts));
         let of_pods = |fields: Value| vec![with(pods.selecting(&hosts), &fields)];
-        let experiments: Vec<(&'static str, Option<Duration>, Vec<Value>)> = match fault {
+        match fault {
             Fault::Crash(crash) if crash.new_address && !crash.forever => {
                 vec![("PodChaos", None, of_pods(self.pod_kill(Duration::ZERO, crash.data, lasts, targets)))]
             }
@@ -143,20 +169,7 @@ impl<'a> Export<'a> {
                 vec![("TimeChaos", lasting, self.of_containers(targets, &json!({ "timeOffset": offset })))]
             }
             Fault::Disk(disk) => {
-                let mut fields = match disk.harm {
-                    DiskHarm::Slow(delay) => {
-                        json!({ "action": "latency", "delay": duration(delay.0), "methods": ["fsync"] })
-                    }
-                    DiskHarm::Stuck => {
-                        json!({ "action": "latency", "delay": duration(lasts), "methods": ["fsync"] })
-                    }
-                    DiskHarm::Failing | DiskHarm::FailingOnce => {
-                        json!({ "action": "fault", "errno": 5, "methods": ["fsync"] })
-                    }
-                    DiskHarm::Full => json!({ "action": "fault", "errno": 28, "methods": ["write"] }),
-                };
-                (fields["volumePath"], fields["percent"]) = (json!(self.args.volume_path), json!(100));
-                vec![("IOChaos", lasting, self.of_containers(targets, &fields))]
+                vec![("IOChaos", lasting, self.of_containers(targets, &self.io(disk.harm, lasts)))]
             }
             Fault::Dns(dns) if dns.harm == DnsHarm::Silent => {
                 let servers =
@@ -165,30 +178,42 @@ impl<'a> Export<'a> {
                 vec![("NetworkChaos", lasting, of_pods(partition))]
             }
             Fault::Dns(_) => vec![("DNSChaos", lasting, of_pods(json!({ "action": "error" })))],
-            Fault::Command(command) => {
-                self.note("a task starts a pod, so its command comes some seconds later than in the model");
-                let task = |node: &NodeIndex| {
-                    let pod = pods.name(*pods.hosts_of(&[*node]).first()?);
-                    Some(self.args.commands.task(
-                        pod,
-                        pods.node(*node).class == NodeClass::Arbiter,
-                        &command.words,
-                    ))
-                };
-                vec![("Task", None, targets.iter().filter_map(task).collect())]
-            }
+            Fault::Command(command) => vec![self.command(&command.words, targets)],
             Fault::Pause(_) | Fault::Suspend(_) | Fault::Rename(_) | Fault::Certificates(_) => Vec::new(),
-        };
-        let at = Duration::from_micros(injected.began.0);
-        for (kind, lasts, specs) in experiments {
-            self.steps.extend(specs.into_iter().map(|spec| Step {
-                fault: fault.kind(),
-                at,
-                lasts,
-                kind,
-                spec,
-            }));
         }
+    }
+
+    fn io(&self, harm: DiskHarm, lasts: Duration) -> Value {
+        let latency = |delay| json!({ "action": "latency", "delay": duration(delay), "methods": ["fsync"] });
+        let fields = match harm {
+            DiskHarm::Slow(delay) => latency(delay.0),
+            DiskHarm::Stuck => latency(lasts),
+            DiskHarm::Failing | DiskHarm::FailingOnce => {
+                json!({ "action": "fault", "errno": 5, "methods": ["fsync"] })
+            }
+            DiskHarm::Full => json!({ "action": "fault", "errno": 28, "methods": ["write"] }),
+        };
+        with(fields, &json!({ "volumePath": self.args.volume_path, "percent": 100 }))
+    }
+
+    fn command(&mut self, words: &str, targets: &[NodeIndex]) -> Experiments {
+        let pods = self.pods;
+        if let Some(given) = commands::deletion(words) {
+            let kill = |node: &NodeIndex| {
+                let own = pods.containers.get(usize::from(node.0))?.grace_period?.0.as_secs();
+                Some(with(
+                    pods.selecting(&pods.hosts_of(&[*node])),
+                    &json!({ "action": "pod-kill", "gracePeriod": given.unwrap_or(own) }),
+                ))
+            };
+            return ("PodChaos", None, targets.iter().filter_map(kill).collect());
+        }
+        self.note("a task starts a pod, so its command comes some seconds later than in the model");
+        let task = |node: &NodeIndex| {
+            let pod = pods.name(*pods.hosts_of(&[*node]).first()?);
+            Some(self.args.commands.task(pod, pods.node(*node).class == NodeClass::Arbiter, words))
+        };
+        ("Task", None, targets.iter().filter_map(task).collect())
     }
 
     fn pod_kill(&mut self, grace: Duration, data: Keeps, lasts: Duration, targets: &[NodeIndex]) -> Value {

@@ -1,5 +1,5 @@
 //! Implements `firedrill export`, which writes the faults of one run as a Chaos Mesh workflow, together with the
-//! model's predictions.
+//! simulation's predictions.
 
 mod commands;
 mod experiments;
@@ -10,8 +10,9 @@ mod workflow;
 use crate::campaign::{Capsule, cores, spread};
 use crate::cli::support::select;
 use crate::cli::{Cli, Exit, Failure};
-use crate::run::{self, Detail};
+use crate::run::{self, Injected};
 use crate::scenario::{Scenario, load_text};
+use crate::systems::SystemConfig;
 use clap::ValueEnum;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{FaultRecord, Records};
@@ -29,6 +30,9 @@ pub(crate) struct Args {
     /// The tool that is to inject the faults.
     #[arg(long, value_enum)]
     to: Tool,
+    /// Run the manifests of the drill on the real control plane, and name their pods.
+    #[arg(long)]
+    real: bool,
     /// The seed that decides drawn times and targets. Default: the scenario's first one.
     #[arg(long)]
     seed: Option<u64>,
@@ -65,8 +69,15 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let (scenario, seed, recorded) = chosen(cli, args)?;
     let refused = |why: String| Failure::BadInput(format!("{} cannot be exported: {why}", scenario.name));
     experiments::check(&scenario, &args.commands).map_err(refused)?;
-    let (records, faults) = run::injected(&scenario, seed)
-        .ok_or_else(|| refused("its system has no model, which predictions need".into()))?;
+    if args.real != matches!(scenario.system, SystemConfig::Kubernetes(_)) {
+        let help = if args.real {
+            "is no drill of manifests: leave --real out"
+        } else {
+            "runs real programs: add --real"
+        };
+        return Err(Failure::Usage(format!("{} {help}", scenario.name)));
+    }
+    let (records, faults) = simulate(&scenario, seed).map_err(refused)?;
     let pods = Pods::new(&args.pods, &scenario, &records.topology).map_err(Failure::Usage)?;
     let mut export = experiments::Export::new(&scenario, &pods, args);
     export.add_all(&faults).map_err(|why| refused(format!("with seed {seed}, {why}")))?;
@@ -89,7 +100,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     ]);
     eprintln!("note: check the roles before you apply it: {}", printable(&annotations["roles-at-start"]));
     notes.iter().for_each(|note| eprintln!("note: {}", printable(note)));
-    let workflow = workflow::of(&scenario.name, &args.pods.namespace, annotations, export.steps);
+    let workflow = workflow::of(&scenario.name, pods.namespace(), annotations, export.steps);
     match args.format {
         Form::Yaml => println!("{}", workflow::to_yaml(&workflow)),
         Form::Json => println!("{workflow:#}"),
@@ -120,6 +131,18 @@ fn chosen(cli: &Cli, args: &Args) -> Result<(Scenario, u64, Option<Vec<FaultReco
     Ok((scenario, seed, None))
 }
 
+fn simulate(scenario: &Scenario, seed: u64) -> Result<(Records, Vec<Injected>), String> {
+    if !matches!(scenario.system, SystemConfig::Kubernetes(_)) {
+        return run::injected(scenario, seed)
+            .ok_or_else(|| "its system has no model, which predictions need".to_owned());
+    }
+    let (outcome, faults) = crate::backends::binary::injected(scenario, seed);
+    match outcome.records.programs.iter().find_map(|programs| programs.problems.first()) {
+        Some(problem) => Err(problem.clone()),
+        None => Ok((outcome.records, faults)),
+    }
+}
+
 fn are_same(recorded: &[FaultRecord], now: &[FaultRecord]) -> bool {
     let key = |fault: &FaultRecord| (fault.began.at, fault.targets.clone());
     recorded.iter().map(key).eq(now.iter().map(key))
@@ -134,8 +157,9 @@ fn predictions(
 ) -> Result<BTreeMap<&'static str, String>, Failure> {
     let others: Vec<u64> =
         scenario.seeds.list(0)?.into_iter().filter(|other| *other != seed).take(runs_max.get() - 1).collect();
-    let measure = |seed: &u64| run::measure(scenario, &run::run(scenario, *seed, &Detail::default()).records);
-    let runs = [vec![run::measure(scenario, records)], spread(&others, cores(), measure)].concat();
+    let measure = |seed: &u64| simulate(scenario, *seed).map(|(records, _)| run::measure(scenario, &records));
+    let runs = [Ok(run::measure(scenario, records))].into_iter().chain(spread(&others, cores(), measure));
+    let runs = runs.collect::<Result<Vec<_>, _>>().map_err(Failure::BadInput)?;
     type Figure = fn(&Measurement) -> Option<f64>;
     let figures: [([&str; 2], Figure); 3] = [
         (["predicted-recovery-ms", "predicted-recovery-ms-worst"], |run| {

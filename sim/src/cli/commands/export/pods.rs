@@ -2,6 +2,9 @@
 //! container.
 
 use crate::scenario::{Scenario, view_of};
+use crate::systems::SystemConfig;
+use crate::systems::compose::NodeRole;
+use crate::systems::kubernetes::Container;
 use crate::view::View;
 use crate::world::HostIndex;
 use firedrill_checkers::record::{Fact, NodeClass, NodeIndex, NodeInfo, Records, Role, SimTime, Topology};
@@ -12,9 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, clap::Args)]
 #[group(id = "pods")]
 pub(super) struct Args {
-    /// The namespace of the pods and of the workflow.
-    #[arg(long, value_name = "NAME", default_value = "default", value_parser = name)]
-    pub namespace: String,
+    /// The namespace of the pods and of the workflow. Default: that of the manifests, or `default`.
+    #[arg(long, value_name = "NAME", value_parser = name)]
+    namespace: Option<String>,
     /// The pod of a node, as `data-1=redis-0`, or the StatefulSet of all nodes of a kind, as `data=redis-node`. Default: the node's name.
     #[arg(long, value_name = "NODE=NAME", value_parser = pair)]
     pod: Vec<(String, String)>,
@@ -45,6 +48,8 @@ pub(super) struct Pods<'a> {
     args: &'a Args,
     system: &'static str,
     nodes: &'a [NodeInfo],
+    /// The first nodes, if the scenario runs manifests.
+    pub containers: &'a [Container],
     view: View,
     /// The pod of each machine that a cluster has. Probes and Firedrill's own helpers have none.
     pods: BTreeMap<HostIndex, (NodeIndex, String)>,
@@ -62,9 +67,20 @@ fn kind_of(node: &str) -> (&str, Option<u32>) {
 impl<'a> Pods<'a> {
     /// # Errors
     /// An option names a node that the scenario does not have, or two pods get the same name.
-    pub fn new(args: &'a Args, scenario: &Scenario, topology: &'a Topology) -> Result<Self, String> {
+    pub fn new(args: &'a Args, scenario: &'a Scenario, topology: &'a Topology) -> Result<Self, String> {
         let (view, nodes) = (view_of(scenario), &topology.nodes[..]);
+        let containers = if let SystemConfig::Kubernetes(cluster) = &scenario.system {
+            &cluster.containers[..]
+        } else {
+            &[]
+        };
+        if containers.iter().any(|it| it.container.is_empty()) {
+            return Err(
+                "the drills lack the names of the containers: run `firedrill new --update --real`".to_owned()
+            );
+        }
         let is_real = |node: &NodeInfo| match node.class {
+            _ if containers.iter().any(|it| it.name == node.name && it.role != NodeRole::Job) => true,
             NodeClass::Data | NodeClass::Arbiter => true,
             NodeClass::Client | NodeClass::Service => ["client", "haproxy"].contains(&kind_of(&node.name).0),
             NodeClass::Probe => false,
@@ -96,7 +112,15 @@ impl<'a> Pods<'a> {
                 "--pod: two machines of the scenario would be the pod {twice}\n  help: {help}"
             ));
         }
-        Ok(Pods { args, system: scenario.system.name(), nodes, view, pods, unnamed: RefCell::default() })
+        Ok(Pods {
+            args,
+            system: scenario.system.name(),
+            nodes,
+            containers,
+            view,
+            pods,
+            unnamed: RefCell::default(),
+        })
     }
 
     /// The machines that are pods.
@@ -123,7 +147,9 @@ impl<'a> Pods<'a> {
 
     pub fn name(&self, host: HostIndex) -> &str {
         let (node, pod) = &self.pods[&host];
-        if given_pod(&self.args.pod, self.view.name(*node)).is_none() {
+        let is_real_name =
+            self.containers.get(usize::from(node.0)).is_some_and(|it| it.group.ends_with(&format!("/{pod}")));
+        if !is_real_name && given_pod(&self.args.pod, self.view.name(*node)).is_none() {
             self.unnamed.borrow_mut().insert(pod.clone());
         }
         pod
@@ -139,17 +165,33 @@ impl<'a> Pods<'a> {
                 .find(|(other, _)| other == key)
                 .map(|(_, container)| &**container)
         };
-        given(name).or_else(|| given(kind_of(name).0)).unwrap_or(match (self.system, self.node(node).class) {
-            ("sentinel" | "cluster", NodeClass::Data) => "redis",
-            ("memgraph", NodeClass::Data | NodeClass::Arbiter) => "memgraph",
-            _ => kind_of(name).0,
-        })
+        let real = self.containers.get(usize::from(node.0)).map(|it| &*it.container);
+        given(name).or_else(|| given(kind_of(name).0)).or(real).unwrap_or(
+            match (self.system, self.node(node).class) {
+                ("sentinel" | "cluster", NodeClass::Data) => "redis",
+                ("memgraph", NodeClass::Data | NodeClass::Arbiter) => "memgraph",
+                _ => kind_of(name).0,
+            },
+        )
     }
 
     /// The fields of an experiment that select these pods.
     pub fn selecting(&self, hosts: &[HostIndex]) -> Value {
-        let names: Vec<&str> = hosts.iter().map(|host| self.name(*host)).collect();
-        json!({ "mode": "all", "selector": { "pods": { &self.args.namespace: names } } })
+        let mut names = BTreeMap::<&str, Vec<&str>>::new();
+        for host in hosts {
+            let namespace = self.namespace_of(self.containers.get(usize::from(self.pods[host].0.0)));
+            names.entry(namespace.unwrap_or(self.namespace())).or_default().push(self.name(*host));
+        }
+        json!({ "mode": "all", "selector": { "pods": names } })
+    }
+
+    fn namespace_of(&self, container: Option<&'a Container>) -> Option<&'a str> {
+        self.args.namespace.as_deref().or_else(|| container?.group.split('/').next())
+    }
+
+    /// The namespace of the data nodes, which also gets the workflow.
+    pub fn namespace(&self) -> &str {
+        self.namespace_of(self.containers.iter().find(|it| it.role == NodeRole::Data)).unwrap_or("default")
     }
 
     /// Lists each pod with its node, as `redis-0=data-1,redis-1=data-2`. `firedrill new` reads this.
@@ -182,9 +224,10 @@ impl<'a> Pods<'a> {
     /// Names the pods in the workflow that still have the names of the model.
     pub fn note(&self) -> Option<String> {
         let unnamed = Vec::from_iter(self.unnamed.take());
-        let example = kind_of(unnamed.first()?).0;
+        let (example, number) = kind_of(unnamed.first()?);
+        let value = if number.is_some() { "STATEFULSET" } else { "POD" };
         Some(format!(
-            "the pods are named as in the scenario ({}); `--pod {example}=STATEFULSET` names yours",
+            "the pods are named as in the scenario ({}); `--pod {example}={value}` names yours",
             unnamed.join(", ")
         ))
     }
