@@ -15,18 +15,9 @@ const SECRET_WORDS: [&str; 5] = ["pass", "pwd", "pw", "token", "cookie"];
 /// So is a name that ends with one of these. Elsewhere in a name, as in `auth_plugin`, they say nothing.
 const SECRET_ENDINGS: [&str; 4] = ["auth", "key", "apikeys", "tokens"];
 
-/// The keys that a database stores are no secrets, and neither is the name Valkey.
-const KEYS_OF_DATA: [&str; 9] = [
-    "lockkey",
-    "leaderkey",
-    "primarykey",
-    "shardkey",
-    "partitionkey",
-    "sortkey",
-    "cachekey",
-    "routingkey",
-    "valkey",
-];
+/// The keys that a database stores are no secrets.
+const KEYS_OF_DATA: [&str; 8] =
+    ["lockkey", "leaderkey", "primarykey", "shardkey", "partitionkey", "sortkey", "cachekey", "routingkey"];
 
 /// A name with one of these endings says where or how a secret is kept, as `password_file` does.
 const HARMLESS_ENDINGS: [&str; 16] = [
@@ -54,6 +45,9 @@ const VALUE: &str = r#"(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s"']\S*))"#;
 /// Whether the value of a setting, variable or flag with this name is a secret.
 pub(crate) fn is_secret_name(name: &str) -> bool {
     let name = name.to_lowercase();
+    // The name of this server ends with "key".
+    let name =
+        name.strip_suffix("valkey").filter(|rest| !rest.ends_with(char::is_alphabetic)).unwrap_or(&name);
     let mut words = name.split(|c: char| !c.is_alphabetic());
     let joined: String = words.clone().collect();
     let is_secret = SECRET_PARTS.iter().any(|part| joined.contains(part))
