@@ -40,11 +40,15 @@ fn leading_to(cluster: &Cluster, servers: &[Server]) -> Option<ServicePort> {
     };
     let wanted: BTreeSet<SocketAddrV4> =
         servers.iter().map(address).collect::<Option<_>>().filter(|_| !servers.is_empty())?;
+    // A chart without failovers pins its Service to the primary's pod. Where each pod has such a Service, they only give addresses.
+    let mut pinned =
+        cluster.routes().iter().filter(|route| route.is_for_one_pod).flat_map(|route| &route.backends);
+    let is_only_pinned = pinned.all(|to| wanted.iter().any(|own| own.ip() == to.ip()));
     cluster
         .routes()
         .iter()
-        .filter(|route| route.backends == wanted && !route.is_for_one_pod)
-        .min_by_key(|route| route.address.is_none())
+        .filter(|route| route.backends == wanted && (is_only_pinned || !route.is_for_one_pod))
+        .min_by_key(|route| (route.is_for_one_pod, route.address.is_none()))
         .cloned()
 }
 
