@@ -23,7 +23,7 @@ impl Shared {
         for (at, node, port) in self.published() {
             let backend =
                 self.containers[&node].has_proxy.then(|| SocketAddr::from((self.ip_of(node), port)));
-            all.entry(at.into()).or_default().extend(backend);
+            all.entry(at.into()).or_insert_with(|| Vec::from_iter(backend));
         }
         if all.is_empty() {
             return;

@@ -39,6 +39,16 @@ impl Plan {
         found.pop_first().filter(|_| found.is_empty())
     }
 
+    /// Returns a warning for each service that publishes a port of an earlier one.
+    pub(in crate::systems::compose) fn port_conflicts(&self) -> Vec<String> {
+        let (mut taken, mut warnings) = (BTreeSet::new(), Vec::new());
+        for (node, instance) in self.instances.iter().enumerate() {
+            let shared = self.published_by(node).into_keys().filter(|at| !taken.insert(*at)).min();
+            warnings.extend(shared.map(|at| format!("{}: port {} leads to an earlier service, and Docker refuses this one unless its range has a free port", instance.service.place_of("ports"), at.port())));
+        }
+        warnings
+    }
+
     /// Maps each address at which a container is published to its port.
     pub(super) fn published_by(&self, node: usize) -> BTreeMap<SocketAddrV4, u16> {
         let service = &self.instances[node].service;
