@@ -25,9 +25,11 @@ impl Shared {
         if let Some(ip) = member.filter(|_| machine == asker) {
             return Some((NO_ERROR, vec![Record::Address(ip)], Duration::ZERO));
         }
-        let resolver = pods.resolver_of(asker);
-        let (took, (is_silent, fails)) =
-            (self.names.look_up(resolver, "", &server.name).1, self.names.outage_of(resolver));
+        let (mut took, mut is_silent, mut fails) = (Duration::ZERO, false, false);
+        for host in [machine].into_iter().chain(pods.has_own_dns_fault(asker).then_some(asker)) {
+            let (time, outage) = (self.names.look_up(host, "", &server.name).1, self.names.outage_of(host));
+            (took, is_silent, fails) = (took.max(time), is_silent || outage.0, fails || outage.1);
+        }
         if is_silent || self.linux.net.is_cut((asker, server.host)) {
             return None;
         } else if fails {

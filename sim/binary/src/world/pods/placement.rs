@@ -44,11 +44,9 @@ impl Pods {
         }
     }
 
-    /// Returns the host whose faults of look-ups apply to a pod.
-    pub(super) fn resolver_of(&self, host: HostIndex) -> HostIndex {
+    pub(super) fn has_own_dns_fault(&self, host: HostIndex) -> bool {
         let is_of_links = |fault: &FaultId| self.link_faults.iter().any(|(own, _)| own == fault);
-        let is_alone = self.struck_alone.iter().any(|(pod, fault)| *pod == host && !is_of_links(fault));
-        if is_alone { host } else { self.machine_of(host) }
+        self.struck_alone.iter().any(|(pod, fault)| *pod == host && !is_of_links(fault))
     }
 
     fn hold(&mut self, node: NodeIndex, is_held: bool) -> bool {
