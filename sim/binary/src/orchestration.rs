@@ -167,7 +167,8 @@ pub trait Runtime {
     /// Sends bytes to the peer of a connection, or to an attached command.
     fn write(&mut self, handle: Handle, bytes: &[u8]);
 
-    fn end_input(&mut self, command: Handle);
+    /// Tells a command or a peer that no more bytes come. Returns false while earlier ones wait, and must then be repeated.
+    fn end_input(&mut self, handle: Handle) -> bool;
 
     /// Returns the output of a node's latest container, or of the one before.
     fn output(&self, node: usize, is_previous: bool) -> &Output;

@@ -91,7 +91,7 @@ impl Kubelet {
             return;
         }
         self.beat(runtime, common);
-        self.server.step(runtime, self.machine.process, &self.pods);
+        self.server.step(runtime, self.machine.process, (&self.pods, &common.slots));
         let has_changed = self.bound.step(runtime);
         let context = &mut Context { runtime, common, machine: &mut self.machine };
         if has_changed {

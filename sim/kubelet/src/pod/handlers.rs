@@ -143,10 +143,16 @@ impl Handler {
     fn result(&mut self, runtime: &mut dyn Runtime) -> Option<Result<(), String>> {
         let secure_head = match &mut self.action {
             Action::Sleep(until) => return is_due(runtime, *until).then_some(Ok(())),
-            Action::Request(_, Some((tls, reply))) => match tls.receive(runtime, reply) {
-                Ok(()) => head_of(reply),
-                error => return Some(error),
-            },
+            Action::Request(_, Some((tls, reply))) => {
+                match tls.receive(runtime, reply) {
+                    Ok(()) => head_of(reply),
+                    Err(why) => {
+                        // The real kubelet has older versions too, and repeats a hook without TLS.
+                        runtime.abort(format!("in a probe or a hook with `scheme: HTTPS`, {why}. Check its scheme, or use `exec`"));
+                        return Some(Err(why));
+                    }
+                }
+            }
             _ => None,
         };
         let transfer = runtime.transfer(self.action.handle()?);

@@ -279,8 +279,15 @@ impl Pod {
     }
 
     /// Returns the node of a container with the number of its starts, if this is that pod and the container has started.
-    pub(crate) fn started_container(&self, namespace: &str, pod: &str, name: &str) -> Option<(usize, u64)> {
+    pub(crate) fn started_container(
+        &self,
+        slots: &[slots::Slot],
+        namespace: &str,
+        pod: &str,
+        name: &str,
+    ) -> Option<(usize, u64)> {
         let is_meant = !self.is_gone
+            && slots.iter().any(|slot| slot.pod.uid() == self.object.uid())
             && self.address.is_some()
             && (self.object.namespace(), self.object.name()) == (namespace, pod);
         let found = self

@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 /// The API server assumes this port if a node names none.
 const PORT: u16 = 10250;
 
-type Pods = BTreeMap<String, Pod>;
+/// The pods of a kubelet, and the slots of all.
+type Pods<'a> = (&'a BTreeMap<String, Pod>, &'a [crate::Slot]);
 
 #[derive(Clone, Default)]
 pub(crate) struct Server {
@@ -36,8 +37,9 @@ enum Stage {
     AwaitsRequest,
     Logs(logs::Logs),
     Exec(exec::Exec),
-    /// The peer closes the connection, so that no byte of the answer is lost.
     Answered,
+    /// Only our direction has ended, because a reset could destroy the end of the answer.
+    AwaitsClose,
 }
 
 /// The reason why a request is not served.
@@ -48,7 +50,7 @@ enum Refusal {
 }
 
 impl Server {
-    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, kubelet: usize, pods: &Pods) {
+    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, kubelet: usize, pods: Pods<'_>) {
         let listener = *self.listener.get_or_insert_with(|| runtime.listen(kubelet, PORT));
         while let Some(connection) = runtime.accept(listener) {
             let tls = Tls::new(connection, true);
@@ -65,7 +67,7 @@ impl Server {
 
 impl Session {
     /// Returns false when the session has ended. A command goes on without its client, as in containerd.
-    fn step(&mut self, runtime: &mut dyn Runtime, pods: &Pods) -> bool {
+    fn step(&mut self, runtime: &mut dyn Runtime, pods: Pods<'_>) -> bool {
         let is_open = self.tls.receive(runtime, &mut self.input).is_ok()
             && runtime.transfer(self.connection).end.is_none();
         let mut output = Vec::new();
@@ -80,13 +82,16 @@ impl Session {
         let has_ended = match &mut self.stage {
             Stage::Logs(logs) => logs.step(runtime, &mut output),
             Stage::Exec(exec) => exec.step(runtime, is_open.then_some(&mut self.input), &mut output),
-            Stage::AwaitsRequest | Stage::Answered => false,
+            Stage::AwaitsRequest | Stage::Answered | Stage::AwaitsClose => false,
         };
         if has_ended {
             self.stage = Stage::Answered;
         }
         if is_open {
             self.tls.send(runtime, &output);
+            if matches!(self.stage, Stage::Answered) && runtime.end_input(self.connection) {
+                self.stage = Stage::AwaitsClose;
+            }
         } else if !matches!(self.stage, Stage::Exec(_)) {
             runtime.close(self.connection);
             return false;
@@ -98,16 +103,20 @@ impl Session {
 fn begin(
     runtime: &mut dyn Runtime,
     request: &Request,
-    pods: &Pods,
+    (pods, slots): Pods<'_>,
     output: &mut Vec<u8>,
 ) -> Result<Stage, Refusal> {
     let parts: Vec<&str> = request.path.split('/').collect();
     let ["", verb @ ("exec" | "containerLogs"), namespace, name, container] = parts[..] else {
         return Err(Refusal::NotSimulated("a request to a kubelet other than `exec` and `logs`"));
     };
-    let (node, starts) =
-        pods.values().find_map(|pod| pod.started_container(namespace, name, container)).ok_or_else(|| {
-            Refusal::Invalid(format!("the container {container} of the pod {name} has not started"))
+    let (node, starts) = pods
+        .values()
+        .find_map(|pod| pod.started_container(slots, namespace, name, container))
+        .ok_or_else(|| {
+            Refusal::Invalid(format!(
+                "the container {container} of the pod {name} has not started, or is gone"
+            ))
         })?;
     match verb {
         "exec" => exec::Exec::begin(runtime, request, node, output).map(Stage::Exec),

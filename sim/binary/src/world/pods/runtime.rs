@@ -88,8 +88,8 @@ impl Runtime for BinaryWorld {
         self.write_transfer(handle, bytes);
     }
 
-    fn end_input(&mut self, command: Handle) {
-        self.end_transfer_input(command);
+    fn end_input(&mut self, handle: Handle) -> bool {
+        self.end_transfer_input(handle)
     }
 
     fn output(&self, node: usize, is_previous: bool) -> &Output {

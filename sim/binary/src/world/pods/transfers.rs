@@ -96,10 +96,15 @@ impl BinaryWorld {
         }
     }
 
-    pub(super) fn end_transfer_input(&mut self, handle: Handle) {
-        if let Way::AttachedJob(job) = self.shared.pods().transfers[&handle].way {
-            self.shared.linux.close_input(job);
+    pub(super) fn end_transfer_input(&mut self, handle: Handle) -> bool {
+        match self.shared.pods().transfers[&handle].way {
+            Way::AttachedJob(job) => self.shared.linux.close_input(job),
+            Way::Socket(socket, ref unsent) if unsent.is_empty() => {
+                _ = self.shared.linux.net.shutdown(socket, false, true)
+            }
+            _ => return false,
         }
+        true
     }
 
     pub(super) fn open_connection(&mut self, from: usize, to: SocketAddrV4, bytes: Vec<u8>) -> Handle {
