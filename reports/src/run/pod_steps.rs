@@ -2,7 +2,7 @@
 
 use super::lanes::outage_fault;
 use crate::result::StoredRun;
-use firedrill_checkers::record::{Fact, KUBERNETES_STEP, NodeClass};
+use firedrill_checkers::record::{Fact, KUBERNETES_STEP, NodeClass, Role};
 
 pub(crate) struct Step<'a> {
     pub name: &'static str,
@@ -55,10 +55,20 @@ pub(crate) fn of(run: &StoredRun) -> Option<(&str, Vec<Step<'_>>)> {
     let records = &run.records;
     let zero = outage_fault(records, Some(&run.measurement))?;
     let faults = records.journal.faults.iter().filter(|fault| fault.began.at == zero);
-    let mut targets = faults
+    let was_primary = |node| {
+        let mut earlier = records.observations.iter().filter(|it| it.node == node && it.instant.at < zero);
+        earlier
+            .rfind(|it| matches!(it.fact, Fact::Role(_)))
+            .is_some_and(|it| matches!(it.fact, Fact::Role(Role::Primary)))
+    };
+    let targets = faults
         .flat_map(|fault| &fault.targets)
-        .filter_map(|node| records.topology.nodes.get(usize::from(node.0)));
-    let pod = &*targets.find(|node| node.class == NodeClass::Data)?.host;
+        .filter_map(|node| Some((*node, records.topology.nodes.get(usize::from(node.0))?)));
+    let pod = &*targets
+        .filter(|(_, it)| it.class == NodeClass::Data)
+        .min_by_key(|(node, _)| !was_primary(*node))?
+        .1
+        .host;
     let events =
         records.observations.iter().filter(|it| it.instant.at >= zero).filter_map(|it| match &it.fact {
             Fact::Note(note) => {
