@@ -81,7 +81,10 @@ pub fn separate_secrets(ledger: &Ledger, text: &str) -> Result<[String; 2], Stri
 }
 
 /// Says why an object is not applied.
-fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
+///
+/// # Errors
+/// Its hints are invalid.
+pub fn reason_to_skip(object: &Value) -> Result<Option<&'static str>, String> {
     let hook = object["metadata"]["annotations"]["helm.sh/hook"].as_str();
     Ok(match object["apiVersion"].text().split('/').next() {
         _ if hints::is_ignored(object)? => Some("it has the hint `ignore`"),

@@ -15,7 +15,7 @@ mod survey;
 
 pub use description::{Config, Container};
 #[doc(hidden)]
-pub use manifests::separate_secrets;
+pub use manifests::{reason_to_skip, separate_secrets};
 pub use survey::{PodFacts, SeenPod, Survey};
 
 use super::discovery::nodes::{NodeRole, shard_with};

@@ -106,6 +106,16 @@ impl<'a> Translator<'a> {
         Ok(())
     }
 
+    /// Reports a fault that must name its pods, although real ones may have other roles in another start.
+    fn drop_role(&mut self, selection: &Selection) {
+        if let Some(role) = selection.role.filter(|role| *role != "data" && self.pods.running.is_some()) {
+            self.experiment.not_simulated.push(format!(
+                "following the role `{role}`, so the drill always strikes {}",
+                selection.servers.join(", ")
+            ));
+        }
+    }
+
     fn lasts_until(&mut self, end_ms: u64) {
         self.experiment.lasts_ms = self.experiment.lasts_ms.max(end_ms);
     }
@@ -135,7 +145,12 @@ impl<'a> Translator<'a> {
     fn containers(&mut self, spec: Cursor<'_>) -> Result<String, Error> {
         let (selection, names) = (self.servers(spec)?, spec.get("containerNames").texts());
         if let Some(pods) = self.pods.running {
-            return super::running::containers(&selection, spec.get("containerNames"), pods);
+            let target = super::running::containers(&selection, spec.get("containerNames"), pods)?;
+            // With a drawn pod, any one will do.
+            if selection.role != Some(&target) && spec.get("mode").peek() != Some("one") {
+                self.drop_role(&selection);
+            }
+            return Ok(target);
         }
         let is_helper = |name: &String| {
             ["metrics", "exporter", "proxy", "split-brain"].iter().any(|word| name.contains(word))
@@ -295,6 +310,7 @@ impl<'a> Translator<'a> {
         if own.servers.len() < 2 || !is_among_own {
             return Ok((kind, vec![fields]));
         }
+        self.drop_role(&own);
         let of_node = |node: &String| {
             let mut fields = fields.clone();
             fields["target"] = json!(format!("{}{node}", own.prefix));

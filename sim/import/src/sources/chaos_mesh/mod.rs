@@ -79,6 +79,10 @@ pub(super) fn add_experiments(
     deployment: &mut Deployment,
 ) -> Result<(), Error> {
     for object in objects(documents) {
+        if deployment.docker.is_some() && running::is_left_out(object) {
+            object.ignore("its hint or its hook leaves it out");
+            continue;
+        }
         let kind = object.get("kind").peek().unwrap_or_default();
         let given =
             ["metadata/name", "metadata/generateName"].into_iter().find_map(|path| object.at(path).peek());

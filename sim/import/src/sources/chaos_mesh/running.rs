@@ -86,6 +86,7 @@ pub(super) fn select(
         servers: selected.iter().map(|pod| pod.name.clone()).collect(),
         role: role_of(&selected, all).filter(|_| !is_by_name),
         clients: 0,
+        has_primary: selected[0].is_primary && !is_by_name,
         prefix: "pod:",
     })
 }
@@ -107,4 +108,10 @@ pub(super) fn containers(selection: &Selection, names: Cursor<'_>, all: &[SeenPo
         );
     }
     Ok(selection.role.filter(|_| are_data).map_or_else(|| nodes.join("+"), str::to_owned))
+}
+
+/// Whether an object among manifests is not applied, because of its hint or its hook.
+pub(super) fn is_left_out(object: Cursor<'_>) -> bool {
+    firedrill_engine::systems::kubernetes::reason_to_skip(&object.peek_json())
+        .is_ok_and(|reason| reason.is_some())
 }

@@ -23,6 +23,8 @@ pub(super) struct Selection {
     pub role: Option<&'static str>,
     /// The number of pods that are no servers, and so are taken for clients.
     pub clients: usize,
+    /// Labels have selected the primary among other pods.
+    pub has_primary: bool,
     /// The prefix with which a target spares the machines of its pods. The pods of a model are machines, and need none.
     pub prefix: &'static str,
 }
@@ -140,6 +142,7 @@ impl<'a> Pods<'a> {
         // Chaos Mesh draws the pods. The primary is the worst case, and it comes first.
         let role = match selection.role {
             role if count >= all => role,
+            _ if count == 1 && selection.has_primary => Some("primary"),
             Some("replicas") if count == 1 => Some("replica"),
             Some("data" | "primaries") if count == 1 => Some("primary"),
             _ => None,
@@ -150,6 +153,7 @@ impl<'a> Pods<'a> {
             servers,
             role,
             prefix: selection.prefix,
+            has_primary: selection.has_primary,
         })
     }
 

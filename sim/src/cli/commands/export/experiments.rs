@@ -7,6 +7,7 @@ use super::{Args, commands};
 use crate::faults::{DiskHarm, DnsHarm, Fault, Keeps, Slow};
 use crate::run::Injected;
 use crate::scenario::{Chance, Scenario, merge};
+use crate::systems::compose::NodeRole;
 use crate::world::{Action, HostIndex};
 use firedrill_checkers::record::{NodeClass, NodeIndex};
 use serde_json::{Value, json};
@@ -116,6 +117,9 @@ impl<'a> Export<'a> {
         {
             self.note("the drill strikes a whole node and the experiment only pods, so Kubernetes may react differently");
         }
+        if matches!(fault, Fault::Cut(_) | Fault::Slow(_)) && !self.pods.containers.is_empty() {
+            self.note("a NetworkChaos affects the link to the API server only if it has no `target`, whatever the drill does");
+        }
         let at = Duration::from_micros(injected.began.0);
         for (kind, lasts, specs) in self.experiments(fault, injected) {
             self.steps.extend(specs.into_iter().map(|spec| Step {
@@ -131,8 +135,12 @@ impl<'a> Export<'a> {
     fn experiments(&mut self, fault: &Fault, injected: &Injected) -> Vec<Experiments> {
         let (targets, lasts) =
             (&injected.plan.targets, Duration::from_micros(injected.until.0 - injected.began.0));
-        let hosts = self.pods.hosts_of(targets);
-        if hosts.is_empty() {
+        // A fault of a node strikes the pods that run there at its time.
+        let (own, actions) = (self.pods.hosts_of(targets), &injected.plan.actions);
+        let has_bad_dns =
+            |host: &HostIndex| actions.iter().any(|it| matches!(it, Action::LookUps(at, _) if at == host));
+        let hosts = Vec::from_iter(self.pods.hosts().filter(|host| own.contains(host) || has_bad_dns(host)));
+        if hosts.is_empty() && !matches!(fault, Fault::Cut(_) | Fault::Slow(_)) {
             return Vec::new();
         }
         let (pods, lasting) = (self.pods, Some(lasts));
@@ -248,7 +256,11 @@ impl<'a> Export<'a> {
     /// One experiment for each name that the containers of these nodes have.
     fn of_containers(&self, nodes: &[NodeIndex], fields: &Value) -> Vec<Value> {
         let mut by_name: BTreeMap<&str, Vec<NodeIndex>> = BTreeMap::new();
-        for node in nodes.iter().filter(|node| !self.pods.hosts_of(&[**node]).is_empty()) {
+        let has_ended = |node: &NodeIndex| {
+            self.pods.containers.get(usize::from(node.0)).is_some_and(|it| it.role == NodeRole::Job)
+        };
+        for node in nodes.iter().filter(|node| !has_ended(node) && !self.pods.hosts_of(&[**node]).is_empty())
+        {
             by_name.entry(self.pods.container(*node)).or_default().push(*node);
         }
         let experiment = |(name, nodes): (&str, Vec<NodeIndex>)| {
