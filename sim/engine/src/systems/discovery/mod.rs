@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 pub(super) const HOW_TO_IGNORE: &str =
     "If the service has no part in a failover, give it `x-firedrill: {ignore: true}`";
+pub(super) const HOW_TO_NAME_HOST: &str = ". If that is a published port of the Docker host, give the project `x-firedrill: {host_address: ADDRESS}`";
 pub(super) const HOW_TO_UPDATE: &str =
     "run `firedrill new --update --real --out FOLDER` for the folder of the drills";
 

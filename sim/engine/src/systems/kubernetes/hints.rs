@@ -22,7 +22,8 @@ pub(super) struct Hints {
 /// Rewrites a message about the hints of Compose files for manifests.
 pub(super) fn reworded(message: &str) -> String {
     let example = Regex::new(r"`x-firedrill: (\{[^`]*\})`").expect("it is valid");
-    let message = example.replace_all(message, format!("the annotation `{HINTS}: \"$1\"`"));
+    let message = message.replace(crate::systems::discovery::HOW_TO_NAME_HOST, "");
+    let message = example.replace_all(&message, format!("the annotation `{HINTS}: \"$1\"`"));
     let words = [
         ("x-firedrill", HINTS),
         ("the service ", "the pod "),

@@ -5,7 +5,7 @@ use super::logins::Account;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
 use crate::systems::discovery::known::{KINDS, Purpose, moves_addresses};
-use crate::systems::discovery::{NodeRole, Subject};
+use crate::systems::discovery::{HOW_TO_NAME_HOST, NodeRole, Subject};
 use crate::systems::programs::client::ClientSetting;
 use crate::systems::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program};
@@ -253,8 +253,13 @@ impl Watch<'_> {
         client.protocol = Protocol::RedisSentinel { group, login: self.account(&sentinels[0]).login() };
         (client.servers, formation.route) = (self.addresses(&sentinels), Route::Sentinels);
         self.write(client).map_err(|failure| {
-            let hint = "If that is a published port of a Docker host, give the project `x-firedrill: {host_address: ADDRESS}`";
-            self.obstacle(sentinels[0].node, &format!("names a primary to which clients cannot write ({}). {hint}", failure.reason))
+            self.obstacle(
+                sentinels[0].node,
+                &format!(
+                    "names a primary to which clients cannot write ({}){HOW_TO_NAME_HOST}",
+                    failure.reason
+                ),
+            )
         })
     }
 
