@@ -100,27 +100,36 @@ impl Installation {
                 }
             }
             Installation::Applies { attempts, command, is_server_side } => {
-                let transfer = runtime.transfer(command);
-                let (result, output) =
-                    (transfer.end.clone()?, String::from_utf8_lossy(&transfer.bytes).into_owned());
-                runtime.close(command);
-                // A large definition does not fit into the annotation in which `kubectl apply` keeps a copy.
-                let is_too_long = !is_server_side && output.contains("metadata.annotations: Too long");
-                let may_pass = is_too_long || PASSING_ERRORS.iter().any(|error| output.contains(error));
-                if result.is_err() && may_pass && attempts < ATTEMPTS {
-                    let at = runtime.now() + SECOND * (1 << attempts);
-                    return Some(Installation::AwaitsAttempt {
-                        attempts,
-                        at,
-                        is_server_side: is_server_side || is_too_long,
-                    });
-                }
-                result.err().into_iter().for_each(|why| runtime.abort(refusal(&why, &output)));
-                Installation::Done
+                after_attempt(runtime, command, attempts, is_server_side)?
             }
             Installation::AwaitsAttempt { .. } | Installation::Done => return None,
         })
     }
+}
+
+/// Returns `None` while `kubectl apply` runs.
+fn after_attempt(
+    runtime: &mut dyn Runtime,
+    command: Handle,
+    attempts: u32,
+    is_server_side: bool,
+) -> Option<Installation> {
+    let transfer = runtime.transfer(command);
+    let (result, output) = (transfer.end.clone()?, String::from_utf8_lossy(&transfer.bytes).into_owned());
+    runtime.close(command);
+    // A large definition does not fit into the annotation in which `kubectl apply` keeps a copy.
+    let is_too_long = !is_server_side && output.contains("metadata.annotations: Too long");
+    let may_pass = is_too_long || PASSING_ERRORS.iter().any(|error| output.contains(error));
+    if result.is_err() && may_pass && attempts < ATTEMPTS {
+        let at = runtime.now() + SECOND * (1 << attempts);
+        return Some(Installation::AwaitsAttempt {
+            attempts,
+            at,
+            is_server_side: is_server_side || is_too_long,
+        });
+    }
+    result.err().into_iter().for_each(|why| runtime.abort(refusal(&why, &output)));
+    Some(Installation::Done)
 }
 
 fn refusal(why: &str, output: &str) -> String {

@@ -36,7 +36,7 @@ pub(crate) const PRIORITY: u32 = 100;
 /// Machines are spread over so many zones.
 const ZONES: u32 = 3;
 
-/// What the files say, and what was made of it.
+/// The deployment that the files describe, with an account of their import.
 #[derive(Debug, Default)]
 pub(crate) struct Deployment {
     pub kind: Kind,
@@ -54,7 +54,7 @@ pub(crate) struct Deployment {
     pub stays_down: bool,
     /// The chart that made it, with the release that was looked at.
     pub chart: String,
-    /// What Kubernetes does with its pods; none where processes run on machines.
+    /// The way in which Kubernetes replaces its pods. It is `None` if the processes run on machines.
     pub pods: Option<Pods>,
     /// An upgrade of the chart replaces all pods at the same time.
     pub pods_together: bool,
@@ -82,11 +82,11 @@ pub(crate) struct Deployment {
     pub ignored: Vec<String>,
     /// Options on which it can depend, and that are not simulated.
     pub cannot: Vec<String>,
-    /// What the files do not say.
+    /// The assumptions that fill the gaps in the files.
     pub assumed: Vec<String>,
     /// Options that decide whether anything fails over at all, with what comes of them.
     pub warnings: Vec<String>,
-    /// What breaks failovers, and no drill shows: none of them passes.
+    /// The parts that may break a failover and are not simulated. With any of them, no drill passes.
     pub not_simulated: Vec<String>,
     /// The entries of `not_simulated` that do not apply to real servers, because these get the copies.
     pub covered: Vec<String>,
@@ -104,11 +104,11 @@ pub(crate) struct Deployment {
     pub files: Vec<Vec<Line>>,
     /// The script that chooses the primary when a pod starts. No drill runs it, on the model or with real servers.
     pub start_script: Option<String>,
-    /// What the drills must know about real programs. Only the kind `Programs` has it.
+    /// The profile that fits the drills to real programs. Only the kind `Programs` has it.
     pub profile: Option<Profile>,
     /// It is set if the drills run the containers of a Compose project or of manifests.
     pub docker: Option<Docker>,
-    /// What the user should know, and no report of a run needs to repeat.
+    /// The remarks for the user that no report of a run needs to repeat.
     pub notes: Vec<String>,
     /// The user's experiments of Chaos Mesh.
     pub experiments: Vec<Experiment>,
@@ -144,7 +144,7 @@ pub(crate) struct Experiment {
     pub faults: Vec<Value>,
     /// From the first fault to the end of the last one, in ms.
     pub lasts_ms: u64,
-    /// What it does that the faults do not.
+    /// The effects of the experiment that its faults lack.
     pub not_simulated: Vec<String>,
 }
 

@@ -73,22 +73,7 @@ pub(super) fn prepare(
                 &formation,
                 software,
             ));
-            survey.pods.rolling_workloads.retain(|name| manifests.rolls(name));
-            survey.pods.ready_time.0 += manifests
-                .workloads()
-                .filter_map(|it| it["spec"]["minReadySeconds"].seconds())
-                .max()
-                .unwrap_or_default();
-            survey.assumed.extend(manifests.has_hooks().then(|| {
-                "the hooks of `helm install` are applied together with the other objects".to_owned()
-            }));
-            survey.config.starts_degraded |= not_ready.is_some();
-            survey.warnings.extend(
-                not_ready.as_deref().and_then(|why| why.split(". Its last").next()).map(str::to_owned),
-            );
-            (survey.config.digests, survey.left_out) =
-                (programs::digests(&survey.config, &manifests)?, manifests.left_out.clone());
-            survey.warnings.iter_mut().for_each(|text| *text = manifests.passwords.hide(text));
+            complete(survey, &manifests, not_ready.as_deref())?;
             return Err(SURVEYED.to_owned());
         }
         watch.observe(&formation)?;
@@ -97,6 +82,27 @@ pub(super) fn prepare(
     };
     real.deployment.watcher =
         Some(Box::new(move |world| watcher(world).map_err(|why: String| hints::reworded(&why))));
+    Ok(())
+}
+
+/// Adds to a survey what only the manifests tell, and the reason why a pod is not ready.
+fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>) -> Result<(), String> {
+    survey.pods.rolling_workloads.retain(|name| manifests.rolls(name));
+    survey.pods.ready_time.0 += manifests
+        .workloads()
+        .filter_map(|it| it["spec"]["minReadySeconds"].seconds())
+        .max()
+        .unwrap_or_default();
+    survey.assumed.extend(
+        manifests
+            .has_hooks()
+            .then(|| "the hooks of `helm install` are applied together with the other objects".to_owned()),
+    );
+    survey.config.starts_degraded |= not_ready.is_some();
+    survey.warnings.extend(not_ready.and_then(|why| why.split(". Its last").next()).map(str::to_owned));
+    (survey.config.digests, survey.left_out) =
+        (programs::digests(&survey.config, manifests)?, manifests.left_out.clone());
+    survey.warnings.iter_mut().for_each(|text| *text = manifests.passwords.hide(text));
     Ok(())
 }
 
