@@ -52,7 +52,11 @@ pub fn parse(text: &str) -> Result<Expectation, ParseError> {
         let known = METRICS.iter().map(|metric| metric.name.to_owned()).collect();
         return Err(wrong(&words.rest(), "expected the name of a metric", known, None));
     }
-    let (subject, aggregation) = subject(name)?;
+    let (subject, aggregation) = if name.is("log") || name.is("log.repeats") {
+        (log_lines(&mut words, name)?, None)
+    } else {
+        subject(name)?
+    };
     let (operator, bound) = comparison(&mut words, name, &subject, negated)?;
     let share = share(&mut words)?;
     if share.is_some() && aggregation.is_some() {
@@ -69,6 +73,17 @@ pub fn parse(text: &str) -> Result<Expectation, ParseError> {
         Subject::Known(_) | Subject::Extra(_) => Aggregation::EachRun,
     });
     Ok(Expectation { text: text.trim().to_owned(), subject, aggregation, operator, bound })
+}
+
+/// Parses the regular expression in `log /new election/ <= 3`. It ends at the last slash, so slashes inside need no escape.
+fn log_lines(words: &mut Words, name: Word) -> Result<Subject, ParseError> {
+    let rest = words.text[words.at..].trim_start();
+    let Some((pattern, after)) = rest.strip_prefix('/').and_then(|rest| rest.rsplit_once('/')) else {
+        let what = "expected a regular expression between slashes, as in `log /new election/ <= 3`";
+        return Err(wrong(&words.rest(), what, Vec::new(), None));
+    };
+    words.at = words.text.len() - after.len();
+    Ok(Subject::Extra(format!("{} /{pattern}/", name.text.to_ascii_lowercase())))
 }
 
 /// Parses an optional ending such as `in at least 95% of runs` or `in at most 1% of runs`.

@@ -33,7 +33,9 @@ mod world;
 
 pub use container::{Condition, Container, HealthCheck, Restart, signal_number};
 pub use fingerprint::{cpu_fingerprint, file_fingerprint};
-pub use program::{Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start};
+pub use program::{
+    ASSERTIONS, Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start,
+};
 pub use sandbox::{Mount, Running, Sandbox, Source};
 pub use snapshots::{Branching, Snapshots};
 pub use startup::{ContainerState, Startup, Watcher};

@@ -31,6 +31,9 @@ pub const WORDS: [(&str, &str); 16] = [
     ("same", "the targets of the fault before"),
 ];
 
+/// The target of a fault that waits for a log line or a system call, with its meaning. A node of that name takes precedence.
+pub const CAUSE: (&str, &str) = ("cause", "the node whose log line or system call the fault has waited for");
+
 /// The words that take the number of a shard.
 const OF_A_SHARD: [&str; 5] = ["primary", "replica", "replicas", "minority", "majority"];
 /// Places that take a name (`zone:a`), or the node that stands there (`rack:primary`).
@@ -70,6 +73,7 @@ pub struct View {
     keyless: FlatSet<u16>,
     old_primary: Option<NodeIndex>,
     last_targets: Vec<NodeIndex>,
+    cause: Option<NodeIndex>,
     now: SimTime,
     heal_at: SimTime,
     probes: usize,
@@ -131,6 +135,7 @@ impl View {
             keyless: layout.keyless.iter().copied().collect(),
             old_primary: None,
             last_targets: Vec::new(),
+            cause: None,
             now: SimTime(0),
             heal_at,
         }
@@ -203,6 +208,11 @@ impl View {
         if self.old_primary.is_none() {
             self.old_primary = self.primary(Shard(0));
         }
+    }
+
+    /// Sets the node for which the target [`CAUSE`] stands.
+    pub fn set_cause(&mut self, node: Option<NodeIndex>) {
+        self.cause = node;
     }
 
     /// After a fault struck.
@@ -303,6 +313,7 @@ impl View {
             }
             "everybody" => (0..self.members.len() as u16).map(NodeIndex).collect(),
             "same" => self.last_targets.clone(),
+            _ if word == CAUSE.0 => self.named(word).or(self.cause).into_iter().collect(),
             _ => {
                 let named = self.by_name(word);
                 match place(word) {

@@ -8,7 +8,7 @@ use firedrill_checkers::record::{NodeIndex, SimTime};
 use firedrill_protocols::contract::{Inspection, Op, RequestId, Unfinished};
 use firedrill_worlds::compiled::Simulation;
 use firedrill_worlds::trace::TraceHash;
-use firedrill_worlds::world::{Action, FaultId, Happening, Traffic, World};
+use firedrill_worlds::world::{Action, FaultId, Happening, Point, Traffic, World};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -60,6 +60,10 @@ impl World for Run<'_> {
 
     fn undo(&mut self, fault: FaultId) {
         self.tell(Input::Undo(fault));
+    }
+
+    fn watch(&mut self, points: &[Point]) {
+        self.tell(Input::Watch(points.to_vec()));
     }
 
     fn reseed(&mut self, seed: u64) {

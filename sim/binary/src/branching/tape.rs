@@ -4,7 +4,7 @@
 use crate::world::{BinaryWorld, Clients, Progress};
 use firedrill_checkers::record::{NodeIndex, SimTime};
 use firedrill_protocols::contract::{Observation, Op, Outcome, RequestId};
-use firedrill_worlds::world::{Action, FaultId, Happening, World};
+use firedrill_worlds::world::{Action, FaultId, Happening, Point, World};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ pub(super) enum Input {
     Request(NodeIndex, RequestId, Op, Duration),
     Act(FaultId, Box<Action>),
     Undo(FaultId),
+    Watch(Vec<Point>),
     /// The world runs until something happens, or until this alarm. It never learns of later alarms, so runs whose faults
     /// come at different times are the same until the earlier one.
     Advance(Option<SimTime>),
@@ -43,6 +44,7 @@ impl Step {
             Input::Reseed(seed) => world.reseed(*seed),
             Input::Request(client, id, op, deadline) => world.request(*client, *id, op.clone(), *deadline),
             Input::Act(fault, action) => world.act(*fault, action),
+            Input::Watch(points) => world.watch(points),
             Input::Undo(fault) => world.undo(*fault),
             Input::Advance(alarm) => progress = world.advance_until(*alarm, &mut happenings),
         }
@@ -62,6 +64,7 @@ impl Step {
         let on_heap = |happening: &Happening| match happening {
             Happening::Completed { outcome: Outcome::List(values), .. } => size_of::<u64>() * values.len(),
             Happening::Observed { fact: Observation::Note(text), .. }
+            | Happening::Reached { subject: text, .. }
             | Happening::Message { label: text, .. } => text.len(),
             _ => 0,
         };

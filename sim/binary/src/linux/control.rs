@@ -49,6 +49,12 @@ pub enum Event {
         is_error: bool,
         bytes: Vec<u8>,
     },
+    /// A thread stands at a watched system call.
+    Reached {
+        node: usize,
+        point: firedrill_worlds::world::Point,
+        subject: String,
+    },
     /// The first process of a job has ended.
     Ended {
         job: JobId,
@@ -140,6 +146,7 @@ impl Linux {
             disk_mode: DiskMode::default(),
             // The fast path leaves out the arguments that the log of calls shows.
             fast_path: FastPath::new(uses_fast_path && !super::strace::is_enabled()),
+            watched: Vec::new(),
             events: Vec::new(),
             effects: BTreeMap::new(),
             problems: Vec::new(),

@@ -124,6 +124,8 @@ pub struct Linux {
     /// The mode of the disks that nodes get from now on.
     pub disk_mode: DiskMode,
     fast_path: fast_path::FastPath,
+    /// The points at which a thread stops, because a fault waits for them.
+    pub watched: Vec<firedrill_worlds::world::Point>,
     events: Vec<Event>,
     effects: BTreeMap<FaultId, u64>,
     /// Why this run is no evidence, without repetitions.

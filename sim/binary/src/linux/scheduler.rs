@@ -208,7 +208,7 @@ impl Linux {
     fn serve(&mut self, mut call: Call) -> io::Result<Next> {
         let id = call.thread;
         self.last_refusal = None;
-        let reply = self.dispatch(&mut call);
+        let reply = if self.stops_before(&mut call) { Err(Halt::Yield) } else { self.dispatch(&mut call) };
         let (refusal, is_accepted) = (self.last_refusal, self.note_refusal(call.node));
         if !matches!(reply, Err(Halt::Block)) {
             call.held.take().into_iter().for_each(|ends| self.close_ends(ends));
@@ -242,6 +242,9 @@ impl Linux {
             Err(Halt::Done) => return Ok(if self.threads.contains_key(id) { Next::Run } else { Next::Rest }),
         };
         self.trace_call(&call, result);
+        if self.stops_after(&call) {
+            self.supervisor.page.set(field::CALLS_LEFT, 0);
+        }
         let Some(thread) = self.threads.get_mut(id) else { return Ok(Next::Rest) };
         thread.tracee.set_result(result as u64);
         Ok(Next::Run)

@@ -168,6 +168,7 @@ impl Linux {
             late_wakes: self.late_wakes.clone(),
             sync_latency: self.sync_latency.clone(),
             fast_path: self.fast_path.clone(),
+            watched: self.watched.clone(),
             events: self.events.clone(),
             effects: self.effects.clone(),
             problems: self.problems.clone(),

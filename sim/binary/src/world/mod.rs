@@ -31,7 +31,9 @@ use firedrill_protocols::contract::{Inspection, Op, RequestId, SocketAddrV4};
 use firedrill_worlds::compiled::Simulation;
 use firedrill_worlds::shared::net::Change;
 use firedrill_worlds::trace::{StableHasher, TraceHash};
-use firedrill_worlds::world::{Action, Data, FaultId, Happening, Host, HostIndex, Names, Traffic, World};
+use firedrill_worlds::world::{
+    Action, Data, FaultId, Happening, Host, HostIndex, Names, Point, Traffic, World,
+};
 use models::Models;
 use programs::RealNode;
 use std::collections::BTreeMap;
@@ -342,6 +344,11 @@ impl BinaryWorld {
                 _ => self.answer_look_ups(HostIndex(owner & owner::INDEX)),
             },
             Event::Timer(number) => self.models.timer_fired(&mut self.shared, number),
+            Event::Reached { node, point, subject } => self.shared.happenings.push(Happening::Reached {
+                node: NodeIndex(node as u16),
+                point,
+                subject,
+            }),
             Event::Held { node } => self.shared.announce_life(node, Life::Paused),
             Event::Address { node, address, is_held } => self.shared.happenings.push(Happening::Address {
                 node: NodeIndex(node as u16),
@@ -415,6 +422,10 @@ impl World for BinaryWorld {
 
     fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool {
         self.advance_until(None, happenings) == Progress::Happened
+    }
+
+    fn watch(&mut self, points: &[Point]) {
+        self.shared.linux.watched = points.to_vec();
     }
 
     fn reseed(&mut self, seed: u64) {

@@ -2,6 +2,8 @@
 //! decides which programs run in it.
 
 pub use super::keepers::drop_snapshots;
+#[doc(hidden)]
+pub use firedrill_binary::ASSERTIONS;
 
 use super::keepers::{self, Kept};
 use super::starts;
@@ -153,8 +155,15 @@ pub fn shares_starts(scenario: &Scenario) -> bool {
 
 /// Runs one seed, and also returns the CPU time that it has cost outside the calling thread.
 pub(crate) fn run_timed(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Duration) {
-    let Ran { outcome, cost, .. } = run_with(scenario, seed, detail, Extras::default());
+    let (outcome, cost) = run_with_cost(scenario, seed, detail);
     (outcome, cost.programs_cpu + cost.supervisor_cpu)
+}
+
+/// Runs one seed, and also returns its cost.
+#[doc(hidden)]
+pub fn run_with_cost(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost) {
+    let Ran { outcome, cost, .. } = run_with(scenario, seed, detail, Extras::default());
+    (outcome, cost)
 }
 
 /// Runs one seed for a benchmark, with the fast path or without it. The calling thread makes the run from its beginning.

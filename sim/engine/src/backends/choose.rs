@@ -90,7 +90,11 @@ impl Backend {
                 Err("`own_name_missing` needs real programs, because models never look up their own names: add --real"
                     .to_owned())
             }
+_ if crate::scenario::logs::awaited_points(scenario).any(|point| point != crate::world::Point::Logged) => {
+Err("a fault at a system call needs real programs in virtual time: add --real".to_owned()) }
             Backend::Kernel => Ok(()),
+_ if crate::scenario::logs::are_read(scenario) => {
+Err("faults and expectations that read the log need the backend kernel or binary".to_owned()) }
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Dns(_))) => {
                 Err("names are looked up at once here: the fault `dns` needs the backend kernel or binary"
                     .to_owned())

@@ -37,7 +37,8 @@ pub(super) fn of(scenario: &Scenario, seed: u64, detail: &Detail) -> Start {
     let described = serde_json::json!([system, network, zones, disk, timer_lateness]).to_string();
     // The variables decide which programs are found, and fill in Compose files.
     let variables: Vec<_> = std::env::vars_os().collect();
-    let parts = (described, (count(system) == 0).then_some(seed), detail.notes, detail.messages, variables);
+    let notes = detail.notes || crate::scenario::logs::are_read(scenario);
+    let parts = (described, (count(system) == 0).then_some(seed), notes, detail.messages, variables);
     Start { deployment: StableHasher::digest(&parts), seed: seed_of(system, seed) }
 }
 

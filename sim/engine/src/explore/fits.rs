@@ -10,7 +10,7 @@ pub(super) fn room(scenario: &Scenario, fault: &Fault) -> Duration {
     let heal_at = scenario.heal_at().0;
     match fault.at() {
         At::Time(at) | At::Range(_, at) => heal_at.saturating_sub(at.0),
-        At::Event { .. } => heal_at / 2,
+        At::Event { .. } | At::Trigger(_) => heal_at / 2,
     }
 }
 
@@ -18,7 +18,7 @@ pub(super) fn room(scenario: &Scenario, fault: &Fault) -> Duration {
 /// known.
 fn lost(scenario: &Scenario, fault: &Fault) -> Duration {
     match (fault.at(), fault.over_after()) {
-        (At::Event { .. }, _) | (_, None) => Duration::ZERO,
+        (At::Event { .. } | At::Trigger(_), _) | (_, None) => Duration::ZERO,
         (_, Some(lasts)) => lasts.0.saturating_sub(room(scenario, fault)),
     }
 }

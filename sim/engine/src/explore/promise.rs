@@ -71,6 +71,7 @@ fn of_a_run(text: &str, opposite: bool) -> Option<Expectation> {
     let Expectation { subject, operator, bound, .. } = expectation;
     let name = match &subject {
         Subject::Known(metric) => metric.0.name.to_owned(),
+        Subject::Extra(name) if crate::scenario::logs::kind_and_pattern(name).is_some() => name.clone(),
         Subject::Extra(name) => format!("extra.{name}"),
     };
     let is = |unit| matches!(&subject, Subject::Known(metric) if metric.0.unit == unit);

@@ -296,7 +296,7 @@ pub fn strikes<'a>(scenario: &Scenario, records: &'a Records) -> Vec<Vec<&'a Fau
         let at = Duration::from_micros(record.began.at.0);
         // The nearest in time of its kind that has strikes left.
         let distance = |fault: &Fault, struck: usize| match fault.at() {
-            At::Event { .. } => Duration::from_secs(1),
+            At::Event { .. } | At::Trigger(_) => Duration::from_secs(1),
             At::Time(from) | At::Range(from, _) => {
                 let (_, every) = fault.repeats();
                 let due = from.0 + every.map_or(Duration::ZERO, |every| every.0 * struck as u32);

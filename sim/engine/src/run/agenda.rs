@@ -15,6 +15,8 @@ pub(super) enum Alarm {
     End,
     /// The run diverges from the run that it has replayed so far.
     Branch,
+    /// The time in which a fault waits for a log line or a system call begins or ends.
+    Watch,
 }
 
 const KIND_SHIFT: u32 = 56;
@@ -32,6 +34,7 @@ impl Alarm {
             Alarm::FinalReads => (7, 0),
             Alarm::End => (8, 0),
             Alarm::Branch => (9, 0),
+            Alarm::Watch => (10, 0),
         };
         kind << KIND_SHIFT | index as u64
     }
@@ -47,6 +50,7 @@ impl Alarm {
             6 => Alarm::LoadEnds,
             7 => Alarm::FinalReads,
             9 => Alarm::Branch,
+            10 => Alarm::Watch,
             _ => Alarm::End,
         }
     }

@@ -25,6 +25,8 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
         };
         measured.sessions = asks_for_sessions(scenario).then(|| sessions::measure(&records.history));
     }
+    super::logs::measure(scenario, records, &mut measured.extra);
+    super::aftermath::measure(scenario, records, &mut measured.extra);
     for crash in measured.programs.iter_mut().flat_map(|programs| &mut programs.crashes) {
         crash.is_examined = true;
         crash.provoked_by =

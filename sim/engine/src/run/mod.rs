@@ -1,11 +1,13 @@
 //! Executes one run. A scenario and a seed produce records, and the checkers turn the records into a measurement.
 
 mod accounts;
+mod aftermath;
 mod agenda;
 mod backups;
 pub(crate) mod crashes;
 mod harness;
 mod judge;
+mod logs;
 mod stoppable;
 
 pub(crate) use harness::drive_with_plans;

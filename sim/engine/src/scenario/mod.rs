@@ -12,6 +12,7 @@ pub mod form;
 mod included;
 mod load;
 mod locate;
+pub(crate) mod logs;
 mod places;
 mod plain;
 mod refine;

@@ -2,6 +2,7 @@
 
 use super::Span;
 use super::length::{Length, PATTERN};
+use super::trigger::{POINTS, Trigger};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Error, MapAccess, Visitor};
 use serde::ser::SerializeMap;
@@ -20,6 +21,14 @@ pub enum At {
         /// How long after it.
         plus: Span,
     },
+    /// At a log line or a system call.
+    Trigger(Box<Trigger>),
+}
+
+impl At {
+    pub(crate) fn trigger(&self) -> Option<&Trigger> {
+        if let At::Trigger(trigger) = self { Some(trigger) } else { None }
+    }
 }
 
 /// The event that what the fault before has ended runs again and serves: Kubernetes calls it ready.
@@ -69,18 +78,40 @@ impl<'de> Visitor<'de> for AtVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<At, A::Error> {
-        let (mut on, mut plus) = (None, Span::default());
+        let (mut on, mut trigger) = (None, Trigger::default());
         while let Some(key) = map.next_key::<String>()? {
             match key.as_str() {
                 "on" => on = Some(map.next_value::<String>()?),
-                "plus" => plus = map.next_value()?,
-                other => return Err(A::Error::unknown_field(other, &["on", "plus"])),
+                "plus" => trigger.plus = Some(map.next_value()?),
+                "matches" => trigger.matches = map.next_value()?,
+                "by" => trigger.by = map.next_value()?,
+                "nth" => trigger.nth = map.next_value()?,
+                "during" => trigger.during = map.next_value()?,
+                other => {
+                    return Err(A::Error::unknown_field(
+                        other,
+                        &["on", "plus", "matches", "by", "nth", "during"],
+                    ));
+                }
             }
         }
-        let on = on.ok_or_else(|| A::Error::missing_field("on"))?;
-        if !EVENTS.contains(&on.as_str()) {
-            return Err(A::Error::unknown_variant(&on, &EVENTS));
+        trigger.on = on.ok_or_else(|| A::Error::missing_field("on"))?;
+        if trigger.point().is_some() {
+            return Ok(At::Trigger(trigger.into()));
         }
+        if !EVENTS.contains(&trigger.on.as_str()) {
+            let known = [&EVENTS[..], &POINTS.map(|(name, _)| name)].concat().join("`, `");
+            return Err(A::Error::custom(format!(
+                "unknown variant `{}`, expected one of `{known}`",
+                trigger.on
+            )));
+        }
+        let Trigger { on, plus, matches: None, by: None, nth: None, during: None } = trigger else {
+            return Err(A::Error::custom(
+                "only a log line or a system call takes `matches`, `by`, `nth` and `during`: leave them out",
+            ));
+        };
+        let plus = plus.unwrap_or_default();
         Ok(At::Event { on, plus })
     }
 }
@@ -90,6 +121,7 @@ impl Serialize for At {
         match self {
             At::Time(at) => serializer.collect_str(at),
             At::Range(from, to) => serializer.serialize_str(&format!("{from}..{to}")),
+            At::Trigger(trigger) => trigger.serialize(serializer),
             At::Event { on, plus } => {
                 let mut map = serializer.serialize_map(Some(2))?;
                 map.serialize_entry("on", on)?;
@@ -115,7 +147,8 @@ impl JsonSchema for At {
                     "properties": { "on": { "enum": EVENTS }, "plus": span },
                     "required": ["on"],
                     "additionalProperties": false
-                }
+                },
+                generator.subschema_for::<Trigger>()
             ]
         })
     }

@@ -2,7 +2,9 @@
 
 mod at;
 mod length;
+mod trigger;
 
 pub use at::{At, EVENTS, READY};
 pub use firedrill_protocols::units::{Bytes, Chance, Rate, Span};
 pub use length::Length;
+pub use trigger::Trigger;

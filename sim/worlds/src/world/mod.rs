@@ -328,6 +328,28 @@ pub enum Happening {
     },
     /// The host of a pod runs on this machine from now on.
     Placed { host: HostIndex, machine: HostIndex },
+    /// A program stands at a system call that is [watched](World::watch). `subject` is the path or the address of that call.
+    Reached { node: NodeIndex, point: Point, subject: String },
+}
+
+/// A point at which a world can stop a real program, so that a fault strikes before the program does anything else.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Point {
+    /// The program has written to its log. The lines arrive as notes.
+    Logged,
+    Before(Syscall),
+    After(Syscall),
+}
+
+/// A family of system calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Syscall {
+    Sync,
+    Rename,
+    Connect,
+    Send,
 }
 
 /// The bytes sent over the network, including message framing but excluding TCP and IP headers. Traffic
@@ -383,6 +405,11 @@ pub trait World {
     /// Advances time until there is something to report, and appends it to `happenings`. Returns false if the
     /// world has ended.
     fn advance(&mut self, happenings: &mut Vec<Happening>) -> bool;
+
+    /// Makes `advance` return whenever a real program reaches one of these points, in the place of those that were watched before.
+    fn watch(&mut self, points: &[Point]) {
+        let _ = points;
+    }
 
     /// Draws all further random numbers from this seed. Backends that cannot reproduce a run ignore it.
     fn reseed(&mut self, seed: u64) {

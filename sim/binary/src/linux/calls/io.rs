@@ -176,7 +176,11 @@ impl Linux {
                 return Err(Errno::INVAL.into());
             }
             _ if transfer.is_vector && buffers.len() == 0 => 0,
-            Kind::Regular { inode, .. } => {
+            Kind::Regular { inode, ref path, .. } => {
+                if path == crate::ASSERTIONS.as_bytes() {
+                    let job = self.processes[call.process].job;
+                    self.events.push(Event::Output { job, is_error: true, bytes: buffers.read(CHUNK)? });
+                }
                 let added = TRANSFER_FLAGS.iter().filter(|(flag, _)| transfer.flags & flag != 0);
                 let flags = added.fold(file.flags, |flags, (_, flag)| flags | flag);
                 let source = |skipped, limit| buffers.skip(skipped).read(limit);

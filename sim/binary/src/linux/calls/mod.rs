@@ -44,6 +44,7 @@ mod timers;
 mod unix;
 mod users;
 mod waits;
+mod watched;
 
 pub use aio::{AIO_REQUESTS_MAX, AioContexts};
 pub use inotify::{Inotify, Watches};
@@ -88,6 +89,8 @@ pub struct Call {
     /// Linux does not resume this wait after its process was stopped, but lets it fail with `EINTR`.
     pub fails_after_stop: bool,
     pub was_stopped: bool,
+    /// A fault that waits for its beginning has had its chance.
+    has_begun: bool,
     /// The record lock that it waits for.
     lock: Option<super::fs::Lock>,
     semaphore: Option<semaphores::Awaited>,
@@ -145,6 +148,7 @@ impl Call {
             is_detached: false,
             fails_after_stop: false,
             was_stopped: false,
+            has_begun: false,
             lock: None,
             semaphore: None,
             held: None,

@@ -126,7 +126,8 @@ impl Linux {
     pub(super) fn offer(&mut self, id: ThreadId) {
         let (process, node) = (self.threads[id].process, self.threads[id].node);
         self.fast_path.offered.clear();
-        let is_open = self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none();
+        let is_open =
+            self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none() && !self.watches_sends();
         let descriptors = if is_open { &self.threads[id].fast_path.descriptors[..] } else { &[] };
         let (mut at, mut input) = (field::SLOTS, field::INPUT);
         for descriptor in descriptors {

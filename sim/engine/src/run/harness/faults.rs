@@ -127,6 +127,7 @@ impl Harness<'_> {
             return;
         }
         self.view.at(now);
+        self.view.set_cause(self.triggers.cause_of(at));
         // Collect the evidence about backups before the fault can destroy it.
         self.see_backups(world, false);
         let fault: &Fault = &self.scenario.faults[at];

@@ -5,6 +5,7 @@ mod faults;
 mod injected;
 mod restarts;
 mod shared_prefix;
+mod triggers;
 
 pub(crate) use self::injected::drive_with_plans;
 pub use self::injected::{Injected, injected};
@@ -139,7 +140,7 @@ pub fn kernel_settings<S: System>(
             .timer_lateness
             .map(|late| kernel::Lateness::new(late.p50.0, late.p99.0, late.p99_p95.0, late.max.0)),
         record_messages: detail.messages,
-        notes: detail.notes,
+        notes: detail.notes || crate::scenario::logs::are_read(scenario),
     }
 }
 
@@ -231,6 +232,7 @@ struct Harness<'a> {
     random: ChaCha8Rng,
     /// The faults that wait for an event, each as its index, the event and the delay after the event.
     waiting: Vec<(usize, String, Duration)>,
+    triggers: triggers::Triggers,
     /// The faults that have been injected so far, in order.
     struck: Vec<InjectedFault>,
     /// The delayed actions, such as restarts, each with the index of its injected fault.
@@ -275,6 +277,7 @@ impl<'a> Harness<'a> {
             plans: None,
             random: stream(seed, purpose::FAULTS, 0, 0),
             waiting: Vec::new(),
+            triggers: Default::default(),
             struck: Vec::new(),
             later: Vec::new(),
             held: Vec::new(),
@@ -297,6 +300,7 @@ impl<'a> Harness<'a> {
                     world.alarm(SimTime(time), Alarm::Strike(at).tag());
                 }
                 At::Event { on, plus } => self.waiting.push((at, on.clone(), plus.0)),
+                At::Trigger(trigger) => self.await_trigger(at, trigger, world),
             }
         }
         if let Some(branch) = self.branch {
@@ -337,7 +341,14 @@ impl<'a> Harness<'a> {
                 if fact == node::Observation::Role(node::Role::Primary) && now >= self.warmup {
                     self.see_choice(node, shard, world);
                 }
+                let due = match &fact {
+                    node::Observation::Note(line) => {
+                        self.count_event(node, crate::world::Point::Logged, line)
+                    }
+                    _ => Vec::new(),
+                };
                 self.clients.recorder.observe(now, node, shard, fact, &self.view);
+                self.fire(&due, world);
                 self.see_return(world);
             }
             Happening::Life { node, life } => {
@@ -350,6 +361,10 @@ impl<'a> Harness<'a> {
             }
             Happening::Address { node, address, is_held } => {
                 self.clients.recorder.address(now, node, address.into(), is_held);
+            }
+            Happening::Reached { node, point, subject } => {
+                let due = self.count_event(node, point, &subject);
+                self.fire(&due, world);
             }
             Happening::Placed { host, machine } => self.view.place(host, machine),
             Happening::Message { sent, from, to, label } => {
@@ -371,6 +386,7 @@ impl<'a> Harness<'a> {
             Alarm::FinalReads => self.final_reads(world),
             Alarm::End => self.clients.end_run(),
             Alarm::Branch => self.part(world),
+            Alarm::Watch => self.renew_watch(world),
         }
     }
 

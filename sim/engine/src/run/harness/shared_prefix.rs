@@ -44,7 +44,7 @@ pub fn beginning(scenario: &Scenario) -> String {
         remedy: None,
         ..scenario.clone()
     };
-    format!("{times:?} {clients} {}", rest.to_json())
+    format!("{times:?} {clients} {} {}", crate::scenario::logs::are_read(scenario), rest.to_json())
 }
 
 /// Executes these runs on the kernel, with the same results as [`super::run`] gives for each. The runs must branch at
@@ -100,7 +100,9 @@ impl Harness<'_> {
     /// Runs until the alarm at which the runs diverge, and returns that alarm without handling it.
     fn until_parting(&mut self, world: &mut dyn World) -> Option<Alarm> {
         let branches = self.branch.is_some();
-        let parts = |alarm| if branches { alarm == Alarm::Branch } else { matches!(alarm, Alarm::Strike(_)) };
+        let parts = |alarm| {
+            if branches { alarm == Alarm::Branch } else { matches!(alarm, Alarm::Strike(_) | Alarm::Watch) }
+        };
         loop {
             match self.clients.serve(world, &self.view)? {
                 Happening::Alarm(tag) if parts(Alarm::from_tag(tag)) => return Some(Alarm::from_tag(tag)),

@@ -37,6 +37,9 @@ pub(super) fn check(scenario: &Scenario, view: &View) -> Checked {
         if let Fault::Rename(rename) = fault {
             check_rename(&place, rename, view, scenario)?;
         }
+        if let At::Trigger(trigger) = fault.at() {
+            check_trigger(&format!("{place}.at"), trigger, scenario)?;
+        }
         check_repetition(&place, fault)?;
         check_time(&place, fault, scenario)?;
     }
@@ -44,19 +47,37 @@ pub(super) fn check(scenario: &Scenario, view: &View) -> Checked {
 }
 
 fn check_targets(place: &str, at: usize, fault: &Fault, view: &View) -> Checked {
-    for (field, text) in fault.names() {
+    let trigger = fault.at().trigger();
+    let by = trigger.and_then(|trigger| Some(("at.by", trigger.by.as_deref()?)));
+    for (field, text) in fault.names().into_iter().chain(by) {
         let place = format!("{place}.{field}");
         for part in text.split('+') {
             refuse_if(part == "same" && at == 0, || {
                 Invalid::new(&place, "`same` means the targets of the fault before, and this is the first")
             })?;
-            if let Err(why) = view.check_target(part) {
+            if part == crate::view::CAUSE.0 && view.named(part).is_none() {
+                refuse_if(trigger.is_none() || field == "at.by", || {
+                    Invalid::new(
+                        &place,
+                        "`cause` is known only after a log line or a system call has started the fault",
+                    )
+                    .help("name another target, or write `at` as {\"on\": \"log\", \"matches\": \"...\"}")
+                })?;
+            } else if let Err(why) = view.check_target(part) {
                 let within = if part == text { String::new() } else { format!(" (in `{text}`)") };
                 return Err(unknown(&place, why + &within, part, &view.known_words()));
             }
         }
     }
     Ok(())
+}
+
+fn check_trigger(place: &str, trigger: &crate::units::Trigger, scenario: &Scenario) -> Checked {
+    super::check_pattern(&format!("{place}.matches"), trigger.matches.as_deref().unwrap_or_default())?;
+    refuse_if(trigger.during.is_some_and(|during| during.from >= during.to.min(scenario.heal_at())), || {
+        Invalid::new(format!("{place}.during"), "no event can start the fault in this time")
+            .help("write a range that begins before all faults heal, such as `10s..20s`")
+    })
 }
 
 fn no_names(place: &str, scenario: &Scenario) -> Invalid {
@@ -114,7 +135,7 @@ fn check_repetition(place: &str, fault: &Fault) -> Checked {
 fn check_time(place: &str, fault: &Fault, scenario: &Scenario) -> Checked {
     let at = match fault.at() {
         At::Time(time) | At::Range(_, time) => *time,
-        At::Event { .. } => return Ok(()),
+        At::Event { .. } | At::Trigger(_) => return Ok(()),
     };
     let (place, heal_at) = (format!("{place}.at"), scenario.heal_at());
     refuse_if(at > heal_at, || {

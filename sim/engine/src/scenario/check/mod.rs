@@ -195,6 +195,10 @@ fn check_latencies(scenario: &Scenario) -> Checked {
 }
 
 fn check_expectations(scenario: &Scenario) -> Checked {
+    refuse_if(matches!(scenario.system, SystemConfig::Own(_)) && super::logs::are_read(scenario), || {
+        Invalid::new("system", "faults and expectations cannot read the log of own code")
+            .help("leave them out, or describe the server in the system `programs`")
+    })?;
     for (list, name) in [(&scenario.expect, "expect"), (&scenario.caught_by, "caught_by")] {
         for (at, text) in list.iter().enumerate() {
             let place = format!("{name}[{at}]");
@@ -202,10 +206,20 @@ fn check_expectations(scenario: &Scenario) -> Checked {
                 Invalid::new(&place, error.to_string())
                     .help("`firedrill list --metrics` explains what can be expected")
             })?;
+            if let Some((_, pattern)) = crate::scenario::logs::kind_and_pattern(expectation.subject.name()) {
+                check_pattern(&place, pattern)?;
+            }
             check_metric(&place, expectation.subject.name(), &scenario.workload)?;
         }
     }
     Ok(())
+}
+
+fn check_pattern(place: &str, pattern: &str) -> Checked {
+    regex_lite::Regex::new(pattern).map(drop).map_err(|error| {
+        Invalid::new(place, format!("`{pattern}` is not a regular expression: {error}"))
+            .help("to match a sign such as + or (, put it in brackets: [+]")
+    })
 }
 
 /// The workload must be able to show the metric.

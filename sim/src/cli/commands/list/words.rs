@@ -3,12 +3,12 @@
 use crate::cli::support::select;
 use crate::cli::{Cli, Failure};
 use crate::systems::{SystemConfig, view_of_system};
-use crate::view::{View, WORDS};
+use crate::view::{CAUSE, View, WORDS};
 use std::fmt::Write;
 
 pub(super) fn list(cli: &Cli, names: &[String]) -> Result<String, Failure> {
     let mut out = String::new();
-    for (word, meaning) in WORDS {
+    for (word, meaning) in WORDS.into_iter().chain([CAUSE]) {
         let _ = writeln!(out, "{word:<12} {meaning}");
     }
     let _ = writeln!(out, "{:<12} all processes of a zone; so with `rack:` and `region:`", "zone:NAME");

@@ -142,7 +142,10 @@ pub(super) fn scenario() -> String {
 }
 
 pub(super) fn faults() -> String {
-    let targets = crate::view::WORDS.iter().map(|(word, meaning)| vec![code([word]), (*meaning).to_owned()]);
+    let targets = crate::view::WORDS
+        .iter()
+        .chain([&crate::view::CAUSE])
+        .map(|(word, meaning)| vec![code([word]), (*meaning).to_owned()]);
     let mut out = format!(
         "# Faults\n\nUse this page to look up a fault for the list `faults` of a scenario, such as \
          `{{\"pause\": {{\"target\": \"primary\", \"at\": \"20s\", \"for\": \"8s\"}}}}`. \

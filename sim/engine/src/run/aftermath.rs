@@ -1,0 +1,99 @@
+//! Measures the state in which many faults have left a system. The usual figures describe one fault, and say little about such a run.
+
+use crate::scenario::Scenario;
+use firedrill_checkers::meter::lost_writes;
+use firedrill_checkers::record::{
+    Fact, FaultRecord, Life, NodeClass, NodeIndex, Purpose, Records, Role, SimTime,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Adds the figures that the scenario's expectations name.
+pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTreeMap<String, f64>) {
+    let mut add = |name: &str, figure: &dyn Fn() -> Option<f64>| {
+        if scenario.expect.iter().chain(&scenario.caught_by).any(|text| text.contains(name)) {
+            figures.extend(figure().map(|value| (name.to_owned(), value)));
+        }
+    };
+    add("last_fault.write_gap", &|| write_gap(records, SimTime(scenario.duration.micros())));
+    add("last_fault.failovers", &|| failovers(records));
+    add("rpo.before_faults", &|| loss_before_faults(scenario, records));
+    add("nodes_down", &|| Some(nodes_down(records) as f64));
+    add("shared_epochs", &|| Some(shared_epochs(records) as f64));
+}
+
+/// Returns the last fault if it had an effect, and its end. The effects of a command last until the run ends.
+fn last_fault(records: &Records) -> Option<(&FaultRecord, SimTime)> {
+    // Faults that never began are recorded at the end of the run.
+    let fault = records.journal.faults.iter().rfind(|fault| fault.began.at < records.end)?;
+    let end = fault.healed.filter(|_| fault.kind != "command").map_or(records.end, |healed| healed.at);
+    (fault.effects > 0).then_some((fault, end))
+}
+
+fn write_gap(records: &Records, load_ends: SimTime) -> Option<f64> {
+    let (fault, end) = last_fault(records)?;
+    let during = fault.began.at..end.min(load_ends);
+    let mut by_shard = BTreeMap::new();
+    for write in records.history.operations.iter().filter(|it| it.purpose == Purpose::Probe && it.is_write())
+    {
+        let shard = records.history.keys[write.key.0 as usize].shard;
+        let times = by_shard.entry(shard).or_insert_with(|| BTreeSet::from([during.start, during.end]));
+        times.extend(
+            write.completed.map(|it| it.at).filter(|at| write.outcome.is_ok() && during.contains(at)),
+        );
+    }
+    let neighbours = by_shard.values().flat_map(|times| times.iter().zip(times.iter().skip(1)));
+    neighbours.map(|(earlier, later)| SimTime(later.0 - earlier.0)).max().map(SimTime::as_ms)
+}
+
+/// A promotion counts only if the node has then acknowledged a write, because one that was undone before is no failover.
+fn failovers(records: &Records) -> Option<f64> {
+    let ((fault, end), mut roles, mut count) = (last_fault(records)?, BTreeMap::new(), 0.0);
+    for seen in records.observations.iter().take_while(|seen| seen.instant.at < end) {
+        let Fact::Role(role) = seen.fact else { continue };
+        let is_promotion = roles.insert(seen.node, role) != Some(role) && role == Role::Primary;
+        let mut writes = records.history.operations.iter().filter(|it| it.is_write() && it.outcome.is_ok());
+        if is_promotion
+            && seen.instant > fault.began
+            && writes.any(|it| {
+                it.completed > Some(seen.instant) && it.answered_by.is_none_or(|by| by == seen.node)
+            })
+        {
+            count += 1.0;
+        }
+    }
+    Some(count)
+}
+
+fn loss_before_faults(scenario: &Scenario, records: &Records) -> Option<f64> {
+    let options = super::meter_options(scenario);
+    let first = records.journal.faults.first().map_or(records.end, |fault| fault.began.at);
+    let oldest = lost_writes(records, &options)?.iter().filter_map(|write| write.completed).min();
+    Some(oldest.map_or(0.0, |oldest| SimTime(first.0.saturating_sub(oldest.at.0)).as_ms()))
+}
+
+fn is_down(records: &Records, node: NodeIndex) -> bool {
+    let mut lives = records.journal.life.iter().filter(|event| event.node == node).map(|event| event.life);
+    lives
+        .rfind(|life| matches!(life, Life::Up | Life::Exited | Life::Killed | Life::HostLost))
+        .is_some_and(|life| life != Life::Up)
+}
+
+fn nodes_down(records: &Records) -> usize {
+    let servers = (0..)
+        .zip(&records.topology.nodes)
+        .filter(|(_, node)| matches!(node.class, NodeClass::Data | NodeClass::Arbiter));
+    servers.filter(|(at, _)| is_down(records, NodeIndex(*at))).count()
+}
+
+fn shared_epochs(records: &Records) -> usize {
+    let (mut roles, mut epochs, mut taken) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+    for seen in &records.observations {
+        match seen.fact {
+            Fact::Role(role) => _ = roles.insert(seen.node, role),
+            Fact::Epoch(epoch) => _ = epochs.insert(seen.node, epoch),
+            _ => {}
+        }
+    }
+    epochs.retain(|node, _| roles.get(node) == Some(&Role::Primary) && !is_down(records, *node));
+    epochs.values().filter(|epoch| !taken.insert(**epoch)).count()
+}
