@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Who may depend on whom inside the workspace.
-const ALLOWED: [(&str, &[&str]); 20] = [
+const ALLOWED: [(&str, &[&str]); 21] = [
     ("firedrill-terms", &[]),
     ("firedrill-contract", &["firedrill-terms"]),
     ("firedrill-protocols", &["firedrill-terms", "firedrill-contract"]),
@@ -63,8 +63,19 @@ const ALLOWED: [(&str, &[&str]); 20] = [
     ),
     ("firedrill-calibration", &["firedrill-engine", "firedrill-protocols", "firedrill-checkers"]),
     (
+        "firedrill-search",
+        &[
+            "firedrill-engine",
+            "firedrill-input",
+            "firedrill-protocols",
+            "firedrill-checkers",
+            "firedrill-reports",
+        ],
+    ),
+    (
         "firedrill-bench",
         &[
+            "firedrill-search",
             "firedrill-engine",
             "firedrill-protocols",
             "firedrill-node",
@@ -76,6 +87,7 @@ const ALLOWED: [(&str, &[&str]); 20] = [
         "firedrill",
         &[
             "firedrill-bench",
+            "firedrill-search",
             "firedrill-calibration",
             "firedrill-compose",
             "firedrill-import",

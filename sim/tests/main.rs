@@ -38,6 +38,7 @@ mod real_programs;
 mod real_redis;
 mod released;
 mod scenarios;
+mod search;
 mod secrets;
 mod sentinel;
 mod shipped_systems;

@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 mod backups;
+mod bugs;
 mod checkers;
 mod figure;
 mod fuzz;
@@ -19,6 +20,7 @@ mod reports;
 mod speed;
 mod tls;
 
+pub use bugs::BugOptions;
 use figure::Table;
 use firedrill_engine::campaign::StoreError;
 use firedrill_engine::scenario::{LoadError, Loaded};
@@ -54,6 +56,8 @@ pub enum Section {
     Fuzz,
     /// The CPU time of the gallery's drills of etcd, Patroni and ZooKeeper.
     Drills,
+    /// The CPU time in which `hunt --bugs` finds each known bug, beside that of uniformly random faults.
+    Bugs,
 }
 
 /// An error of the program that runs the benchmarks.
@@ -107,12 +111,24 @@ impl Bench<'_> {
         other: Option<&Path>,
         out: impl Write,
     ) -> Result<bool, Error> {
+        self.measure_with(sections, other, &BugOptions::default(), out)
+    }
+
+    /// Does the same, with options for the section `bugs`.
+    pub fn measure_with(
+        &self,
+        sections: &[Section],
+        other: Option<&Path>,
+        bugs: &BugOptions,
+        out: impl Write,
+    ) -> Result<bool, Error> {
         let table = &mut Table::new(out);
         for section in sections {
             match section {
                 Section::Speed => speed::measure(self, table)?,
                 Section::Programs => programs::measure(self, other, table)?,
                 Section::Drills => programs::measure_drills(other, table)?,
+                Section::Bugs => bugs::measure(self, bugs, table)?,
                 Section::Memory => memory::measure(self, table)?,
                 Section::Reports => reports::measure(self, table)?,
                 Section::Gossip => gossip::measure(self, table)?,

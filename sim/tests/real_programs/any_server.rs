@@ -21,7 +21,7 @@ while read -r line; do
 done{% endraw %}"#;
 
 /// A folder with `a.json`, whose one server is killed and restarted. The patch is merged into the description of its programs.
-fn folder(name: &str, patch: &Value) -> Folder {
+pub(super) fn folder(name: &str, patch: &Value) -> Folder {
     let (folder, server) = (Folder::new(name), env!("CARGO_BIN_EXE_firedrill"));
     let process = json!({
         "port": 6379, "command": "exec firedrill node --role data --listen {{ ip }}:{{ port }} --data /data --keep {{ keep }}",
@@ -44,7 +44,7 @@ fn folder(name: &str, patch: &Value) -> Folder {
     folder
 }
 
-fn process(fields: &Value) -> Value {
+pub(super) fn process(fields: &Value) -> Value {
     json!({"machines": {"db": {"processes": {"db": fields}}}})
 }
 

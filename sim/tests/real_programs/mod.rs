@@ -6,3 +6,4 @@ mod command_line;
 mod images;
 mod interrupts;
 mod redis;
+mod search;

@@ -12,6 +12,8 @@ mod backups;
 mod compared;
 mod cover;
 mod figures;
+#[doc(hidden)]
+pub mod frame;
 mod incident;
 mod injections;
 mod legend;

@@ -14,7 +14,7 @@ use std::path::Path;
 /// Arguments of `bench`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// What to measure; none: everything but `programs` and `drills`.
+    /// What to measure; none: everything but `programs`, `drills` and `bugs`.
     #[arg(value_enum)]
     sections: Vec<Section>,
     /// Runs of each figure of `speed`, of which the median counts.
@@ -40,6 +40,8 @@ pub(crate) struct Args {
     /// `fuzz`: inputs for each parser.
     #[arg(long, default_value_t = 1_000_000, value_name = "COUNT")]
     inputs: u64,
+    #[command(flatten)]
+    bugs: firedrill_bench::BugOptions,
     /// Measure only the memory that checking this history takes; `checkers` calls the program so, to get a fresh process.
     #[arg(long, hide = true, value_name = "FILE")]
     memory_of: Option<std::path::PathBuf>,
@@ -52,13 +54,19 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     // Real programs start only if the command line asks for them.
     let usual = Section::value_variants().iter().filter(|section| {
-        **section != Section::Drills && (**section != Section::Programs || args.run.is_some())
+        ![Section::Drills, Section::Bugs].contains(section)
+            && (**section != Section::Programs || args.run.is_some())
     });
     let sections: Vec<Section> =
         if args.sections.is_empty() { usual.copied().collect() } else { args.sections.clone() };
     if args.against.is_some() && !sections.iter().any(|it| [Section::Programs, Section::Drills].contains(it))
     {
         return Err(Failure::Usage("--against needs the section `programs` or `drills`".to_owned()));
+    }
+    if args.bugs != Default::default() && !sections.contains(&Section::Bugs) {
+        return Err(Failure::Usage(
+            "--servers, --bug, --budget, --search-seed and --strategy need the section `bugs`".to_owned(),
+        ));
     }
     let mut real = BackendArgs::new(Some(Backend::Binary), args.run.clone());
     real.images.clone_from(&args.images);
@@ -77,7 +85,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         prepare_programs: &|loaded: &mut Loaded| Ok(real.prepare(loaded)?),
         read_campaign: &|folder: &Path| Ok(report::stored_campaign(folder)?.campaign),
     };
-    Ok(if bench.measure_against(&sections, args.against.as_deref(), std::io::stdout())? {
+    Ok(if bench.measure_with(&sections, args.against.as_deref(), &args.bugs, std::io::stdout())? {
         Exit::Holds
     } else {
         Exit::Verdict(3)

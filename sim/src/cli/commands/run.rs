@@ -102,8 +102,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let mut cover = cover::of(&whole);
     cover.title = args.title.clone().unwrap_or_default();
     cover.date = cover::today()?;
+    let known = args.known.as_deref().map(|path| Known::read(path, &mut whole, &args.real)).transpose()?;
     let budget = args.r#for.map(|time| Budget::new(time, whole.len()));
-    let known = args.known.as_deref().map(|path| Known::read(path, &whole)).transpose()?;
     known.iter().for_each(|known| known.add_to(&mut whole));
     let (plan, mut jobs) = match args.partition {
         Some(part) => part_of(part, args, seeds.as_ref(), &whole)?,

@@ -27,7 +27,12 @@ pub(crate) struct Known {
 
 impl Known {
     /// The capsules of these jobs in a folder and the folders below it, or in one file. A folder that does not exist yet has none.
-    pub(crate) fn read(path: &Path, jobs: &[Job]) -> Result<Known, Failure> {
+    /// A finding of a search has faults of its own, so it becomes a further job.
+    pub(crate) fn read(
+        path: &Path,
+        jobs: &mut Vec<Job>,
+        real: &super::real::BackendArgs,
+    ) -> Result<Known, Failure> {
         let is_file = path.is_file() || (!path.exists() && has_ending_of_capsule(path));
         let mut files = Vec::new();
         match path.exists() {
@@ -41,6 +46,11 @@ impl Known {
                 continue;
             }
             let capsule = Capsule::read(&file)?;
+            let is_finding = capsule.scenario.tags.iter().any(|tag| tag == firedrill_search::TAG);
+            if is_finding && jobs.iter().all(|job| job.loaded.scenario.name != capsule.scenario.name) {
+                let (loaded, backend) = real.open(&capsule, &file)?;
+                jobs.push(Job { loaded, seeds: Vec::new(), own_seeds: false, backend });
+            }
             if let Some(job) = job_of(&capsule, &file, jobs) {
                 let seen = capsule.first_seen.unwrap_or_else(|| format!("with build {}", capsule.engine));
                 since.insert((job.loaded.scenario.name.clone(), capsule.seed.0), seen);
@@ -138,7 +148,11 @@ fn is_something_else(file: &Path) -> bool {
     let json =
         std::fs::read(file).ok().and_then(|bytes| serde_json::from_slice::<serde_json::Value>(&bytes).ok());
     let is_other = json.map_or(!has_ending_of_capsule(file), |json| json.get("capsule").is_none());
-    if is_other && !file.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')) {
+    let is_of_search = file.parent().is_some_and(firedrill_search::Folder::holds_search);
+    if is_other
+        && !is_of_search
+        && !file.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
+    {
         eprintln!("note: {} is skipped: it is not a capsule", file.display());
     }
     is_other

@@ -14,6 +14,7 @@ const PAGES: &[(&str, &str)] = &[
     ("scenarios", include_str!("../../../../manual/scenarios.md")),
     ("settings", include_str!("../../../../manual/settings.md")),
     ("failures", include_str!("../../../../manual/failures.md")),
+    ("search", include_str!("../../../../manual/search.md")),
     ("metrics", include_str!("../../../../manual/metrics.md")),
     ("histories", include_str!("../../../../manual/histories.md")),
     ("real-programs", include_str!("../../../../manual/real-programs.md")),

@@ -5,11 +5,13 @@ mod other_build;
 use super::report::planned_jobs;
 use crate::campaign::{ENGINE, Interrupt, Keep, Plan, Runs, cores, open_runs, read_plan, unfinished};
 use crate::cli::support::conclude::{Outputs, conclude, judged};
+use crate::cli::support::failing_run::Form;
 use crate::cli::support::format::Format;
 use crate::cli::support::outputs::{Kind, must_be_free};
 use crate::cli::support::{advise, baseline, cover, stdout};
 use crate::cli::{Exit, Failure};
 use firedrill_reports::compare::Gate;
+use firedrill_search::Folder;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -17,7 +19,7 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLE)]
 pub(crate) struct Args {
-    /// Folders that `run --partition` made, in any order.
+    /// Folders that `run --partition` or `hunt --bugs --partition` made, in any order.
     #[arg(required = true, value_name = "DIR")]
     parts: Vec<PathBuf>,
     /// Folder for the whole campaign.
@@ -61,6 +63,29 @@ struct Stored {
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
+    match args.parts.iter().any(|part| Folder::holds_search(part)) {
+        true => merge_searches(args),
+        false => merge_campaigns(args),
+    }
+}
+
+fn merge_searches(args: &Args) -> Result<Exit, Failure> {
+    let is_plain = !(args.advise || args.full || args.baseline.is_some() || args.save_baseline.is_some())
+        && args.keep == Keep::default();
+    let form = match args.format {
+        Format::Human if is_plain => Form::Human,
+        Format::Json if is_plain => Form::Json,
+        _ => {
+            return Err(Failure::Usage(
+                "the parts of a search take only --out and --format json: leave the other options out"
+                    .to_owned(),
+            ));
+        }
+    };
+    Ok(super::hunt::bugs::conclude(&Folder::merge(&args.parts, &args.out)?, &args.out, form, false))
+}
+
+fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     if let Some(path) = &args.save_baseline {
         must_be_free("--save-baseline", path, Kind::Baseline)?;
         stdout::outlive_the_reader();

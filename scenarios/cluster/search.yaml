@@ -1,0 +1,48 @@
+# Replication is asynchronous, so lost writes are no finding.
+settles: 6
+detection: cluster_node_timeout
+rejoins: 12
+recovery: 10 * cluster_node_timeout + 120
+# Failure reports need up to two node timeouts. Several replicas can split the vote, which is repeated after four more.
+failover: >-
+  2 * cluster_node_timeout + 2.5 + 10 * latency + (8 * cluster_node_timeout + 4 if replicas > 1 else 0)
+  if replicas > 0 and shards > 2
+# A manual failover is given up after 5 s.
+switchover: cluster_manual_failover_timeout + 2 if replicas > 0
+# With a validity factor, an old primary that has not yet reached its successor may not stand for election.
+interrupted_switchover: >-
+  [cluster_manual_failover_timeout + 2, 2 * cluster_node_timeout + 2.5 + 10 * latency] | max
+  if replicas == 1 and shards > 2 and cluster_replica_validity_factor == 0
+rules:
+  # The log of a real server does not show each change of its epoch.
+  - {symptom: two primaries keep the same epoch, expect: shared_epochs == 0, when: not real}
+  - {symptom: an undisturbed switchover is given up, expect: log /anual failover timed out/ == 0, after: switchover}
+  # A candidate waits 500 ms, so that the news of the failure reaches the voters first. Only the failed primary may object later.
+  - symptom: the voters have not heard of the failure
+    expect: log /(primary|master) is up/ <= 1
+    when: replicas == 1 and latency < 0.2
+    after: failure
+settings:
+  cluster-node-timeout: [1s, 1s, 2s, 3s, 5s]
+  cluster-replica-validity-factor: [0]
+  cluster-require-full-coverage: [false]
+  replicas: [1, 2]
+  persistence: [log_every_second, log_always]
+  repl-backlog-size: [16KiB]
+  repl-diskless-sync-delay: [0s]
+  repl-ping-replica-period: [1s, 1s, 1s]
+  distant zones:
+    - {network: {latency: {p50: 20ms, p99: 40ms}}}
+    - {network: {latency: {p50: 60ms, p99: 100ms}}}
+  uneven latency, with a timeout that allows for it:
+    - {network: {latency: {p50: 50ms, p99: 400ms}}, system: {cluster: {cluster-node-timeout: 5s}}}
+# `cluster failover takeover` is left out, because it bypasses the election on which the promises rest.
+commands:
+  - {target: replica, words: cluster failover, switchover: true}
+  - {target: replica, words: cluster failover force}
+  - {target: primary, words: cluster bumpepoch}
+  - {target: data, words: bgsave}
+  - {target: data, words: bgrewriteaof}
+  - {target: data, words: client kill type normal}
+  - {target: primary, words: client kill type replica}
+  - {target: data, words: client pause 2000 write}

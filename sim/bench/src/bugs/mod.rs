@@ -1,0 +1,146 @@
+//! Measures the CPU time in which `hunt --bugs` finds each known bug, without being told about it.
+
+mod cases;
+
+use crate::figure::{Bar, Table};
+use crate::{Bench, Error};
+use cases::Case;
+use cpu_time::ProcessTime;
+use firedrill_engine::scenario::Span;
+use firedrill_search::{Lab, Search, Strategy};
+use std::io::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The options of the section `bugs`.
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
+pub struct BugOptions {
+    /// `bugs`: search real programs and not the models. The folder has their releases, as in DIR/redis-6.2.6/bin.
+    #[arg(long, value_name = "DIR")]
+    servers: Option<PathBuf>,
+    /// `bugs`: only the bugs whose names contain this text.
+    #[arg(long, value_name = "TEXT", value_delimiter = ',')]
+    bug: Vec<String>,
+    /// `bugs`: the CPU time for each search. Default: 1m, or 10m with --servers.
+    #[arg(long, value_name = "TIME")]
+    budget: Option<Span>,
+    /// `bugs`: the seeds of the searches. Default: 1,2,3, or 1 with --servers.
+    #[arg(long, value_name = "N", value_delimiter = ',')]
+    search_seed: Vec<u64>,
+    /// `bugs`: the ways to search. Default: guided and uniform, which is the baseline.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES.map(|(name, _)| name))]
+    strategy: Vec<String>,
+}
+
+const STRATEGIES: [(&str, Strategy); 3] =
+    [("guided", Strategy::Guided), ("unguided", Strategy::Unguided), ("uniform", Strategy::Uniform)];
+
+/// The conditions of one part of the benchmark.
+struct Terms {
+    budget: Duration,
+    seeds: Vec<u64>,
+    /// Any change to a system changes its runs, so a finding must also be absent from this many other seeds of the fixed one.
+    other_seeds: u64,
+    target_percent: f64,
+}
+
+impl From<firedrill_search::Error> for Error {
+    fn from(error: firedrill_search::Error) -> Error {
+        Error::BadInput(error.to_string())
+    }
+}
+
+pub(super) fn measure(
+    bench: &Bench<'_>,
+    options: &BugOptions,
+    table: &mut Table<impl Write>,
+) -> Result<(), Error> {
+    let minute = Duration::from_secs(60);
+    let (mut cases, mut terms) = match &options.servers {
+        Some(servers) => (
+            cases::of_programs(&std::path::absolute(servers)?),
+            Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 },
+        ),
+        None => (
+            cases::of_models(),
+            Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 },
+        ),
+    };
+    if let Some(text) = options.bug.iter().find(|text| !cases.iter().any(|case| case.name.contains(*text))) {
+        let names: Vec<&str> = cases.iter().map(|case| case.name.as_str()).collect();
+        return Err(Error::BadInput(format!(
+            "--bug: no name contains `{text}`\n  help: choose from {}",
+            names.join(", ")
+        )));
+    }
+    cases.retain(|case| options.bug.is_empty() || options.bug.iter().any(|text| case.name.contains(text)));
+    terms.budget = options.budget.map_or(terms.budget, |time| time.0);
+    if !options.search_seed.is_empty() {
+        terms.seeds.clone_from(&options.search_seed);
+    }
+    for (name, strategy) in STRATEGIES {
+        if !(options.strategy.iter().any(|it| it == name)
+            || options.strategy.is_empty() && strategy != Strategy::Unguided)
+        {
+            continue;
+        }
+        table.heading(&format!(
+            "Known bugs, {name} search, up to {} of CPU time for each",
+            Span(terms.budget)
+        ))?;
+        let mut found = 0.0;
+        for (case, seed) in cases.iter().flat_map(|case| terms.seeds.iter().map(move |seed| (case, *seed))) {
+            found += f64::from(finds(bench, case, (strategy, seed), &terms, &mut table.out)?);
+        }
+        let bar = if strategy == Strategy::Guided { Bar::AtLeast(terms.target_percent) } else { Bar::None };
+        table.figure(
+            &format!("{name} searches that found their bug"),
+            100.0 * found / (cases.len() * terms.seeds.len()) as f64,
+            "%",
+            bar,
+        )?;
+    }
+    Ok(())
+}
+
+/// Searches until a finding is absent from the fixed system. The time includes neither that check nor any shrinking.
+fn finds(
+    bench: &Bench<'_>,
+    case: &Case,
+    (strategy, seed): (Strategy, u64),
+    terms: &Terms,
+    out: &mut impl Write,
+) -> Result<bool, Error> {
+    let (affected, fixed) = (case.subject(false, bench.gallery)?, case.subject(true, bench.gallery)?);
+    firedrill_engine::backends::binary::drop_snapshots();
+    let mut search = Search::new(&affected, seed, None, strategy);
+    let (mut used, mut found, mut others) = (Duration::ZERO, None, Vec::new());
+    while found.is_none() && used < terms.budget {
+        let (began, left, known) = (ProcessTime::now(), terms.budget - used, search.findings.len());
+        let is_over = |lab: &Lab<'_>| began.elapsed() + lab.programs_cpu() >= left;
+        let lab = Lab::new(&affected, 1, &is_over);
+        search.advance(&lab, 1, &mut |_, _| Ok(()))?;
+        used += began.elapsed() + lab.programs_cpu();
+        let Some(new) = search.findings.get(known).filter(|_| used <= terms.budget) else { continue };
+        let has_sign = case.sign.is_empty() || new.faults.iter().any(|fault| fault.contains(case.sign));
+        match has_sign
+            && new.title().starts_with(case.rule)
+            && new.is_absent_from(&Lab::new(&fixed, 1, &|_| false), terms.other_seeds).unwrap_or(false)
+        {
+            true => found = Some(new.title()),
+            false => others.push(new.title()),
+        }
+    }
+    let result = firedrill_reports::text::printable(found.as_deref().unwrap_or("not found"));
+    writeln!(
+        out,
+        "  {:<44} seed {seed} {:>6.1} s {:>5} runs  {result}",
+        case.name,
+        used.as_secs_f64(),
+        search.runs
+    )?;
+    for other in others {
+        writeln!(out, "      not this bug: {}", firedrill_reports::text::printable(&other))?;
+    }
+    Ok(found.is_some())
+}

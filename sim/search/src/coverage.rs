@@ -1,0 +1,115 @@
+//! Remembers which kinds of log lines the runs have reached, and aims further faults at the rare ones.
+
+use crate::dice::Dice;
+use crate::kinds::Kind;
+use crate::lab::Ran;
+use crate::plan::Plan;
+use crate::step::Step;
+use crate::subject::Subject;
+use crate::template::{pattern, template};
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+/// A server that logs random words would otherwise fill the memory.
+const TEMPLATES_MAX: usize = 5_000;
+const STEPS_MAX: usize = 24;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Coverage {
+    pub templates: BTreeMap<String, Template>,
+    /// The number of the last run that has reached a new template.
+    pub last_new: u64,
+    /// For each kind of fault, the number of injections that had an effect.
+    pub faults: BTreeMap<String, u64>,
+    /// For each command that was tried, how often it succeeded.
+    pub commands: BTreeMap<String, u64>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Template {
+    runs: u64,
+    pub strikes: u64,
+    /// The storm that reaches the line soonest, and the time that this takes.
+    way: Option<(Plan, u64)>,
+}
+
+impl Coverage {
+    pub fn of(plan: &Plan, Ran { outcome, origin, .. }: &Ran) -> Coverage {
+        let (mut own, records) = (Coverage::default(), &outcome.records);
+        for seen in &records.observations {
+            let Fact::Note(line) = &seen.fact else { continue };
+            let is_server = matches!(
+                records.topology.nodes[usize::from(seen.node.0)].class,
+                NodeClass::Data | NodeClass::Arbiter
+            );
+            if is_server && !line.starts_with(FAILOVER_BLOCKED) && !line.contains(char::is_control) {
+                let entry = own
+                    .templates
+                    .entry(template(line))
+                    .or_insert(Template { runs: 1, ..Template::default() });
+                if entry.way.is_none() && plan.storm.len() < STEPS_MAX {
+                    let at = (seen.instant.at.0 / 1_000)
+                        .checked_sub(*origin)
+                        .filter(|at| plan.finale.is_empty() || *at <= plan.storm_ends());
+                    entry.way = at.map(|at| (plan.clone(), at));
+                }
+            }
+        }
+        for (at, fault) in (0..).zip(&records.journal.faults) {
+            let reason = records.journal.without_effect.get(&at);
+            let label =
+                reason.and_then(|why| fault.label.strip_suffix(&format!(" ({why})"))).unwrap_or(&fault.label);
+            let count = match label.split_once(": ").filter(|_| fault.kind == "command") {
+                Some((_, words)) => own.commands.entry(template(words)),
+                None => own.faults.entry(fault.kind.clone()),
+            };
+            *count.or_default() += u64::from(fault.effects > 0);
+        }
+        own
+    }
+
+    pub fn add(&mut self, other: Coverage, run: u64) {
+        for (text, new) in other.templates {
+            if !self.templates.contains_key(&text) {
+                self.last_new = self.last_new.max(run);
+                if self.templates.len() >= TEMPLATES_MAX {
+                    continue;
+                }
+            }
+            let known = self.templates.entry(text).or_default();
+            (known.runs, known.strikes) = (known.runs + new.runs, known.strikes + new.strikes);
+            known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
+        }
+        for (counts, more) in [(&mut self.faults, other.faults), (&mut self.commands, other.commands)] {
+            more.into_iter().for_each(|(name, count)| *counts.entry(name).or_default() += count);
+        }
+    }
+
+    /// Repeats a run up to a rare line, and injects the next kind of fault there. The seed stays, so the line comes again.
+    pub fn strike(&mut self, subject: &Subject, dice: &mut Dice) -> Option<Plan> {
+        let reachable = self.templates.iter_mut().filter(|(_, it)| it.way.is_some());
+        let (text, rare) = reachable.min_by_key(|(_, it)| {
+            (it.strikes + 1) * (u64::from(it.runs.max(1).ilog2()) + 1) * 16 + dice.below(16)
+        })?;
+        let (mut plan, at) = rare.way.clone()?;
+        let variant = subject.variant(&plan.settings).ok()?;
+        let kinds: Vec<&Kind> =
+            Kind::CLEAN.iter().filter(|it| variant.kinds.contains(it)).chain(&variant.kinds).collect();
+        let kind = kinds.get((rare.strikes as usize).checked_rem(kinds.len())?)?;
+        rare.strikes += 1;
+        plan.storm.retain(|step| step.at <= at);
+        let target = match plan.storm.iter().find(|step| !step.is_command()) {
+            Some(earlier) if !variant.majority_may_fail => {
+                earlier.fields["target"].as_str().filter(|it| *it != "cause")?
+            }
+            _ if variant.has_primary && variant.majority_may_fail && dice.one_in(3) => "primary",
+            _ => "cause",
+        };
+        let trigger = Some((json!({ "on": "log", "matches": pattern(text) }), variant.detection + 1_000));
+        plan.storm.push(Step { at: at.saturating_sub(1), trigger, ..kind.step(target, &variant, dice) });
+        plan.finale = if dice.one_in(2) { dice.finale(&variant) } else { Vec::new() };
+        Some(plan)
+    }
+}

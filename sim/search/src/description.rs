@@ -1,0 +1,178 @@
+//! Reads `search.yaml`, which says what a system promises and what may be done to it.
+
+use crate::Error;
+use crate::formula::Formula;
+use crate::kinds::Kind;
+use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, SERVER};
+use firedrill_engine::scenario::{Loaded, decode};
+use firedrill_engine::systems::SystemConfig;
+use firedrill_input::{Ledger, Place, yaml};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+pub(crate) const FILE: &str = "search.yaml";
+pub(crate) const HELP: &str = "`firedrill manual search` lists the fields of search.yaml";
+
+/// The folders of the gallery that describe a server, but have no standard drills.
+const WITHOUT_DRILLS: [&str; 2] = ["museum/redis", "museum/postgresql"];
+
+/// The manual's page on the search explains the fields. A formula that is left out promises nothing.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Description {
+    pub workload: String,
+    pub settles: Formula,
+    pub detection: Formula,
+    pub rejoins: Formula,
+    pub recovery: Formula,
+    pub failover: Formula,
+    pub switchover: Formula,
+    pub interrupted_switchover: Formula,
+    pub replicates_within: Formula,
+    pub durable: Formula,
+    pub linearizable: Formula,
+    pub converges: Formula,
+    pub majority_may_fail: Formula,
+    pub faults: BTreeMap<Kind, Formula>,
+    pub settings: BTreeMap<String, Vec<Value>>,
+    pub commands: Vec<Command>,
+    pub rules: Vec<OwnRule>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Command {
+    pub target: String,
+    pub words: String,
+    #[serde(default)]
+    pub switchover: bool,
+    pub when: Option<Formula>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OwnRule {
+    pub symptom: String,
+    pub expect: String,
+    pub when: Option<Formula>,
+    pub after: Option<Occasion>,
+    #[serde(default)]
+    pub several_seeds: bool,
+}
+
+/// The only event of a run to which a rule is limited.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Occasion {
+    Failure,
+    Switchover,
+}
+
+type Fields = Map<String, Value>;
+
+impl Description {
+    /// Returns the description, and the files that it comes from. The user's fields replace those of the gallery.
+    pub fn find(loaded: &Loaded, gallery: &Path) -> Result<(Description, Vec<String>), Error> {
+        let system = &loaded.scenario.system;
+        let mut all = fields(json!({
+            "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
+            "durable": system.needs_real_programs(), "converges": true, "majority_may_fail": true,
+        }));
+        all.extend(of_containers(system).map_err(Error::BadInput)?);
+        let own = Path::new(&loaded.path).parent().map(Path::to_owned);
+        let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
+        folders.dedup();
+        let mut files: Vec<PathBuf> =
+            folders.iter().flat_map(|it| [it.join(SERVER), it.join(FILE)]).collect();
+        files.retain(|file| gallery::is_file(file));
+        for file in &files {
+            all.extend(read(file)?);
+        }
+        let wrong = |error| Error::BadInput(format!("{}: {error}\n  help: {HELP}", loaded.path));
+        let description = serde_json::from_value(all.into()).map_err(wrong)?;
+        Ok((description, files.iter().map(|file| file.display().to_string()).collect()))
+    }
+}
+
+fn fields(value: Value) -> Fields {
+    if let Value::Object(fields) = value { fields } else { Fields::new() }
+}
+
+/// Finds the gallery's folder for this model, or for the software that a description of programs names.
+fn shipped(system: &SystemConfig, gallery: &Path) -> Option<PathBuf> {
+    let roots = [gallery, Path::new(BUILT_IN)];
+    let SystemConfig::Programs(programs) = system else {
+        return roots.iter().map(|root| root.join(system.name())).find(|it| gallery::is_file(&it.join(FILE)));
+    };
+    let names = [&gallery::servers()[..], &WITHOUT_DRILLS].concat();
+    roots.iter().flat_map(|root| names.iter().map(|name| root.join(name))).find(|folder| {
+        let bytes = gallery::read(&folder.join(DEPLOYMENT)).unwrap_or_default();
+        let described: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        described["programs"]["software"]
+            .as_str()
+            .is_some_and(|name| name.eq_ignore_ascii_case(&programs.software))
+    })
+}
+
+fn read(file: &Path) -> Result<Fields, Error> {
+    let (place, shown) = (Place::of(file), file.display().to_string());
+    let bytes =
+        gallery::read(file).map_err(|error| Error::Missing(format!("cannot read {shown}: {error}")))?;
+    let text = decode(&bytes, &shown).map_err(|error| Error::BadInput(error.to_string()))?;
+    let documents = yaml::documents(&Ledger::default(), &text, &place)?;
+    let top = match &documents[..] {
+        [only] if only.cursor().is_map() => only.cursor(),
+        _ => return Err(place.error("it needs exactly one document with fields", HELP)),
+    };
+    if file.ends_with(SERVER) {
+        return Ok(of_profile(&top.peek_json()));
+    }
+    // Each key is read alone, so that an error has its line.
+    for (key, value) in top.fields() {
+        serde_json::from_value::<Description>(json!({ key: value.peek_json() }))
+            .map_err(|why| value.error(&why.to_string(), HELP))?;
+    }
+    Ok(fields(top.peek_json()))
+}
+
+/// Translates the fields of a `server.yaml`. Its times are objectives for the usual case, so a promise needs a wide margin.
+fn of_profile(profile: &Value) -> Fields {
+    let seconds = |name: &str, usual| crate::formula::seconds_in(&profile[name]).unwrap_or(usual);
+    let (failover, rejoins) = (seconds("recovery", 30.0), seconds("rejoins", 20.0));
+    let mut all = fields(json!({
+        "failover": format!("{} if data_nodes > 2 or data_nodes > 1 and arbiters > 0", 3.0 * failover),
+        "recovery": 3.0 * (failover + rejoins),
+        "durable": profile["asynchronous"] != true,
+        "majority_may_fail": profile["repairs"]["all-restart"].is_null() && profile["without"]["all-restart"].is_null(),
+    }));
+    for name in ["workload", "settles", "detection", "rejoins"] {
+        all.extend(profile.get(name).map(|value| (name.to_owned(), value.clone())));
+    }
+    if let Some(words) = profile["switchover"].as_str() {
+        all.insert(
+            "commands".to_owned(),
+            json!([{ "target": "primary", "words": words, "switchover": true }]),
+        );
+    }
+    all
+}
+
+/// Starts containers once, because only their servers can tell their timeouts.
+fn of_containers(system: &SystemConfig) -> Result<Fields, String> {
+    let (profile, measures_loss, compares_copies) = match system {
+        SystemConfig::Compose(config) => {
+            config.surveyed().map(|it| (it.profile, it.measures_loss, it.compares_copies))?
+        }
+        SystemConfig::Kubernetes(config) => {
+            config.surveyed().map(|it| (it.profile, it.measures_loss, it.compares_copies))?
+        }
+        _ => return Ok(Fields::new()),
+    };
+    let mut all = of_profile(&profile);
+    all.extend(fields(
+        json!({ "durable": measures_loss && all["durable"] == true, "converges": compares_copies }),
+    ));
+    Ok(all)
+}

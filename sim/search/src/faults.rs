@@ -1,0 +1,59 @@
+//! Draws the details of a fault.
+
+use crate::dice::Dice;
+use crate::kinds::Kind::{self, *};
+use crate::step::{Step, span};
+use crate::variant::Variant;
+use serde_json::{Value, json};
+
+impl Kind {
+    pub fn step(self, target: &str, variant: &Variant, dice: &mut Dice) -> Step {
+        // Only one arbiter ever loses its disk, so that a majority keeps its memory.
+        let wiped = variant.arbiters.last().filter(|_| self == WipedArbiter);
+        let (fault, fields) = match self {
+            WipedArbiter if wiped.is_some() => ("crash", json!({ "data": "wiped" })),
+            Crash | WipedArbiter => ("crash", json!({})),
+            NameVanishes => ("crash", json!({ "name_vanishes": true })),
+            NewAddress => ("crash", json!({ "new_address": true })),
+            HostCrash => ("host_crash", json!({})),
+            Terminate => ("terminate", json!({})),
+            Pause => ("pause", json!({})),
+            Suspend => ("suspend", json!({})),
+            Cut => ("cut", json!({})),
+            PartialCut => ("cut", partial_cut(variant, dice)),
+            SlowLink => ("slow", slow_link(variant, dice)),
+            SlowDisk if dice.one_in(3) => ("disk", json!({ "harm": "stuck" })),
+            SlowDisk => ("disk", json!({ "harm": { "slow": span(dice.scale(20, 2_000)) } })),
+            DiskError => ("disk", json!({ "harm": dice.pick(&["full", "failing", "failing_once"]) })),
+            Clock => (
+                "clock",
+                json!({ *dice.pick(&["jump", "jump_back"]): span(dice.scale(100, 4 * variant.detection)) }),
+            ),
+            Dns => ("dns", json!({ "harm": dice.pick(&["failing", "silent"]) })),
+        };
+        Step { lasts: dice.length(variant), ..Step::new(fault, wiped.map_or(target, String::as_str), fields) }
+    }
+}
+
+fn partial_cut(variant: &Variant, dice: &mut Dice) -> Value {
+    match dice.below(4) {
+        0 => json!({ "direction": dice.pick(&["inbound", "outbound"]) }),
+        1 => json!({ "from": dice.node(variant) }),
+        2 if variant.majority_may_fail => json!({ "shape": "bridge" }),
+        // Clients still reach the target, so a deposed primary can acknowledge their writes.
+        _ => json!({ "from": if variant.arbiters.is_empty() { "data" } else { "data+arbiters" } }),
+    }
+}
+
+fn slow_link(variant: &Variant, dice: &mut Dice) -> Value {
+    let mut fields = match dice.one_in(3) {
+        true => json!({ "loss": format!("{}%", dice.scale(2, 40)) }),
+        false => {
+            json!({ "delay": span(dice.scale(10, variant.detection)), "jitter": span(dice.scale(1, 1_000)) })
+        }
+    };
+    if dice.one_in(2) {
+        fields["from"] = dice.node(variant).into();
+    }
+    fields
+}

@@ -1,0 +1,185 @@
+//! Keeps a search and its findings in a folder, and joins the folders of several machines.
+
+use crate::lab::Shown;
+use crate::search::{Finding, Search};
+use crate::{Error, page};
+use firedrill_engine::backends::Backend;
+use firedrill_engine::campaign::{Capsule, Job, line_from};
+use firedrill_engine::explore::terse;
+use firedrill_engine::scenario::{Loaded, Scenario};
+use firedrill_reports::text::{printable, shell_word};
+use rustix::fs::{FlockOperation, flock};
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+/// The name does not end in `.json`, because `run` would take that for a scenario.
+const STATE: &str = "search.state";
+
+/// The scenario of a finding has this tag.
+pub const TAG: &str = "finding";
+
+pub struct Folder {
+    path: PathBuf,
+    _lock: File,
+}
+
+/// The file of the finding with this index.
+pub(crate) fn file(folder: &Path, at: usize, ending: &str) -> PathBuf {
+    folder.join(format!("{}.{ending}", at + 1))
+}
+
+pub(crate) fn replay(folder: &Path, at: usize, finding: &Finding) -> String {
+    format!(
+        "firedrill replay {}{}",
+        shell_word(&file(folder, at, "capsule").to_string_lossy()),
+        finding.flags
+    )
+}
+
+fn read(path: &Path) -> Result<String, Error> {
+    std::fs::read_to_string(path)
+        .map_err(|error| Error::Missing(format!("cannot read {}: {error}", path.display())))
+}
+
+fn write(path: PathBuf, text: &str) -> Result<(), Error> {
+    firedrill_engine::files::replace(&path, |out| out.write_all(text.as_bytes()))
+        .map_err(|source| Error::Unwritable { path, source })
+}
+
+fn stored(folder: &Path) -> Result<Search, Error> {
+    let path = folder.join(STATE);
+    serde_json::from_str(&read(&path)?).map_err(|error| {
+        Error::BadInput(format!(
+            "{} is damaged or comes from another release: {error}\n  help: search again in a new folder",
+            path.display()
+        ))
+    })
+}
+
+fn occupied(folder: &Path, by: &str) -> Error {
+    Error::Usage(format!("{} {by}\n  help: name another folder with --out", folder.display()))
+}
+
+impl Folder {
+    pub fn holds_search(path: &Path) -> bool {
+        path.join(STATE).is_file()
+    }
+
+    /// Returns the folder with its search, which is `new` unless the same search was begun there before.
+    pub fn open(path: &Path, new: Search) -> Result<(Folder, Search), Error> {
+        let lock = std::fs::create_dir_all(path).and_then(|()| File::create(path.join(".search.lock")));
+        let lock = lock.map_err(|source| Error::Unwritable { path: path.to_owned(), source })?;
+        // Some network file systems have no locks, which is no reason to refuse them.
+        if flock(&lock, FlockOperation::NonBlockingLockExclusive) == Err(rustix::io::Errno::WOULDBLOCK) {
+            return Err(occupied(path, "is in use by another search"));
+        }
+        let search = match Folder::holds_search(path).then(|| stored(path)).transpose()? {
+            Some(old) if (&old.inputs, old.seed, old.part) == (&new.inputs, new.seed, new.part) => old,
+            Some(_) => {
+                return Err(occupied(
+                    path,
+                    "holds a merged search, or one with another system, description, build, --seed or --partition",
+                ));
+            }
+            None if ["capsule", "json", "html"].iter().any(|ending| file(path, 0, ending).exists()) => {
+                return Err(occupied(path, "has numbered files that findings would overwrite"));
+            }
+            None => new,
+        };
+        Ok((Folder { path: path.to_owned(), _lock: lock }, search))
+    }
+
+    pub fn save(&self, search: &Search) -> Result<(), Error> {
+        write(self.path.join(STATE), &serde_json::to_string(search).expect("a search is JSON"))
+    }
+
+    /// Writes the files of a finding, and returns the text of its capsule.
+    pub fn save_finding(
+        &self,
+        search: &Search,
+        at: usize,
+        Shown { plan, rule, ran }: &Shown,
+    ) -> Result<String, Error> {
+        let finding = &search.findings[at];
+        let id = xxhash_rust::xxh3::xxh3_64(ran.scenario.to_json().as_bytes()) >> 40;
+        let scenario = Scenario {
+            name: format!("{}/{}-{id:06x}", search.name, rule.name),
+            story: format!("A search has found that {}.", printable(&rule.symptom)),
+            tags: vec![TAG.to_owned()],
+            expect: vec![rule.expect.clone()],
+            ..ran.scenario.clone()
+        };
+        let backend = if ran.measurement.programs.is_some() { Backend::Binary } else { Backend::Kernel };
+        let loaded = Loaded { scenario: scenario.clone(), path: String::new(), text: String::new() };
+        let job = Job { loaded, seeds: vec![plan.seed], own_seeds: true, backend };
+        let line = line_from(&job, plan.seed, &ran.outcome, ran.measurement.clone());
+        let capsule = Capsule::of(&scenario, plan.seed, &ran.outcome, &line).to_json_with(&ran.outcome);
+        write(file(&self.path, at, "capsule"), &capsule)?;
+        write(file(&self.path, at, "json"), &terse(&scenario))?;
+        write(
+            file(&self.path, at, "html"),
+            &page::of(finding, &scenario, ran, &replay(&self.path, at, finding)),
+        )?;
+        self.save(search).map(|()| capsule)
+    }
+
+    /// Joins all parts of a search. Of the findings in one group, the one with the fewest faults is kept.
+    pub fn merge(folders: &[PathBuf], out: &Path) -> Result<Search, Error> {
+        let parts = in_order(folders)?;
+        let mut whole = parts[0].1.clone();
+        (whole.part, whole.findings, whole.inputs) = (None, Vec::new(), format!("merged {}", whole.inputs));
+        let (folder, _) = Folder::open(out, whole.clone())?;
+        for (_, part) in &parts[1..] {
+            whole.runs += part.runs;
+            whole.coverage.add(part.coverage.clone(), part.coverage.last_new);
+            part.inconclusive
+                .iter()
+                .for_each(|(why, runs)| *whole.inconclusive.entry(why.clone()).or_default() += runs);
+        }
+        // The parts have run side by side.
+        whole.coverage.last_new = whole.runs.min(whole.coverage.last_new * parts.len() as u64);
+        let mut all: Vec<_> = parts
+            .iter()
+            .flat_map(|(path, part)| part.findings.iter().enumerate().map(move |it| (path, it)))
+            .collect();
+        all.sort_by_key(|(_, (_, finding))| (finding.replays != Some(true), finding.faults.len()));
+        for (path, (from, finding)) in all {
+            if !whole.findings.iter().any(|known| known.rule.is_like(&finding.rule)) {
+                let to = whole.findings.len();
+                for ending in ["capsule", "json"] {
+                    write(file(out, to, ending), &read(&file(path, from, ending))?)?;
+                }
+                write(
+                    file(out, to, "html"),
+                    &page::with_replay(&read(&file(path, from, "html"))?, &replay(out, to, finding)),
+                )?;
+                whole.findings.push(finding.clone());
+            }
+        }
+        folder.save(&whole).map(|()| whole)
+    }
+}
+
+fn in_order(folders: &[PathBuf]) -> Result<Vec<(&PathBuf, Search)>, Error> {
+    let mut parts =
+        folders.iter().map(|path| Ok((path, stored(path)?))).collect::<Result<Vec<_>, Error>>()?;
+    parts.sort_by_key(|(_, search)| search.part);
+    let help = "help: name each part once, and make all with the same arguments but for K in `--partition slice:K/N`";
+    let identity = |search: &Search| search.part.map(|part| (part.of, search.seed, search.inputs.clone()));
+    let wanted = parts.last().and_then(|(_, last)| identity(last));
+    for (at, (path, search)) in parts.iter().enumerate() {
+        if wanted.is_none() || identity(search) != wanted || at > 0 && parts[at - 1].1.part == search.part {
+            return Err(Error::BadInput(format!(
+                "{} is not a further part of the same search\n  {help}",
+                path.display()
+            )));
+        }
+    }
+    let of = wanted.map_or(1, |(of, ..)| of);
+    match (1..=of).find(|number| {
+        parts.get(number - 1).and_then(|(_, it)| it.part).is_none_or(|it| it.number != *number)
+    }) {
+        Some(number) => Err(Error::Missing(format!("the part slice:{number}/{of} is missing\n  {help}"))),
+        None => Ok(parts),
+    }
+}

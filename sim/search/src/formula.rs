@@ -1,0 +1,93 @@
+//! Evaluates the times and conditions of a description, which may depend on the settings of a run.
+
+use firedrill_engine::scenario::Span;
+use minijinja::{Environment, UndefinedBehavior};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+/// A longer promise would make a single run take hours.
+const SECONDS_MAX: f64 = 86_400.0;
+
+/// A constant, or a Jinja expression such as `2 * ttl + 10`. Times count in seconds.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Formula(Value);
+
+/// The variables that formulas can name.
+pub(crate) struct Scope {
+    environment: Environment<'static>,
+    variables: minijinja::Value,
+}
+
+pub(crate) fn seconds_in(value: &Value) -> Option<f64> {
+    value.as_f64().or_else(|| Some(value.as_str()?.parse::<Span>().ok()?.0.as_secs_f64()))
+}
+
+/// Makes settings fit for arithmetic: `failover-timeout: 3m` becomes `failover_timeout: 180`.
+fn as_variable(value: &Value) -> Value {
+    match value {
+        Value::Object(fields) => {
+            Map::from_iter(fields.iter().map(|(name, it)| (name.replace('-', "_"), as_variable(it)))).into()
+        }
+        Value::String(_) => seconds_in(value).map_or_else(|| value.clone(), Value::from),
+        _ => value.clone(),
+    }
+}
+
+impl Scope {
+    pub fn new(variables: &Value) -> Scope {
+        let mut environment = Environment::new();
+        environment.set_undefined_behavior(UndefinedBehavior::Strict);
+        environment.set_fuel(Some(10_000));
+        Scope { environment, variables: minijinja::value::Serde(&as_variable(variables)).into() }
+    }
+
+    fn text(&self, Formula(formula): &Formula) -> Result<String, String> {
+        match (seconds_in(formula), formula) {
+            (Some(seconds), _) => Ok(seconds.to_string()),
+            (_, Value::String(text)) => {
+                let result =
+                    self.environment.render_str(&format!("{{{{ {text} }}}}"), self.variables.clone());
+                result
+                    .map(|text| text.to_lowercase())
+                    .map_err(|error| format!("cannot evaluate `{text}`: {}", error.kind()))
+            }
+            (_, Value::Null) => Ok(String::new()),
+            _ => Ok(formula.to_string()),
+        }
+    }
+
+    pub fn holds(&self, formula: &Formula) -> Result<bool, String> {
+        match self.text(formula)?.as_str() {
+            "true" => Ok(true),
+            "false" | "" => Ok(false),
+            _ => Err(format!("{} is neither true nor false", formula.0)),
+        }
+    }
+
+    /// Returns `None` for a formula without a value, such as `10 if false`.
+    pub fn millis(&self, formula: &Formula) -> Result<Option<u64>, String> {
+        let text = self.text(formula)?;
+        match text.parse::<f64>() {
+            Ok(seconds @ 0.001..=SECONDS_MAX) => Ok(Some((seconds * 1e3) as u64)),
+            _ if text.is_empty() || text == "false" => Ok(None),
+            _ => Err(format!("{} is not a time between 1ms and 24h", formula.0)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_formula_follows_the_settings_and_refuses_unknown_names() {
+        let scope = Scope::new(&json!({"down-after": "1500ms", "nodes": 2}));
+        let millis = |text: &str| scope.millis(&Formula(text.into()));
+        assert_eq!(millis("2 * down_after + 1"), Ok(Some(4_000)));
+        assert_eq!(millis("2m"), Ok(Some(120_000)));
+        assert_eq!(millis("5 if nodes > 2"), Ok(None));
+        assert!(millis("dwon_after").is_err() && millis("1 - nodes").is_err());
+        assert!(scope.holds(&Formula("nodes".into())).is_err());
+    }
+}

@@ -1,0 +1,167 @@
+//! Runs plans, and repeats a suspicious one until the suspicion is proven or gone.
+
+use crate::plan::Plan;
+use crate::rules::{self, NO_RESTART, Proof, Rule};
+use crate::subject::Subject;
+use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::record::{Life, Records};
+use firedrill_engine::backends::{Backend, activity, binary};
+use firedrill_engine::run::{self, Detail, Outcome};
+use firedrill_engine::scenario::Scenario;
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+/// Seeds at this distance branch from the same start of real servers.
+pub(crate) const SEED_STEP: u64 = 4;
+/// A rule that bad luck can break needs this many of so many further seeds.
+const REPEATS: (u64, u64) = (3, 6);
+
+/// The time is over, or the user has interrupted the search.
+#[derive(Clone, Copy, Debug)]
+pub struct Stopped;
+
+pub struct Lab<'a> {
+    pub(crate) subject: &'a Subject,
+    pub(crate) threads: usize,
+    must_stop: &'a (dyn Fn(&Lab<'_>) -> bool + Sync),
+    programs_micros: AtomicU64,
+}
+
+pub(crate) struct Ran {
+    pub scenario: Scenario,
+    pub outcome: Outcome,
+    pub measurement: Measurement,
+    /// The time at which the storm began, in milliseconds.
+    pub origin: u64,
+    broken: Option<Rule>,
+}
+
+/// A run that proves a finding.
+pub struct Shown {
+    pub(crate) plan: Plan,
+    pub(crate) rule: Rule,
+    pub(crate) ran: Ran,
+}
+
+fn with_log() -> Detail {
+    Detail { notes: true, ..Detail::default() }
+}
+
+impl<'a> Lab<'a> {
+    /// `must_stop` is asked before each run.
+    pub fn new(
+        subject: &'a Subject,
+        threads: usize,
+        must_stop: &'a (dyn Fn(&Lab<'_>) -> bool + Sync),
+    ) -> Lab<'a> {
+        Lab { subject, threads: threads.max(1), must_stop, programs_micros: AtomicU64::new(0) }
+    }
+
+    /// The CPU time that real programs have used, which is not part of this process's own.
+    pub fn programs_cpu(&self) -> Duration {
+        Duration::from_micros(self.programs_micros.load(Ordering::Relaxed))
+    }
+
+    fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
+        if (self.must_stop)(self) { Err(Stopped) } else { activity::unless_stopped(work).ok_or(Stopped) }
+    }
+
+    /// The inner error says why the run proves nothing.
+    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, String>, Stopped> {
+        self.unless_stopped(|| {
+            let variant = self.subject.variant(&plan.settings)?;
+            let rules = rules::of(plan, &variant);
+            let scenario =
+                plan.scenario(&variant, &Vec::from_iter(rules.iter().map(|rule| rule.expect.as_str())))?;
+            let outcome = self.outcome(&scenario, plan.seed);
+            let measurement = run::measure(&scenario, &outcome.records);
+            if let Some(problem) = measurement.problems().first() {
+                return Err(problem.clone());
+            }
+            if !outcome.records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok()) {
+                return Err("no write ever succeeded".to_owned());
+            }
+            // Among many faults some have no effect, which does not excuse the system.
+            let judged = Measurement { faults_effective: measurement.faults, ..measurement.clone() };
+            let broken = rules.into_iter().find_map(|rule| rule.broken_by(&judged, &outcome.records));
+            Ok(Ran { scenario, outcome, measurement, origin: variant.first_fault, broken })
+        })
+    }
+
+    fn outcome(&self, scenario: &Scenario, seed: u64) -> Outcome {
+        if self.subject.backend != Backend::Binary {
+            return run::run(scenario, seed, &with_log());
+        }
+        let (outcome, cost) = binary::run_with_cost(scenario, seed, &with_log());
+        self.programs_micros.fetch_add(cost.programs_cpu.as_micros() as u64, Ordering::Relaxed);
+        outcome
+    }
+
+    /// Follows up the rule that a run has broken, if that is `wanted`.
+    pub(crate) fn prove(
+        &self,
+        plan: &Plan,
+        ran: Ran,
+        wanted: &dyn Fn(&Rule) -> bool,
+    ) -> Result<Option<Shown>, Stopped> {
+        let Some(rule) = ran.broken.clone().filter(|rule| wanted(rule) || rule.name == NO_RESTART) else {
+            return Ok(None);
+        };
+        let mut next = Plan { is_patient: plan.is_patient || rule.proof != Proof::AnyRun, ..plan.clone() };
+        if rule.name == NO_RESTART {
+            next.finale.clear();
+            next.restarted
+                .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
+        }
+        if next != *plan {
+            return self.examine(&next, wanted);
+        }
+        let is_proven =
+            wanted(&rule) && (rule.proof != Proof::SeveralSeeds || self.repeats(plan, &rule, REPEATS)?);
+        Ok(is_proven.then_some(Shown { plan: next, rule, ran }))
+    }
+
+    pub(crate) fn examine(
+        &self,
+        plan: &Plan,
+        wanted: &dyn Fn(&Rule) -> bool,
+    ) -> Result<Option<Shown>, Stopped> {
+        self.run(plan)?.map_or(Ok(None), |ran| self.prove(plan, ran, wanted))
+    }
+
+    fn repeats(&self, plan: &Plan, rule: &Rule, (mut needed, mut left): (u64, u64)) -> Result<bool, Stopped> {
+        while (1..=left).contains(&needed) {
+            let other = self.run(&Plan { seed: plan.seed + left * SEED_STEP, ..plan.clone() })?;
+            needed -= u64::from(other.is_ok_and(|ran| ran.broken.is_some_and(|it| it.is_like(rule))));
+            left -= 1;
+        }
+        Ok(needed == 0)
+    }
+
+    /// Whether the run has the same digest when it is made again, without any snapshot.
+    pub(crate) fn replays(&self, Shown { plan, ran, .. }: &Shown) -> Result<bool, Stopped> {
+        let run = if self.subject.backend == Backend::Binary { binary::run_from_beginning } else { run::run };
+        self.unless_stopped(|| {
+            run(&ran.scenario, plan.seed, &with_log()).trace.hex() == ran.outcome.trace.hex()
+        })
+    }
+
+    pub(crate) fn keeps(&self, plan: &Plan, rule: &Rule, others: u64) -> Result<bool, Stopped> {
+        let passes = self.run(plan)?.is_ok_and(|ran| ran.broken.is_none_or(|it| !it.is_like(rule)));
+        Ok(passes && !self.repeats(plan, rule, (1, others))?)
+    }
+}
+
+fn exited(records: &Records) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for event in &records.journal.life {
+        let name = &records.topology.nodes[usize::from(event.node.0)].name;
+        match event.life {
+            Life::Exited => _ = names.insert(name.clone()),
+            Life::Up => _ = names.remove(name),
+            _ => {}
+        }
+    }
+    names
+}

@@ -1,0 +1,99 @@
+//! Tells the story of one finding on a page that can be attached to a bug report.
+
+use crate::lab::Ran;
+use crate::search::Finding;
+use crate::template::template;
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, Records, SimTime};
+use firedrill_engine::campaign::violations;
+use firedrill_engine::scenario::Scenario;
+use firedrill_reports::html::frame;
+use firedrill_reports::lanes::node_name;
+use firedrill_reports::result::{Seed, StoredRun};
+use firedrill_reports::text::{count, plural, printable};
+use firedrill_reports::timeline::story_within;
+use maud::{Markup, html};
+use std::collections::BTreeSet;
+
+const TIMELINE_MAX: usize = 30;
+const LOG_MAX: usize = 400;
+
+pub(crate) fn of(finding: &Finding, scenario: &Scenario, ran: &Ran, replay: &str) -> String {
+    let (records, measurement) = (&ran.outcome.records, &ran.measurement);
+    let run = StoredRun {
+        seed: Seed(finding.plan.seed),
+        why: finding.title(),
+        records: records.clone(),
+        measurement: measurement.clone(),
+        violations: violations(scenario, records, measurement),
+        replay: replay.to_owned(),
+    };
+    let story = story_within(TIMELINE_MAX, records, Some(measurement), &run.violations);
+    let software = measurement.programs.as_ref().map_or("a model", |programs| &programs.software);
+    let (load, log) = (&measurement.load, log(records));
+    let content = html! {
+        p.product { "Firedrill finding" }
+        h1.wrap { "Finding: " (printable(&finding.rule.symptom)) }
+        p.soft { (scenario.name) ", seed " (finding.plan.seed) @if !software.is_empty() { ", on " (software) } ". It breaks " code { (finding.rule.expect) } "." }
+        @if let Some(caveat) = finding.caveat() { p.unsure { "This finding is " (caveat) "." } }
+        pre { @for line in finding.evidence.lines() { (printable(line)) "\n" } }
+        h2 { "Faults and settings" }
+        @if finding.faults.is_empty() { p { "No fault is needed." } }
+        ul.wrap {
+            @for setting in finding.settings() { li { "with the setting " code { (setting) } } }
+            @for fault in &finding.faults { li { (fault) } }
+        }
+        h2 { "Replay" }
+        (command(replay))
+        h2 { "What clients saw" }
+        p { "Of " (plural(load.operations, "operation")) ", " (count(load.ok)) " succeeded, " (count(load.failed)) " failed, and " (count(load.unknown)) " had an unknown outcome." }
+        (frame::picture(&scenario.name, &run))
+        (moments(story.lines.into_iter().map(|line| (line.at, line.text))))
+        h2 { "The servers' logs" }
+        p.soft {
+            "After each fault and each heal, a node's lines of one kind are shown once."
+            @if log.len() > LOG_MAX { " Only the last " (LOG_MAX) " of them follow." }
+        }
+        (moments(log[log.len().saturating_sub(LOG_MAX)..].iter().cloned()))
+    };
+    frame::page(&format!("Firedrill: {}", scenario.name), content)
+}
+
+fn command(replay: &str) -> Markup {
+    html! { pre #replay { (replay) } }
+}
+
+/// Corrects the command on a page whose capsule has moved.
+pub(crate) fn with_replay(page: &str, replay: &str) -> String {
+    let parts = page
+        .split_once("<pre id=\"replay\">")
+        .and_then(|(before, rest)| Some((before, rest.split_once("</pre>")?.1)));
+    parts.map_or_else(|| page.to_owned(), |(before, after)| [before, &command(replay).0, after].concat())
+}
+
+fn moments(lines: impl Iterator<Item = (SimTime, String)>) -> Markup {
+    html! {
+        ol.moments {
+            @for (at, text) in lines { li { b { (format!("{:.3} s", at.as_ms() / 1e3)) } " " span { (printable(&text)) } } }
+        }
+    }
+}
+
+fn log(records: &Records) -> Vec<(SimTime, String)> {
+    let edges: Vec<_> = records
+        .journal
+        .faults
+        .iter()
+        .flat_map(|fault| fault.healed.into_iter().chain([fault.began]))
+        .collect();
+    // The second before the first fault has the line that triggered it.
+    let from = edges.iter().min().map_or(0, |first| first.at.0.saturating_sub(1_000_000));
+    let (mut shown, mut lines) = (BTreeSet::new(), Vec::new());
+    for seen in records.observations.iter().filter(|seen| seen.instant.at.0 >= from) {
+        let Fact::Note(line) = &seen.fact else { continue };
+        let period = edges.iter().filter(|edge| **edge < seen.instant).count();
+        if !line.starts_with(FAILOVER_BLOCKED) && shown.insert((period, seen.node, template(line))) {
+            lines.push((seen.instant.at, format!("{}: {line}", node_name(records, seen.node))));
+        }
+    }
+    lines
+}

@@ -1,0 +1,149 @@
+//! Turns promises into expectations, and names the symptom of a run that breaks one.
+
+use crate::plan::Plan;
+use crate::step::span;
+use crate::template::template;
+use crate::variant::Variant;
+use firedrill_checkers::expect;
+use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::record::programs::Crash;
+use firedrill_checkers::record::{Fact, Records};
+use firedrill_reports::text::{measured, plural};
+use serde::{Deserialize, Serialize};
+
+const ASSERTION: &str = "assertion";
+const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
+const CRASH: &str = "crash";
+pub(crate) const NO_RESTART: &str = "no_restart";
+
+/// A server that exits without one of these words has given up on purpose, as it may while its peers are missing.
+const SIGNS_OF_A_BUG: [&str; 6] =
+    ["panic", "assert", "crashed by signal", "fatal error", "sigsegv", "segmentation fault"];
+
+/// The evidence that a finding needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Proof {
+    AnyRun,
+    /// A system that gets more time may still keep the promise.
+    PatientRun,
+    /// Elections are randomised, so a single slow one may be bad luck.
+    SeveralSeeds,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Rule {
+    pub name: String,
+    pub symptom: String,
+    pub expect: String,
+    pub proof: Proof,
+}
+
+/// Returns the rules of a plan, causes before their usual consequences.
+#[rustfmt::skip]
+pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
+    use Proof::*;
+    let mut rules = Vec::new();
+    let mut add = |applies: bool, proof, name: &str, expect: &str, symptom: &str| {
+        rules.extend(applies.then(|| Rule { name: name.into(), symptom: symptom.into(), expect: expect.into(), proof }));
+    };
+    let Variant { is_real, is_durable, is_linearizable, converges, has_primary, .. } = *variant;
+    // Kubernetes leaves the containers of a replaced pod down.
+    let keeps_nodes = variant.base["system"]["kubernetes"].is_null();
+    add(is_real, AnyRun, ASSERTION, &format!("log /^{FAILED_ASSERTION}/ == 0"), "an assertion fails");
+    add(is_real, AnyRun, CRASH, "crashes == 0", "a server crashes");
+    add(keeps_nodes, PatientRun, NO_RESTART, "nodes_down == 0", "a server cannot start again");
+    add(is_durable, PatientRun, "split_brain", "split_brain.grade <= 3", "two primaries acknowledge different writes");
+    add(is_durable, PatientRun, "lost_writes", "rpo.writes == 0", "acknowledged writes are lost");
+    add(is_linearizable, AnyRun, "linearizability", "linearizable", "the history is not linearizable");
+    add(true, PatientRun, "no_recovery", "stuck == 0", "writes still fail long after the last fault");
+    add(converges, PatientRun, "divergence", "converged", "the copies still differ long after the last fault");
+    if let Some(age) = variant.replicates_within.map(span) {
+        add(true, PatientRun, "lost_writes", &format!("rpo.before_faults <= {age}"), "old writes are lost");
+    }
+    for own in &variant.rules {
+        let proof = if own.several_seeds { SeveralSeeds } else { PatientRun };
+        add(own.after.is_none() || own.after == plan.occasion(), proof, "expectation", &own.expect, &own.symptom);
+    }
+    let Some(gap) = plan.allowed_gap(variant) else { return rules };
+    let in_time = &format!("last_fault.write_gap <= {}", span(gap));
+    match &plan.finale[..] {
+        [only] if only.is_command() => {
+            add(true, SeveralSeeds, "switchover", in_time, "a switchover stops writes for too long");
+            add(has_primary, SeveralSeeds, "switchover", "last_fault.failovers >= 1", "an accepted switchover does not take place");
+        }
+        [_] => {
+            add(true, SeveralSeeds, "failover", in_time, "a healthy majority does not take over in time");
+            add(has_primary, SeveralSeeds, "failover", "last_fault.failovers <= 1", "one failure causes several failovers");
+        }
+        _ => add(true, SeveralSeeds, "switchover", in_time, "an interrupted switchover stops writes for too long"),
+    }
+    rules
+}
+
+fn telling_line(crash: &Crash) -> Option<&String> {
+    crash
+        .last_lines
+        .iter()
+        .filter(|line| !line.contains("antithesis_assert"))
+        .find(|line| SIGNS_OF_A_BUG.iter().any(|sign| line.to_lowercase().contains(sign)))
+}
+
+fn crashes(run: &Measurement) -> impl DoubleEndedIterator<Item = &Crash> {
+    run.programs.iter().flat_map(|programs| &programs.crashes)
+}
+
+fn crash_by_bug(run: &Measurement) -> Option<&Crash> {
+    crashes(run)
+        .find(|it| it.provoked_by.is_none() && (it.how.starts_with("signal") || telling_line(it).is_some()))
+}
+
+impl Rule {
+    /// Findings with the same rule and symptom form one group.
+    pub fn is_like(&self, other: &Rule) -> bool {
+        (&self.name, &self.symptom) == (&other.name, &other.symptom)
+    }
+
+    /// Returns the rule with the symptom that this run shows, if the run breaks it.
+    pub fn broken_by(mut self, run: &Measurement, records: &Records) -> Option<Rule> {
+        expect::parse(&self.expect).ok()?.broken_by(run)?;
+        if self.name == ASSERTION {
+            let message = records.observations.iter().find_map(|seen| match &seen.fact {
+                Fact::Note(line) => line.strip_prefix(FAILED_ASSERTION),
+                _ => None,
+            })?;
+            self.symptom += &format!(": {message}");
+        } else if self.name == CRASH {
+            let crash = crash_by_bug(run)?;
+            self.symptom += &format!(
+                ": {}",
+                telling_line(crash).map_or_else(|| crash.how.clone(), |line| template(line))
+            );
+        }
+        Some(self)
+    }
+
+    /// Describes the evidence. A crash takes several lines.
+    pub fn evidence(&self, run: &Measurement) -> String {
+        let special = match (self.name.as_str(), &run.linearizable) {
+            (CRASH, _) => crash_by_bug(run).map(Crash::describe),
+            (NO_RESTART, _) => crashes(run).next_back().map(Crash::describe),
+            ("linearizability", Linearizability::Violated { key, why, .. }) => {
+                Some(format!("key {key}: {why}"))
+            }
+            ("divergence", _) => run.disagreement.clone(),
+            ("no_recovery", _) => {
+                run.clients_reported.as_ref().map(|error| format!("clients reported: {error}"))
+            }
+            ("lost_writes", _) => {
+                let lost = run.rpo.writes.unwrap_or(0) + run.rpo.probe_writes.unwrap_or(0);
+                Some(format!("the final reads lack {} of clients and probes", plural(lost, "write")))
+            }
+            _ => None,
+        };
+        special.unwrap_or_else(|| {
+            let value =
+                expect::parse(&self.expect).ok().and_then(|it| it.subject.read(run)).map(|it| it.value);
+            format!("expected `{}`, measured {}", self.expect, measured(&self.expect, value))
+        })
+    }
+}

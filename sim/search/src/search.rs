@@ -1,0 +1,241 @@
+//! Holds the state of a search, and advances it.
+//!
+//! Plans are drawn a generation at a time, and their results are taken in order. The findings therefore depend neither on the number
+//! of threads, nor on where a search was stopped and continued.
+
+use crate::Error;
+use crate::coverage::Coverage;
+use crate::dice::Dice;
+use crate::lab::{Lab, SEED_STEP, Shown, Stopped};
+use crate::plan::Plan;
+use crate::rules::Rule;
+use crate::shrink::shrink;
+use crate::subject::Subject;
+use firedrill_engine::campaign::{Part, spread};
+use firedrill_reports::text::ms;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// This many runs in a row have the same settings, so that real servers start once for all of them.
+const RUNS_PER_START: u64 = 4;
+const REASONS_MAX: usize = 10;
+
+/// The way in which plans are drawn. The benchmark compares the default with the others.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Strategy {
+    #[default]
+    Guided,
+    /// No fault is aimed at a log line.
+    Unguided,
+    /// Faults come one at a time, without commands or other settings.
+    Uniform,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Search {
+    pub(crate) name: String,
+    pub(crate) inputs: String,
+    pub(crate) seed: u64,
+    pub(crate) part: Option<Part>,
+    strategy: Strategy,
+    pub(crate) promises: Vec<String>,
+    pub(crate) left_out: Vec<String>,
+    /// The number of plans that were tried. Repetitions that prove or shrink a finding do not count.
+    pub runs: u64,
+    pub findings: Vec<Finding>,
+    pub(crate) coverage: Coverage,
+    /// The numbers of runs that proved nothing, by reason.
+    pub(crate) inconclusive: BTreeMap<String, u64>,
+    /// The rest of the present generation, and the number of findings before that generation.
+    pending: Vec<Plan>,
+    known: usize,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Finding {
+    pub(crate) rule: Rule,
+    pub(crate) plan: Plan,
+    pub(crate) run: u64,
+    pub(crate) evidence: String,
+    pub faults: Vec<String>,
+    /// The flags that its replay needs.
+    pub(crate) flags: String,
+    /// Whether the shrunk run had the same digest in a replay. It is `None` until shrinking is complete.
+    pub(crate) replays: Option<bool>,
+}
+
+/// Is called after each advance, with the index and the run of a finding that is new or has become smaller.
+type Keep<'a> = &'a mut dyn FnMut(&Search, Option<(usize, &Shown)>) -> Result<(), Error>;
+
+type Tried = Result<(Coverage, Option<Shown>), String>;
+
+impl Finding {
+    fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
+        let faults = ran.outcome.records.journal.faults.iter().map(|fault| {
+            let lasted = fault
+                .healed
+                .filter(|_| fault.kind != "command")
+                .map(|end| end.at.as_ms() - fault.began.at.as_ms());
+            let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
+            format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)
+        });
+        let flags = firedrill_engine::campaign::backend_flags(lab.subject.backend, &ran.scenario);
+        Finding {
+            rule: rule.clone(),
+            plan: plan.clone(),
+            run,
+            evidence: rule.evidence(&ran.measurement),
+            faults: faults.collect(),
+            flags,
+            replays: None,
+        }
+    }
+
+    /// Whether another system is free of this finding, with the finding's seed and with `others` more.
+    pub fn is_absent_from(&self, lab: &Lab<'_>, others: u64) -> Result<bool, Stopped> {
+        lab.keeps(&self.plan, &self.rule, others)
+    }
+
+    pub fn title(&self) -> String {
+        format!("{}: {}", self.rule.name, self.rule.symptom)
+    }
+
+    pub(crate) fn settings(&self) -> Vec<&str> {
+        self.plan.settings.iter().map(|setting| setting.label.as_str()).collect()
+    }
+}
+
+impl Search {
+    pub fn new(subject: &Subject, seed: u64, part: Option<Part>, strategy: Strategy) -> Search {
+        let (name, inputs) = (subject.name().to_owned(), subject.digest());
+        // The first run has no fault, and shows whether the system works at all.
+        let pending = vec![Plan { seed: 1, ..Plan::default() }];
+        Search {
+            name,
+            inputs,
+            seed,
+            part,
+            strategy,
+            pending,
+            promises: subject.promises(),
+            left_out: subject.left_out.clone(),
+            ..Search::default()
+        }
+    }
+
+    /// Searches until all parts together have made `runs`, or until the lab stops. Each finding is shrunk at once.
+    pub fn run(&mut self, lab: &Lab<'_>, runs: u64, keep: Keep<'_>) -> Result<(), Error> {
+        let runs = self
+            .part
+            .map_or(runs, |part| runs.saturating_sub(part.number as u64 - 1).div_ceil(part.of as u64));
+        while self.shrink_findings(lab, keep)?
+            && self.runs < runs
+            && self.advance(lab, runs - self.runs, keep)?
+        {}
+        Ok(())
+    }
+
+    /// Makes up to `most` runs without shrinking, and returns false if the lab has stopped.
+    pub fn advance(&mut self, lab: &Lab<'_>, most: u64, keep: Keep<'_>) -> Result<bool, Error> {
+        if self.pending.is_empty() {
+            // Small generations learn sooner, and large ones keep more threads busy.
+            let size = (self.runs / 4).clamp(8, 256);
+            self.pending =
+                (self.runs..self.runs + size).map(|number| self.draw(lab.subject, number - 1)).collect();
+            self.known = self.findings.len();
+        }
+        let batch = &self.pending[..most.min(self.pending.len().min(4 * lab.threads - 3) as u64) as usize];
+        for tried in spread(batch, lab.threads.min(batch.len()), |plan| self.try_plan(lab, plan)) {
+            let Ok(tried) = tried else { return Ok(false) };
+            let shown = self.take(tried)?;
+            self.findings.extend(shown.as_ref().map(|shown| Finding::new(shown, self.runs, lab)));
+            keep(self, shown.as_ref().map(|shown| (self.findings.len() - 1, shown)))?;
+        }
+        Ok(true)
+    }
+
+    fn try_plan(&self, lab: &Lab<'_>, plan: &Plan) -> Result<Tried, Stopped> {
+        let is_new = |rule: &Rule| !self.findings[..self.known].iter().any(|known| known.rule.is_like(rule));
+        Ok(match lab.run(plan)? {
+            Ok(ran) => Ok((Coverage::of(plan, &ran), lab.prove(plan, ran, &is_new)?)),
+            Err(why) => Err(why),
+        })
+    }
+
+    /// Books the result of the next plan, and returns its run if that shows something new.
+    fn take(&mut self, tried: Tried) -> Result<Option<Shown>, Error> {
+        if let (0, Err(why)) = (self.runs, &tried) {
+            return Err(Error::BadInput(format!(
+                "{} does not work even without faults: {why}\n  help: make a scenario of it pass with `firedrill run` first",
+                self.name
+            )));
+        }
+        self.pending.remove(0);
+        self.runs += 1;
+        match tried {
+            Ok((coverage, shown)) => {
+                self.coverage.add(coverage, self.runs);
+                Ok(shown.filter(|new| !self.findings.iter().any(|known| known.rule.is_like(&new.rule))))
+            }
+            Err(why) => {
+                let has_room = |why: &&str| {
+                    self.inconclusive.len() < REASONS_MAX || self.inconclusive.contains_key(*why)
+                };
+                let why = why.lines().next().filter(has_room).unwrap_or("other reasons");
+                *self.inconclusive.entry(why.to_owned()).or_default() += 1;
+                Ok(None)
+            }
+        }
+    }
+
+    fn draw(&mut self, subject: &Subject, number: u64) -> Plan {
+        let of_all_parts =
+            |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
+        let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
+        let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
+        if self.strategy == Strategy::Guided
+            && dice.one_in(4)
+            && let Some(plan) = self.coverage.strike(subject, &mut dice)
+        {
+            return plan;
+        }
+        let mut plan =
+            Plan { seed: 1 + of_start.below(SEED_STEP) + SEED_STEP * dice.below(1 << 20), ..Plan::default() };
+        if self.strategy != Strategy::Uniform && !of_start.one_in(16) {
+            plan.settings = of_start.settings(&subject.settings);
+        }
+        // The run reports settings that contradict each other.
+        let Ok(mut variant) = subject.variant(&plan.settings) else { return plan };
+        if self.strategy == Strategy::Uniform {
+            variant.commands.clear();
+            return Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan };
+        }
+        if !dice.one_in(3) {
+            plan.finale = dice.finale(&variant);
+        }
+        if plan.finale.is_empty() || dice.one_in(2) {
+            plan.storm = dice.storm(&variant);
+        }
+        plan
+    }
+
+    /// Returns false if the lab has stopped.
+    fn shrink_findings(&mut self, lab: &Lab<'_>, keep: Keep<'_>) -> Result<bool, Error> {
+        while let Some(at) = self.findings.iter().position(|finding| finding.replays.is_none()) {
+            let Finding { plan, rule, run, .. } = &self.findings[at];
+            let Ok(again) = lab.examine(plan, &|other| other.is_like(rule)) else { return Ok(false) };
+            let Some(mut best) = again else {
+                self.findings[at].replays = Some(false);
+                continue;
+            };
+            let replays = shrink(lab, &mut best).and_then(|()| lab.replays(&best)).ok();
+            self.findings[at] = Finding { replays, ..Finding::new(&best, *run, lab) };
+            keep(self, Some((at, &best)))?;
+            if replays.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,176 @@
+//! Prepares a system for a search, and finds out which parts of its vocabulary apply to it.
+
+use crate::Error;
+use crate::description::{Description, FILE, HELP, OwnRule};
+use crate::dice::Dice;
+use crate::plan::Plan;
+use crate::step::{Setting, Step};
+use crate::variant::Variant;
+use firedrill_engine::backends::Backend;
+use firedrill_engine::backends::binary::ASSERTIONS;
+use firedrill_engine::gallery;
+use firedrill_engine::scenario::{self, LoadError, Loaded, Scenario};
+use serde_json::{Value, json};
+use std::path::Path;
+
+/// The fields of a scenario that describe the deployment and its load. The search chooses all others.
+const KEPT: [&str; 11] = [
+    "name",
+    "system",
+    "not_simulated",
+    "network",
+    "machines",
+    "racks",
+    "zones",
+    "disk",
+    "timer_lateness",
+    "workload",
+    "probe",
+];
+
+/// A system with all that a search must know about it.
+pub struct Subject {
+    pub(crate) base: Value,
+    pub(crate) backend: Backend,
+    pub(crate) description: Description,
+    /// The alternatives for each setting.
+    pub(crate) settings: Vec<Vec<Setting>>,
+    /// The files that the description comes from.
+    pub sources: Vec<String>,
+    /// The parts of the input that the search leaves out, each with the reason.
+    pub left_out: Vec<String>,
+}
+
+/// Loads a scenario, or makes one without faults from the file of a deployment.
+pub fn load(path: &Path) -> Result<Loaded, LoadError> {
+    let is_named = path.extension().is_some_and(|ending| ending == "json");
+    let text = is_named.then(|| scenario::decode(&gallery::read(path).ok()?, "").ok()).flatten();
+    let top = text.and_then(|text| serde_json::from_str::<Value>(&text).ok());
+    if top.is_none_or(|top| top.get("system").is_some() || top.get("name").is_some()) {
+        return scenario::load(path);
+    }
+    let name_of = |path: &Path| Some(path.file_name()?.to_string_lossy().into_owned());
+    let name = path.parent().and_then(name_of).unwrap_or_else(|| "deployment".to_owned());
+    scenario::load_at(&json!({ "name": name, "system": name_of(path), "duration": "1h" }).to_string(), path)
+}
+
+impl Subject {
+    /// Fails if the description is invalid, or if containers cannot be started to learn it.
+    pub fn new(loaded: &Loaded, backend: Backend, gallery: &Path) -> Result<Subject, Error> {
+        let ((mut description, sources), scenario) = (Description::find(loaded, gallery)?, &loaded.scenario);
+        let mut left_out = Vec::new();
+        if scenario.faults.is_empty() {
+            let rule = |text: &String| OwnRule {
+                symptom: format!("`{text}` is broken"),
+                expect: text.clone(),
+                when: None,
+                after: None,
+                several_seeds: false,
+            };
+            description.rules.extend(scenario.expect.iter().map(rule));
+        } else {
+            left_out
+                .push("the scenario's faults and expectations: the search draws its own faults".to_owned());
+        }
+        let base = base_of(scenario, &description);
+        let mut subject = Subject { base, backend, description, settings: Vec::new(), sources, left_out };
+        let wrong =
+            |why| Error::BadInput(format!("{FILE} does not fit {}: {why}\n  help: {HELP}", loaded.path));
+        subject.check(&Plan::default()).and_then(|()| subject.keep_possible_steps()).map_err(wrong)?;
+        subject.keep_possible_settings(scenario);
+        Ok(subject)
+    }
+
+    pub(crate) fn variant(&self, settings: &[Setting]) -> Result<Variant, String> {
+        let mut base = self.base.clone();
+        settings.iter().for_each(|setting| scenario::merge(&mut base, &setting.patch));
+        Variant::new(base, self.backend, &self.description)
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        self.base["name"].as_str().unwrap_or_default()
+    }
+
+    /// A digest of all inputs that decide which runs a search makes.
+    pub(crate) fn digest(&self) -> String {
+        let inputs =
+            json!([self.base, self.backend.name(), self.description, firedrill_engine::campaign::ENGINE]);
+        format!("{:016x}", xxhash_rust::xxh3::xxh3_64(inputs.to_string().as_bytes()))
+    }
+
+    /// The promises that apply with the system's own settings, in words.
+    pub fn promises(&self) -> Vec<String> {
+        self.variant(&[]).map(|variant| variant.promises()).unwrap_or_default()
+    }
+
+    fn check(&self, plan: &Plan) -> Result<(), String> {
+        let variant = self.variant(&plan.settings)?;
+        let expect: Vec<&str> = variant.rules.iter().map(|rule| rule.expect.as_str()).collect();
+        self.backend.supports(&plan.scenario(&variant, &expect)?)
+    }
+
+    fn keep_possible_steps(&mut self) -> Result<(), String> {
+        let variant = self.variant(&[])?;
+        let mut dice = Dice::new(0, 0, 0);
+        let refusal =
+            |step: Step| Plan { storm: vec![step], ..Plan::default() }.scenario(&variant, &[]).err();
+        for command in &variant.commands {
+            if let Some(why) = refusal(dice.command(&variant, command)) {
+                self.left_out.push(format!("the command `{}`: {why}", command.words));
+                self.description
+                    .commands
+                    .retain(|it| (&it.words, &it.target) != (&command.words, &command.target));
+            }
+        }
+        for kind in &variant.kinds {
+            if let Some(why) = refusal(kind.step(&variant.data[0], &variant, &mut dice)) {
+                self.left_out.push(format!("the fault `{}`: {why}", kind.name()));
+                self.description.faults.insert(*kind, Default::default());
+            }
+        }
+        Ok(())
+    }
+
+    fn keep_possible_settings(&mut self, scenario: &Scenario) {
+        let system = scenario.system.name();
+        for (name, values) in &self.description.settings {
+            let mut possible = Vec::new();
+            for value in values {
+                let setting = Setting::new(system, name, value);
+                let is_unused = system == "programs"
+                    && !value.is_object()
+                    && self.base["system"][system]["settings"][name].is_null();
+                let plan = Plan { settings: vec![setting.clone()], ..Plan::default() };
+                match if is_unused {
+                    Err("the description has no such setting".to_owned())
+                } else {
+                    self.check(&plan)
+                } {
+                    Ok(()) => possible.push(setting),
+                    Err(why) => self.left_out.push(format!("the setting `{}`: {why}", setting.label)),
+                }
+            }
+            self.settings.push(possible);
+        }
+    }
+}
+
+/// The default load is replaced by a light one, because a search gains more from further runs than from further operations.
+fn base_of(scenario: &Scenario, description: &Description) -> Value {
+    let whole = scenario.to_value();
+    let mut base: Value = KEPT.iter().filter_map(|name| Some((*name, whole.get(name)?.clone()))).collect();
+    let machines = base.pointer_mut("/system/programs/machines").and_then(Value::as_object_mut);
+    for processes in machines.into_iter().flatten().filter_map(|(_, it)| it["processes"].as_object_mut()) {
+        processes
+            .values_mut()
+            .for_each(|process| process["environment"]["ANTITHESIS_SDK_LOCAL_OUTPUT"] = ASSERTIONS.into());
+    }
+    if scenario.workload == Default::default() {
+        base["workload"] =
+            json!({ &description.workload: { "clients": 2, "rate": "6/s", "op_timeout": "2s" } });
+    }
+    if scenario.probe == Default::default() {
+        base["probe"] = json!({ "every": "500ms", "deadline": "2s" });
+    }
+    base
+}

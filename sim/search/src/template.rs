@@ -1,0 +1,35 @@
+//! Reduces a log line to its template, which is the same for all lines that one statement of a program prints.
+
+const MASK: &str = "<>";
+const TEMPLATE_BYTES_MAX: usize = 160;
+
+/// Masks the words of a line that have a digit, such as times, ids and addresses.
+pub(crate) fn template(line: &str) -> String {
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"._:-".contains(c);
+    let mut masked = String::new();
+    for piece in line.split_inclusive(is_separator) {
+        let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
+        masked.extend([if word.bytes().any(|byte| byte.is_ascii_digit()) { MASK } else { word }, separator]);
+        if masked.len() >= TEMPLATE_BYTES_MAX {
+            break;
+        }
+    }
+    masked
+}
+
+pub(crate) fn pattern(template: &str) -> String {
+    template.split(MASK).map(regex_lite::escape).collect::<Vec<_>>().join(r"\S+")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_that_differ_in_numbers_share_a_template_whose_pattern_matches_them() {
+        let lines = ["12:00:01 +vote (8e9f) für 10.1.0.2:6379", "13:10:44 +vote (a1) für db-2"];
+        assert_eq!(lines.map(template), ["<> +vote (<>) für <>"; 2]);
+        let regex = regex_lite::Regex::new(&pattern(&template(lines[0]))).expect("it is escaped");
+        assert!(lines.iter().all(|line| regex.is_match(line)) && !regex.is_match("1 -vote (2) für 3"));
+    }
+}

@@ -1,0 +1,137 @@
+//! Implements `firedrill hunt --bugs`. The search itself is in the crate `firedrill-search`.
+
+use crate::backends::activity;
+use crate::campaign::{Part, cores};
+use crate::cli::support::failing_run::Form;
+use crate::cli::support::progress::{self, ProgressBar};
+use crate::cli::support::{compose, outputs, select, signals, stdout, stopped, terminal};
+use crate::cli::{Cli, Exit, Failure};
+use crate::gallery::{self, DEPLOYMENT};
+use crate::scenario::{Loaded, load_text};
+use crate::systems::SystemConfig;
+use firedrill_reports::text::{plural, printable};
+use firedrill_search::{Folder, Lab, Search, Strategy, Subject};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// A search that is killed loses at most this much of its work.
+const SAVE_EVERY: Duration = Duration::from_secs(20);
+
+#[derive(Debug, clap::Args)]
+#[group(skip)]
+pub(super) struct Args {
+    /// Search for unknown bugs: inject many faults, and check every promise of the system. Exit 1 if there are findings.
+    #[arg(long, conflicts_with_all = ["worst", "any_fault", "only_timing", "seeds", "confirm", "drill", "rto", "rpo"])]
+    pub(super) bugs: bool,
+    /// With --bugs: the seed of the search. Default: 1.
+    #[arg(long, value_name = "N", requires = "bugs")]
+    seed: Option<u64>,
+    /// With --bugs: make one part of the search, such as slice:3/16. `merge` joins the parts.
+    #[arg(long, value_name = "slice:K/N", requires = "bugs")]
+    partition: Option<Part>,
+    /// With --bugs: continue the search in --out. That is the default, and the flag lets scripts treat `hunt` like `run`.
+    #[arg(long, requires = "bugs")]
+    resume: bool,
+}
+
+#[expect(clippy::disallowed_methods, reason = "the user says how long a search may take in real time")]
+pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
+    let (began, backend) = (Instant::now(), args.real.for_search()?);
+    let mut loaded = system(cli, args)?;
+    args.real.prepare(&mut loaded)?;
+    let is_unproven = select::warn_if_incomplete(std::slice::from_ref(&loaded));
+    let asked = signals::listen();
+    stopped::search(asked, args.format == Form::Json, || {
+        let subject = Subject::new(&loaded, backend, &cli.scenarios)?;
+        let new = Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, Strategy::Guided);
+        let (folder, mut search) = Folder::open(&args.out, new)?;
+        introduce(&subject, &search);
+        let time = args.r#for.or(args.runs.is_none().then_some(super::TIME)).map(|time| time.0);
+        if let Some(time) = time {
+            // One run of real programs can take minutes, so it is stopped as by Ctrl-C.
+            std::thread::spawn(move || {
+                std::thread::sleep(time.saturating_sub(began.elapsed()));
+                activity::stop_all();
+            });
+        }
+        let lab = Lab::new(&subject, args.jobs.unwrap_or_else(cores), &|_| activity::is_stopped());
+        let (runs, mut bar, mut done, mut saved) =
+            (args.runs.unwrap_or(u64::MAX), ProgressBar::new(1.0), 0.0, began);
+        let mut announced = search.findings.len();
+        search.run(&lab, runs, &mut |search, changed| {
+            let share = time
+                .map_or(0.0, |time| began.elapsed().div_duration_f64(time))
+                .max(search.runs as f64 / runs as f64);
+            let text = || {
+                format!("{}, {}", plural(search.runs, "run"), plural(search.findings.len() as u64, "finding"))
+            };
+            bar.advance(share - std::mem::replace(&mut done, share), text);
+            for new in &search.findings[std::mem::replace(&mut announced, search.findings.len())..] {
+                progress::say(&format!("run {} found {}", search.runs, printable(&new.title())));
+            }
+            if let Some((at, shown)) = changed {
+                outputs::warn_of_passwords(&folder.save_finding(search, at, shown)?);
+            } else if saved.elapsed() > SAVE_EVERY {
+                saved = Instant::now();
+                folder.save(search)?;
+            }
+            Ok(())
+        })?;
+        drop(bar);
+        folder.save(&search)?;
+        Ok(conclude(&search, &args.out, args.format, is_unproven))
+    })
+}
+
+/// Finds the one system that the command line names.
+fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
+    if let Some(name) = args.names.iter().find(|name| args.bugs.partition.is_some() && compose::is_file(name))
+    {
+        return Err(compose::needs_drills(name, "--partition"));
+    }
+    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.kept();
+    let several = || {
+        Failure::Usage(format!(
+            "--bugs searches one system at a time\n  help: name one scenario, or one {DEPLOYMENT}"
+        ))
+    };
+    let [name] = &names[..] else { return Err(several()) };
+    let place = if Path::new(name).exists() { name.into() } else { cli.scenarios.join(name) };
+    if let Some(file) = [place.join(DEPLOYMENT), place].iter().find(|file| gallery::is_file(file)) {
+        return Ok(firedrill_search::load(file)?);
+    }
+    if !Path::new(name).exists() && SystemConfig::defaults().iter().any(|system| system.name() == name) {
+        return Ok(load_text(
+            &serde_json::json!({ "name": name, "system": { name: {} } }).to_string(),
+            name,
+        )?);
+    }
+    let [path] = &select::paths(cli, &names)?[..] else { return Err(several()) };
+    Ok(firedrill_search::load(path)?)
+}
+
+fn introduce(subject: &Subject, search: &Search) {
+    match &subject.sources[..] {
+        [] => eprintln!(
+            "note: no search.yaml describes this system, so its promises are assumed: see `firedrill manual search`"
+        ),
+        files => eprintln!("The promises and the vocabulary come from {}.", printable(&files.join(", "))),
+    }
+    subject.left_out.iter().for_each(|what| eprintln!("note: the search leaves out {}", printable(what)));
+    if search.runs > 0 {
+        eprintln!("The search continues after {}.", plural(search.runs, "run"));
+    }
+}
+
+/// Prints the result of a search, and returns its exit code.
+pub(crate) fn conclude(search: &Search, folder: &Path, format: Form, is_unproven: bool) -> Exit {
+    match format {
+        Form::Human => print!("{}", terminal::fitted(&search.to_text(folder))),
+        Form::Json => stdout::data(&search.to_json(folder, signals::heard().is_some())),
+    }
+    signals::heard().unwrap_or(match search.findings.is_empty() {
+        false => Exit::Verdict(1),
+        true if is_unproven || search.is_inconclusive() => Exit::Verdict(6),
+        true => Exit::Holds,
+    })
+}

@@ -1,0 +1,282 @@
+//! Implements `firedrill hunt`, which searches for the worst case of a scenario, or for bugs.
+
+pub(super) mod bugs;
+
+use crate::backends::{Backend, activity};
+use crate::campaign::{Job, backend_flags, cores};
+use crate::cli::support::compose::ComposeArgs;
+use crate::cli::support::confirm::{self, Confirm};
+use crate::cli::support::failing_run;
+use crate::cli::support::failing_run::Form;
+use crate::cli::support::progress::ProgressBar;
+use crate::cli::support::real::BackendArgs;
+use crate::cli::support::{outputs, select, signals, stdout, stopped, terminal};
+use crate::cli::{Cli, Exit, Failure};
+use crate::explore::changes::{Stated, changes, fault_in_words};
+use crate::explore::hunt::{Band, Found, Hunt, NEVER_MS, Worst, kept, unlike};
+use crate::explore::{Lab, Promise, terse_faults};
+use crate::scenario::{Scenario, Seeds, Span};
+use firedrill_reports::confirmation::Confirmation;
+use firedrill_reports::hunt as report;
+use firedrill_reports::result::Seed;
+use firedrill_reports::text::shell_word;
+use std::path::PathBuf;
+use std::sync::Mutex;
+use std::time::Instant;
+
+/// Seeds that a hunt runs with, unless others are named.
+const SEEDS: &str = "1..1000";
+/// How long a hunt takes if neither its time nor its runs are given.
+const TIME: Span = Span::secs(60);
+
+/// A run of the real program confirms the worst run if it reaches this share of its figure.
+const NEARLY_AS_BAD: f64 = 0.75;
+
+/// Arguments of `hunt`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Scenarios, folders, files or patterns to begin from. With --bugs: one deployment or scenario.
+    #[arg(required = true)]
+    names: Vec<String>,
+    /// What to look for.
+    #[arg(long, value_enum, default_value_t = Worst::Rto)]
+    worst: Worst,
+    #[command(flatten)]
+    bugs: bugs::Args,
+    /// Try any kind and number of faults, not only those of the scenarios.
+    #[arg(long)]
+    any_fault: bool,
+    /// Change only when faults begin and how long they last. This keeps a hunt for a bug from wiping disks.
+    #[arg(long, conflicts_with = "any_fault")]
+    only_timing: bool,
+    /// How long to look. Default: 60s, or until --runs are made.
+    #[arg(long, value_name = "TIME")]
+    r#for: Option<Span>,
+    /// Number of runs at most: with it alone, the result is the same on every machine.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    runs: Option<u64>,
+    /// Seeds to run with.
+    #[arg(long, default_value = SEEDS)]
+    seeds: Seeds,
+    #[command(flatten)]
+    real: BackendArgs,
+    #[command(flatten)]
+    confirm: Confirm,
+    /// Number of threads. Default: one per core.
+    #[arg(long, value_name = "N")]
+    jobs: Option<usize>,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t)]
+    format: Form,
+    /// Folder for the capsule of the worst run and a page with the picture. With --bugs: for the findings, and `findings` by default.
+    #[arg(long, value_name = "DIR", default_value = ".", default_value_if("bugs", "true", "findings"))]
+    out: PathBuf,
+    #[command(flatten)]
+    compose: ComposeArgs,
+}
+
+#[expect(clippy::disallowed_methods, reason = "the user says how long a hunt may take in real time")]
+pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    if args.bugs.bugs {
+        return bugs::main(cli, args);
+    }
+    let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.kept();
+    let mut loaded = select::scenarios(cli, &names)?;
+    let seeds = args.seeds.list(select::entropy())?;
+    failing_run::some_seeds(&seeds)?;
+    loaded.iter_mut().try_for_each(|loaded| args.real.prepare(loaded))?;
+    args.confirm.check(&loaded)?;
+    if args.worst == Worst::Crashes && args.real.for_search()? != Backend::Binary {
+        return Err(Failure::Usage("only real programs crash by themselves: add --real".to_owned()));
+    }
+    let is_unproven = select::warn_if_incomplete(&loaded) | select::warn_if_shortened(&loaded);
+    let scenarios: Vec<(Scenario, Vec<u64>)> =
+        loaded.iter().map(|loaded| (loaded.scenario.clone(), seeds.clone())).collect();
+    failing_run::must_be_writable(&args.out)?;
+    let time = args.r#for.or(args.runs.is_none().then_some(TIME));
+    let began = Instant::now();
+    let time_over =
+        || time.map_or(0.0, |time| began.elapsed().as_secs_f64() / time.0.as_secs_f64().max(0.001));
+    let asked = signals::listen();
+    let total = args.runs.filter(|_| time.is_none()).map_or(1.0, |runs| runs as f64);
+    let bar = Mutex::new((ProgressBar::new(total), 0.0));
+    let told = |runs: u64| {
+        let Ok(mut bar) = bar.lock() else { return };
+        let done = if time.is_some() { time_over() } else { runs as f64 };
+        let by = (done - bar.1).max(0.0);
+        bar.1 += by;
+        bar.0.advance(by, || format!("{runs} runs"));
+    };
+    let lab = Lab::new(args.jobs.unwrap_or_else(cores), &asked.to_end, &told).on(args.real.for_search()?);
+    let hunt = Hunt {
+        worst: args.worst,
+        any_fault: args.any_fault,
+        scenarios: &scenarios,
+        runs_max: args.runs.unwrap_or(u64::MAX),
+        time_over: &time_over,
+    };
+    let mut worst = if args.only_timing { hunt.search_timing(&lab) } else { hunt.search(&lab) };
+    let Some(found) = worst.first_mut() else {
+        failing_run::programs_must_work(&lab)?;
+        return match asked.exit() {
+            Some(exit) => {
+                stopped::without_result(
+                    args.format == Form::Json,
+                    "the hunt was interrupted before it had a result",
+                );
+                Ok(exit)
+            }
+            None => {
+                Err(Failure::Usage("no run shows such a figure: none of its faults had an effect".to_owned()))
+            }
+        };
+    };
+    let bands = hunt.bands_with_scenarios(&lab, found);
+    let found = &worst[0];
+    let original = &loaded[found.from].scenario;
+    // Runs without recovery go on for twice the time of their scenario.
+    let never_ms = loaded.iter().map(|loaded| ms(loaded.scenario.duration) * 2.0).fold(0.0, f64::max);
+    let kept = Kept { args, hunt: &hunt, original, found, others: unlike(&worst), never_ms, is_unproven };
+    // This takes the bar of the search off the screen.
+    bar.lock().into_iter().for_each(|mut bar| bar.0 = ProgressBar::new(0.0));
+    let (report, exit) = kept.write(&lab, &bands)?;
+    lab.problem().inspect(|problem| {
+        eprintln!("warning: some runs show nothing, because the real programs did not work: {problem}")
+    });
+    match args.format {
+        Form::Human => {
+            print!("{}", terminal::fitted(&report.to_text(terminal::style())));
+            let capsule = shell_word(&report.worst.capsule) + &backend_flags(lab.backend(), original);
+            println!("\nsee it        firedrill replay {capsule}\nmake it small firedrill shrink {capsule}");
+        }
+        Form::Json => stdout::data(&report.to_json()),
+    }
+    Ok(asked.exit().unwrap_or(confirm::exit_with(report.confirmation.as_ref(), exit)))
+}
+
+/// The worst run, and where it came from.
+struct Kept<'a> {
+    args: &'a Args,
+    hunt: &'a Hunt<'a>,
+    original: &'a Scenario,
+    found: &'a Found,
+    others: Vec<&'a Found>,
+    /// Stands for a recovery that never came.
+    never_ms: f64,
+    /// Some scenario cannot pass, whatever its runs show.
+    is_unproven: bool,
+}
+
+impl Kept<'_> {
+    /// Write capsule and page; how the program ends by what the run broke of the original's promises.
+    fn write(&self, lab: &Lab<'_>, bands: &[(Band, Scenario)]) -> Result<(report::Hunt, Exit), Failure> {
+        let Kept { args, hunt, original, found, others, never_ms, is_unproven } = self;
+        let shown = |value: f64| if value >= NEVER_MS { *never_ms } else { value };
+        let run = stopped::outcome(lab, &found.scenario, found.seed);
+        let measurement = crate::run::measure(original, &run.records);
+        let broken =
+            Promise::broken(&Scenario { caught_by: Vec::new(), ..(*original).clone() }, &measurement);
+        let is_cut_short = !measurement.shortened.is_empty() && !original.allows_shortened_faults();
+        measurement.shortened.iter().for_each(|how| eprintln!("warning: in the worst run, {how}"));
+        let holds = if *is_unproven || is_cut_short { Exit::Verdict(6) } else { Exit::Holds };
+        let exit = broken.first().map_or(holds, |promise| Exit::Verdict(promise.class().code()));
+        let scenario = kept(found, original, &measurement, args.worst);
+        let replayed = stopped::replayed(lab, &scenario, found.seed);
+        let capsule = args.out.join("worst.capsule");
+        let before = hunt.made(lab, &Found { scenario: (*original).clone(), ..(*found).clone() });
+        let faults = &replayed.records.journal.faults;
+        let fault = |fault: &firedrill_checkers::record::FaultRecord| {
+            let lasted = fault.healed.map(|healed| healed.at.as_ms() - fault.began.at.as_ms());
+            let lasted = lasted.filter(|lasted| *lasted > 0.0);
+            let lasted =
+                lasted.map_or(String::new(), |ms| format!(", for {}", firedrill_reports::text::ms(ms)));
+            format!("{} at {:.3} s{lasted}", fault.label, fault.began.at.as_ms() / 1_000.0)
+        };
+        let with_its_load = Scenario { workload: found.scenario.workload.clone(), ..(*original).clone() };
+        let mut report = report::Hunt {
+            runs: lab.runs(),
+            looked_for: match args.worst {
+                Worst::Rto => "rto",
+                Worst::Rpo => "rpo",
+                Worst::SplitBrain => "split_brain",
+                Worst::Crashes => "crashes",
+                Worst::Divergence => "divergence",
+            }
+            .to_owned(),
+            worst: report::Worst {
+                scenario: original.name.clone(),
+                seed: Seed(found.seed),
+                value: shown(found.value),
+                before: before.map(|run| shown(run.value)),
+                capsule: capsule.display().to_string(),
+                faults: faults.iter().map(fault).collect(),
+                load: changes(original, &with_its_load, None, Stated::Nothing),
+                changes: changes(original, &found.scenario, None, Stated::Nothing),
+            },
+            bands: bands.iter().map(|(one, tried_in)| band(one, original, tried_in, shown)).collect(),
+            others: others.iter().map(|one| other(one, shown)).collect(),
+            partial: lab.is_interrupted(),
+            never_ms: *never_ms,
+            confirmation: None,
+        };
+        report.confirmation = self.confirm(lab, &scenario, &report)?;
+        let files = [("worst.capsule", replayed.capsule.as_str()), ("worst.html", &report.to_html())];
+        outputs::write_result(&args.out, &files)?;
+        Ok((report, exit))
+    }
+
+    /// Repeats the worst run's scenario on the real program if that is wanted, and keeps the capsule of its worst run.
+    fn confirm(
+        &self,
+        lab: &Lab<'_>,
+        scenario: &Scenario,
+        report: &report::Hunt,
+    ) -> Result<Option<Confirmation>, Failure> {
+        let Some(confirmer) = self.args.confirm.wanted(lab.threads, lab.interrupt) else { return Ok(None) };
+        let bound = if self.found.value >= NEVER_MS { NEVER_MS } else { self.found.value * NEARLY_AS_BAD };
+        let show = |value: f64| report.short(if value >= NEVER_MS { self.never_ms } else { value });
+        let (mut confirmation, worst) =
+            confirmer.as_bad(scenario, bound, &|run| self.args.worst.of(run), &show)?;
+        let replay = |(job, seed): (Job, u64)| {
+            let replay = || failing_run::replayed(Backend::Binary, &job.loaded.scenario, seed);
+            Some((activity::unless_stopped(replay)?.capsule, job))
+        };
+        if let Some((text, job)) = worst.and_then(replay) {
+            let (name, scenario) = ("real.capsule", &job.loaded.scenario);
+            outputs::write_result(&self.args.out, &[(name, &text)])?;
+            let capsule = shell_word(&self.args.out.join(name).to_string_lossy());
+            confirmation.details.push(format!(
+                "see it with firedrill replay {capsule}{}",
+                backend_flags(Backend::Binary, scenario)
+            ));
+        }
+        Ok(Some(confirmation))
+    }
+}
+
+fn ms(span: Span) -> f64 {
+    span.0.as_secs_f64() * 1e3
+}
+
+/// A run that is nearly as bad.
+fn other(found: &Found, shown: impl Fn(f64) -> f64) -> report::Other {
+    let faults = terse_faults(&found.scenario).iter().map(fault_in_words).collect();
+    report::Other { value: shown(found.value), seed: Seed(found.seed), faults }
+}
+
+fn band(band: &Band, original: &Scenario, tried_in: &Scenario, shown: impl Fn(f64) -> f64) -> report::Band {
+    let tried = band.tried.iter().map(|tried| report::Tried {
+        ms: ms(tried.length),
+        low: shown(tried.low),
+        median: shown(tried.median),
+        high: shown(tried.high),
+    });
+    report::Band {
+        field: band.field.clone(),
+        from: report::length(ms(band.from)),
+        to: report::length(ms(band.to)),
+        value: shown(band.value),
+        tried: tried.collect(),
+        changes: changes(original, tried_in, None, Stated::LengthOf(band.fault)),
+    }
+}

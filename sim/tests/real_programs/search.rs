@@ -1,0 +1,58 @@
+//! Tests faults at the system calls of real programs, and the search for bugs in such programs.
+
+use super::any_server::{folder, process};
+use crate::user::Folder;
+use serde_json::{Value, json};
+
+/// The server runs this script for `bash` before each of its starts.
+fn with_script(name: &str, script: &str) -> Folder {
+    let command =
+        "bash script; exec firedrill node --role data --listen {{ ip }}:6379 --data /data --keep log-always";
+    folder(name, &process(&json!({"command": command, "files": {"script": script}})))
+}
+
+#[test]
+fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
+    // Twenty sends from one place would take the fast path.
+    let script = r#"[ -e began ] && echo "found $(ls step*) $(cat step*)." && exit
+        touch began step1
+        (sleep 2; echo first; echo 0 > step1; sync step1; mv step1 step2; exec 3<> /dev/tcp/db-1/6379
+        for n in $(seq 30); do printf 'PING\r\n' >&3; echo $n > step2; done) &"#;
+    let folder = with_script("triggers", script);
+    let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
+    for (at, found) in [
+        (json!({"on": "log", "matches": "^first"}), "step1 "),
+        (json!({"on": "after_sync", "matches": "step1$"}), "step1 0"),
+        (json!({"on": "before_rename", "matches": "step2"}), "step1 0"),
+        (json!({"on": "after_rename", "matches": "step2"}), "step2 0"),
+        (json!({"on": "before_connect", "matches": ":6379$"}), "step2 0"),
+        (json!({"on": "after_send", "matches": ":6379$", "nth": 20}), "step2 19"),
+    ] {
+        scenario["faults"] = json!([{"crash": {"target": "cause", "at": at, "restart_after": "500ms"}}]);
+        (scenario["duration"], scenario["expect"]) =
+            (json!("6s"), json!([format!("log /^found {found}[.]/ == 1")]));
+        folder.write("a.json", &scenario.to_string());
+        folder.run("run a.json --real", 0);
+    }
+}
+
+#[test]
+fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
+    let script = r#"say() { echo '{"antithesis_assert": {"assert_type": "'$1'", "hit": '$2', "condition": false, "message": "'$3'"} }'; }
+        exec >> $ANTITHESIS_SDK_LOCAL_OUTPUT; say always false declared; say sometimes true rare
+        [ -e lock ] && say always true unlocked; touch lock"#;
+    let folder = with_script("search-assertion", script);
+    let others =
+        "host_crash terminate pause suspend cut partial_cut slow_link slow_disk clock dns name_vanishes ";
+    folder.write(
+        "search.yaml",
+        &format!(
+            "detection: 200ms\nrejoins: 2s\nrecovery: 3s\nfaults: {{{}}}",
+            others.replace(' ', ": false, ")
+        ),
+    );
+    let finding = folder.json("hunt system.json --real --bugs --runs 2 --format json")["findings"][0].take();
+    assert_eq!(finding["replayed"], true, "{finding}");
+    assert_eq!(finding["symptom"], "an assertion fails: unlocked");
+    assert_eq!(finding["faults"].as_array().map(Vec::len), Some(1));
+}
