@@ -30,7 +30,7 @@ spec:
           args:
             - |
               part=$((JOB_COMPLETION_INDEX + 1))
-              "$RESULTS/firedrill" run $DRILLS --partition "slice:$part/$PARTS" --out "$RESULTS/part-$part" --resume
+              "$RESULTS/firedrill" ${SUBCOMMAND:-run} $DRILLS --partition "slice:$part/$PARTS" --out "$RESULTS/part-$part" --resume
               # A verdict is a result. Wrong or missing input fails the job. After anything else the part is run again.
               case $? in 0 | 1 | 3 | 4 | 5 | 6 | 7) exit 0 ;; 2 | 9 | 65 | 66 | 126 | 127) exit 2 ;; *) exit 1 ;; esac
           resources:

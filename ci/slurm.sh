@@ -5,7 +5,7 @@
 #SBATCH --array=1-16
 #SBATCH --requeue
 parts=${PARTS:-16}
-firedrill run ${DRILLS:-drills --seeds 1..1000000} --partition "slice:$SLURM_ARRAY_TASK_ID/$parts" \
+firedrill ${SUBCOMMAND:-run} ${DRILLS:-drills --seeds 1..1000000} --partition "slice:$SLURM_ARRAY_TASK_ID/$parts" \
   --out "${SLURM_SUBMIT_DIR:-.}/part-$SLURM_ARRAY_TASK_ID" --resume
 # A verdict is a result.
 case $? in 0 | 1 | 3 | 4 | 5 | 6 | 7) exit 0 ;; *) exit 1 ;; esac
