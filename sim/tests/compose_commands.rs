@@ -154,7 +154,7 @@ services:
             "reverse: shop-db-1.shop_back",
             "stopped job: unknown",
             "replicas: 2",
-            "published: addr=10.9.0.1\n",
+            "published: addr=10.9.0.1 ",
             "bound to loopback: unreachable",
             "10.9.0.1:7002: Connection refused",
             "other network: unknown unreachable",
