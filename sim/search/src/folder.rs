@@ -56,6 +56,18 @@ fn stored(folder: &Path) -> Result<Search, Error> {
     })
 }
 
+fn has_numbered_files(folder: &Path) -> bool {
+    let is_numbered = |(stem, ending): (&str, &str)| {
+        stem.parse::<u32>().is_ok() && ["capsule", "json", "html"].contains(&ending)
+    };
+    folder
+        .read_dir()
+        .into_iter()
+        .flatten()
+        .flatten()
+        .any(|entry| entry.file_name().to_string_lossy().split_once('.').is_some_and(is_numbered))
+}
+
 fn occupied(folder: &Path, by: &str) -> Error {
     Error::Usage(format!("{} {by}\n  help: name another folder with --out", folder.display()))
 }
@@ -78,10 +90,10 @@ impl Folder {
             Some(_) => {
                 return Err(occupied(
                     path,
-                    "holds a merged search, or one with another system, description, build, --seed or --partition",
+                    "holds a merged search, or one with another system, program, description, build, --seed or --partition",
                 ));
             }
-            None if ["capsule", "json", "html"].iter().any(|ending| file(path, 0, ending).exists()) => {
+            None if has_numbered_files(path) => {
                 return Err(occupied(path, "has numbered files that findings would overwrite"));
             }
             None => new,

@@ -3,7 +3,7 @@
 use crate::plan::Plan;
 use crate::rules::{self, NO_RESTART, Proof, Rule};
 use crate::subject::Subject;
-use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::{Life, Records};
 use firedrill_engine::backends::{Backend, activity, binary};
 use firedrill_engine::run::{self, Detail, Outcome};
@@ -35,6 +35,8 @@ pub(crate) struct Ran {
     /// The time at which the storm began, in milliseconds.
     pub origin: u64,
     broken: Option<Rule>,
+    /// A later broken rule that needs no further proof.
+    certain: Option<Rule>,
 }
 
 /// A run that proves a finding.
@@ -84,8 +86,14 @@ impl<'a> Lab<'a> {
             }
             // Among many faults some have no effect, which does not excuse the system.
             let judged = Measurement { faults_effective: measurement.faults, ..measurement.clone() };
-            let broken = rules.into_iter().find_map(|rule| rule.broken_by(&judged, &outcome.records));
-            Ok(Ran { scenario, outcome, measurement, origin: variant.first_fault, broken })
+            let mut all = rules.into_iter().filter_map(|rule| rule.broken_by(&judged, &outcome.records));
+            let (broken, certain) = (all.next(), all.find(|rule| rule.proof == Proof::AnyRun));
+            let is_undecided = variant.is_durable && judged.rpo.writes.is_none()
+                || variant.is_linearizable && matches!(judged.linearizable, Linearizability::Unknown { .. });
+            if broken.is_none() && is_undecided {
+                return Err("lost writes or linearizability could not be checked".to_owned());
+            }
+            Ok(Ran { scenario, outcome, measurement, origin: variant.first_fault, broken, certain })
         })
     }
 
@@ -115,7 +123,13 @@ impl<'a> Lab<'a> {
                 .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
         }
         if next != *plan {
-            return self.examine(&next, wanted);
+            // The proof of a failed restart has other faults, and must not hide what this run has shown.
+            let certain = ran.certain.clone().filter(|it| rule.name == NO_RESTART && wanted(it));
+            return Ok(self.examine(&next, wanted)?.or(certain.map(|rule| Shown {
+                plan: plan.clone(),
+                rule,
+                ran,
+            })));
         }
         let is_proven =
             wanted(&rule) && (rule.proof != Proof::SeveralSeeds || self.repeats(plan, &rule, REPEATS)?);

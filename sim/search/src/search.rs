@@ -11,10 +11,12 @@ use crate::plan::Plan;
 use crate::rules::Rule;
 use crate::shrink::shrink;
 use crate::subject::Subject;
+use firedrill_engine::backends::{activity, binary};
 use firedrill_engine::campaign::{Part, spread};
+use firedrill_engine::scenario::Scenario;
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// This many runs in a row have the same settings, so that real servers start once for all of them.
 const RUNS_PER_START: u64 = 4;
@@ -43,6 +45,8 @@ pub struct Search {
     pub(crate) left_out: Vec<String>,
     /// The number of plans that were tried. Repetitions that prove or shrink a finding do not count.
     pub runs: u64,
+    /// A part of the deployment is not simulated, so the search cannot pass.
+    pub is_unproven: bool,
     pub findings: Vec<Finding>,
     pub(crate) coverage: Coverage,
     /// The numbers of runs that proved nothing, by reason.
@@ -122,6 +126,16 @@ impl Search {
             left_out: subject.left_out.clone(),
             ..Search::default()
         }
+    }
+
+    /// Starts the real programs once and remembers their digests, so that other programs cannot continue this search.
+    pub fn bind_to_programs(&mut self, scenario: &Scenario) {
+        let started =
+            activity::unless_stopped(|| binary::branch_measured(scenario, 1, Some(Default::default())));
+        let prints =
+            started.and_then(|(outcome, _)| outcome.records.programs).unwrap_or_default().fingerprints;
+        let digests: String = BTreeSet::from_iter(prints.files.into_values()).into_iter().collect();
+        self.inputs += &format!("-{:016x}", xxhash_rust::xxh3::xxh3_64(digests.as_bytes()));
     }
 
     /// Searches until all parts together have made `runs`, or until the lab stops. Each finding is shrunk at once.

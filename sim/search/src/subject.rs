@@ -6,6 +6,7 @@ use crate::dice::Dice;
 use crate::plan::Plan;
 use crate::step::{Setting, Step};
 use crate::variant::Variant;
+use firedrill_checkers::expect::{self, Aggregation, Operator};
 use firedrill_engine::backends::Backend;
 use firedrill_engine::backends::binary::ASSERTIONS;
 use firedrill_engine::gallery;
@@ -72,6 +73,9 @@ impl Subject {
             left_out
                 .push("the scenario's faults and expectations: the search draws its own faults".to_owned());
         }
+        let statistics = description.rules.extract_if(.., |rule| needs_many_runs(&rule.expect));
+        left_out
+            .extend(statistics.map(|rule| format!("the rule `{}`: one run cannot break it", rule.expect)));
         let base = base_of(scenario, &description);
         let mut subject = Subject { base, backend, description, settings: Vec::new(), sources, left_out };
         let wrong =
@@ -153,6 +157,17 @@ impl Subject {
             self.settings.push(possible);
         }
     }
+}
+
+fn needs_many_runs(rule: &str) -> bool {
+    expect::parse(rule).is_ok_and(|it| match it.aggregation {
+        Aggregation::EachRun => false,
+        Aggregation::Max | Aggregation::Sum => {
+            !matches!(it.operator, Operator::AtMost | Operator::Below | Operator::Equal)
+        }
+        Aggregation::Min => !matches!(it.operator, Operator::AtLeast | Operator::Above),
+        _ => true,
+    })
 }
 
 /// The default load is replaced by a light one, because a search gains more from further runs than from further operations.

@@ -1,4 +1,4 @@
-//! Measures the CPU time in which `hunt --bugs` finds each known bug, without being told about it.
+//! Measures the CPU time in which `hunt --bugs` finds each known bug, without that bug's scenario.
 
 mod cases;
 

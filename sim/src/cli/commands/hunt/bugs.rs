@@ -43,7 +43,12 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
     let asked = signals::listen();
     stopped::search(asked, args.format == Form::Json, || {
         let subject = Subject::new(&loaded, backend, &cli.scenarios)?;
-        let new = Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, Strategy::Guided);
+        let mut new =
+            Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, Strategy::Guided);
+        new.is_unproven = is_unproven;
+        if backend == crate::backends::Backend::Binary {
+            new.bind_to_programs(&loaded.scenario);
+        }
         let (folder, mut search) = Folder::open(&args.out, new)?;
         introduce(&subject, &search);
         let time = args.r#for.or(args.runs.is_none().then_some(super::TIME)).map(|time| time.0);
@@ -79,7 +84,7 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
         })?;
         drop(bar);
         folder.save(&search)?;
-        Ok(conclude(&search, &args.out, args.format, is_unproven))
+        Ok(conclude(&search, &args.out, args.format))
     })
 }
 
@@ -124,14 +129,14 @@ fn introduce(subject: &Subject, search: &Search) {
 }
 
 /// Prints the result of a search, and returns its exit code.
-pub(crate) fn conclude(search: &Search, folder: &Path, format: Form, is_unproven: bool) -> Exit {
+pub(crate) fn conclude(search: &Search, folder: &Path, format: Form) -> Exit {
     match format {
         Form::Human => print!("{}", terminal::fitted(&search.to_text(folder))),
         Form::Json => stdout::data(&search.to_json(folder, signals::heard().is_some())),
     }
     signals::heard().unwrap_or(match search.findings.is_empty() {
         false => Exit::Verdict(1),
-        true if is_unproven || search.is_inconclusive() => Exit::Verdict(6),
+        true if search.is_unproven || search.is_inconclusive() => Exit::Verdict(6),
         true => Exit::Holds,
     })
 }

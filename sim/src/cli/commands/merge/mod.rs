@@ -82,7 +82,7 @@ fn merge_searches(args: &Args) -> Result<Exit, Failure> {
             ));
         }
     };
-    Ok(super::hunt::bugs::conclude(&Folder::merge(&args.parts, &args.out)?, &args.out, form, false))
+    Ok(super::hunt::bugs::conclude(&Folder::merge(&args.parts, &args.out)?, &args.out, form))
 }
 
 fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
