@@ -1,4 +1,4 @@
-//! Searches a system for failures that nobody has described. This crate implements `firedrill hunt --bugs`, and the library's
+//! Searches a system for failures that no scenario describes. This crate implements `firedrill hunt --bugs`, and the library's
 //! promise of compatibility does not cover it.
 //!
 //! A [`Subject`] is a system with its `description`, which has the promises and the vocabulary. `draw` makes a `plan` from that

@@ -1,6 +1,6 @@
 //! Defines the plan of a run, and turns it into a scenario.
 //!
-//! A run begins with a *storm* of overlapping faults, during which nobody can expect service. A calm time follows. The *finale* is
+//! A run begins with a *storm* of overlapping faults, during which the system need not serve. A calm time follows. The *finale* is
 //! then one failure or switchover, which a recovered system must master. It reveals the damage that the storm has left unseen.
 
 use crate::description::Occasion;

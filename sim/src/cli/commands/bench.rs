@@ -14,7 +14,7 @@ use std::path::Path;
 /// Arguments of `bench`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// What to measure; none: everything but `programs`, `drills` and `bugs`.
+    /// The sections to measure. Default: all but `programs`, `drills` and `bugs`.
     #[arg(value_enum)]
     sections: Vec<Section>,
     /// Runs of each figure of `speed`, of which the median counts.

@@ -35,12 +35,12 @@ impl Selection {
         self.role.map_or_else(|| self.servers.join("+"), str::to_owned)
     }
 
-    /// The same for a fault of the whole pods.
+    /// The target for a fault of the whole pods, without the clients.
     pub fn pods(&self) -> String {
         Vec::from_iter(self.target().split('+').map(|part| format!("{}{part}", self.prefix))).join("+")
     }
 
-    /// The same with the clients.
+    /// The target for a fault of the whole pods and the clients.
     pub fn everything(&self) -> String {
         let all = [self.pods(), if self.clients > 0 { "clients".to_owned() } else { String::new() }];
         all.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("+")
