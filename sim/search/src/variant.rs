@@ -78,8 +78,6 @@ impl Variant {
         };
         variant.evaluate(description, &scenario)?;
         variant.kinds.retain(|kind| !kind.needs_names() || !view.host_names().is_empty());
-        // The kernel lets bytes in flight overtake those that have reached a suspended machine, which TCP never does.
-        variant.kinds.retain(|kind| *kind != Kind::Suspend || backend == Backend::Binary);
         Ok(variant)
     }
 

@@ -10,10 +10,11 @@ impl<S: System> Kernel<S> {
     }
 
     pub(super) fn update_undisturbed(&mut self) {
-        // A host that was ever lost rules out the fast path, because messages that it sent before may stay in
+        // A host that was ever lost or suspended rules out the fast path, because messages from that time may stay in
         // flight for a long time.
         let never_lost = |host: &Host| host.running && host.boot == 0;
         self.undisturbed = self.hosts.iter().all(never_lost)
+            && !self.has_suspended
             && !self.network.has_faults()
             && !self.record_messages
             && self.tracer.log().is_none()
@@ -57,6 +58,7 @@ impl<S: System> Kernel<S> {
 
     pub(super) fn suspend(&mut self, fault: FaultId, host: HostIndex) {
         let machine = &mut self.hosts[usize::from(host.0)];
+        self.has_suspended = true;
         machine.suspended_by.push(fault);
         machine.running = false;
         machine.clock.set_stopped(self.now, true);

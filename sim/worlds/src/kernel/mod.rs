@@ -190,8 +190,9 @@ pub struct Kernel<S: System> {
     /// The effects of the current step. It is empty between steps.
     scratch: Vec<Effect<S>>,
     /// Whether messages can take the fast path, as most do. This requires that no link has a fault, no host
-    /// is suspended or was ever lost, no messages or events are recorded, and there are no scheduling delays.
+    /// was ever suspended or lost, no messages or events are recorded, and there are no scheduling delays.
     undisturbed: bool,
+    has_suspended: bool,
     tracer: Tracer,
     messages: u64,
     traffic: Traffic,
@@ -266,6 +267,7 @@ impl<S: System> Kernel<S> {
             happenings: Vec::new(),
             scratch: Vec::new(),
             undisturbed: !settings.record_messages && lateness.is_none(),
+            has_suspended: false,
             tracer: Tracer::new(),
             messages: 0,
             traffic: Traffic::default(),

@@ -532,8 +532,8 @@ impl<S: System> Kernel<S> {
             }
             return;
         }
-        if !self.hosts[usize::from(receiver_host.0)].running {
-            // The host does not answer, so the sender will retransmit.
+        if !self.hosts[usize::from(receiver_host.0)].running || self.has_gap(id, from) {
+            // The host does not answer or lacks earlier bytes, so the sender will retransmit.
             self.stall_arrived(id, from, Stalled { number: 0, piece, sent });
             return;
         }
@@ -541,6 +541,17 @@ impl<S: System> Kernel<S> {
             self.doubt(id, from);
         }
         self.hand_over(id, to, piece, sent);
+    }
+
+    /// Whether the other end still reads, but has missed pieces from this one while its host was suspended.
+    fn has_gap(&mut self, id: ConnId, from: Side) -> bool {
+        let conn = &mut self.conns[id.0 as usize];
+        let has_returned = |end: &mut End<S>| {
+            end.stalled.iter().take_while(|it| it.number == 0).any(|it| !matches!(it.piece, Piece::Again))
+        };
+        let reads =
+            |end: &mut End<S>| end.open && self.processes[usize::from(end.node)].runs(end.incarnation);
+        conn.end(from).is_some_and(has_returned) && conn.end(from.other()).is_some_and(reads)
     }
 
     /// Returns a piece that reached a silent host to its sender's queue. Returned pieces keep the order in
@@ -689,7 +700,11 @@ impl<S: System> Kernel<S> {
         let unanswered = from == Side::Dialler && !self.conn(id).answered;
         let Some(pair) = self.pair(id, from).filter(|_| !unanswered) else { return };
         let host_answers = self.hosts[usize::from(pair.1.0)].running;
-        if host_answers && self.network.cut_by(pair).is_empty() {
+        let last_arrival = self.conn(id).end(from).map_or(0, |end| end.last_arrival);
+        if last_arrival >= self.now && self.has_gap(id, from) {
+            // The pieces in flight are younger than the missed ones, and must first queue behind them.
+            self.queue.push(last_arrival + 1, Event::Retransmit { conn: id, from });
+        } else if host_answers && self.network.cut_by(pair).is_empty() {
             self.flush(id, from);
         }
     }

@@ -696,3 +696,28 @@ fn one_seed_is_one_trace() {
     assert_eq!(run(), run());
     assert!(run().events > 100);
 }
+
+#[test]
+fn a_stream_keeps_its_order_when_its_reader_is_suspended() {
+    const SENT: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
+    let speller = |cue: &str, cx: &mut Cx<'_, Toy>| match cue.split_once(' ') {
+        Some(("start", _)) => _ = cx.open(address_of_b(), 0),
+        Some(("open", _)) => {
+            (0..6).for_each(|at| cx.set_timer(at, Duration::from_millis(100) * (u32::from(at) + 1)))
+        }
+        Some(("timer", at)) => cx.send(SessionId(0), SENT[at.parse::<usize>().unwrap()]),
+        _ => {}
+    };
+    let mut stage = Stage::new(speller, silent);
+    stage.until(50 * MS);
+    let slow = Degradation { delay: Duration::from_secs(1), ..Degradation::default() };
+    stage.act(0, Action::Degrade(vec![(HostIndex(0), HostIndex(1))], slow));
+    stage.until(S);
+    stage.kernel.undo(FaultId(0));
+    // The first word is missed. Some others arrive before its retransmission, and some after it.
+    stage.act(1, Action::Suspend(HostIndex(1)));
+    stage.until(1_150 * MS);
+    stage.kernel.undo(FaultId(1));
+    stage.until(10 * S);
+    assert_eq!(stage.heard(B)[2..], SENT.map(|word| format!("message 0 {word}")));
+}
