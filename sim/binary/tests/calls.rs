@@ -48,6 +48,7 @@ programs! {
     tcp_and_udp_behave_as_on_linux: "inet",
     unix_sockets_behave_as_on_linux: "unix",
     waits_end_as_on_linux: "wakes",
+    frequent_calls_behave_as_on_linux: "frequent",
     processes_behave_as_on_linux: "processes",
     threads_and_futexes_behave_as_on_linux: "threads",
     signals_behave_as_on_linux: "signals",

@@ -62,11 +62,13 @@ pub mod field {
     /// A sleep that would end before this time needs no stop, and lasts this much longer than it has asked for.
     pub const NAPS_UNTIL: usize = 176;
     pub const NAP_SLACK: usize = 184;
-    /// The descriptor of a regular file, or all ones.
+    /// The descriptor of a regular file or a directory, or all ones.
     pub const CLOSABLE: usize = 192;
     /// The descriptor of an eventfd or all ones, and its count.
     pub const COUNTER: usize = 200;
     pub const COUNT: usize = 208;
+    /// The flags of the thread, which a system call must not change.
+    pub const FLAGS: usize = 216;
     /// The descriptors that the fast path serves, as [`super::slot`]s: one regular file, and then the sockets.
     pub const FILE_SLOT: usize = 224;
     pub const SLOTS: usize = FILE_SLOT + super::slot::SIZE;
@@ -74,12 +76,25 @@ pub mod field {
     /// Calls to run natively: the number, six arguments and the result. A negative number ends the list.
     pub const NATIVE_CALLS: usize = 1_024;
     pub const NATIVE_CALLS_MAX: usize = 47;
-    /// The value of the futex for which a thread is about to wait, or `u64::MAX` if the stub has not copied it.
+    /// The value of the futex for which a thread is about to wait, or `u64::MAX` if the stub has not copied it. A sleep sets it to zero.
     pub const FUTEX_WORD: usize = 4_064;
-    /// The seconds and the nanoseconds of that wait's timeout.
+    /// The seconds and the nanoseconds of that wait or sleep.
     pub const FUTEX_TIMEOUT: usize = 4_072;
+    /// The descriptor of the epoll instance to which [`super::slot::INTEREST`] refers, or all ones.
+    pub const EDITED_EPOLL: usize = 4_088;
+    /// The descriptor of a regular file and its offset, each of which may be all ones, and its length.
+    pub const SEEKABLE: usize = 4_096;
+    pub const POSITION: usize = 4_104;
+    pub const LENGTH: usize = 4_112;
+    /// The descriptor of a pipe that has room for one byte or all ones, and the byte that the thread has written.
+    pub const PIPE_OUTPUT: usize = 4_120;
+    pub const BYTE_WRITTEN: usize = 4_128;
+    /// The descriptor of a pipe that holds exactly one byte or all ones, that byte, and [`QUIET_EPOLL`] for the time after its read.
+    pub const PIPE_INPUT: usize = 4_136;
+    pub const BYTE_TO_READ: usize = 4_144;
+    pub const QUIET_AFTER_READ: usize = 4_152;
     /// The futexes that have waiters, each as its address and their number.
-    pub const FUTEXES: usize = 4_096;
+    pub const FUTEXES: usize = 4_160;
     /// Bytes that native calls point to, or the output of a call.
     pub const NATIVE_DATA: usize = 8_192;
     /// The bytes that wait to be read.
@@ -98,6 +113,8 @@ pub mod slot {
     pub const THEN: usize = 12;
     /// How many bytes can be written.
     pub const ROOM: usize = 16;
+    /// 1 if the edited epoll instance watches the socket, 0 if it does not, and anything else if only the supervisor may change that.
+    pub const INTEREST: usize = 20;
     pub const SIZE: usize = 32;
 
     /// More bytes follow, which did not fit.
@@ -109,14 +126,16 @@ pub mod slot {
     pub const THEN_END: u32 = 3;
 }
 
-/// Offsets in a record of the fast path's log. The bytes of a write follow it, padded to a multiple of eight.
+/// Offsets in a record of the fast path's log. The bytes of a write follow it, padded to a multiple of eight. An `epoll_ctl`
+/// is followed by its operation and its events, with 32 bits each, and by its data.
 pub mod record {
-    /// Two 32-bit numbers: the call, and the offset of its slot or futex, or else the length of its sleep.
+    /// Two 32-bit numbers: the call, and the offset of its slot, futex or pipe, or else the length of its sleep.
     pub const NUMBER: usize = 0;
     pub const SLOT: usize = 4;
     pub const RESULT: usize = 8;
     pub const TIME: usize = 16;
     pub const SIZE: usize = 24;
+    pub const INTEREST_SIZE: usize = 16;
 }
 
 pub fn page_down(address: u64) -> u64 {

@@ -1,14 +1,16 @@
 //! Redirects a `syscall` instruction of a guest to the fast path of the stub.
 //!
-//! The instruction is two bytes long and a jump needs five. A site is therefore patched only if a known instruction
-//! follows, which is then moved into a trampoline. C libraries and Go follow most calls with one of these few
-//! instructions.
+//! The instruction is two bytes long and a jump needs five. The jump therefore replaces the `mov eax, NUMBER` before it, or else the
+//! `syscall` together with one of a few known instructions behind it. The replaced code runs in a trampoline.
 
 use super::Memory;
 use super::layout::{TRAMPOLINES, TRAMPOLINES_SIZE};
 use super::stub::Entry;
+use iced_x86::{Code, Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
 
-const TRAMPOLINE_SIZE: u64 = 48;
+const TRAMPOLINE_SIZE: u64 = 64;
+/// The most bytes from a `mov eax, NUMBER` to its `syscall` that fit into a trampoline.
+const LEAD_MAX: usize = 43;
 /// Where a call returns to in a trampoline.
 const RETURN_OFFSET: u64 = 15;
 /// Where a trampoline holds the address of the fast path.
@@ -26,18 +28,38 @@ impl Trampolines {
         Trampolines([TRAMPOLINES, near_program].map(|start| (start, start + TRAMPOLINES_SIZE)))
     }
 
-    /// Patches the site of the call that returns to `returns_to`, if it has a known form. Threads that wait in a call at this
-    /// site must continue at the address that is returned.
-    pub fn patch(&mut self, memory: Memory, returns_to: u64) -> Option<u64> {
+    fn take_near(&mut self, site: u64) -> Option<u64> {
+        let is_near =
+            |(next, end): &&mut (u64, u64)| next + TRAMPOLINE_SIZE <= *end && next.abs_diff(site) < 1 << 30;
+        let (next, _) = self.0.iter_mut().find(is_near)?;
+        Some(std::mem::replace(next, *next + TRAMPOLINE_SIZE))
+    }
+
+    /// Replaces the instruction that loads the number of the call that returns to `returns_to`. All other instructions stay where
+    /// they are, so every address that a thread, a jump or a signal frame holds remains valid.
+    pub fn patch_before(&mut self, memory: Memory, returns_to: u64, number: u64) -> Option<()> {
+        let site = returns_to.checked_sub(2 + NEIGHBOURHOOD)? + NEIGHBOURHOOD;
+        let before = memory.read(site - NEIGHBOURHOOD, NEIGHBOURHOOD as usize + 2).ok()?;
+        let mut code = lead_of(&before, number)?.to_vec();
+        let (start, at) = (site - code.len() as u64, self.take_near(site)?);
+        // lea rcx, [site]; jmp [rip]
+        code.extend([0x48, 0x8d, 0x0d]);
+        code.extend((site.wrapping_sub(at + code.len() as u64 + 4) as u32).to_le_bytes());
+        code.extend([0xff, 0x25, 0, 0, 0, 0]);
+        code.extend(Entry::FastPath.address().to_le_bytes());
+        memory.poke(at, &code).ok()?;
+        memory.poke(start, &jump(start, at)).ok()
+    }
+
+    /// Moves the call that returns to `returns_to` into a trampoline, if a known instruction follows it. Threads that wait in a
+    /// call at this site must continue at the address that is returned.
+    pub fn patch_behind(&mut self, memory: Memory, returns_to: u64) -> Option<u64> {
         let site = returns_to.checked_sub(2 + NEIGHBOURHOOD)? + NEIGHBOURHOOD;
         let around = memory.read(site - NEIGHBOURHOOD, 2 * NEIGHBOURHOOD as usize).ok()?;
         let size =
             2 + movable_bytes(&around[NEIGHBOURHOOD as usize..]).filter(|_| !is_jumped_into(&around))?;
         let original = &around[NEIGHBOURHOOD as usize..][..size];
-        let is_near =
-            |(next, end): &&mut (u64, u64)| next + TRAMPOLINE_SIZE <= *end && next.abs_diff(site) < 1 << 30;
-        let (next, _) = self.0.iter_mut().find(is_near)?;
-        let at = std::mem::replace(next, *next + TRAMPOLINE_SIZE);
+        let at = self.take_near(site)?;
         // lea rcx, [rip + 6]; jmp [rip + 13]
         let mut code = vec![0x48, 0x8d, 0x0d, 6, 0, 0, 0, 0xff, 0x25, 13, 0, 0, 0];
         code.extend(original);
@@ -47,6 +69,32 @@ impl Trampolines {
         memory.poke(at, &code).ok()?;
         memory.poke(site, &[&jump(site, at)[..], &vec![0xcc; size - 5]].concat()).ok()?;
         Some(at + RETURN_OFFSET)
+    }
+}
+
+/// The instructions from `mov eax, number` up to the `syscall` at the end of these bytes, if they can run at another address.
+fn lead_of(bytes: &[u8], number: u64) -> Option<&[u8]> {
+    // A decoder that begins inside an instruction finds the true boundaries after a few bytes.
+    let mut all: Vec<Instruction> = Decoder::new(64, bytes, DecoderOptions::NONE).into_iter().collect();
+    let call = all.pop().filter(|last| last.code() == Code::Syscall && last.len() == 2)?;
+    let load = all
+        .iter()
+        .rev()
+        .take_while(|it| uses_only_registers(it))
+        .find(|it| it.op0_register() == Register::EAX)?;
+    let lead = &bytes[load.ip() as usize..call.ip() as usize];
+    let loads_number =
+        load.code() == Code::Mov_r32_imm32 && load.len() == 5 && u64::from(load.immediate32()) == number;
+    (loads_number && lead.len() <= LEAD_MAX).then_some(lead)
+}
+
+/// Such an instruction neither faults nor depends on its address.
+fn uses_only_registers(it: &Instruction) -> bool {
+    use Mnemonic::{And, Lea, Mov, Or, Setne, Shl, Test, Xor};
+    match it.mnemonic() {
+        Lea => !it.is_ip_rel_memory_operand(),
+        And | Mov | Or | Setne | Shl | Test | Xor => it.op_kinds().all(|kind| kind != OpKind::Memory),
+        _ => false,
     }
 }
 
@@ -82,4 +130,28 @@ fn is_jumped_into(around: &[u8]) -> bool {
         _ => None,
     };
     (0..around.len()).any(|at| target(at) == Some(NEIGHBOURHOOD as i64 + 2))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOAD: [u8; 5] = [0xb8, 202, 0, 0, 0];
+
+    fn lead_length(parts: &[&[u8]]) -> Option<usize> {
+        lead_of(&[&parts.concat()[..], &[0x0f, 0x05]].concat(), 202).map(<[u8]>::len)
+    }
+
+    #[test]
+    fn only_a_whole_load_of_the_number_with_harmless_followers_is_moved() {
+        let (xor, branch, relative_lea) = ([0x31, 0xd2], [0x74, 0x10], [0x48, 0x8d, 0x3d, 1, 0, 0, 0]);
+        assert_eq!(lead_length(&[&xor, &LOAD]), Some(5));
+        assert_eq!(lead_length(&[&LOAD, &xor]), Some(7));
+        assert_eq!(lead_length(&[&LOAD, &branch]), None);
+        assert_eq!(lead_length(&[&LOAD, &relative_lea]), None);
+        assert_eq!(lead_length(&[&[0xb8, 1, 0, 0, 0]]), None);
+        // `mov dword ptr [rbp - 0x48], 202` and `mov r8d, 202` end with the bytes of the load.
+        assert_eq!(lead_length(&[&[0xc7, 0x45], &LOAD]), None);
+        assert_eq!(lead_length(&[&[0x41], &LOAD]), None);
+    }
 }

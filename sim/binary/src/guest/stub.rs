@@ -138,6 +138,12 @@ firedrill_stub:
 .Lbreakpoint:
     int3
 
+    .macro firedrill_restore_flags
+    mov ax, [r11 + {flags}]
+    add al, 0x7f
+    sahf
+    .endm
+
     .macro firedrill_restore
     mov rcx, [r11 + {saved} + 8]
     mov rdi, [r11 + {saved} + 16]
@@ -159,6 +165,10 @@ firedrill_stub:
     mov [r11 + {saved} + 40], r8
     mov [r11 + {saved} + 48], r9
     mov [r11 + {saved} + 56], r10
+    lahf
+    seto al
+    mov [r11 + {flags}], ax
+    mov rax, [r11 + {saved}]
     cmp qword ptr [r11 + {calls_left}], 1
     jle .Lslow
     cmp qword ptr [r11 + {log_end}], {shared_size} - 2 * {record_size}
@@ -178,8 +188,21 @@ firedrill_stub:
     mov edi, edi
     cmp rax, 3
     je .Lclose
-    cmp rdi, [r11 + {counter}]
+    cmp rax, 8
+    je .Llseek
+    cmp rax, 233
+    jne 3f
+    cmp rdi, [r11 + {edited_epoll}]
+    jne .Lslow
+    mov edi, edx
+    jmp .Lfind_slot
+3:  cmp rdi, [r11 + {counter}]
     je .Lcounter
+    cmp rdi, [r11 + {pipe_output}]
+    je .Lwrite_byte
+    cmp rdi, [r11 + {pipe_input}]
+    je .Lread_byte
+.Lfind_slot:
     mov r9d, {file_slot} - {slot_size}
 3:  add r9d, {slot_size}
     cmp r9, [r11 + {slots_end}]
@@ -193,6 +216,8 @@ firedrill_stub:
     jz .Lread_input
     cmp r9d, {file_slot}
     je .Lslow
+    cmp rax, 233
+    je .Lepoll_ctl
     cmp rax, 1 // write
     je .Lwrite
     cmp rax, 20 // writev
@@ -279,8 +304,12 @@ firedrill_stub:
     mov rax, [r11 + {now}]
     lea rax, [rax + r9 + {call_nanos} + {timer_slack}]
     cmp rax, [r11 + {naps_until}]
-    jae .Lslow
-    add r9, [r11 + {nap_slack}]
+    jb 3f
+    mov qword ptr [r11 + {futex_word}], 0
+    mov qword ptr [r11 + {futex_timeout}], 0
+    mov [r11 + {futex_timeout} + 8], r9
+    jmp .Lslow
+3:  add r9, [r11 + {nap_slack}]
     add [r11 + {now}], r9
     xor edx, edx
     xor ecx, ecx
@@ -290,10 +319,85 @@ firedrill_stub:
     cmp rdi, [r11 + {closable}]
     jne .Lslow
     mov qword ptr [r11 + {closable}], -1
+    mov qword ptr [r11 + {seekable}], -1
+    xor edx, edx
+.Ldrop_file_slot:
     mov dword ptr [r11 + {file_slot} + {slot_input_left}], 0
     mov dword ptr [r11 + {file_slot} + {slot_then}], {then_more}
+    test eax, 8 // lseek
+    jz .Lmay_cause_event
+    jmp .Lanswer
+
+.Llseek:
+    cmp rdi, [r11 + {seekable}]
+    jne .Lslow
+    mov ecx, edx
     xor edx, edx
-    jmp .Lmay_cause_event
+    jrcxz 3f // SEEK_SET
+    cmp ecx, 2
+    ja .Lslow
+    mov rdx, [r11 + {position}]
+    cmove rdx, [r11 + {length}] // SEEK_END
+    test rdx, rdx
+    js .Lslow
+3:  add rdx, rsi
+    js .Lslow
+    mov [r11 + {position}], rdx
+    jmp .Ldrop_file_slot
+
+.Lwrite_byte:
+    cmp rax, 1 // write
+    jne .Lslow
+    cmp rdx, 1
+    jne .Lslow
+    mov al, [rsi]
+    mov [r11 + {byte_written}], al
+    mov qword ptr [r11 + {pipe_output}], -1
+    mov qword ptr [r11 + {pipe_input}], -1
+    mov qword ptr [r11 + {quiet_epoll}], -1
+    mov r9d, {pipe_output}
+    jmp .Lanswer
+
+.Lread_byte:
+    test rax, rax // read
+    jnz .Lslow
+    dec rdx
+    cmp rdx, 65536
+    ja .Lslow
+    mov al, [r11 + {byte_to_read}]
+    mov [rsi], al
+    mov qword ptr [r11 + {pipe_input}], -1
+    mov rax, [r11 + {quiet_after_read}]
+    mov [r11 + {quiet_epoll}], rax
+    mov edx, 1
+    mov r9d, {pipe_input}
+    jmp .Lanswer
+
+.Lepoll_ctl:
+    lea eax, [rsi - 1]
+    cmp eax, 2
+    ja .Lslow
+    test eax, eax // EPOLL_CTL_ADD
+    setnz al
+    cmp eax, [r11 + r9 + {slot_interest}]
+    jne .Lslow
+    mov [r11 + rdi + {record_size}], esi
+    xor eax, eax
+    cmp esi, 2 // EPOLL_CTL_DEL
+    je 3f
+    mov ecx, [r10]
+    test ecx, 1 << 28 // EPOLLEXCLUSIVE
+    jnz .Lslow
+    mov [r11 + rdi + {record_size} + 4], ecx
+    mov rcx, [r10 + 4]
+    mov [r11 + rdi + {record_size} + 8], rcx
+    inc eax
+3:  mov [r11 + r9 + {slot_interest}], eax
+    mov qword ptr [r11 + {quiet_epoll}], -1
+    mov qword ptr [r11 + {quiet_after_read}], -1
+    xor edx, edx
+    mov ecx, {interest_size}
+    jmp .Lcommit
 
 .Lcounter:
     sub rdx, 8
@@ -313,6 +417,7 @@ firedrill_stub:
     inc qword ptr [r11 + {count}]
 4:  mov edx, 8
 .Lmay_cause_event:
+    mov qword ptr [r11 + {quiet_after_read}], -1
     mov qword ptr [r11 + {quiet_epoll}], -1
     xor r9d, r9d
     jmp .Lanswer
@@ -397,9 +502,10 @@ firedrill_stub:
     mov [r11 + {now}], rax
     mov [r11 + rdi + {record_time}], rax
     dec qword ptr [r11 + {calls_left}]
+    firedrill_restore_flags
     mov rax, rdx
     firedrill_restore
-    add rcx, 2
+    lea rcx, [rcx + 2]
     jmp rcx
 .Lslow:
     mov rax, [r11 + {saved}]
@@ -414,11 +520,14 @@ firedrill_stub:
     bt ecx, eax
     jnc .Lask
 .Lnative:
+    firedrill_restore_flags
+    mov rax, [r11 + {saved}]
     jmp [r11 + {saved} + 8]
 .Lfast_end:
 
     // The call that stops the thread is a harmless one that every container allows. It really runs afterwards.
 .Lask:
+    firedrill_restore_flags
     mov qword ptr [r11 + {asked}], 1
     mov eax, 110 // getppid
     syscall
@@ -443,6 +552,7 @@ firedrill_stub:
 
     .purgem firedrill_read_clock
     .purgem firedrill_restore
+    .purgem firedrill_restore_flags
     .purgem firedrill_write_limit
     .org firedrill_stub + {code_size}, 0xcc
     .popsection
@@ -458,6 +568,18 @@ firedrill_stub:
     closable = const field::CLOSABLE,
     counter = const field::COUNTER,
     count = const field::COUNT,
+    flags = const field::FLAGS,
+    edited_epoll = const field::EDITED_EPOLL,
+    seekable = const field::SEEKABLE,
+    position = const field::POSITION,
+    length = const field::LENGTH,
+    pipe_output = const field::PIPE_OUTPUT,
+    byte_written = const field::BYTE_WRITTEN,
+    pipe_input = const field::PIPE_INPUT,
+    byte_to_read = const field::BYTE_TO_READ,
+    quiet_after_read = const field::QUIET_AFTER_READ,
+    slot_interest = const slot::INTEREST,
+    interest_size = const record::INTEREST_SIZE,
     thread_id = const field::THREAD_ID,
     process_id = const field::PROCESS_ID,
     quiet_epoll = const field::QUIET_EPOLL,
@@ -496,7 +618,7 @@ firedrill_stub:
     record_time = const record::TIME,
 );
 
-const CODE_SIZE: usize = 2_560;
+const CODE_SIZE: usize = 3_072;
 
 // SAFETY: the assembly above defines this symbol as exactly `CODE_SIZE` bytes of read-only data.
 unsafe extern "C" {

@@ -139,10 +139,19 @@ impl Linux {
     }
 
     pub(super) fn has_ready_interest(&mut self, id: FileId, process: ProcessId) -> bool {
-        let candidates = self.epoll(id).candidates.clone();
-        candidates
-            .into_iter()
-            .any(|key| self.epoll(id).interests[&key].events & self.events_of(key.1, process) != 0)
+        self.has_ready_interest_beside(id, process, None)
+    }
+
+    pub(super) fn has_ready_interest_beside(
+        &mut self,
+        id: FileId,
+        process: ProcessId,
+        file: Option<FileId>,
+    ) -> bool {
+        (0..self.epoll(id).candidates.len()).any(|at| {
+            let key = self.epoll(id).candidates[at];
+            Some(key.1) != file && self.epoll(id).interests[&key].events & self.events_of(key.1, process) != 0
+        })
     }
 
     /// Takes up to `limit` events, each with its descriptor and its data.

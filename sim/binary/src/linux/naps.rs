@@ -4,7 +4,6 @@
 //! A thread may take such naps from the end of a `nanosleep` until it makes any other call. The stub follows the same rule, so
 //! that the fast path changes no run.
 
-use super::abi::read_timespec;
 use super::calls::Call;
 use super::{Linux, SECOND, ThreadId};
 use crate::guest::layout::{TIMER_SLACK, field};
@@ -32,7 +31,7 @@ impl Linux {
     pub(super) fn takes_nap(&mut self, call: &Call) -> bool {
         let end = self.supervisor.page.get(field::NAPS_UNTIL);
         let is_candidate = end > 0 && call.number == Sysno::nanosleep.id() as u64;
-        let span = is_candidate.then(|| read_timespec(call.memory, call.arguments[0]).ok()).flatten();
+        let span = is_candidate.then(|| self.span_of_sleep(call, call.arguments[0]).ok()).flatten();
         let Some(span) = span.filter(|span| *span < SECOND && self.now + span + TIMER_SLACK < end) else {
             self.supervisor.page.set(field::NAPS_UNTIL, 0);
             return false;

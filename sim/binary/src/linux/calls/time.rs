@@ -1,7 +1,7 @@
 //! Reading clocks, and sleeping. Most readings never get here, because the vDSO answers them.
 
 use super::{Call, Halt, Reply};
-use crate::linux::abi::{encode, read_timespec, timespec_of, timeval_of};
+use crate::linux::abi::{encode, timespec_of, timeval_of};
 use crate::linux::waiting::{OnSignal, Timeout};
 use crate::linux::{Linux, SECOND};
 use linux_raw_sys::general::*;
@@ -72,7 +72,7 @@ impl Linux {
         remaining: u64,
     ) -> Reply {
         let is_absolute = flags & TIMER_ABSTIME != 0;
-        let timeout = call.timeout(|| match (clock_kind(clock)?, read_timespec(call.memory, time)?) {
+        let timeout = call.timeout(|| match (clock_kind(clock)?, self.span_of_sleep(call, time)?) {
             (ClockKind::ProcessCpu | ClockKind::ThreadCpu, _) => Err(Errno::INVAL),
             (ClockKind::Wall, time) if is_absolute => Ok(Timeout::Wall(time)),
             (_, time) if is_absolute => Ok(Timeout::Monotonic(time)),

@@ -1,21 +1,30 @@
 //! Gives a thread the answers to its most frequent calls in advance. The runtimes of Go and Java make these calls whenever one
 //! thread hands work to another: they wake a futex, signal an eventfd, look into an epoll instance, and ask for the thread's id.
-//! A thread may also close the regular file that it has just used.
+//! A thread may also close the regular file or the directory that it has just used.
 
 use crate::guest::layout::field;
 use crate::linux::calls::Call;
 use crate::linux::files::Kind;
 use crate::linux::waiting::{Channel, FutexKey};
 use crate::linux::{FileId, Linux, ThreadId};
-use linux_raw_sys::general::FUTEX_WAKE_PRIVATE;
+use linux_raw_sys::general::{EPOLL_CTL_MOD, FUTEX_WAKE_PRIVATE};
 use syscalls::Sysno;
+
+/// A field of the page has this value if it offers no descriptor.
+pub(super) const NONE: u64 = u64::MAX;
 
 /// The calls that a thread is known to make. Answers to others would only cost time.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Habits {
     wakes_futexes: bool,
     /// The epoll instance that it has asked without waiting.
-    polled: Option<i32>,
+    pub(super) polled: Option<i32>,
+    /// The epoll instance in which it has changed an interest. A thread that only adds and removes them does so rarely.
+    pub(super) edited: Option<i32>,
+    pub(super) sought: Option<i32>,
+    /// The pipe that it has last read, and the one to which it has last written a single byte.
+    pub(super) pipe_input: Option<i32>,
+    pub(super) pipe_output: Option<i32>,
     /// The eventfd that it has last read or written.
     counter: Option<i32>,
     /// The first argument of its last call, which is often a descriptor.
@@ -24,26 +33,31 @@ pub(super) struct Habits {
 
 impl Linux {
     pub(super) fn learn_habits(&mut self, call: &Call) {
-        let [first, second, _, fourth, ..] = call.arguments.map(|argument| argument as i32);
-        let is_counter = matches!(self.open_at(call.thread, Some(first)), Some((_, _, Kind::Counter { .. })));
+        let [first, second, third, fourth, ..] = call.arguments.map(|argument| argument as i32);
+        let kind = self.open_at(call.thread, Some(first)).map(|(.., kind)| kind);
+        let (is_counter, is_pipe) =
+            (matches!(kind, Some(Kind::Counter { .. })), matches!(kind, Some(Kind::Pipe(_))));
         let habits = &mut self.threads[call.thread].fast_path.habits;
         habits.last_used = Some(first);
         match Sysno::new(call.number as usize) {
             Some(Sysno::futex) if second == FUTEX_WAKE_PRIVATE as i32 => habits.wakes_futexes = true,
             Some(Sysno::epoll_wait | Sysno::epoll_pwait) if fourth == 0 => habits.polled = Some(first),
             Some(Sysno::read | Sysno::write) if is_counter => habits.counter = Some(first),
+            Some(Sysno::read) if is_pipe => habits.pipe_input = Some(first),
+            Some(Sysno::write) if is_pipe && third == 1 => habits.pipe_output = Some(first),
+            Some(Sysno::epoll_ctl) if second == EPOLL_CTL_MOD as i32 => habits.edited = Some(first),
+            Some(Sysno::lseek) => habits.sought = Some(first),
             _ => {}
         }
     }
 
     /// The descriptor as the page holds it, with its open file.
-    fn open_at(&self, id: ThreadId, descriptor: Option<i32>) -> Option<(u64, FileId, &Kind)> {
+    pub(super) fn open_at(&self, id: ThreadId, descriptor: Option<i32>) -> Option<(u64, FileId, &Kind)> {
         let file = self.processes[self.threads[id].process].descriptors.get(descriptor?)?.file;
         Some((descriptor? as u64, file, &self.files[file].kind))
     }
 
     pub(super) fn offer_answers(&mut self, id: ThreadId) {
-        const NONE: u64 = u64::MAX;
         let (process, habits) = (self.threads[id].process, self.threads[id].fast_path.habits);
         let quiet = match self.open_at(id, habits.polled) {
             Some((descriptor, epoll, Kind::Epoll(_))) => {
@@ -51,8 +65,9 @@ impl Linux {
             }
             _ => None,
         };
-        let closable =
-            self.open_at(id, habits.last_used).filter(|(.., kind)| matches!(kind, Kind::Regular { .. }));
+        let closable = self
+            .open_at(id, habits.last_used)
+            .filter(|(.., kind)| matches!(kind, Kind::Regular { .. } | Kind::Directory { .. }));
         let (counter, count) = match self.open_at(id, habits.counter) {
             // A small count cannot overflow within a slice.
             Some((descriptor, _, &Kind::Counter { value: value @ ..=0xffff, is_semaphore: false })) => {

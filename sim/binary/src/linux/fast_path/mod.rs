@@ -1,12 +1,15 @@
 //! The fast path: calls that a guest serves by itself, without stopping. These are reads and writes on TCP sockets, naps, and
-//! the calls in `answers` and `read_ahead`.
+//! the calls of the modules below.
 //!
 //! Before a thread continues, the supervisor puts the unread bytes and the free room of its busiest sockets into the shared
 //! page. Patched call sites serve themselves from there and log what they did, and the supervisor replays the log at the
 //! thread's next stop. No packet is delivered during a slice, so a run is the same with and without the fast path.
 
 mod answers;
+mod interests;
 mod read_ahead;
+mod seeks;
+mod self_pipes;
 
 use super::calls::Call;
 use super::files::Kind;
@@ -18,7 +21,10 @@ use std::collections::BTreeMap;
 use syscalls::Sysno;
 
 const SERVED: [Sysno; 5] = [Sysno::read, Sysno::write, Sysno::writev, Sysno::recvfrom, Sysno::sendto];
-/// A site is patched after this many calls, because patching costs as much as a few of them.
+/// Unwinders recognise a signal frame by the bytes of its return. A new thread or process needs its parent's registers anyway.
+const UNPATCHED: [Sysno; 4] = [Sysno::rt_sigreturn, Sysno::clone, Sysno::clone3, Sysno::vfork];
+/// A site is patched after this many calls, because patching costs as much as a few of them. If that fails, it is tried again
+/// whenever the number has doubled.
 const PATCH_AFTER: u32 = 12;
 /// The most bytes of one socket that are offered. They are copied at every stop until the guest reads them.
 const INPUT_MAX: usize = 16 << 10;
@@ -99,15 +105,22 @@ impl Linux {
         thread.fast_path.reading = read_ahead::Reading::after(call, thread.fast_path.reading)
             .filter(|_| thread.tracee.next_instruction().is_none());
         let Some(returns_to) = thread.tracee.next_instruction() else { return };
-        // A signal frame may hold the old return address, and memory that is only borrowed belongs to another process.
-        if process.signal_frames > 0 || process.borrows_memory {
+        // Memory that is only borrowed belongs to another process.
+        if process.borrows_memory {
             return;
         }
         let calls = process.fast_path.sites.entry(returns_to).or_default();
         *calls = calls.saturating_add(1);
-        if *calls == PATCH_AFTER
-            && let Some(trampolines) = &mut process.fast_path.trampolines
-            && let Some(moved_to) = trampolines.patch(thread.tracee.memory(), returns_to)
+        let is_due = *calls % PATCH_AFTER == 0 && (*calls / PATCH_AFTER).is_power_of_two();
+        let Some(trampolines) = process.fast_path.trampolines.as_mut().filter(|_| is_due) else { return };
+        let memory = thread.tracee.memory();
+        if !UNPATCHED.iter().any(|it| it.id() as u64 == call.number)
+            && trampolines.patch_before(memory, returns_to, call.number).is_some()
+        {
+            *calls = u32::MAX;
+        // A signal frame may hold the old return address.
+        } else if process.signal_frames == 0
+            && let Some(moved_to) = trampolines.patch_behind(memory, returns_to)
         {
             process.fast_path.sites.insert(moved_to, u32::MAX);
             for other in &process.threads {
@@ -157,7 +170,10 @@ impl Linux {
         self.supervisor.page.set(field::LOG_END, field::LOG as u64);
         self.supervisor.page.set(field::FUTEX_WORD, u64::MAX);
         self.offer_answers(id);
+        self.offer_self_pipe(id);
+        self.offer_interests(id);
         self.offer_file(id, input);
+        self.offer_seek(id);
     }
 
     /// The word and the timeout of the futex wait at which a thread has just stopped, if the stub has copied them.
@@ -165,6 +181,14 @@ impl Linux {
         let page = &self.supervisor.page;
         let word = page.get(field::FUTEX_WORD).try_into().ok()?;
         Some((word, [0, 8].map(|at| page.get(field::FUTEX_TIMEOUT + at))))
+    }
+
+    /// The span of the `nanosleep` at which a thread has just stopped, or of any other sleep at this address.
+    pub(super) fn span_of_sleep(&self, call: &Call, address: u64) -> rustix::io::Result<u64> {
+        match self.copied_futex().filter(|_| call.number == Sysno::nanosleep.id() as u64) {
+            Some((_, [_, nanos])) => Ok(nanos.min(super::SECOND)),
+            None => super::abi::read_timespec(call.memory, address),
+        }
     }
 
     /// Brings about the effects of the calls that the thread has served by itself.
@@ -182,6 +206,13 @@ impl Linux {
                 (self.fast_path.offered.get(detail.wrapping_sub(field::SLOTS) / slot::SIZE), 0);
             match (call, socket.copied()) {
                 (Sysno::read, _) if detail == field::FILE_SLOT => self.replay_file_read(id, length),
+                (Sysno::read, _) if detail == field::PIPE_INPUT => self.replay_pipe_read(id),
+                (Sysno::write, _) if detail == field::PIPE_OUTPUT => written = self.replay_pipe_write(id),
+                (Sysno::lseek, _) => self.replay_seek(id, length as u64),
+                (Sysno::epoll_ctl, Some(_)) if at + record::INTEREST_SIZE <= end => {
+                    self.replay_interest(id, detail, at);
+                    at += record::INTEREST_SIZE;
+                }
                 (Sysno::read | Sysno::recvfrom, Some(socket)) => self.net.consume(socket, length),
                 (Sysno::write | Sysno::writev | Sysno::sendto, Some(socket)) => {
                     let Some(bytes) = self.supervisor.page.bytes().get(at..at.saturating_add(length)) else {

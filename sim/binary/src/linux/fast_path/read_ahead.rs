@@ -48,6 +48,7 @@ impl Linux {
         page.set_u32(field::FILE_SLOT + slot::THEN, then);
         // A read can be an event of inotify.
         page.set(field::QUIET_EPOLL, u64::MAX);
+        page.set(field::QUIET_AFTER_READ, u64::MAX);
     }
 
     /// The file, its next bytes, and what follows them.

@@ -1,0 +1,62 @@
+// Calls in a random order, each so often that its site is patched and the fast path answers it.
+#include "check.h"
+
+static unsigned pick(unsigned count) {
+    static unsigned state = 1;
+    return ((state = state * 1103515245 + 12345) >> 16) % count;
+}
+
+// Printing is a stop, which would renew all offers. Results are therefore summed up, and printed rarely.
+static void note(long result) {
+    static unsigned sum, count;
+    sum = sum * 31 + (result == -1 ? -errno : result);
+    if (++count % 50 == 0) T(sum);
+}
+
+static void seeks(void) {
+    int file = open("file", O_CREAT | O_RDWR, 0600), twin = dup(file);
+    for (int turn = 0; turn < 3000; turn++) {
+        int used = pick(8) ? file : twin, choice = pick(16), distance = (int)pick(40) - 10;
+        if (choice < 7) note(lseek(used, distance, choice == 6 ? 9 : choice % 3));
+        else if (choice < 14) note(read(used, buffer, 3)), note(buffer[0]);
+        else if (choice < 15) note(write(used, &turn, sizeof turn));
+        else note(close(twin)), note(lseek(twin, 0, SEEK_CUR)), twin = dup(file);
+    }
+}
+
+static void interests_and_bytes(void) {
+    struct sockaddr_in name = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}};
+    int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0), epoll = epoll_create(1), ends[2];
+    bind(listener, (void *)&name, sizeof name), listen(listener, 1), getsockname(listener, (void *)&name, &(socklen_t){sizeof name});
+    connect(client, (void *)&name, sizeof name), pipe2(ends, O_NONBLOCK);
+    epoll_ctl(epoll, EPOLL_CTL_ADD, ends[0], &(struct epoll_event){EPOLLIN});
+    for (int turn = 0; turn < 6000; turn++) {
+        unsigned wanted[] = {EPOLLIN, EPOLLIN, EPOLLOUT, EPOLLOUT | EPOLLONESHOT, EPOLLIN | EPOLLEXCLUSIVE};
+        struct epoll_event event = {wanted[pick(5)], {.u64 = turn}}, found[2] = {0};
+        int choice = pick(12), is_bad = pick(20) == 0;
+        if (choice < 4) note(epoll_ctl(epoll, choice + 1, client, is_bad ? BAD : &event));
+        else if (choice < 6) note(write(ends[1], &turn, 1));
+        else if (choice < 9) note(read(ends[0], is_bad ? BAD : buffer, pick(4))), note(buffer[0]);
+        else note(epoll_wait(epoll, found, 2, 0)), note(found[0].data.u64 + found[1].data.u64);
+    }
+}
+
+// Rust's `rustix` tells the compiler that a system call keeps the flags. The stub answers the first of these calls, the supervisor
+// the second, and the host the third.
+#define FLAGS_AFTER(number, a, b) ({ \
+    char less, below, equal; \
+    __asm__ volatile("cmp %4, %3; mov %5, %%eax; syscall; setl %0; setb %1; sete %2" : "=&r"(less), "=&r"(below), "=&r"(equal) \
+                     : "r"(a), "r"(b), "i"(number), "D"(1), "S"(1), "d"(PROT_WRITE) : "rax", "rcx", "r11"); \
+    less + 2 * below + 4 * equal; })
+
+static void flags(void) {
+    for (int turn = 0; turn < 200; turn++) {
+        unsigned a = pick(4) << 30, b = pick(4) << 30;
+        note(FLAGS_AFTER(SYS_gettid, a, b)), note(FLAGS_AFTER(SYS_getuid, a, b)), note(FLAGS_AFTER(SYS_mprotect, a, b));
+    }
+}
+
+int main(void) {
+    seeks(), interests_and_bytes(), flags();
+    return DONE;
+}
