@@ -35,8 +35,9 @@ mod data;
 mod failover;
 pub(crate) mod index;
 pub(crate) mod load;
+pub(crate) mod sentinels;
 pub mod twin;
-pub(crate) mod unfinished;
+mod unfinished;
 
 #[cfg(test)]
 mod tests;
@@ -50,6 +51,8 @@ use data::{reads, rpo};
 pub use failover::addresses::{AddressConflict, address_conflicts};
 use failover::{blocker, quality, split_brain};
 use index::Run;
+#[doc(hidden)]
+pub use sentinels::FOLLOWED_PRIMARY;
 use std::collections::BTreeMap;
 
 /// The settings of the meter. All durations are in [`SimTime`].
@@ -151,7 +154,7 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
         faults_effective: records.journal.faults.iter().filter(|fault| fault.effects > 0).count() as u32,
         shortened: records.journal.shortened.values().cloned().collect(),
         truth_agrees: run.finals.agrees_with_truth(&run),
-        extra: gauge_maxima(records),
+        extra: gauge_maxima(records).into_iter().chain(sentinels::figure(records)).collect(),
         under_way,
         given_up,
         rto,
@@ -179,7 +182,14 @@ pub fn lost_writes<'a>(records: &'a Records, options: &'a MeterOptions) -> Optio
 
 /// The gauges whose maximum has no meaning, because their values are states, reason codes or operation
 /// numbers.
-const CODES: [&str; 4] = [redundancy::IN_STEP, blocker::UNFIT, blocker::TILT, SENT_AGAIN];
+const CODES: [&str; 6] = [
+    redundancy::IN_STEP,
+    blocker::UNFIT,
+    blocker::TILT,
+    SENT_AGAIN,
+    FOLLOWED_PRIMARY[0],
+    FOLLOWED_PRIMARY[1],
+];
 
 /// The largest value of every gauge, by its name.
 fn gauge_maxima(records: &Records) -> BTreeMap<String, f64> {

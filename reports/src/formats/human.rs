@@ -199,6 +199,12 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
         {
             out.push(format!("at the end of seed {seed}, {what}"));
         }
+        if e.verdict == Judgement::Broken && e.expect.trim() == "sentinels.primaries <= 1" {
+            out.push(
+                "at the end, the sentinels follow different primaries, so a failover may find no quorum"
+                    .to_owned(),
+            );
+        }
     }
     if let Some(first) = s.backup.as_ref().and_then(|backup| backup.first_broken.as_ref()) {
         out.push(format!("first broken rule of backups: {first}"));

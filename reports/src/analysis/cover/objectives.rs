@@ -207,6 +207,7 @@ fn other_reasons(s: &ScenarioSummary) -> String {
         let words = match limit.as_ref().map(|limit| limit.subject.name()) {
             Some(name) if RECOVERY_METRICS.contains(&name) || LOSS_METRICS.contains(&name) => return None,
             Some("converged") => "nodes disagree at the end",
+            Some("sentinels.primaries") => "sentinels follow different primaries",
             Some("failovers" | "unwanted_failovers" | "false_failovers") => "unwanted failover",
             Some("linearizable") => "inconsistent reads",
             Some(name) if name.starts_with("split_brain") => match s.split_brain.shared_address {

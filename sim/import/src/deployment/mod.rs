@@ -129,6 +129,7 @@ pub(crate) struct Docker {
     pub measures_loss: bool,
     /// Whether each data node can be read at the end.
     pub compares_copies: bool,
+    pub asks_sentinels: bool,
     /// It is set if the containers run in Kubernetes.
     pub pods: Option<firedrill_engine::systems::kubernetes::PodFacts>,
     /// The reason and the name of each key that cannot affect a failover.

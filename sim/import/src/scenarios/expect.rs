@@ -30,6 +30,8 @@ pub(super) enum Expect {
     OneHolder,
     /// All nodes have the same data at the end.
     Converged,
+    /// All sentinels name the same primary at the end.
+    SentinelsAgree,
 }
 
 /// The limits for recovery time and data loss, in ms.
@@ -80,6 +82,7 @@ impl Objectives {
             (Expect::NoFailover, _) => "failovers == 0".to_owned(),
             (Expect::OnePrimary, _) => "split_brain.grade == 0".to_owned(),
             (Expect::Converged, _) => "converged".to_owned(),
+            (Expect::SentinelsAgree, _) => "sentinels.primaries <= 1".to_owned(),
         }
     }
 

@@ -307,6 +307,7 @@ impl Drills<'_> {
         all.retain(|expect| self.has_primary() || !matches!(expect, NoFailover));
         // A queue is read only once, so its copies cannot be compared.
         all.extend((self.profile.workload != Workload::Queue).then_some(Converged));
+        all.extend(self.docker.filter(|docker| docker.asks_sentinels).map(|_| Expect::SentinelsAgree));
         all.retain(|expect| match (expect, self.docker) {
             (LostWrites(_), Some(docker)) => docker.measures_loss,
             (Converged, Some(docker)) => docker.compares_copies,

@@ -27,6 +27,7 @@ fn subject_of(plan: &Plan, config: &Config) -> Subject {
         hints_place: plan.project.hints_place.to_string(),
         shards: config.shards.clone(),
         starts_degraded: config.starts_degraded,
+        has_parallel_pods: false,
     }
 }
 

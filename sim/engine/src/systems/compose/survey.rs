@@ -34,6 +34,8 @@ pub struct Survey {
     pub measures_loss: bool,
     /// Whether the final reads reach each data node.
     pub compares_copies: bool,
+    /// Whether runs measure `sentinels.primaries`.
+    pub asks_sentinels: bool,
 }
 
 impl Survey {
@@ -67,6 +69,7 @@ impl Survey {
             restarts: primary.service.restart != Restart::No,
             measures_loss: plan.hints.check.is_none(),
             compares_copies: formation.route != Route::Application,
+            asks_sentinels: summary::asks_sentinels(subject, formation),
             config,
         };
         survey.add_omissions(plan);

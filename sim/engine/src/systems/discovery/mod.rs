@@ -31,6 +31,8 @@ pub(super) struct Subject {
     pub(super) hints_place: String,
     pub(super) shards: Shards,
     pub(super) starts_degraded: bool,
+    /// A StatefulSet starts all its pods at once.
+    pub(super) has_parallel_pods: bool,
 }
 
 #[derive(Clone)]
@@ -62,6 +64,16 @@ pub(super) enum Presence {
 impl Subject {
     pub(super) fn is_surveyed(&self) -> bool {
         self.nodes.iter().any(|node| node.role == NodeRole::Data)
+    }
+
+    /// A sentence to append, if the manifests suggest a cause.
+    fn cause_of_several_primaries(&self) -> &'static str {
+        match self.has_parallel_pods {
+            true => {
+                ". With `podManagementPolicy: Parallel`, pods start together, so each may have found no primary and have made itself one"
+            }
+            false => "",
+        }
     }
 
     fn watched(&self) -> impl Iterator<Item = usize> + Clone {

@@ -16,6 +16,11 @@ pub(in crate::systems) fn has_primary(subject: &Subject, formation: &Formation) 
         || subject.instances[formation.first_target()].hints.tell_primary()
 }
 
+/// Whether a run asks sentinels for their primary. It leaves alone the nodes whose hints tell their roles.
+pub(in crate::systems) fn asks_sentinels(subject: &Subject, formation: &Formation) -> bool {
+    formation.group.is_some() && subject.instances.iter().all(|it| !it.hints.tell_primary())
+}
+
 pub(in crate::systems) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
     let mut nodes = subject.nodes.clone();
     for (at, node) in nodes.iter_mut().enumerate() {
@@ -105,6 +110,7 @@ pub(in crate::systems) fn warnings(nodes: &[Node], formation: &Formation) -> Vec
     });
     let alone = formation.with_role(NodeRole::Data).len() == 1;
     flaws
+        .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
         .chain(formation.bypassed.clone())
         .chain(alone.then(|| "there is only one data node, so nothing can take over".to_owned()))

@@ -46,6 +46,7 @@ pub(super) fn prepare(
         hints_place: manifests.hints.place.to_string(),
         shards: config.shards.clone(),
         starts_degraded: config.starts_degraded,
+        has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
     };
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
         .map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;

@@ -35,6 +35,8 @@ pub struct Survey {
     pub measures_loss: bool,
     /// Whether the final reads reach each data node.
     pub compares_copies: bool,
+    /// Whether runs measure `sentinels.primaries`.
+    pub asks_sentinels: bool,
 }
 
 /// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
@@ -122,6 +124,7 @@ impl Survey {
             pods: pod_facts(cluster, &nodes, formation.primary),
             measures_loss: subject.hints.check.is_none(),
             compares_copies: formation.route != Route::Application,
+            asks_sentinels: summary::asks_sentinels(subject, formation),
             config,
         }
     }

@@ -125,6 +125,7 @@ fn of_survey(survey: Survey, profile: Profile) -> Deployment {
             restarts: survey.restarts,
             measures_loss: survey.measures_loss,
             compares_copies: survey.compares_copies,
+            asks_sentinels: survey.asks_sentinels,
             ..Docker::default()
         }),
         ..Deployment::default()

@@ -97,6 +97,7 @@ fn of_survey(ledger: &Ledger, survey: Survey) -> Result<Deployment, Error> {
             choices: survey.choices,
             measures_loss: survey.measures_loss,
             compares_copies: survey.compares_copies,
+            asks_sentinels: survey.asks_sentinels,
             pods: Some(survey.pods),
             ..Docker::default()
         }),

@@ -32,6 +32,8 @@ pub(in crate::systems) struct Formation {
     pub(in crate::systems) timing: Timing,
     /// The ways in which the cluster is incomplete, each with the node that shows it.
     pub(in crate::systems) flaws: Vec<(usize, String)>,
+    /// The ways in which the sentinels contradict each other, in words.
+    pub(in crate::systems) discord: Option<String>,
     /// A warning for each proxy that the clients do not use, because it passed no writes on.
     pub(in crate::systems) bypassed: Vec<String>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
@@ -77,10 +79,13 @@ impl Watch<'_> {
         let is_asked = |server: &Server| {
             server.protocol().is_some() && !self.subject.instances[server.node].hints.tell_primary()
         };
+        // Sentinels that disagree explain any later obstacle, and its own advice would mislead.
+        let discord = formation.discord.clone();
+        let explained = |obstacle| discord.clone().map_or(obstacle, Obstacle::new);
         if formation.shards.is_empty() && data.iter().all(is_asked) {
-            formation.primary = Some(self.only_primary(&primaries, &data)?);
+            formation.primary = Some(self.only_primary(&primaries, &data).map_err(explained)?);
         }
-        self.find_route(&mut formation)?;
+        self.find_route(&mut formation).map_err(explained)?;
         if let Some(primary) = formation.primary {
             for server in data.iter().filter(|server| server.node != primary) {
                 if !self.has_trial_write(server, &formation) {
@@ -92,7 +97,7 @@ impl Watch<'_> {
         }
         match formation.flaws.first() {
             Some((node, flaw)) if self.subject.is_surveyed() && !self.subject.starts_degraded => {
-                Err(self.obstacle(*node, &format!("{flaw}, unlike when the drills were written")))
+                Err(explained(self.obstacle(*node, &format!("{flaw}, unlike when the drills were written"))))
             }
             _ => Ok(formation),
         }
@@ -103,9 +108,10 @@ impl Watch<'_> {
             [primary] => Ok(primary.node),
             [] => Err(self.obstacle(data[0].node, "is not the primary, and neither is any other node")),
             several => Err(Obstacle::new(format!(
-                "{} each act as a primary. Give those that do not belong to the cluster `x-firedrill: {{role: service}}`. If \
+                "{} each act as a primary{}. Give those that do not belong to the cluster `x-firedrill: {{role: service}}`. If \
                  they are replicas that accept writes, make them read-only, or let `status` tell their roles",
-                self.names(several.iter().copied())
+                self.names(several.iter().copied()),
+                self.subject.cause_of_several_primaries()
             ))),
         }
     }

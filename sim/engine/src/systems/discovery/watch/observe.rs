@@ -1,7 +1,7 @@
 //! Follows the servers during a run. Their roles are polled, because an image may send its log to a file. The log only adds the
 //! steps of a failover.
 
-use super::redis::{CLUSTER_STATE, Member, sentinels_in};
+use super::redis::{CLUSTER_STATE, Followed, Member, sentinels_in};
 use super::{Formation, Server, Watch};
 use crate::systems::discovery::NodeRole;
 use crate::systems::discovery::known::Purpose;
@@ -9,6 +9,7 @@ use crate::systems::discovery::{Instance, Subject};
 use crate::systems::programs::description::{Command, ProcessRole, Protocol};
 use crate::systems::programs::{Mistake, Patterns, Variables, facts_of_role};
 use crate::systems::redis_server::programs::with_notes;
+use crate::systems::redis_server::quoted;
 use crate::systems::sentinel::sentinel_log;
 use crate::world::Log;
 use firedrill_binary::{Deployment, Monitor, Program, Query};
@@ -20,7 +21,7 @@ use std::time::Duration;
 type Facts = Vec<(Shard, Observation)>;
 
 const DATA_EVERY: Duration = Duration::from_millis(200);
-/// The roles of arbiters only choose the targets of faults.
+/// The answers of arbiters only choose the targets of faults, and show whether sentinels agree at the end.
 const ARBITER_EVERY: Duration = Duration::from_secs(2);
 
 fn process_role(role: Option<NodeRole>) -> ProcessRole {
@@ -90,7 +91,8 @@ impl Watch<'_> {
             let me = SocketAddrV4::new(instance.address, server.port);
             let (log, monitor) =
                 (self.log_of(server, me, formation)?, self.monitor_of(server, me, formation));
-            self.world.observe(node, log, Vec::from_iter(monitor));
+            let monitors = monitor.into_iter().chain(self.monitor_of_sentinel(node, formation)).collect();
+            self.world.observe(node, log, monitors);
         }
         // The first answers must come before the first fault looks for the primary.
         self.world.wait(ARBITER_EVERY + DATA_EVERY);
@@ -133,6 +135,17 @@ impl Watch<'_> {
             me,
         )?;
         Ok(Box::new(move || patterns.log()))
+    }
+
+    /// A sentinel may share its container with a data node.
+    fn monitor_of_sentinel(&self, node: usize, formation: &Formation) -> Option<Monitor<Facts>> {
+        let sentinel = sentinels_in(formation).into_iter().find(|it| it.node == node)?;
+        Some(Monitor {
+            query: self
+                .redis_query(&sentinel, &format!("SENTINEL MASTER {}", quoted(formation.group.as_ref()?))),
+            every: ARBITER_EVERY,
+            read: Box::new(|_, reply| Followed::of(reply).map(Followed::facts).unwrap_or_default()),
+        })
     }
 
     fn monitor_of(&self, server: &Server, me: SocketAddrV4, formation: &Formation) -> Option<Monitor<Facts>> {

@@ -8,9 +8,11 @@ use crate::systems::discovery::nodes::{Shards, shard_with};
 use crate::systems::programs::description::Protocol;
 use crate::systems::redis_server::quoted;
 use firedrill_binary::Query;
-use firedrill_protocols::contract::{Shard, SocketAddrV4};
+use firedrill_checkers::meter::FOLLOWED_PRIMARY;
+use firedrill_protocols::contract::{Observation, Shard, SocketAddrV4};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use xxhash_rust::xxh3::xxh3_64;
 
 pub(super) const CLUSTER_STATE: &str = "CLUSTER INFO\r\nCLUSTER NODES";
 
@@ -62,6 +64,36 @@ fn number(reply: &str, name: &str) -> Option<u64> {
     values(reply, name).first()?.parse().ok()
 }
 
+/// The server that a sentinel takes for the primary.
+pub(super) struct Followed {
+    address: String,
+    run_id: String,
+}
+
+impl Followed {
+    /// Reads the reply to `SENTINEL MASTER`.
+    pub(super) fn of(reply: &str) -> Option<Followed> {
+        let field = |name| values(reply, name).first().copied();
+        let address = format!("{}:{}", field("ip")?, field("port")?);
+        // A sentinel that has never reached its primary knows no run id.
+        let run_id = field("runid").filter(|id| !id.is_empty()).unwrap_or(&address).to_owned();
+        Some(Followed { address, run_id })
+    }
+
+    pub(super) fn facts(self) -> Vec<(Shard, Observation)> {
+        // Records store a gauge as a floating-point number, which has only 53 bits.
+        let gauge =
+            |(name, text): (_, &String)| Observation::Gauge { name, value: xxh3_64(text.as_bytes()) >> 11 };
+        let gauges = FOLLOWED_PRIMARY.into_iter().zip([&self.address, &self.run_id]).map(gauge);
+        let note = Observation::Note(format!("names {} as the primary", self.address));
+        gauges.chain([note]).map(|fact| (Shard(0), fact)).collect()
+    }
+
+    fn differs_from(&self, other: &Followed) -> bool {
+        self.address != other.address && self.run_id != other.run_id
+    }
+}
+
 impl Watch<'_> {
     pub(super) fn redis_query(&self, server: &Server, commands: &str) -> Query {
         let account = self.account(server);
@@ -98,9 +130,22 @@ impl Watch<'_> {
         let sentinels = sentinels_in(formation);
         formation.logs_votes = !sentinels.is_empty()
             && sentinels.iter().all(|it| data.iter().all(|other| other.node != it.node));
+        let mut views = Vec::new();
         for sentinel in &sentinels {
             self.log_in(sentinel, &formation.servers)?;
-            self.examine_sentinel(sentinel, (data.len() - 1, sentinels.len() - 1), formation)?;
+            let followed =
+                self.examine_sentinel(sentinel, (data.len() - 1, sentinels.len() - 1), formation)?;
+            views.extend(followed.map(|followed| (sentinel.node, followed)));
+        }
+        if views.iter().any(|(_, followed)| followed.differs_from(&views[0].1)) {
+            let each = views
+                .iter()
+                .map(|(node, followed)| format!("{} names {}", self.name(*node), followed.address));
+            formation.discord = Some(format!(
+                "the sentinels follow different primaries: {}{}",
+                firedrill_reports::cover::listed(&Vec::from_iter(each)),
+                self.subject.cause_of_several_primaries()
+            ));
         }
         Ok(())
     }
@@ -128,7 +173,7 @@ impl Watch<'_> {
         sentinel: &Server,
         (replicas, others): (usize, usize),
         formation: &mut Formation,
-    ) -> Result<(), Obstacle> {
+    ) -> Result<Option<Followed>, Obstacle> {
         let group = self.group_of(sentinel)?;
         let primary = self.ask_redis(sentinel, &format!("SENTINEL MASTER {}", quoted(&group)));
         let known = self.ask_redis(sentinel, &format!("SENTINEL SLAVES {}", quoted(&group)));
@@ -159,7 +204,7 @@ impl Watch<'_> {
             formation.timing.follow_redis("down-after-milliseconds", Duration::from_millis(millis));
         }
         formation.group = Some(group);
-        Ok(())
+        Ok(Followed::of(&primary))
     }
 
     fn examine_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
@@ -208,6 +253,18 @@ pub(super) fn sentinels_in(formation: &Formation) -> Vec<Server> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sentinels_differ_only_if_both_the_address_and_the_run_id_do() {
+        let followed = |ip: &str, id: &str| {
+            Followed::of(&format!("*6\n$2\nip\n$1\n{ip}\n$4\nport\n$1\n1\n$5\nrunid\n$1\n{id}\n+PONG\n"))
+                .unwrap()
+        };
+        assert!(followed("a", "x").differs_from(&followed("b", "y")));
+        assert!(followed("a", "").differs_from(&followed("b", "")));
+        assert!(!followed("a", "x").differs_from(&followed("b", "x")));
+        assert!(!followed("a", "x").differs_from(&followed("a", "")));
+    }
 
     #[test]
     fn a_replica_belongs_to_the_shard_of_its_primary() {
