@@ -73,7 +73,7 @@ impl Dice {
                 (Some(last), _) => last.at + last.lasts + self.scale(100, variant.rejoins / 3),
             };
             if variant.is_real
-                && matches!(step.fault.as_str(), "crash" | "host_crash" | "pause")
+                && matches!(step.fault.as_str(), "crash" | "host_crash" | "pause" | "reset")
                 && self.one_in(3)
             {
                 step.trigger = Some((self.system_call(&target), 2_000));

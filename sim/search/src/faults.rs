@@ -20,6 +20,8 @@ impl Kind {
             Pause => ("pause", json!({})),
             Suspend => ("suspend", json!({})),
             Cut => ("cut", json!({})),
+            Reset if dice.one_in(2) => return Step::new("reset", target, json!({})),
+            Reset => return Step::new("reset", target, json!({ "from": dice.node(variant) })),
             PartialCut => ("cut", partial_cut(variant, dice)),
             SlowLink => ("slow", slow_link(variant, dice)),
             SlowDisk if dice.one_in(3) => ("disk", json!({ "harm": "stuck" })),

@@ -21,13 +21,14 @@ pub(crate) enum Kind {
     DiskError,
     NewAddress,
     WipedArbiter,
+    Reset,
 }
 
 use Kind::*;
 
 impl Kind {
     /// Every system should survive these. The others need the consent of its description.
-    pub const USUAL: [Kind; 12] = [
+    pub const USUAL: [Kind; 13] = [
         Crash,
         HostCrash,
         Terminate,
@@ -40,6 +41,7 @@ impl Kind {
         Clock,
         Dns,
         NameVanishes,
+        Reset,
     ];
     /// These take a node away completely, so that the others must replace it.
     pub const CLEAN: [Kind; 5] = [HostCrash, Crash, Cut, Pause, NameVanishes];

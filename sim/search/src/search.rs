@@ -79,7 +79,7 @@ impl Finding {
         let faults = ran.outcome.records.journal.faults.iter().map(|fault| {
             let lasted = fault
                 .healed
-                .filter(|_| fault.kind != "command")
+                .filter(|_| !matches!(fault.kind.as_str(), "command" | "reset"))
                 .map(|end| end.at.as_ms() - fault.began.at.as_ms());
             let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
             format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)

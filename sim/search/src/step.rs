@@ -58,7 +58,7 @@ impl Step {
     pub fn written(&self, origin: u64) -> Value {
         let (at, lasts) = (origin + self.at, span(self.lasts));
         let mut fields = match self.fault.as_str() {
-            "command" => json!({}),
+            "command" | "reset" => json!({}),
             "crash" | "host_crash" => json!({ "restart_after": lasts }),
             "terminate" => json!({ "restart_after": lasts, "grace": lasts }),
             _ => json!({ "for": lasts }),

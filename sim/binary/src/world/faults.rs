@@ -43,6 +43,10 @@ impl BinaryWorld {
             }
             Action::Block(pairs) => linux.net.cut(fault, pairs.clone()),
             Action::Degrade(pairs, worse) => linux.net.degrade(fault, pairs.clone(), *worse),
+            Action::Reset(pairs) => {
+                linux.net.reset(fault, pairs);
+                linux.advance(linux.now());
+            }
             Action::Clock(host, kind) => linux.inject_clock_fault(fault, *host, *kind),
             Action::Disk(node, kind) => linux.inject_disk_fault(fault, usize::from(node.0), *kind),
             Action::Readdress { host, to } => {

@@ -2,8 +2,10 @@
 
 use crate::faults::{DnsHarm, Fault};
 use crate::run::{Detail, Outcome};
+use crate::scenario::logs;
 use crate::scenario::{Scenario, Span};
 use crate::systems::{SystemConfig, SystemUnderTest, Visit};
+use crate::world::Point;
 
 /// The longest scenario that turmoil and tcp accept. A simulated minute takes a second on turmoil, and a minute on tcp.
 const LONGEST_ELSEWHERE: Span = Span::secs(3_600);
@@ -90,11 +92,16 @@ impl Backend {
                 Err("`own_name_missing` needs real programs, because models never look up their own names: add --real"
                     .to_owned())
             }
-_ if crate::scenario::logs::awaited_points(scenario).any(|point| point != crate::world::Point::Logged) => {
-Err("a fault at a system call needs real programs in virtual time: add --real".to_owned()) }
+            _ if logs::awaited_points(scenario).any(|point| point != Point::Logged) => {
+                Err("a fault at a system call needs real programs in virtual time: add --real".to_owned())
+            }
             Backend::Kernel => Ok(()),
-_ if crate::scenario::logs::are_read(scenario) => {
-Err("faults and expectations that read the log need the backend kernel or binary".to_owned()) }
+            _ if logs::are_read(scenario) => {
+                Err("faults and expectations that read the log need the backend kernel or binary".to_owned())
+            }
+            _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Reset(_))) => {
+                Err("the fault `reset` needs the backend kernel or binary".to_owned())
+            }
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Dns(_))) => {
                 Err("names are looked up at once here: the fault `dns` needs the backend kernel or binary"
                     .to_owned())

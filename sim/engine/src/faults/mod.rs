@@ -9,7 +9,7 @@
 //! fault leaves the others in place.
 //!
 //! **Effect.** Each fault must have an observed effect: a message was dropped or delayed, an input was held back, a
-//! clock was read, a process ended, a sync was disturbed, or a handshake used changed certificates. A run in which a
+//! clock was read, a process or a connection ended, a sync was disturbed, or a handshake used changed certificates. A run in which a
 //! fault had no effect (*inert* in the code) counts only for safety violations.
 
 #[macro_use]
@@ -25,6 +25,7 @@ mod disk;
 mod dns;
 mod pause;
 mod rename;
+mod reset;
 mod slow;
 mod terminate;
 
@@ -79,6 +80,7 @@ kinds! {
     rename { Rename = "rename" }
     dns { Dns = "dns" }
     certificates { Certificates = "certificates" }
+    reset { Reset = "reset" }
 }
 
 /// What a fault does once it strikes.

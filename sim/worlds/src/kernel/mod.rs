@@ -632,6 +632,7 @@ impl<S: System> World for Kernel<S> {
             Action::Suspend(host) => self.suspend(fault, *host),
             Action::Block(pairs) => self.network.cut(fault, pairs.clone()),
             Action::Degrade(pairs, worse) => self.network.degrade(fault, pairs.clone(), *worse),
+            Action::Reset(pairs) => self.effects[fault.0 as usize] += self.reset_streams(pairs),
             Action::Clock(host, kind) => self.clock_fault(fault, *host, *kind),
             Action::Disk(node, kind) => self.processes[usize::from(node.0)].disk.inject(fault, *kind),
             Action::Terminate(node) => {

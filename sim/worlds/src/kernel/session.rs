@@ -608,6 +608,28 @@ impl<S: System> Kernel<S> {
         }
     }
 
+    /// Returns the number of ends that were reset. A suspended host learns of it only from the answer to its next piece.
+    pub(super) fn reset_streams(&mut self, pairs: &[Pair]) -> u64 {
+        let mut count = 0;
+        for id in (0..self.conns.len() as u32).map(ConnId) {
+            for side in [Side::Dialler, Side::Listener] {
+                let conn = &mut self.conns[id.0 as usize];
+                let is_struck =
+                    |pair: Pair| pairs.contains(&pair) && self.hosts[usize::from(pair.0.0)].running;
+                if conn.answered
+                    && conn.pair(side).is_some_and(is_struck)
+                    && let Some(end) = conn.end(side).filter(|end| end.open)
+                    && self.processes[usize::from(end.node)].runs(end.incarnation)
+                {
+                    end.stalled.clear();
+                    self.tell_closed(id, side, Closed::Reset);
+                    count += 1;
+                }
+            }
+        }
+        count
+    }
+
     /// Notifies one end that its stream is closed.
     fn tell_closed(&mut self, id: ConnId, side: Side, why: Closed) {
         let Some(end) = self.conn(id).end(side) else { return };

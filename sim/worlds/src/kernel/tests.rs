@@ -721,3 +721,13 @@ fn a_stream_keeps_its_order_when_its_reader_is_suspended() {
     stage.until(10 * S);
     assert_eq!(stage.heard(B)[2..], SENT.map(|word| format!("message 0 {word}")));
 }
+
+#[test]
+fn a_reset_closes_both_ends_and_loses_what_is_in_flight() {
+    let (mut stage, (a, b)) = (Stage::new(talker, silent), (HostIndex(0), HostIndex(1)));
+    stage.until(102_500);
+    (0..2).for_each(|fault| stage.act(fault, Action::Reset(vec![(a, b), (b, a)])));
+    stage.until(S);
+    assert_eq!([A, B].map(|node| stage.when(node, "close 0 Reset")), [102_500; 2]);
+    assert_eq!((words(&stage), [0, 1].map(|fault| stage.kernel.effects(FaultId(fault)))), (1, [2, 0]));
+}

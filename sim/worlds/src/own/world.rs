@@ -473,6 +473,10 @@ impl World for OwnWorld {
                 self.network.lock().net.cut(fault, pairs.clone());
                 false
             }
+            Action::Reset(pairs) => {
+                self.network.lock().net.reset(fault, pairs);
+                false
+            }
             Action::Degrade(pairs, worse) => {
                 self.network.lock().net.degrade(fault, pairs.clone(), *worse);
                 false

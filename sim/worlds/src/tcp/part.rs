@@ -126,6 +126,7 @@ impl Part {
             Action::LoseHost(_)
             | Action::Readdress { .. }
             | Action::LookUps(..)
+            | Action::Reset(_)
             | Action::Certificates(..)
             | Action::Clock(..)
             | Action::Disk(..)

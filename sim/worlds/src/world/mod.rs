@@ -200,6 +200,8 @@ pub enum Action {
         /// The new result of resolving the name in that zone.
         to: Resolution,
     },
+    /// Resets the ends that the first host of each pair has of its connections with the second one.
+    Reset(Vec<Pair>),
 }
 
 /// An alias that keeps the released name working.

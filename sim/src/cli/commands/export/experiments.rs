@@ -24,7 +24,7 @@ const RESTART: Duration = Duration::from_secs(10);
 pub(super) fn check(scenario: &Scenario, commands: &commands::Args) -> Result<(), String> {
     let lacks = |what: &str| Some(format!("{what} has no counterpart in Chaos Mesh"));
     let refusal = |fault: &Fault| match fault {
-        Fault::Pause(_) | Fault::Suspend(_) | Fault::Rename(_) | Fault::Certificates(_) => {
+        Fault::Pause(_) | Fault::Suspend(_) | Fault::Rename(_) | Fault::Certificates(_) | Fault::Reset(_) => {
             lacks(&format!("`{}`", fault.kind()))
         }
         Fault::Crash(crash) if loses_data(crash.data, crash.new_address) => lacks("`crash` with `data`"),
@@ -187,7 +187,11 @@ impl<'a> Export<'a> {
             }
             Fault::Dns(_) => vec![("DNSChaos", lasting, of_pods(json!({ "action": "error" })))],
             Fault::Command(command) => vec![self.command(&command.words, targets)],
-            Fault::Pause(_) | Fault::Suspend(_) | Fault::Rename(_) | Fault::Certificates(_) => Vec::new(),
+            Fault::Pause(_)
+            | Fault::Suspend(_)
+            | Fault::Rename(_)
+            | Fault::Certificates(_)
+            | Fault::Reset(_) => Vec::new(),
         }
     }
 

@@ -390,6 +390,19 @@ impl Net {
         self.links.cut(fault, pairs);
     }
 
+    /// Lets a reset arrive at each end that the first machine of a pair has of a connection with the second one.
+    pub fn reset(&mut self, fault: FaultId, pairs: &[Pair]) {
+        let struck = self.sockets.keys().filter_map(|id| {
+            let stream = self.stream(id).filter(|it| it.is_open() && !it.is_finished())?;
+            let hosts = stream.path?.hosts;
+            (pairs.contains(&hosts) && self.is_running(hosts.0)).then_some((stream.peer?, id))
+        });
+        for (peer, id) in struck.collect::<Vec<_>>() {
+            self.reset_arrives(Some(peer), id);
+            *self.effects.entry(fault).or_default() += 1;
+        }
+    }
+
     pub fn degrade(&mut self, fault: FaultId, pairs: Vec<Pair>, worse: Degradation) {
         self.links.degrade(fault, pairs, worse);
     }
