@@ -34,9 +34,15 @@ pub(crate) struct Ran {
     pub measurement: Measurement,
     /// The time at which the storm began, in milliseconds.
     pub origin: u64,
-    broken: Option<Rule>,
-    /// A later broken rule that needs no further proof.
-    certain: Option<Rule>,
+    /// The rules that it breaks. It counts for the first one.
+    broken: Vec<Rule>,
+}
+
+impl Ran {
+    /// Whether it breaks this rule at all, with any symptom and even beside an earlier rule.
+    fn breaks(&self, rule: &Rule) -> bool {
+        self.broken.iter().any(|it| it.expect == rule.expect)
+    }
 }
 
 /// A run that proves a finding.
@@ -86,14 +92,15 @@ impl<'a> Lab<'a> {
             }
             // Among many faults some have no effect, which does not excuse the system.
             let judged = Measurement { faults_effective: measurement.faults, ..measurement.clone() };
-            let mut all = rules.into_iter().filter_map(|rule| rule.broken_by(&judged, &outcome.records));
-            let (broken, certain) = (all.next(), all.find(|rule| rule.proof == Proof::AnyRun));
+            let broken = Vec::from_iter(
+                rules.into_iter().filter_map(|rule| rule.broken_by(&judged, &outcome.records)),
+            );
             let is_undecided = variant.is_durable && judged.rpo.writes.is_none()
                 || variant.is_linearizable && matches!(judged.linearizable, Linearizability::Unknown { .. });
-            if broken.is_none() && is_undecided {
+            if broken.is_empty() && is_undecided {
                 return Err("lost writes or linearizability could not be checked".to_owned());
             }
-            Ok(Ran { scenario, outcome, measurement, origin: variant.first_fault, broken, certain })
+            Ok(Ran { scenario, outcome, measurement, origin: variant.first_fault, broken })
         })
     }
 
@@ -113,7 +120,8 @@ impl<'a> Lab<'a> {
         ran: Ran,
         wanted: &dyn Fn(&Rule) -> bool,
     ) -> Result<Option<Shown>, Stopped> {
-        let Some(rule) = ran.broken.clone().filter(|rule| wanted(rule) || rule.name == NO_RESTART) else {
+        let Some(rule) = ran.broken.first().cloned().filter(|rule| wanted(rule) || rule.name == NO_RESTART)
+        else {
             return Ok(None);
         };
         let mut next = Plan { is_patient: plan.is_patient || rule.proof != Proof::AnyRun, ..plan.clone() };
@@ -124,7 +132,8 @@ impl<'a> Lab<'a> {
         }
         if next != *plan {
             // The proof of a failed restart has other faults, and must not hide what this run has shown.
-            let certain = ran.certain.clone().filter(|it| rule.name == NO_RESTART && wanted(it));
+            let is_certain = |it: &&Rule| rule.name == NO_RESTART && it.proof == Proof::AnyRun && wanted(it);
+            let certain = ran.broken.iter().find(is_certain).cloned();
             return Ok(self.examine(&next, wanted)?.or(certain.map(|rule| Shown {
                 plan: plan.clone(),
                 rule,
@@ -147,7 +156,7 @@ impl<'a> Lab<'a> {
     fn repeats(&self, plan: &Plan, rule: &Rule, (mut needed, mut left): (u64, u64)) -> Result<bool, Stopped> {
         while (1..=left).contains(&needed) {
             let other = self.run(&Plan { seed: plan.seed + left * SEED_STEP, ..plan.clone() })?;
-            needed -= u64::from(other.is_ok_and(|ran| ran.broken.is_some_and(|it| it.is_like(rule))));
+            needed -= u64::from(other.is_ok_and(|ran| ran.breaks(rule)));
             left -= 1;
         }
         Ok(needed == 0)
@@ -162,7 +171,7 @@ impl<'a> Lab<'a> {
     }
 
     pub(crate) fn keeps(&self, plan: &Plan, rule: &Rule, others: u64) -> Result<bool, Stopped> {
-        let passes = self.run(plan)?.is_ok_and(|ran| ran.broken.is_none_or(|it| !it.is_like(rule)));
+        let passes = self.run(plan)?.is_ok_and(|ran| !ran.breaks(rule));
         Ok(passes && !self.repeats(plan, rule, (1, others))?)
     }
 }

@@ -7,13 +7,14 @@ use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{Fact, Records};
+use firedrill_checkers::record::{Fact, Mark, Records};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
 
 const ASSERTION: &str = "assertion";
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
 const CRASH: &str = "crash";
+const NO_TAKEOVER: &str = "a healthy majority does not take over in time";
 pub(crate) const NO_RESTART: &str = "no_restart";
 
 /// A server that exits without one of these words has given up on purpose, as it may while its peers are missing.
@@ -72,12 +73,30 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
             add(has_primary, SeveralSeeds, "switchover", "last_fault.failovers >= 1", "an accepted switchover does not take place");
         }
         [_] => {
-            add(true, SeveralSeeds, "failover", in_time, "a healthy majority does not take over in time");
+            add(true, SeveralSeeds, "failover", in_time, NO_TAKEOVER);
             add(has_primary, SeveralSeeds, "failover", "last_fault.failovers <= 1", "one failure causes several failovers");
         }
         _ => add(true, SeveralSeeds, "switchover", in_time, "an interrupted switchover stops writes for too long"),
     }
     rules
+}
+
+/// Says how far the failover came during the last fault, because failovers that stop at different steps have different causes.
+fn missing_step(records: &Records) -> &'static str {
+    let Some(fault) = records.journal.faults.iter().rfind(|fault| fault.began.at < records.end) else {
+        return "";
+    };
+    let during = fault.began.at..fault.healed.map_or(records.end, |healed| healed.at);
+    let has_reached = |step: Mark| {
+        let mut seen = records.observations.iter().filter(|seen| during.contains(&seen.instant.at));
+        seen.any(|seen| matches!(seen.fact, Fact::Mark { mark, .. } if mark == step))
+    };
+    let steps = [
+        (Mark::Promoted, ", although it promotes a node"),
+        (Mark::Elected, ", although it elects a leader"),
+        (Mark::Declared, ", although it agrees on the failure"),
+    ];
+    steps.into_iter().find(|(step, _)| has_reached(*step)).map_or("", |(_, words)| words)
 }
 
 fn telling_line(crash: &Crash) -> Option<&String> {
@@ -118,6 +137,8 @@ impl Rule {
                 ": {}",
                 telling_line(crash).map_or_else(|| crash.how.clone(), |line| template(line))
             );
+        } else if self.symptom == NO_TAKEOVER {
+            self.symptom += missing_step(records);
         }
         Some(self)
     }
