@@ -18,3 +18,9 @@ commands:
   - {target: data, words: "head -c 1000000 /dev/zero | tr -c x x | ETCDCTL_API=3 etcdctl put large"}
   - {target: data, words: "ETCDCTL_API=3 etcdctl watch --prefix k > /dev/null 2>&1 &"}
   - {target: data, words: "ETCDCTL_API=3 etcdctl watch --prefix k --rev=1 > /dev/null 2>&1 &"}
+  - {target: data, words: "ETCDCTL_API=3 etcdctl watch --prefix k --rev=1000000 > /dev/null 2>&1 &"}
+  # A learner does not vote, so one that never starts leaves the quorum as it is.
+  - target: data
+    words: >-
+      export ETCDCTL_API=3; etcdctl member add spare --learner --peer-urls=http://127.0.0.9:2380; sleep 2;
+      etcdctl member remove $(etcdctl member list | grep 127.0.0.9 | cut -d, -f1)

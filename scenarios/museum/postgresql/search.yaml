@@ -12,3 +12,6 @@ commands:
     words: psql -h /tmp -U postgres -c 'select pg_terminate_backend(pid) from pg_stat_replication'
   - target: primary
     words: psql -h /tmp -U postgres -c "drop table if exists bulk; create table bulk as select repeat('x', 1000) from generate_series(1, 5000)"
+  # A logical message is one record of the log, however large it is.
+  - target: primary
+    words: psql -h /tmp -U postgres -c "select pg_logical_emit_message(true, 'large', repeat('x', 4000000))"

@@ -161,18 +161,21 @@ fn of_profile(profile: &Value) -> Fields {
 
 /// Starts containers once, because only their servers can tell their timeouts.
 fn of_containers(system: &SystemConfig) -> Result<Fields, String> {
-    let (profile, measures_loss, compares_copies) = match system {
-        SystemConfig::Compose(config) => {
-            config.surveyed().map(|it| (it.profile, it.measures_loss, it.compares_copies))?
-        }
-        SystemConfig::Kubernetes(config) => {
-            config.surveyed().map(|it| (it.profile, it.measures_loss, it.compares_copies))?
-        }
+    let (profile, [measures_loss, compares_copies, asks_sentinels], pods) = match system {
+        SystemConfig::Compose(config) => config
+            .surveyed()
+            .map(|it| (it.profile, [it.measures_loss, it.compares_copies, it.asks_sentinels], None))?,
+        SystemConfig::Kubernetes(config) => config.surveyed().map(|it| {
+            (it.profile, [it.measures_loss, it.compares_copies, it.asks_sentinels], Some(it.pods))
+        })?,
         _ => return Ok(Fields::new()),
     };
-    let mut all = of_profile(&profile);
-    all.extend(fields(
-        json!({ "durable": measures_loss && all["durable"] == true, "converges": compares_copies }),
-    ));
-    Ok(all)
+    let mut all = Value::from(of_profile(&profile));
+    all["durable"] = (measures_loss && all["durable"] == true).into();
+    all["converges"] = compares_copies.into();
+    if asks_sentinels {
+        all["rules"] = json!([{ "symptom": "the sentinels follow different primaries", "expect": "sentinels.primaries <= 1" }]);
+    }
+    pods.iter().for_each(|pods| crate::kubernetes::extend(&mut all, pods));
+    Ok(fields(all))
 }

@@ -15,6 +15,7 @@ mod faults;
 mod folder;
 mod formula;
 mod kinds;
+mod kubernetes;
 mod lab;
 mod page;
 mod plan;
