@@ -2,7 +2,7 @@
 
 use crate::plan::Plan;
 use crate::step::span;
-use crate::template::template;
+use crate::template::message_of;
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
@@ -107,6 +107,12 @@ fn telling_line(crash: &Crash) -> Option<&String> {
         .find(|line| SIGNS_OF_A_BUG.iter().any(|sign| line.to_lowercase().contains(sign)))
 }
 
+/// Many servers log their orderly end after the error that has caused it.
+fn last_complaint(crash: &Crash) -> Option<&String> {
+    let with = |word: &str| crash.last_lines.iter().rfind(|line| line.to_lowercase().contains(word));
+    ["panic", "fatal"].into_iter().find_map(with).or(crash.last_lines.last())
+}
+
 fn crashes(run: &Measurement) -> impl DoubleEndedIterator<Item = &Crash> {
     run.programs.iter().flat_map(|programs| &programs.crashes)
 }
@@ -135,8 +141,11 @@ impl Rule {
             let crash = crash_by_bug(run)?;
             self.symptom += &format!(
                 ": {}",
-                telling_line(crash).map_or_else(|| crash.how.clone(), |line| template(line))
+                telling_line(crash).map_or_else(|| crash.how.clone(), |line| message_of(line))
             );
+        } else if self.name == NO_RESTART {
+            let line = crashes(run).next_back().and_then(last_complaint);
+            self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
         } else if self.symptom == NO_TAKEOVER {
             self.symptom += missing_step(records);
         }

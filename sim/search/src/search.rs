@@ -76,14 +76,17 @@ type Tried = Result<(Coverage, Option<Shown>), String>;
 
 impl Finding {
     fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
-        let faults = ran.outcome.records.journal.faults.iter().map(|fault| {
-            let lasted = fault
-                .healed
-                .filter(|_| !matches!(fault.kind.as_str(), "command" | "reset"))
-                .map(|end| end.at.as_ms() - fault.began.at.as_ms());
-            let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
-            format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)
-        });
+        let records = &ran.outcome.records;
+        // Faults that never began are recorded at the end of the run.
+        let faults =
+            records.journal.faults.iter().filter(|fault| fault.began.at < records.end).map(|fault| {
+                let lasted = fault
+                    .healed
+                    .filter(|_| !matches!(fault.kind.as_str(), "command" | "reset"))
+                    .map(|end| end.at.as_ms() - fault.began.at.as_ms());
+                let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
+                format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)
+            });
         let flags = firedrill_engine::campaign::backend_flags(lab.subject.backend, &ran.scenario);
         Finding {
             rule: rule.clone(),

@@ -17,6 +17,16 @@ pub(crate) fn template(line: &str) -> String {
     masked
 }
 
+/// The template without the time and the ids before the message, which begins with the first word of more than three letters.
+/// Shorter words directly before that one belong to it.
+pub(crate) fn message_of(line: &str) -> String {
+    let whole = template(line);
+    let long_word =
+        whole.as_bytes().windows(4).position(|it| it.iter().all(u8::is_ascii_alphabetic)).unwrap_or(0);
+    let start = whole[..long_word].rfind(MASK).unwrap_or(0);
+    whole[start..].trim_start_matches(|letter: char| !letter.is_alphabetic()).trim_end().to_owned()
+}
+
 pub(crate) fn pattern(template: &str) -> String {
     template.split(MASK).map(regex_lite::escape).collect::<Vec<_>>().join(r"\S+")
 }
@@ -24,6 +34,13 @@ pub(crate) fn pattern(template: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_message_has_no_time_before_it() {
+        assert_eq!(message_of("54:S 01 Jan 2026 00:00:18.626 # Bad file a.6"), "Bad file <>");
+        assert_eq!(message_of("2026-01-01 00:00:01 UTC [77] FATAL: no"), "FATAL: no");
+        assert_eq!(message_of("panic: index 3"), "panic: index <>");
+    }
 
     #[test]
     fn lines_that_differ_in_numbers_share_a_template_whose_pattern_matches_them() {
