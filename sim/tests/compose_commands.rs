@@ -188,6 +188,36 @@ services:
 
     #[test]
     #[ignore = "needs the images of .ci/images"]
+    fn sentinels_that_follow_different_primaries_fail_a_drill_that_clients_survive() {
+        let folder = project("compose-discord");
+        let redis = |name: &str, options: &str| {
+            format!(
+                "  {name}:\n    image: redis:7\n    command: redis-server --protected-mode no {options}\n"
+            )
+        };
+        let sentinel = |name: &str, primary: &str| {
+            let options =
+                format!("--sentinel resolve-hostnames yes --sentinel monitor shop {primary} 6379 2");
+            format!(
+                "  {name}:\n    image: redis:7\n    command: sh -c 'touch s.conf; exec redis-server s.conf {options}'\n"
+            )
+        };
+        let run = "run compose.yaml --real --drill short-cut --seeds 1";
+        let words = ["follow different primaries: first names", "sentinels.primaries <= 1: not met"];
+        for (followed, code, words) in [("one", 0, &[][..]), ("two", 4, &words)] {
+            let services = [
+                redis("one", ""),
+                redis("two", "--replicaof one 6379"),
+                sentinel("first", "one"),
+                sentinel("second", followed),
+            ];
+            folder.write("compose.yaml", &format!("services:\n{}", services.concat()));
+            folder.says(run, code, words);
+        }
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
     fn a_floating_address_that_clients_bypass_draws_a_warning() {
         let folder = project("compose-floating");
         let other = "  vrrp:\n    image: redis:7\n    command: sh -c 'cp /bin/sleep /tmp/keepalived; exec /tmp/keepalived 1d'\n";

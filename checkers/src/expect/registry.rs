@@ -229,7 +229,7 @@ pub const METRICS: &[Metric] = &[
     metric("nodes_down", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("nodes_down").copied()),
         "data nodes and arbiters that are not running at the end"),
     metric("sentinels.primaries", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("sentinels.primaries").copied()),
-        "different primaries that the running sentinels name at the end; measured only in containers and pods"),
+        "different primaries that sentinels name at the end, if any of them answers; measured only in containers and pods"),
     metric("shared_epochs", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("shared_epochs").copied()),
         "primaries that end with the same epoch as another primary, of any shard"),
     metric("last_fault.write_gap", &[], Time, Target, Inconclusive, EachRun, |m| exact(m.extra.get("last_fault.write_gap").copied()),

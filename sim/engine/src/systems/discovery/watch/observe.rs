@@ -144,7 +144,7 @@ impl Watch<'_> {
             query: self
                 .redis_query(&sentinel, &format!("SENTINEL MASTER {}", quoted(formation.group.as_ref()?))),
             every: ARBITER_EVERY,
-            read: Box::new(|_, reply| Followed::of(reply).map(Followed::facts).unwrap_or_default()),
+            read: Box::new(|_, reply| Followed::facts_in(reply)),
         })
     }
 

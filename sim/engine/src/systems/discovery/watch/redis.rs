@@ -72,7 +72,7 @@ pub(super) struct Followed {
 
 impl Followed {
     /// Reads the reply to `SENTINEL MASTER`.
-    pub(super) fn of(reply: &str) -> Option<Followed> {
+    fn of(reply: &str) -> Option<Followed> {
         let field = |name| values(reply, name).first().copied();
         let address = format!("{}:{}", field("ip")?, field("port")?);
         // A sentinel that has never reached its primary knows no run id.
@@ -80,12 +80,15 @@ impl Followed {
         Some(Followed { address, run_id })
     }
 
-    pub(super) fn facts(self) -> Vec<(Shard, Observation)> {
+    pub(super) fn facts_in(reply: &str) -> Vec<(Shard, Observation)> {
+        let Some(Followed { address, run_id }) = Followed::of(reply) else {
+            return FOLLOWED_PRIMARY.map(|name| (Shard(0), Observation::Gauge { name, value: 0 })).into();
+        };
         // Records store a gauge as a floating-point number, which has only 53 bits.
         let gauge =
             |(name, text): (_, &String)| Observation::Gauge { name, value: xxh3_64(text.as_bytes()) >> 11 };
-        let gauges = FOLLOWED_PRIMARY.into_iter().zip([&self.address, &self.run_id]).map(gauge);
-        let note = Observation::Note(format!("names {} as the primary", self.address));
+        let gauges = FOLLOWED_PRIMARY.into_iter().zip([&address, &run_id]).map(gauge);
+        let note = Observation::Note(format!("names {address} as the primary"));
         gauges.chain([note]).map(|fact| (Shard(0), fact)).collect()
     }
 
@@ -137,7 +140,10 @@ impl Watch<'_> {
                 self.examine_sentinel(sentinel, (data.len() - 1, sentinels.len() - 1), formation)?;
             views.extend(followed.map(|followed| (sentinel.node, followed)));
         }
-        if views.iter().any(|(_, followed)| followed.differs_from(&views[0].1)) {
+        // One view that agrees with all others shows that they mean the same server.
+        let has_opponent =
+            |(_, one): &(usize, Followed)| views.iter().any(|(_, other)| other.differs_from(one));
+        if !views.is_empty() && views.iter().all(has_opponent) {
             let each = views
                 .iter()
                 .map(|(node, followed)| format!("{} names {}", self.name(*node), followed.address));
