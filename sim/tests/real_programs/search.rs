@@ -37,6 +37,19 @@ fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
 }
 
 #[test]
+fn a_reset_breaks_a_waiting_read_and_spares_the_next_connection() {
+    let script = r#"(sleep 1; exec 3<> /dev/tcp/db-2/6379; read <&3; exec 3<> /dev/tcp/db-2/6379; printf 'PING\r\n' >&3; head -n 1 <&3) &"#;
+    let folder = with_script("reset", script);
+    let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
+    let two = json!({"from": "system.json", "programs": {"machines": {"db": {"count": 2}}}});
+    scenario["faults"] = json!([{"reset": {"target": "db-1", "from": "db-2", "at": "3s"}}]);
+    (scenario["system"], scenario["duration"]) = (two, json!("6s"));
+    scenario["expect"] = json!(["log /Connection reset by peer/ == 1", "log /PONG/ == 1"]);
+    folder.write("a.json", &scenario.to_string());
+    folder.run("run a.json --real", 0);
+}
+
+#[test]
 fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
     let script = r#"say() { echo '{"antithesis_assert": {"assert_type": "'$1'", "hit": '$2', "condition": false, "message": "'$3'"} }'; }
         exec >> $ANTITHESIS_SDK_LOCAL_OUTPUT; say always false declared; say sometimes true rare

@@ -200,7 +200,7 @@ pub enum Action {
         /// The new result of resolving the name in that zone.
         to: Resolution,
     },
-    /// Resets the ends that the first host of each pair has of its connections with the second one.
+    /// For each pair `(a, b)`, resets `a`'s end of every connection with `b`.
     Reset(Vec<Pair>),
 }
 

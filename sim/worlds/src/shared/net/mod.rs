@@ -390,7 +390,7 @@ impl Net {
         self.links.cut(fault, pairs);
     }
 
-    /// Lets a reset arrive at each end that the first machine of a pair has of a connection with the second one.
+    /// For each pair `(a, b)`, resets `a`'s end of every connection with `b`.
     pub fn reset(&mut self, fault: FaultId, pairs: &[Pair]) {
         let struck = self.sockets.keys().filter_map(|id| {
             let stream = self.stream(id).filter(|it| it.is_open() && !it.is_finished())?;
