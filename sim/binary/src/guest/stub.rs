@@ -154,7 +154,7 @@ firedrill_stub:
     mov r10, [r11 + {saved} + 56]
     .endm
 
-    // Nothing in the page changes before all bytes are copied, so a bad pointer can abort the call at any instruction.
+    // No offer is used up before all bytes are copied, so a bad pointer can abort the call at any instruction.
 .Lfast:
     movabs r11, {shared}
     mov [r11 + {saved}], rax
@@ -305,7 +305,7 @@ firedrill_stub:
     lea rax, [rax + r9 + {call_nanos} + {timer_slack}]
     cmp rax, [r11 + {naps_until}]
     jb 3f
-    mov qword ptr [r11 + {futex_word}], 0
+    mov qword ptr [r11 + {futex_word}], 0 // This tells the supervisor that the span is in the page.
     mov qword ptr [r11 + {futex_timeout}], 0
     mov [r11 + {futex_timeout} + 8], r9
     jmp .Lslow
@@ -324,7 +324,7 @@ firedrill_stub:
 .Ldrop_file_slot:
     mov dword ptr [r11 + {file_slot} + {slot_input_left}], 0
     mov dword ptr [r11 + {file_slot} + {slot_then}], {then_more}
-    test eax, 8 // lseek
+    test eax, 8 // This bit tells `lseek` from `close`.
     jz .Lmay_cause_event
     jmp .Lanswer
 

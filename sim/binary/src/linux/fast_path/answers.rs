@@ -19,7 +19,7 @@ pub(super) struct Habits {
     wakes_futexes: bool,
     /// The epoll instance that it has asked without waiting.
     pub(super) polled: Option<i32>,
-    /// The epoll instance in which it has changed an interest. A thread that only adds and removes them does so rarely.
+    /// The instance of its last `EPOLL_CTL_MOD`. Threads that only add and remove interests do that too rarely to gain.
     pub(super) edited: Option<i32>,
     pub(super) sought: Option<i32>,
     /// The pipe that it has last read, and the one to which it has last written a single byte.

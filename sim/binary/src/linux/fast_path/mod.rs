@@ -183,7 +183,7 @@ impl Linux {
         Some((word, [0, 8].map(|at| page.get(field::FUTEX_TIMEOUT + at))))
     }
 
-    /// The span of the `nanosleep` at which a thread has just stopped, or of any other sleep at this address.
+    /// Takes the stub's copy of the span if there is one, and otherwise reads it at `address`.
     pub(super) fn span_of_sleep(&self, call: &Call, address: u64) -> rustix::io::Result<u64> {
         match self.copied_futex().filter(|_| call.number == Sysno::nanosleep.id() as u64) {
             Some((_, [_, nanos])) => Ok(nanos.min(super::SECOND)),
