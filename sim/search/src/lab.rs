@@ -1,14 +1,12 @@
 //! Runs plans, and repeats a suspicious one until the suspicion is proven or gone.
 
 use crate::plan::Plan;
-use crate::rules::{self, NO_RESTART, Proof, Rule};
+use crate::rules::{self, NO_RESTART, Proof, Rule, exited};
 use crate::subject::Subject;
 use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::{Life, Records};
 use firedrill_engine::backends::{Backend, activity, binary};
 use firedrill_engine::run::{self, Detail, Outcome};
 use firedrill_engine::scenario::Scenario;
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -34,7 +32,7 @@ pub(crate) struct Ran {
     pub measurement: Measurement,
     /// The time at which the storm began, in milliseconds.
     pub origin: u64,
-    /// The rules that it breaks. It counts for the first one.
+    /// The rules that it breaks. Only the first one is reported.
     broken: Vec<Rule>,
 }
 
@@ -174,17 +172,4 @@ impl<'a> Lab<'a> {
         let passes = self.run(plan)?.is_ok_and(|ran| !ran.breaks(rule));
         Ok(passes && !self.repeats(plan, rule, (1, others))?)
     }
-}
-
-fn exited(records: &Records) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for event in &records.journal.life {
-        let name = &records.topology.nodes[usize::from(event.node.0)].name;
-        match event.life {
-            Life::Exited => _ = names.insert(name.clone()),
-            Life::Up => _ = names.remove(name),
-            _ => {}
-        }
-    }
-    names
 }

@@ -7,9 +7,10 @@ use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{Fact, Mark, Records};
+use firedrill_checkers::record::{Fact, Life, Mark, Records};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 const ASSERTION: &str = "assertion";
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
@@ -113,6 +114,25 @@ fn last_complaint(crash: &Crash) -> Option<&String> {
     ["panic", "fatal"].into_iter().find_map(with).or(crash.last_lines.last())
 }
 
+/// The names of the servers that have ended by themselves and are still down.
+pub(crate) fn exited(records: &Records) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for event in &records.journal.life {
+        let name = &records.topology.nodes[usize::from(event.node.0)].name;
+        match event.life {
+            Life::Exited => _ = names.insert(name.clone()),
+            Life::Up => _ = names.remove(name),
+            _ => {}
+        }
+    }
+    names
+}
+
+fn last_refusal<'a>(run: &'a Measurement, records: &Records) -> Option<&'a Crash> {
+    let down = exited(records);
+    crashes(run).rfind(|crash| down.contains(&crash.node))
+}
+
 fn crashes(run: &Measurement) -> impl DoubleEndedIterator<Item = &Crash> {
     run.programs.iter().flat_map(|programs| &programs.crashes)
 }
@@ -144,7 +164,7 @@ impl Rule {
                 telling_line(crash).map_or_else(|| crash.how.clone(), |line| message_of(line))
             );
         } else if self.name == NO_RESTART {
-            let line = crashes(run).next_back().and_then(last_complaint);
+            let line = last_refusal(run, records).and_then(last_complaint);
             self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
         } else if self.symptom == NO_TAKEOVER {
             self.symptom += missing_step(records);
@@ -153,10 +173,10 @@ impl Rule {
     }
 
     /// Describes the evidence. A crash takes several lines.
-    pub fn evidence(&self, run: &Measurement) -> String {
+    pub fn evidence(&self, run: &Measurement, records: &Records) -> String {
         let special = match (self.name.as_str(), &run.linearizable) {
             (CRASH, _) => crash_by_bug(run).map(Crash::describe),
-            (NO_RESTART, _) => crashes(run).next_back().map(Crash::describe),
+            (NO_RESTART, _) => last_refusal(run, records).map(Crash::describe),
             ("linearizability", Linearizability::Violated { key, why, .. }) => {
                 Some(format!("key {key}: {why}"))
             }

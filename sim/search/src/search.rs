@@ -92,7 +92,7 @@ impl Finding {
             rule: rule.clone(),
             plan: plan.clone(),
             run,
-            evidence: rule.evidence(&ran.measurement),
+            evidence: rule.evidence(&ran.measurement, records),
             faults: faults.collect(),
             flags,
             replays: None,
