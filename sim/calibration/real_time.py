@@ -3,7 +3,7 @@
 
 Each machine is a network namespace on a private bridge, so this needs root, `ip`, `setpriv` and Jinja2. The scenario's own
 client sends a write as often as its probe does. The figures are the longest gap between two acknowledged writes, and whether all
-copies agree at the end. A scenario must have one fault: `crash`, `terminate`, `pause`, `cut`, `command`, or `clock`, which needs
+copies agree at the end. The faults can be `crash`, `terminate`, `pause`, `cut`, `command`, and `clock`, which needs
 a C compiler. The exit code is 1 if a figure differs.
 """
 
@@ -169,8 +169,10 @@ def write_until(end: float, scenario: Json, nodes: list[Node], acknowledged: lis
         if left >= deadline / 2 and ask(left, op="write", value=str(due)).startswith("ok") and time.monotonic() <= due + deadline:
             acknowledged.append(time.monotonic())
     time.sleep(seconds(scenario["system"]["programs"]["quiesce"]))
-    copies = {ask(op="read", node=it["name"]) for it in data}
-    return len(copies) == 1 and copies.pop().startswith("ok")
+    copies = {ask(op="read", node=it["name"], port=it["port"]) for it in data}
+    if not any(copy.startswith("ok") for copy in copies):
+        sys.exit(f"no copy could be read: {copies}")
+    return len(copies) == 1
 
 
 def inject(kind: str, fault: Json, node: Node) -> None:
@@ -207,9 +209,9 @@ def measure(scenario: Json, folder: Path) -> Json:
     folders = [found for pattern in system.get("path", []) for found in glob.glob(pattern)]
     os.environ["PATH"] = ":".join([*folders, "/usr/bin", "/usr/sbin", "/bin", "/sbin"])
     nodes = deploy(system, folder)
-    [(kind, fault)] = [item for fault in scenario["faults"] for item in fault.items()]
+    faults = [item for fault in scenario["faults"] for item in fault.items()]
     for node in nodes[:-1]:
-        if kind == "clock":
+        if any(kind == "clock" for kind, _ in faults):
             sh(f"cc -shared -fPIC -o {node.folder}/clock.so {Path(__file__).with_name('stepped_clock.c')}")
         node.start()
     limit = time.monotonic() + READY_WITHIN
@@ -219,10 +221,16 @@ def measure(scenario: Json, folder: Path) -> Json:
         time.sleep(0.01)
     end, acknowledged = time.monotonic() + seconds(scenario["duration"]), list[float]()
     writer = ThreadPoolExecutor().submit(write_until, end, scenario, nodes, acknowledged)
-    time.sleep(seconds(fault["at"]))
-    named = [node for node in nodes if node.variables["name"] == fault["target"]]
-    before = len(acknowledged)
-    inject(kind, fault, named[0] if named else max(nodes, key=lambda node: node.primary_since))
+
+    def strike(kind: str, fault: Json) -> int:
+        """Returns the number of writes before the fault."""
+        time.sleep(seconds(fault["at"]))
+        named = [node for node in nodes if node.variables["name"] == fault["target"]]
+        count = len(acknowledged)
+        inject(kind, fault, named[0] if named else max(nodes, key=lambda node: node.primary_since))
+        return count
+
+    before = min(ThreadPoolExecutor(len(faults)).map(lambda item: strike(*item), faults))
     converged = writer.result()
     if before == 0:
         sys.exit("no write was acknowledged before the fault")
@@ -249,9 +257,11 @@ def in_real_time(scenario: str) -> Json:
 
 def in_virtual_time(line: str) -> Json:
     measured = json.loads(line)["measurement"]
-    if measured["rto"]["write_gap"] is None:
+    # `write_gap` would leave out the writes that were acknowledged and later lost.
+    gap = measured["clients"]["no_answer"] if measured["rpo"]["probe_writes"] else measured["rto"]["write_gap"]
+    if gap is None:
         sys.exit(f"a simulated run has no figure: {measured['programs'].get('problems')}")
-    return {"gap": measured["rto"]["write_gap"]["ms"] / 1e3, "converged": measured["converged"]}
+    return {"gap": gap["ms"] / 1e3, "converged": measured["converged"]}
 
 
 def cell(runs: list[Json]) -> str:
