@@ -49,7 +49,7 @@ firedrill_stub:
     mov qword ptr [r11 + {saved}], {call_yield}
     lea rcx, [rip + 2f - 2]
     mov [r11 + {saved} + 8], rcx
-    jmp .Lask
+    jmp .Lstop
 2:  mov rax, [r8 + {now}]
     add rax, {reading_nanos}
     mov [r8 + {now}], rax
@@ -138,6 +138,7 @@ firedrill_stub:
 .Lbreakpoint:
     int3
 
+    // `popf` would need the guest's stack. The addition overflows if `seto` has saved a 1, and `sahf` sets the other flags.
     .macro firedrill_restore_flags
     mov ax, [r11 + {flags}]
     add al, 0x7f
@@ -190,7 +191,7 @@ firedrill_stub:
     je .Lclose
     cmp rax, 8
     je .Llseek
-    cmp rax, 233
+    cmp rax, 233 // epoll_ctl
     jne 3f
     cmp rdi, [r11 + {edited_epoll}]
     jne .Lslow
@@ -525,9 +526,10 @@ firedrill_stub:
     jmp [r11 + {saved} + 8]
 .Lfast_end:
 
-    // The call that stops the thread is a harmless one that every container allows. It really runs afterwards.
 .Lask:
     firedrill_restore_flags
+    // The call that stops the thread is a harmless one that every container allows. It really runs afterwards.
+.Lstop:
     mov qword ptr [r11 + {asked}], 1
     mov eax, 110 // getppid
     syscall
