@@ -18,9 +18,10 @@ pub(super) const NONE: u64 = u64::MAX;
 pub(super) struct Habits {
     wakes_futexes: bool,
     /// The epoll instance that it has asked without waiting.
-    pub(super) polled: Option<i32>,
+    polled: Option<i32>,
     /// The instance of its last `EPOLL_CTL_MOD`. Threads that only add and remove interests do that too rarely to gain.
     pub(super) edited: Option<i32>,
+    /// The descriptor of its last `lseek`.
     pub(super) sought: Option<i32>,
     /// The pipe that it has last read, and the one to which it has last written a single byte.
     pub(super) pipe_input: Option<i32>,
@@ -57,14 +58,19 @@ impl Linux {
         Some((descriptor? as u64, file, &self.files[file].kind))
     }
 
+    /// The descriptor of the epoll instance that the thread polls, if no file other than `ignored` has an event there.
+    pub(super) fn quiet_epoll(&mut self, id: ThreadId, ignored: Option<FileId>) -> Option<u64> {
+        let (descriptor, epoll, Kind::Epoll(_)) =
+            self.open_at(id, self.threads[id].fast_path.habits.polled)?
+        else {
+            return None;
+        };
+        (!self.has_ready_interest_beside(epoll, self.threads[id].process, ignored)).then_some(descriptor)
+    }
+
     pub(super) fn offer_answers(&mut self, id: ThreadId) {
         let (process, habits) = (self.threads[id].process, self.threads[id].fast_path.habits);
-        let quiet = match self.open_at(id, habits.polled) {
-            Some((descriptor, epoll, Kind::Epoll(_))) => {
-                (!self.has_ready_interest(epoll, process)).then_some(descriptor)
-            }
-            _ => None,
-        };
+        let quiet = self.quiet_epoll(id, None);
         let closable = self
             .open_at(id, habits.last_used)
             .filter(|(.., kind)| matches!(kind, Kind::Regular { .. } | Kind::Directory { .. }));

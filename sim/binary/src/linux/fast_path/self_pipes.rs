@@ -29,13 +29,7 @@ impl Linux {
         else {
             return self.supervisor.page.set(field::PIPE_INPUT, NONE);
         };
-        let process = self.threads[id].process;
-        let quiet = match self.open_at(id, self.threads[id].fast_path.habits.polled) {
-            Some((descriptor, epoll, Kind::Epoll(_))) => {
-                (!self.has_ready_interest_beside(epoll, process, Some(file))).then_some(descriptor)
-            }
-            _ => None,
-        };
+        let quiet = self.quiet_epoll(id, Some(file));
         let page = &mut self.supervisor.page;
         page.set(field::PIPE_INPUT, input);
         page.set(field::BYTE_TO_READ, self.pipes[pipe].next()[0].into());
