@@ -35,9 +35,9 @@ mod data;
 mod failover;
 pub(crate) mod index;
 pub(crate) mod load;
-pub(crate) mod sentinels;
+mod sentinels;
 pub mod twin;
-mod unfinished;
+pub(crate) mod unfinished;
 
 #[cfg(test)]
 mod tests;
