@@ -125,3 +125,15 @@ fn the_fast_path_changes_nothing_in_wakes_polls_and_naps() {
         assert!(4 * fast.1 < 3 * slow.1, "seed {seed}: {} of {} stops are left", fast.1, slow.1);
     }
 }
+
+#[test]
+fn the_fast_path_answers_each_group_of_frequent_calls() {
+    let file = compiled("frequent", &[]);
+    for group in ["seek", "interest", "byte", "futex"] {
+        let mut stage = Stage::new(vec![program(&file, &[group])], 1);
+        assert_eq!(stage.finish().lines(), ["done"]);
+        // Each group makes 1,000 calls. A pipe is offered for one byte at a time, so a part of them must stop.
+        let answered = stage.world.report().usage.fast_calls;
+        assert!(answered > 300, "{group}: {answered}");
+    }
+}

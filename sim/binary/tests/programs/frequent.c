@@ -24,11 +24,16 @@ static void seeks(void) {
     }
 }
 
-static void interests_and_bytes(void) {
+static int connected_socket(void) {
     struct sockaddr_in name = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}};
-    int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0), epoll = epoll_create(1), ends[2];
+    int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0);
     bind(listener, (void *)&name, sizeof name), listen(listener, 1), getsockname(listener, (void *)&name, &(socklen_t){sizeof name});
-    connect(client, (void *)&name, sizeof name), pipe2(ends, O_NONBLOCK);
+    return connect(client, (void *)&name, sizeof name), client;
+}
+
+static void interests_and_bytes(void) {
+    int client = connected_socket(), epoll = epoll_create(1), ends[2];
+    pipe2(ends, O_NONBLOCK);
     epoll_ctl(epoll, EPOLL_CTL_ADD, ends[0], &(struct epoll_event){EPOLLIN});
     for (int turn = 0; turn < 6000; turn++) {
         unsigned wanted[] = {EPOLLIN, EPOLLIN, EPOLLOUT, EPOLLOUT | EPOLLONESHOT, EPOLLIN | EPOLLEXCLUSIVE};
@@ -56,7 +61,22 @@ static void flags(void) {
     }
 }
 
-int main(void) {
-    seeks(), interests_and_bytes(), flags();
+// Makes only one kind of call, so that a test can count how many of them the fast path has answered.
+static void repeat(const char *group) {
+    int file = open("file", O_CREAT | O_RDWR, 0600), client = connected_socket(), epoll = epoll_create(1), ends[2];
+    struct epoll_event event = {EPOLLIN};
+    pipe(ends), write(client, "x", 1), epoll_ctl(epoll, EPOLL_CTL_ADD, client, &event);
+    for (int turn = 0; turn < 1000; turn++) {
+        if (!strcmp(group, "seek")) lseek(file, turn, SEEK_SET);
+        if (!strcmp(group, "interest")) epoll_ctl(epoll, EPOLL_CTL_MOD, client, &event);
+        if (!strcmp(group, "byte")) turn % 2 ? read(ends[0], buffer, 1) : write(ends[1], "x", 1);
+        // As in the C library, no instruction that could be moved follows this FUTEX_WAKE_PRIVATE.
+        if (!strcmp(group, "futex")) __asm__ volatile("mov $202, %%eax; syscall; nop" : : "D"(ends), "S"(129), "d"(1) : "rax", "rcx", "r11");
+    }
+}
+
+int main(int count, char **arguments) {
+    if (count > 1) repeat(arguments[1]);
+    else seeks(), interests_and_bytes(), flags();
     return DONE;
 }
