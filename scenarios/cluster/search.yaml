@@ -3,16 +3,17 @@ settles: 6
 detection: cluster_node_timeout
 rejoins: 12
 recovery: 10 * cluster_node_timeout + 120
-# Failure reports need up to two node timeouts. Several replicas can split the vote, which is repeated after four more.
+# Failure reports need up to two node timeouts. Several replicas can split the vote, and a slot that has just moved makes
+# voters refuse. The election is then repeated after four more timeouts.
 failover: >-
-  2 * cluster_node_timeout + 2.5 + 10 * latency + (8 * cluster_node_timeout + 4 if replicas > 1 else 0)
+  2 * cluster_node_timeout + 2.5 + 10 * latency + (8 * cluster_node_timeout + 4 if replicas > 1 or reshard | default(false) else 0)
   if replicas > 0 and shards > 2
 # A manual failover is given up after 5 s.
-switchover: cluster_manual_failover_timeout + 2 if replicas > 0
+switchover: cluster_manual_failover_timeout + 2 if replicas > 0 and not reshard | default(false)
 # With a validity factor, an old primary that has not yet reached its successor may not stand for election.
 interrupted_switchover: >-
   [cluster_manual_failover_timeout + 2, 2 * cluster_node_timeout + 2.5 + 10 * latency] | max
-  if replicas == 1 and shards > 2 and cluster_replica_validity_factor == 0
+  if replicas == 1 and shards > 2 and cluster_replica_validity_factor == 0 and not reshard | default(false)
 rules:
   # The log of a real server does not show each change of its epoch.
   - {symptom: two primaries keep the same epoch, expect: shared_epochs == 0, when: not real}
@@ -31,6 +32,10 @@ settings:
   repl-backlog-size: [16KiB]
   repl-diskless-sync-delay: [0s]
   repl-ping-replica-period: [1s, 1s, 1s]
+  resharding:
+    - {system: {cluster: {reshard: {from: node-1, to: node-2, first: 0, last: 499, begins_after: 9s}}}}
+    - {}
+    - {}
   distant zones:
     - {network: {latency: {p50: 20ms, p99: 40ms}}}
     - {network: {latency: {p50: 60ms, p99: 100ms}}}

@@ -1,3 +1,5 @@
+# An expelled member tries to rejoin at once, and again after five minutes.
+recovery: 420
 settings:
   member_expel_timeout: [0]
 commands:

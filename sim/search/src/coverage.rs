@@ -25,6 +25,9 @@ pub(crate) struct Coverage {
     pub faults: BTreeMap<String, u64>,
     /// For each command that was tried, how often it succeeded.
     pub commands: BTreeMap<String, u64>,
+    /// For each command that has failed, the last reason.
+    #[serde(default)]
+    pub refusals: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -62,7 +65,10 @@ impl Coverage {
             let label =
                 reason.and_then(|why| fault.label.strip_suffix(&format!(" ({why})"))).unwrap_or(&fault.label);
             let count = match label.split_once(": ").filter(|_| fault.kind == "command") {
-                Some((_, words)) => own.commands.entry(template(words)),
+                Some((_, words)) => {
+                    own.refusals.extend(reason.map(|why| (template(words), why.clone())));
+                    own.commands.entry(template(words))
+                }
                 None => own.faults.entry(fault.kind.clone()),
             };
             *count.or_default() += u64::from(fault.effects > 0);
@@ -82,6 +88,7 @@ impl Coverage {
             (known.runs, known.strikes) = (known.runs + new.runs, known.strikes + new.strikes);
             known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
         }
+        self.refusals.extend(other.refusals);
         for (counts, more) in [(&mut self.faults, other.faults), (&mut self.commands, other.commands)] {
             more.into_iter().for_each(|(name, count)| *counts.entry(name).or_default() += count);
         }
@@ -101,8 +108,9 @@ impl Coverage {
         rare.strikes += 1;
         plan.storm.retain(|step| step.at <= at);
         let target = match plan.storm.iter().find(|step| !step.is_command()) {
+            // A role may belong to a second node by now.
             Some(earlier) if !variant.majority_may_fail => {
-                earlier.fields["target"].as_str().filter(|it| *it != "cause")?
+                earlier.fields["target"].as_str().filter(|it| variant.nodes().any(|name| name == it))?
             }
             _ if variant.has_primary && variant.majority_may_fail && dice.one_in(3) => "primary",
             _ => "cause",

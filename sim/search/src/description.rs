@@ -3,6 +3,7 @@
 use crate::Error;
 use crate::formula::Formula;
 use crate::kinds::Kind;
+use crate::repairs::{self, Repair};
 use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, SERVER};
 use firedrill_engine::scenario::{Loaded, decode};
 use firedrill_engine::systems::SystemConfig;
@@ -38,7 +39,9 @@ pub(crate) struct Description {
     pub faults: BTreeMap<Kind, Formula>,
     pub settings: BTreeMap<String, Vec<Value>>,
     pub commands: Vec<Command>,
+    pub background: Vec<String>,
     pub rules: Vec<OwnRule>,
+    pub needs_operator: Vec<Repair>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -79,6 +82,7 @@ impl Description {
         let mut all = fields(json!({
             "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
             "durable": system.needs_real_programs(), "converges": true, "majority_may_fail": true,
+            "needs_operator": repairs::documented(),
         }));
         all.extend(of_containers(system).map_err(Error::BadInput)?);
         let own = Path::new(&loaded.path).parent().map(Path::to_owned);

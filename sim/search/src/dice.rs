@@ -38,6 +38,6 @@ impl Dice {
     }
 
     pub fn node(&mut self, variant: &Variant) -> String {
-        self.pick(&[&variant.data[..], &variant.arbiters, &variant.services].concat()).clone()
+        self.pick(&Vec::from_iter(variant.nodes())).to_string()
     }
 }

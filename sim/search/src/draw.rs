@@ -46,12 +46,23 @@ impl Dice {
     }
 
     /// Returns up to `most` items, some of which may be the same.
-    fn some<'a, T>(&mut self, items: &'a [T], most: u64) -> Vec<&'a T> {
+    pub fn some<'a, T>(&mut self, items: &'a [T], most: u64) -> Vec<&'a T> {
         let count = if items.is_empty() { 0 } else { 1 + self.below(most) };
         (0..count).map(|_| self.pick(items)).collect()
     }
 
     pub fn storm(&mut self, variant: &Variant) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for words in &variant.background {
+            let fields = json!({ "words": words, "each": true, "unplanned": true });
+            steps.extend((!self.one_in(4)).then(|| Step::new("command", "data", fields)));
+        }
+        let pattern = if self.one_in(2) { self.pattern(variant) } else { None };
+        steps.extend(pattern.unwrap_or_else(|| self.random_storm(variant)));
+        steps
+    }
+
+    fn random_storm(&mut self, variant: &Variant) -> Vec<Step> {
         let weighted: Vec<Kind> = variant.kinds.iter().flat_map(|kind| vec![*kind; kind.weight()]).collect();
         let kinds = self.some(&weighted, 5);
         let commands = if self.one_in(4) { Vec::new() } else { self.some(&variant.commands, 4) };
@@ -93,7 +104,7 @@ impl Dice {
         steps
     }
 
-    fn system_call(&mut self, by: &str) -> Value {
+    pub fn system_call(&mut self, by: &str) -> Value {
         let (call, most) =
             *self.pick(&[("sync", 8), ("sync", 2), ("rename", 2), ("connect", 2), ("send", 16)]);
         json!({ "on": format!("{}_{call}", self.pick(&["before", "after"])), "by": by, "nth": self.scale(1, most) })

@@ -1,6 +1,7 @@
 //! Runs plans, and repeats a suspicious one until the suspicion is proven or gone.
 
 use crate::plan::Plan;
+use crate::repairs;
 use crate::rules::{self, NO_RESTART, Proof, Rule, exited};
 use crate::subject::Subject;
 use firedrill_checkers::measure::{Linearizability, Measurement};
@@ -90,9 +91,19 @@ impl<'a> Lab<'a> {
             }
             // Among many faults some have no effect, which does not excuse the system.
             let judged = Measurement { faults_effective: measurement.faults, ..measurement.clone() };
-            let broken = Vec::from_iter(
+            let mut broken = Vec::from_iter(
                 rules.into_iter().filter_map(|rule| rule.broken_by(&judged, &outcome.records)),
             );
+            // A server that waits for its operator does not excuse a crash or a wrong answer.
+            if !broken.is_empty()
+                && let Some(reason) =
+                    repairs::needed(&self.subject.description.needs_operator, plan, &outcome.records)
+            {
+                broken.retain(|rule| rule.proof == Proof::AnyRun);
+                if broken.is_empty() {
+                    return Err(reason.to_owned());
+                }
+            }
             let is_undecided = variant.is_durable && judged.rpo.writes.is_none()
                 || variant.is_linearizable && matches!(judged.linearizable, Linearizability::Unknown { .. });
             if broken.is_empty() && is_undecided {

@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// This many runs in a row have the same settings, so that real servers start once for all of them.
 const RUNS_PER_START: u64 = 4;
+/// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
+const RUNS_PER_START_SEED: u64 = 64;
 const REASONS_MAX: usize = 10;
 
 /// The way in which plans are drawn. The benchmark compares the default with the others.
@@ -217,8 +219,8 @@ impl Search {
         {
             return plan;
         }
-        let mut plan =
-            Plan { seed: 1 + of_start.below(SEED_STEP) + SEED_STEP * dice.below(1 << 20), ..Plan::default() };
+        let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
+        let mut plan = Plan { seed: 1 + start + SEED_STEP * dice.below(1 << 20), ..Plan::default() };
         if self.strategy != Strategy::Uniform && !of_start.one_in(16) {
             plan.settings = of_start.settings(&subject.settings);
         }

@@ -60,7 +60,10 @@ impl Search {
         lines.push(format!("Checked: {}.", self.promises.join(", ")));
         lines.push(format!("Injected: {}.", [faults, vec![commands]].concat().join(", ")));
         let refused = coverage.commands.iter().filter(|(_, times)| **times == 0);
-        lines.extend(refused.map(|(words, _)| format!("This command never succeeded: {words}")));
+        lines.extend(refused.map(|(words, _)| {
+            let why = coverage.refusals.get(words).map(|why| format!(" ({why})")).unwrap_or_default();
+            format!("This command never succeeded: {words}{why}")
+        }));
         lines.push(match coverage.templates.len() as u64 {
             0 => "Coverage: unknown, because no server has logged a line.".to_owned(),
             templates => format!(

@@ -32,6 +32,7 @@ pub(crate) struct Variant {
     pub majority_may_fail: bool,
     pub kinds: Vec<Kind>,
     pub commands: Vec<Command>,
+    pub background: Vec<String>,
     pub rules: Vec<OwnRule>,
 }
 
@@ -74,6 +75,7 @@ impl Variant {
             shards: view.shards(),
             has_primary: firedrill_engine::systems::servers::show_failovers(&scenario.system),
             first_fault: load_begins(&scenario).micros() / 1_000,
+            background: description.background.clone(),
             ..Variant::default()
         };
         variant.evaluate(description, &scenario)?;
@@ -121,6 +123,10 @@ impl Variant {
             self.rules.extend(applies(&rule.when)?.then(|| rule.clone()));
         }
         Ok(())
+    }
+
+    pub fn nodes(&self) -> impl Iterator<Item = &String> {
+        self.data.iter().chain(&self.arbiters).chain(&self.services)
     }
 
     pub fn promises(&self) -> Vec<String> {
