@@ -3,6 +3,7 @@
 
 mod faults;
 mod injected;
+pub(super) mod migrations;
 mod restarts;
 mod shared_prefix;
 mod triggers;
@@ -232,6 +233,7 @@ struct Harness<'a> {
     random: ChaCha8Rng,
     /// The faults that wait for an event, each as its index, the event and the delay after the event.
     waiting: Vec<(usize, String, Duration)>,
+    migrations: migrations::Migrations,
     triggers: triggers::Triggers,
     /// The faults that have been injected so far, in order.
     struck: Vec<InjectedFault>,
@@ -277,6 +279,7 @@ impl<'a> Harness<'a> {
             plans: None,
             random: stream(seed, purpose::FAULTS, 0, 0),
             waiting: Vec::new(),
+            migrations: Default::default(),
             triggers: Default::default(),
             struck: Vec::new(),
             later: Vec::new(),
@@ -333,6 +336,9 @@ impl<'a> Harness<'a> {
                 }
             }
             Happening::Observed { node, shard, fact } => {
+                let Some((shard, fact)) = self.migrations.place(node, (shard, fact), &self.data) else {
+                    return;
+                };
                 self.see_refusal(node, &fact);
                 self.view.observed(node, shard, &fact);
                 if let Some(event) = event_name(&fact) {

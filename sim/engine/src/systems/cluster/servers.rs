@@ -2,6 +2,7 @@
 //! that they form a cluster from the start.
 
 use super::{Config, PORT_BUS};
+use crate::run::follows;
 use crate::systems::Servers;
 use crate::systems::redis_server::{
     self as real, accepts_writes, ask, common, data_log, is_linked, parse, time_of,
@@ -14,7 +15,6 @@ use firedrill_protocols::contract::{Mark, Observation, Role, Shard, SocketAddrV4
 use firedrill_protocols::redis::access::Access;
 use std::fmt::Write;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, Ordering};
 
 impl Config {
     /// The real node at this place of the cluster.
@@ -156,12 +156,12 @@ pub(super) fn nodes_conf(me: usize, specs: &[NodeSpec]) -> String {
     text + &format!("vars currentEpoch {epoch} lastVoteEpoch 0\n")
 }
 
-/// All nodes: their addresses, and the shards that their logs place them in.
-pub(super) type Members = Arc<[(SocketAddrV4, AtomicU16)]>;
+/// All nodes: their addresses, and the shards in which they were created.
+pub(super) type Members = Arc<[(SocketAddrV4, Shard)]>;
 
 /// The nodes as the cluster was created.
 pub(super) fn members(specs: &[NodeSpec]) -> Members {
-    specs.iter().map(|spec| (spec.client, AtomicU16::new(spec.shard.0))).collect()
+    specs.iter().map(|spec| (spec.client, spec.shard)).collect()
 }
 
 /// What the log of a cluster's node has said of its place.
@@ -182,11 +182,11 @@ impl Place {
     }
 
     fn shard(&self) -> Shard {
-        Shard(self.members[self.me].1.load(Ordering::Relaxed))
+        self.members[self.me].1
     }
 
-    /// A line by a process that names its role so; the role that only this line shows.
-    fn hear(&mut self, line: &str, letter: char) -> Option<Role> {
+    /// Reads a line whose `letter` names the role, and returns the change of role or primary that only this line shows.
+    fn hear(&mut self, line: &str, letter: char) -> Option<Observation> {
         let (_, words) = parse(line)?;
         match words[..] {
             ["Ready", "to", "accept", ..] => self.ready_at = time_of(line),
@@ -194,7 +194,7 @@ impl Place {
                 self.in_service = state == "ok";
                 if self.in_service && letter == 'M' && !self.is_primary && is_settled(self.ready_at, line) {
                     self.is_primary = true;
-                    return Some(Role::Primary);
+                    return Some(Observation::Role(Role::Primary));
                 }
             }
             ["Manual", "failover", "requested", ..] | ["Waiting", "for", "replicas", "before", ..] => {
@@ -204,10 +204,7 @@ impl Place {
             // Replicas move to primaries without any.
             ["Connecting", "to", _, primary] => {
                 let address = primary.parse().ok();
-                let (_, shard) = self.members.iter().find(|(node, _)| Some(*node) == address)?;
-                let shard = shard.load(Ordering::Relaxed);
-                let before = self.members[self.me].1.swap(shard, Ordering::Relaxed);
-                return (before != shard).then_some(Role::Replica);
+                return self.members.iter().position(|(node, _)| Some(*node) == address).map(follows);
             }
             _ => {}
         }
@@ -232,7 +229,7 @@ pub(super) fn cluster_log(asked: bool, me: usize, members: Members) -> Log {
                 (place.is_primary, place.holds_back) = (*role == Role::Primary, false);
             }
         }
-        facts.extend(place.hear(line, letter).map(Observation::Role));
+        facts.extend(place.hear(line, letter));
         if !asked && before != place.accepts_writes() {
             facts.push(Observation::Writable(!before));
         }
@@ -273,7 +270,7 @@ mod tests {
     /// Nodes with these shards; ports from 1.
     fn in_shards(shards: &[u16]) -> Members {
         let address = |port| SocketAddrV4::new([10, 1, 0, 0].into(), port);
-        shards.iter().zip(1..).map(|(shard, port)| (address(port), AtomicU16::new(*shard))).collect()
+        shards.iter().zip(1..).map(|(shard, port)| (address(port), Shard(*shard))).collect()
     }
 
     #[test]
@@ -308,25 +305,13 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_that_moves_to_another_shard_is_promoted_there() {
+    fn a_replica_that_moves_names_its_primary_and_changes_no_other_reader() {
         let members = in_shards(&[0, 1]);
-        let mut log = cluster_log(false, 0, members.clone());
-        let mut last =
-            |letter: &str, text: &str| log(&format!("71:{letter} 22 Dec 2026 10:11:12.131 # {text}")).pop();
-        last("S", "Ready to accept connections");
-        let moved = last("S", "Connecting to MASTER 10.1.0.0:2");
-        assert_eq!(moved, Some((Shard(1), Observation::Role(Role::Replica))));
-        last("S", "Cluster state changed: ok");
-        let promoted = last("M", "Setting secondary replication ID to 9f43, valid up to offset: 568.");
-        assert_eq!(promoted, Some((Shard(1), Observation::Writable(true))));
-        let mut old = cluster_log(false, 1, members);
-        old("71:M 22 Dec 2026 10:11:22.131 * Connecting to MASTER 10.1.0.0:1");
-        let follows = old("71:S 22 Dec 2026 10:11:22.131 * Ready to accept connections tcp");
-        assert_eq!(
-            follows.last().map(|(shard, _)| *shard),
-            Some(Shard(1)),
-            "the old primary stays in the shard"
-        );
+        let read = |text: &str| {
+            cluster_log(false, 0, members.clone())(&format!("71:S 22 Dec 2026 10:11:12.131 # {text}")).pop()
+        };
+        assert_eq!(read("Connecting to MASTER 10.1.0.0:2"), Some((Shard(0), follows(1))));
+        assert_eq!(read("Ready to accept connections").map(|(shard, _)| shard), Some(Shard(0)));
     }
 
     #[test]
