@@ -62,5 +62,3 @@ commands:
   - {target: data, words: client kill type normal}
   - {target: primary, words: client kill type replica}
   - {target: data, words: client pause 2000 write}
-  - {target: primary, words: setrange large 2000000 x, when: real}
-  - {target: primary, words: set volatile 1 px 500, when: real}

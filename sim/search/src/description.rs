@@ -151,7 +151,9 @@ fn of_profile(profile: &Value) -> Fields {
         "durable": profile["asynchronous"] != true,
         "majority_may_fail": profile["repairs"]["all-restart"].is_null() && profile["without"]["all-restart"].is_null(),
     }));
-    for name in ["workload", "settles", "detection", "rejoins"] {
+    // A first run waits for two detections and a rejoin. If that is less than a usual failover, each failover needs a second, long run.
+    all.insert("detection".to_owned(), seconds("detection", 5.0).max((failover - rejoins) / 2.0).into());
+    for name in ["workload", "settles", "rejoins"] {
         all.extend(profile.get(name).map(|value| (name.to_owned(), value.clone())));
     }
     if let Some(words) = profile["switchover"].as_str() {
