@@ -152,7 +152,7 @@ class Node:
             return self.succeeds(["/usr/bin/python3", "-c", f"import urllib.request as r; r.urlopen({url!r})"])
         if check.get("send") == "":
             return self.succeeds(["bash", "-c", f": < /dev/tcp/127.0.0.1/{port}"])
-        if set(check) != {"matches"}:
+        if set(check) - {"every"} != {"matches"}:
             sys.exit(f"{self.name}: this check is not supported in real time: {check}")
         return any(re.search(check["matches"], line) for line in self.lines)
 
@@ -242,7 +242,7 @@ class Cluster:
         for other in self.addresses:
             rule = "iifname eth0" if other == machine else f"ip saddr {self.addresses[machine]}"
             chain = f"chain input {{ type filter hook input priority 0; {rule} drop; }}"
-            sh(f"ip netns exec {other} nft 'table ip cut {{ {chain}; }}'")
+            sh(f"ip netns exec {other} nft 'table ip cut-{machine} {{ {chain}; }}'")
 
 
 class Client:
