@@ -249,11 +249,10 @@ class Client:
     def __init__(self, node: Node) -> None:
         self.program = node.spawn(node.process["command"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
-    def ask(self, op: str, key: str, timeout: float, value: str = "0") -> tuple[bool, str]:
+    def ask(self, op: str, key: str, timeout: float, value: str = "0", **more: object) -> tuple[bool, str]:
         assert self.program.stdin and self.program.stdout
-        print(
-            json.dumps({"op": op, "key": key, "value": value, "timeout": timeout}), file=self.program.stdin, flush=True
-        )
+        request = {"op": op, "key": key, "value": value, "timeout": timeout, **more}
+        print(json.dumps(request), file=self.program.stdin, flush=True)
         word, _, rest = self.program.stdout.readline().strip().partition(" ")
         assert word, "the client has ended"
         return word == "ok", rest

@@ -1,16 +1,19 @@
 #!/usr/bin/python3
 """Tries a finding of `hunt --bugs` on Linux itself, in real time, and prints how each run ended.
 
-It needs the same as `real_time.py`, and a scenario of the system `programs`. The faults can be `crash`, `pause`, `cut` and `command`,
-on nodes that are named or on `primary`, at a time or at a log line. The exit code is 1 if a run ended in a bad state.
+It needs the same as `real_time.py`, and a scenario of the system `programs`. `FIELDS` lists the faults. They strike a named node or
+`primary`, at a time or at a log line. `host_crash` shuts down a real ext4 without a flush, but its peers see their connections close.
+Copies are compared if the scenario expects `converged`. The exit code is 1 if a run ended in a bad state.
 """
 
 import argparse
 import contextlib
+import fcntl
 import json
 import os
 import re
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
@@ -22,7 +25,29 @@ from real_time import Client, Cluster, Json, Node, in_real_time, seconds, sh, wa
 
 # A search has two clients and a probe.
 WRITERS = 3
-FIELDS = {"crash": {"restart_after"}, "pause": {"for"}, "cut": {"for"}, "command": {"words", "unplanned"}}
+FIELDS = {
+    "crash": {"restart_after"},
+    "host_crash": {"restart_after"},
+    "pause": {"for"},
+    "cut": {"for"},
+    "command": {"words", "unplanned"},
+}
+EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
+MOUNT = "mount -o loop /disk.img /data"
+
+
+def as_root(node: Node, script: str) -> None:
+    sh(f"nsenter --target={node.holder.pid} --mount --root --wd sh -ec '{script}'")
+
+
+def lose_power(node: Node) -> None:
+    disk = os.open(f"/proc/{node.holder.pid}/root/data", os.O_RDONLY)
+    if os.fstat(disk).st_dev == node.disk.stat().st_dev:
+        raise OSError(f"{node.name} has no disk of its own, and the host's must not be shut down")
+    fcntl.ioctl(disk, EXT4_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
+    os.close(disk)
+    node.kill()
+    as_root(node, f"until umount /data 2> /dev/null; do sleep 0.1; done; {MOUNT}")
 
 
 def send(node: Node, number: signal.Signals) -> None:
@@ -45,11 +70,12 @@ def inject(cluster: Cluster, kind: str, fault: Json, end: float) -> None:
         time.sleep(seconds(fault["at"]))
     else:
         wait_for_line(cluster, fault["at"]["matches"], end)
+        time.sleep(seconds(fault["at"].get("plus", "0s")))
     node = cluster.target(fault["target"])
     if kind == "command":
         node.spawn(fault["words"], stdin=subprocess.DEVNULL, stdout=sys.stderr)
-    elif kind == "crash":
-        node.kill()
+    elif kind in ("crash", "host_crash"):
+        (Node.kill if kind == "crash" else lose_power)(node)
         time.sleep(seconds(fault["restart_after"]))
         node.start()
     elif kind == "pause":
@@ -73,9 +99,20 @@ def write_until(end: float, writer: Client) -> list[str]:
     return acknowledged
 
 
+def copies_differ(cluster: Cluster, reader: Client) -> bool:
+    time.sleep(seconds(cluster.programs["quiesce"]))
+    copies = {reader.ask("read_list", "k0", 10, node=it.name, port=it.process["port"]) for it in cluster.data}
+    if not all(is_read for is_read, _ in copies):
+        raise OSError(f"a copy could not be read: {copies}")
+    return len(copies) > 1
+
+
 def measure(path: Path, folder: Path) -> Json:
     scenario = json.loads(path.read_text())
     cluster = Cluster(path.parent, folder)
+    if any("host_crash" in fault for fault in scenario["faults"]):
+        for node in cluster.nodes:
+            as_root(node, f"mkfs.ext4 -q -d /data /disk.img 2G > /dev/null; {MOUNT}; chown nobody: /data")
     cluster.form()
     writers = [cluster.client(f"writer-{number}", cluster.data) for number in range(WRITERS)]
     for writer in writers:
@@ -93,6 +130,7 @@ def measure(path: Path, folder: Path) -> Json:
         "stuck": all(float(value) < end - 10 for value in acknowledged),
         "unreadable": not is_read,
         "lost writes": len(acknowledged - set(json.loads(values))) if is_read else None,
+        "copies differ": copies_differ(cluster, writers[0]) if "converged" in scenario.get("expect", []) else None,
         "nodes down": [node.name for node in cluster.nodes if not node.members()],
         "forbidden lines": [pattern for pattern in forbidden if any(re.search(pattern, line) for line in lines)],
     }
@@ -101,7 +139,7 @@ def measure(path: Path, folder: Path) -> Json:
 def check(scenario: Json) -> None:
     for kind, fault in (item for fault in scenario["faults"] for item in fault.items()):
         at = fault["at"]
-        is_simple = isinstance(at, str) or (at["on"] == "log" and set(at) == {"on", "matches"})
+        is_simple = isinstance(at, str) or (at["on"] == "log" and set(at) - {"plus"} == {"on", "matches"})
         if kind not in FIELDS or not is_simple or set(fault) - {"target", "at"} - FIELDS[kind]:
             sys.exit(f"this {kind} cannot be injected in real time, so simplify it: {fault}")
 
@@ -120,6 +158,8 @@ def main() -> int:
     text = arguments.scenario.read_text()
     check(json.loads(text))
     whole = json.loads(subprocess.check_output([arguments.firedrill, "validate", "--print", arguments.scenario]))
+    if "converged" in whole["expect"] and "protocol" in whole["system"]["programs"]["client"]:
+        sys.exit("the stand-in for a built-in client cannot read each copy: name a library as the client")
     is_bad = False
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "deployment.json").write_text(json.dumps(whole["system"]))
