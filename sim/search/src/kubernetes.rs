@@ -16,7 +16,8 @@ pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
         (may_replace, "kubectl delete --namespace $NAMESPACE --wait=false pod $POD --grace-period=1"),
         (
             may_replace,
-            "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s; kubectl uncordon $NODE",
+            // The shell ends at the first error, and a node that stays cordoned would keep its pod from returning.
+            "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s || failed=1; kubectl uncordon $NODE; exit $failed",
         ),
         (
             may_replace && !pods.rolling_workloads.is_empty(),
