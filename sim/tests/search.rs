@@ -77,6 +77,35 @@ fn lost_writes_are_a_finding_only_where_they_break_a_promise() {
 }
 
 #[test]
+fn a_state_that_needs_an_operator_is_counted_and_is_no_finding() {
+    let folder = folder("search-operator", &["forgets_peers_on_switch"]);
+    let write = |more: &str| {
+        let repair = format!("needs_operator: [{{log: +switch-master, reason: call us{more}}}]");
+        folder.write("search.yaml", &format!("settings: {{}}\nfaults: {{host_crash: false}}\n{repair}"));
+    };
+    write("");
+    let excused = search(&folder, "--runs 20 --out a");
+    assert!(excused["findings"] == json!([]) && excused["inconclusive"]["call us"].is_u64(), "{excused}");
+    write(", after_power_loss: true");
+    folder.says("hunt deployment.json --bugs --runs 20 --out b", 1, &["a sentinel forgets another one"]);
+}
+
+#[test]
+fn background_commands_are_sent_and_a_refused_command_has_its_reason() {
+    let folder = folder("search-background", &[]);
+    folder.write(
+        "search.yaml",
+        "background: [bgsave]\ncommands: [{target: arbiter, words: sentinel reset other}]",
+    );
+    folder.says(
+        "hunt deployment.json --bugs --runs 20",
+        0,
+        &["never succeeded: sentinel reset other (it matched"],
+    );
+    assert!(search(&folder, "--runs 20")["coverage"]["commands"]["bgsave"].as_u64() > Some(0));
+}
+
+#[test]
 fn mistakes_in_a_description_are_named() {
     let folder = folder("search-mistakes", &[]);
     for (text, code, words) in [
@@ -85,6 +114,7 @@ fn mistakes_in_a_description_are_named() {
         ("rules: [{symptom: s, expect: log /(/ == 0, after: failure}]", 65, "not a regular expression"),
         ("settings: {hz: [1]}", 6, "leaves out the setting `hz 1`"),
         ("commands: [{target: nobody, words: ping}]", 6, "leaves out the command `ping`"),
+        ("background: [subscribe news]", 6, "leaves out the command `subscribe news`"),
     ] {
         folder.write("search.yaml", text);
         folder.says(&format!("hunt deployment.json --bugs --runs 1 --out o{}", text.len()), code, &[words]);

@@ -82,7 +82,7 @@ impl Description {
         let mut all = fields(json!({
             "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
             "durable": system.needs_real_programs(), "converges": true, "majority_may_fail": true,
-            "needs_operator": repairs::documented(),
+            "needs_operator": repairs::known(),
         }));
         all.extend(of_containers(system).map_err(Error::BadInput)?);
         let own = Path::new(&loaded.path).parent().map(Path::to_owned);

@@ -52,11 +52,12 @@ impl Dice {
     }
 
     pub fn storm(&mut self, variant: &Variant) -> Vec<Step> {
-        let mut steps = Vec::new();
-        for words in &variant.background {
-            let fields = json!({ "words": words, "each": true, "unplanned": true });
-            steps.extend((!self.one_in(4)).then(|| Step::new("command", "data", fields)));
-        }
+        let mut steps: Vec<Step> = variant
+            .background
+            .iter()
+            .filter(|_| !self.one_in(4))
+            .map(|words| Step::on_all_nodes(words))
+            .collect();
         let pattern = if self.one_in(2) { self.pattern(variant) } else { None };
         steps.extend(pattern.unwrap_or_else(|| self.random_storm(variant)));
         steps

@@ -101,3 +101,47 @@ impl Dice {
         ])
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::description::Command;
+
+    fn variant(majority_may_fail: bool) -> Variant {
+        Variant {
+            data: ["a", "b", "c"].map(String::from).into(),
+            commands: vec![Command {
+                target: "data".into(),
+                words: "compact".into(),
+                switchover: false,
+                when: None,
+            }],
+            kinds: Kind::USUAL.into(),
+            has_primary: true,
+            detection: 1_000,
+            rejoins: 5_000,
+            failover: Some(9_000),
+            majority_may_fail,
+            ..Variant::default()
+        }
+    }
+
+    #[test]
+    fn only_one_node_fails_where_a_majority_must_remain() {
+        let most = |variant: Variant| {
+            let failures =
+                |steps: Vec<Step>| steps.iter().filter(|it| !it.is_command() && it.fault != "disk").count();
+            (0..200).filter_map(|number| Dice::new(1, 0, number).pattern(&variant)).map(failures).max()
+        };
+        assert_eq!(most(variant(false)), Some(1));
+        assert!(most(variant(true)) > Some(1));
+    }
+
+    #[test]
+    fn the_outdated_primary_returns_while_its_successor_is_away() {
+        for number in 0..200 {
+            let steps = Dice::new(1, 0, number).successive_failures(&variant(true)).expect("it applies");
+            assert!((steps[1].at..steps[1].end()).contains(&steps[0].end()), "{steps:?}");
+        }
+    }
+}

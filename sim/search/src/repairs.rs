@@ -1,4 +1,4 @@
-//! Recognises the states from which a server, by its own documentation, recovers only with an operator. They break no promise.
+//! Recognises the states from which a server is meant to recover only with an operator. They break no promise.
 
 use crate::plan::Plan;
 use firedrill_checkers::record::{Fact, Records};
@@ -19,7 +19,7 @@ pub(crate) struct Repair {
 }
 
 /// These are the default of every description, because containers can have any of the servers.
-pub(crate) fn documented() -> Value {
+pub(crate) fn known() -> Value {
     json!([
         {
             "log": "Bad file format reading the append only file", "after_power_loss": true,
@@ -32,6 +32,10 @@ pub(crate) fn documented() -> Value {
         {
             "log": "The member configuration is not compatible with the group configuration",
             "reason": "MySQL refused a member that joined during a switchover, which needs `START GROUP_REPLICATION`",
+        },
+        {
+            "log": "Timeout on wait for view after joining group",
+            "reason": "a restarted MySQL gave up joining its group after 60 s, which needs `START GROUP_REPLICATION`",
         },
     ])
 }

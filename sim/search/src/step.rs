@@ -47,6 +47,10 @@ impl Step {
         Step { fault: fault.to_owned(), fields, lasts: 1, ..Step::default() }
     }
 
+    pub fn on_all_nodes(words: &str) -> Step {
+        Step::new("command", "data", json!({ "words": words, "each": true, "unplanned": true }))
+    }
+
     pub fn is_command(&self) -> bool {
         self.fault == "command"
     }

@@ -126,6 +126,12 @@ impl Subject {
                     .retain(|it| (&it.words, &it.target) != (&command.words, &command.target));
             }
         }
+        for words in &variant.background {
+            if let Some(why) = refusal(Step::on_all_nodes(words)) {
+                self.left_out.push(format!("the command `{words}`: {why}"));
+                self.description.background.retain(|it| it != words);
+            }
+        }
         for kind in &variant.kinds {
             if let Some(why) = refusal(kind.step(&variant.data[0], &variant, &mut dice)) {
                 self.left_out.push(format!("the fault `{}`: {why}", kind.name()));
