@@ -41,7 +41,7 @@ fn partial_cut(variant: &Variant, dice: &mut Dice) -> Value {
     match dice.below(4) {
         0 => json!({ "direction": dice.pick(&["inbound", "outbound"]) }),
         1 => json!({ "from": dice.node(variant) }),
-        2 if variant.majority_may_fail => json!({ "shape": "bridge" }),
+        2 if variant.majority_may_fail && !variant.has_pods() => json!({ "shape": "bridge" }),
         // Clients still reach the target, so a deposed primary can acknowledge their writes.
         _ => json!({ "from": if variant.arbiters.is_empty() { "data" } else { "data+arbiters" } }),
     }

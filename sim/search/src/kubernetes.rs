@@ -17,7 +17,7 @@ pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
         (
             may_replace,
             // The shell ends at the first error, and a node that stays cordoned would keep its pod from returning.
-            "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s || failed=1; kubectl uncordon $NODE; exit $failed",
+            "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s || failed=1; kubectl uncordon $NODE; exit ${failed:-0}",
         ),
         (
             may_replace && !pods.rolling_workloads.is_empty(),

@@ -50,7 +50,7 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     };
     let Variant { is_real, is_durable, is_linearizable, converges, has_primary, .. } = *variant;
     // Kubernetes leaves the containers of a replaced pod down.
-    let keeps_nodes = variant.base["system"]["kubernetes"].is_null();
+    let keeps_nodes = !variant.has_pods();
     add(is_real, AnyRun, ASSERTION, &format!("log /^{FAILED_ASSERTION}/ == 0"), "an assertion fails");
     add(is_real, AnyRun, CRASH, "crashes == 0", "a server crashes");
     add(keeps_nodes, PatientRun, NO_RESTART, "nodes_down == 0", "a server cannot start again");

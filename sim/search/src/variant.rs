@@ -125,6 +125,10 @@ impl Variant {
         Ok(())
     }
 
+    pub fn has_pods(&self) -> bool {
+        !self.base["system"]["kubernetes"].is_null()
+    }
+
     pub fn nodes(&self) -> impl Iterator<Item = &String> {
         self.data.iter().chain(&self.arbiters).chain(&self.services)
     }
