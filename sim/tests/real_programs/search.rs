@@ -55,8 +55,7 @@ fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
         exec >> $ANTITHESIS_SDK_LOCAL_OUTPUT; say always false declared; say sometimes true rare
         [ -e lock ] && say always true unlocked; touch lock"#;
     let folder = with_script("search-assertion", script);
-    let others =
-        "host_crash terminate pause suspend cut partial_cut slow_link slow_disk clock dns name_vanishes ";
+    let others = "host_crash terminate pause suspend cut partial_cut slow_link slow_disk clock dns name_vanishes reset ";
     folder.write(
         "search.yaml",
         &format!(
