@@ -137,7 +137,7 @@ def measure(path: Path, folder: Path) -> Json:
 
 
 def check(scenario: Json) -> None:
-    for kind, fault in (item for fault in scenario["faults"] for item in fault.items()):
+    for kind, fault in (item for entry in scenario["faults"] for item in entry.items()):
         at = fault["at"]
         is_simple = isinstance(at, str) or (at["on"] == "log" and set(at) - {"plus"} == {"on", "matches"})
         if kind not in FIELDS or not is_simple or set(fault) - {"target", "at"} - FIELDS[kind]:
