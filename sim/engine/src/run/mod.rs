@@ -12,7 +12,6 @@ mod stoppable;
 
 pub(crate) use harness::drive_with_plans;
 pub(crate) use harness::end_at;
-pub(crate) use harness::migrations::follows;
 pub use harness::{
     Branch, Detail, Injected, Outcome, Setup, Way, beginning, drive, injected, kernel_settings, run,
     run_alike,

@@ -3,7 +3,6 @@
 
 mod faults;
 mod injected;
-pub(super) mod migrations;
 mod restarts;
 mod shared_prefix;
 mod triggers;
@@ -233,7 +232,7 @@ struct Harness<'a> {
     random: ChaCha8Rng,
     /// The faults that wait for an event, each as its index, the event and the delay after the event.
     waiting: Vec<(usize, String, Duration)>,
-    migrations: migrations::Migrations,
+    migrations: crate::systems::cluster::migrations::Migrations,
     triggers: triggers::Triggers,
     /// The faults that have been injected so far, in order.
     struck: Vec<InjectedFault>,

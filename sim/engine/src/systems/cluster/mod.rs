@@ -45,6 +45,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 mod checks;
+pub(crate) mod migrations;
 mod programs;
 mod servers;
 

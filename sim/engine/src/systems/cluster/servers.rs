@@ -1,8 +1,8 @@
 //! Runs real Redis or Valkey cluster nodes instead of the modelled ones. Their `nodes.conf` is written in advance, so
 //! that they form a cluster from the start.
 
+use super::migrations::follows;
 use super::{Config, PORT_BUS};
-use crate::run::follows;
 use crate::systems::Servers;
 use crate::systems::redis_server::{
     self as real, accepts_writes, ask, common, data_log, is_linked, parse, time_of,

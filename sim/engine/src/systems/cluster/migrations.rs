@@ -10,17 +10,17 @@ use std::collections::BTreeMap;
 const FOLLOWS: &str = "follows_node";
 
 /// The observation that a node replicates the node with this index. It never reaches the records.
-pub(crate) fn follows(primary: usize) -> Observation {
+pub(super) fn follows(primary: usize) -> Observation {
     Observation::Gauge { name: FOLLOWS, value: primary as u64 }
 }
 
 /// The present shards of the nodes that have moved.
 #[derive(Clone, Default)]
-pub(super) struct Migrations(BTreeMap<NodeIndex, Shard>);
+pub(crate) struct Migrations(BTreeMap<NodeIndex, Shard>);
 
 impl Migrations {
     /// Moves an observation to its node's present shard. `created` has the first shard of each data node.
-    pub(super) fn place(
+    pub(crate) fn place(
         &mut self,
         node: NodeIndex,
         (shard, fact): (Shard, Observation),
