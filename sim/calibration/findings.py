@@ -16,11 +16,12 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from contextlib import closing
 from functools import partial
 
 from known_bugs import Server
 from known_bugs_cluster import HAND_OVER, frozen_replica, write_gap_of_a_leaver
-from measure import until
+from measure import Wire, until
 from real_servers import Cluster, Figures, Group, Site, longest_gap, lost
 
 DEFAULT_SAVE = "save 3600 1 300 100 60 10000"
@@ -113,12 +114,75 @@ def target_returns(is_finished: bool, site: Site) -> Figures:
         return {"lost": keys - left}
 
 
+def sibling_hears_late(is_cut: bool, site: Site) -> Figures:
+    """One of two replicas takes over by `CLUSTER FAILOVER`. A short cut between them lets the other hear of it from the old primary."""
+    old, new, sibling = 0, 3, 6
+    with Cluster(site, replicas=2, namespaces=True) as cluster:
+        until(lambda: all(cluster.info(replica, "master_link_status") == "up" for replica in (new, sibling)))
+        if is_cut:
+            cluster.cut([new], [sibling])
+        cluster.ask(new, "CLUSTER", "FAILOVER")
+        time.sleep(3)
+        if is_cut:
+            cluster.heal([new], [sibling])
+        until(lambda: cluster.is_replica(old))
+        time.sleep(60)
+        follows_the_old = cluster.info(sibling, "master_host") == cluster.at(old)[0]
+        return {"follows the old primary": follows_the_old, "refuses reads": refuses_reads(cluster, sibling)}
+
+
+def refuses_reads(cluster: Cluster, replica: int) -> bool:
+    """Whether a replica of the first shard redirects a client that has asked to read from replicas."""
+    with closing(Wire(cluster.at(replica))) as wire:
+        wire.ask("READONLY")
+        try:
+            wire.ask("GET", cluster.tag(0))
+        except RuntimeError as error:
+            if "MOVED" not in str(error):
+                raise
+            return True
+    return False
+
+
+def promoted_dies(sentinel_forgets: bool, sync_delay: int, site: Site) -> Figures:
+    """The new primary of a manual failover is killed at once. Another sentinel may restart with its first configuration."""
+    promoted = 1
+    with Group(site, down_after=2000, failover_timeout=20_000, extra=[f"repl-diskless-sync-delay {sync_delay}"]) as group:
+        leader, _, other = group.watchers
+        group.ask(promoted, "CONFIG", "SET", "replica-priority", 10)
+        group.ask(promoted, "CONFIG", "REWRITE")
+        # Sentinels read the priority every ten seconds.
+        time.sleep(12)
+        began = time.time()
+        group.ask(leader, "SENTINEL", "FAILOVER", group.name(0))
+        until(lambda: group.log(leader, began, "[+]promoted-slave"), pause=0.002)
+        group.kill(promoted)
+        if sentinel_forgets:
+            group.kill(other)
+            time.sleep(0.4)
+            group.start_sentinel(other)
+        time.sleep(12)
+        group.start_again(promoted)
+        without_primary = 0
+        for _ in range(150):
+            time.sleep(1)
+            without_primary += all(group.is_replica(number) for number in group.data)
+        named = {group.primary(watcher) for watcher in group.watchers}
+        return {"named primaries": len(named), "seconds without a primary": without_primary}
+
+
 CASES: dict[str, dict[str, Callable[[Site], Figures]]] = {
     "replicas-stall": {"replicas stall for 3 s": partial(replicas_stall, 3), "for 8 s": partial(replicas_stall, 8)},
     "short-cut": {"cut off for 5.5 s": partial(cut_off, 5.5), "for 20 s": partial(cut_off, 20)},
     "quick-restart": {"restarted after 1 s": partial(restarted, 1), "after 15 s": partial(restarted, 15)},
     "frozen-replica": {"one replica frozen": partial(handed_over, True), "both well": partial(handed_over, False)},
     "target-returns": {"the move was finished": partial(target_returns, True), "it is still open": partial(target_returns, False)},
+    "sub-replica": {"the replicas are cut for 3 s": partial(sibling_hears_late, True), "no cut": partial(sibling_hears_late, False)},
+    "shared-epoch": {
+        "a sentinel forgets its state": partial(promoted_dies, True, 5),
+        "also without a delay of full syncs": partial(promoted_dies, True, 0),
+        "no sentinel restarts": partial(promoted_dies, False, 5),
+    },
 }
 ONLY = {"frozen-replica": "Valkey"}
 """What other software cannot do."""
