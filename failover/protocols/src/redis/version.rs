@@ -113,6 +113,12 @@ impl Version {
         self >= Version::Redis7_0
     }
 
+    /// A node that gets another primary keeps its own replicas until its history changes (`replicationSetMaster` of 7.0). Their links
+    /// stay up meanwhile, so sentinels may still promote them.
+    pub(crate) fn keeps_replicas_when_demoted(self) -> bool {
+        self >= Version::Redis7_0 && !self.is_pika()
+    }
+
     /// A replica ends if its disk does not take its primary's writes, and refuses PING before that (`processCommand` of 7.0, with
     /// `replica-ignore-disk-write-errors no`). In 6.2 and Pika it goes on.
     pub fn replicas_need_their_disk(self) -> bool {

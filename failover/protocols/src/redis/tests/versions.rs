@@ -36,6 +36,19 @@ fn redis_6_copies_at_once_and_later_releases_wait_for_more_replicas() {
     }
 }
 
+/// Redis 6.2.6, 7.0.15 and 8.8.0 and Valkey 9.1.0 report these states.
+#[test]
+fn two_nodes_that_follow_each_other_keep_their_links_since_redis_7() {
+    for version in [Version::Redis6_2, Version::Redis7_0, Version::Redis8, Version::Valkey9] {
+        let mut net = Net::new(2, of(version, Persistence::None));
+        net.ask(0, set(1, 5));
+        net.ask(0, Command::ReplicaOf(Some(addr(1))));
+        net.run(3);
+        let are_up = [0, 1].map(|node| net.nodes[node].link_state() == Some(LinkState::Connected));
+        assert_eq!(are_up, [version != Version::Redis6_2; 2], "{version}");
+    }
+}
+
 #[test]
 fn a_replica_of_redis_6_goes_on_with_a_full_disk() {
     for (version, exited) in [(Version::Redis6_2, &[][..]), (Version::Redis7_2, &[1][..])] {

@@ -155,12 +155,15 @@ impl Server {
         self.drop_link(cx);
         self.pika.refusal = None;
         self.history.keep_backlog();
-        if self.settings.options.quirks.offset_excludes_pings {
+        let trims_pings = self.settings.options.quirks.offset_excludes_pings;
+        if trims_pings {
             self.history.trim_pings();
         }
         let down_since = self.upstream.as_ref().and_then(|upstream| upstream.down_since);
         self.upstream = Some(Upstream { was_synced, down_since, ..Upstream::new(primary, cx.now()) });
-        self.drop_replicas(cx);
+        if trims_pings || !self.settings.version().keeps_replicas_when_demoted() {
+            self.drop_replicas(cx);
+        }
         self.unblock_waits(cx, gate);
         self.connect(cx);
         self.announce(cx);
