@@ -7,6 +7,9 @@ use serde_json::{Value, json};
 const BACK_OFF_MAX: f64 = 300.0;
 /// Most pods end long before their grace period does, which some operators set to half an hour.
 const GRACE_MAX: f64 = 120.0;
+/// The shell ends at the first error, and a node that stays cordoned would keep its pod from returning.
+const DRAIN: &str = "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s || failed=1; \
+                     kubectl uncordon $NODE; exit ${failed:-0}";
 
 pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
     // A pod without claims loses its data when it is replaced, and no system survives that on all nodes.
@@ -14,11 +17,7 @@ pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
     let commands = [
         (may_replace, "kubectl delete --namespace $NAMESPACE --wait=false pod $POD"),
         (may_replace, "kubectl delete --namespace $NAMESPACE --wait=false pod $POD --grace-period=1"),
-        (
-            may_replace,
-            // The shell ends at the first error, and a node that stays cordoned would keep its pod from returning.
-            "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s || failed=1; kubectl uncordon $NODE; exit ${failed:-0}",
-        ),
+        (may_replace, DRAIN),
         (
             may_replace && !pods.rolling_workloads.is_empty(),
             "kubectl rollout restart --namespace $NAMESPACE $WORKLOAD",
@@ -35,5 +34,21 @@ pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
     for (name, more) in [("rejoins", ready), ("recovery", BACK_OFF_MAX + rollout)] {
         description[name] =
             (crate::formula::seconds_in(&description[name]).unwrap_or_default() + more).into();
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::DRAIN;
+    use std::process::Command;
+
+    #[test]
+    fn a_drain_reports_its_result_and_always_uncordons_its_node() {
+        for status in [0, 1] {
+            let script = format!("kubectl() {{ echo $1 $2; [ $1 != drain ] || return {status}; }}; {DRAIN}");
+            let output = Command::new("sh").args(["-ec", &script]).env("NODE", "node-1").output().unwrap();
+            assert_eq!(String::from_utf8_lossy(&output.stdout), "drain node-1\nuncordon node-1\n");
+            assert_eq!(output.status.code(), Some(status));
+        }
     }
 }
