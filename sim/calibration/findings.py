@@ -144,18 +144,47 @@ def refuses_reads(cluster: Cluster, replica: int) -> bool:
     return False
 
 
+def promote_by_hand(group: Group, replica: int) -> None:
+    """Asks the first sentinel for a failover to this replica, and returns before the other replica follows it."""
+    leader = group.watchers[0]
+    group.ask(replica, "CONFIG", "SET", "replica-priority", 10)
+    group.ask(replica, "CONFIG", "REWRITE")
+    # Sentinels read the priority every ten seconds.
+    time.sleep(12)
+    began = time.time()
+    group.ask(leader, "SENTINEL", "FAILOVER", group.name(0))
+    until(lambda: group.log(leader, began, "[+]promoted-slave"), pause=0.002)
+
+
+def disagreement(group: Group) -> Figures:
+    """Watches the roles for 150 s, and then counts the nodes that the sentinels name as the primary."""
+    without_primary = 0
+    for _ in range(150):
+        time.sleep(1)
+        without_primary += all(group.is_replica(number) for number in group.data)
+    named = {group.primary(watcher) for watcher in group.watchers}
+    return {"named primaries": len(named), "seconds without a primary": without_primary}
+
+
+def promoted_stalls(after: float, site: Site) -> Figures:
+    """The new primary of a manual failover stands still until it is replaced."""
+    promoted = 1
+    with Group(site, down_after=15_000, failover_timeout=30_000, extra=["repl-diskless-sync-delay 5"]) as group:
+        group.start_clients(1, group.primary, rate=10)
+        promote_by_hand(group, promoted)
+        time.sleep(after)
+        group.signal(signal.SIGSTOP, promoted)
+        time.sleep(17)
+        group.signal(signal.SIGCONT, promoted)
+        return disagreement(group)
+
+
 def promoted_dies(sentinel_forgets: bool, sync_delay: int, site: Site) -> Figures:
     """The new primary of a manual failover is killed at once. Another sentinel may restart with its first configuration."""
     promoted = 1
     with Group(site, down_after=2000, failover_timeout=20_000, extra=[f"repl-diskless-sync-delay {sync_delay}"]) as group:
-        leader, _, other = group.watchers
-        group.ask(promoted, "CONFIG", "SET", "replica-priority", 10)
-        group.ask(promoted, "CONFIG", "REWRITE")
-        # Sentinels read the priority every ten seconds.
-        time.sleep(12)
-        began = time.time()
-        group.ask(leader, "SENTINEL", "FAILOVER", group.name(0))
-        until(lambda: group.log(leader, began, "[+]promoted-slave"), pause=0.002)
+        other = group.watchers[-1]
+        promote_by_hand(group, promoted)
         group.kill(promoted)
         if sentinel_forgets:
             group.kill(other)
@@ -163,12 +192,7 @@ def promoted_dies(sentinel_forgets: bool, sync_delay: int, site: Site) -> Figure
             group.start_sentinel(other)
         time.sleep(12)
         group.start_again(promoted)
-        without_primary = 0
-        for _ in range(150):
-            time.sleep(1)
-            without_primary += all(group.is_replica(number) for number in group.data)
-        named = {group.primary(watcher) for watcher in group.watchers}
-        return {"named primaries": len(named), "seconds without a primary": without_primary}
+        return disagreement(group)
 
 
 CASES: dict[str, dict[str, Callable[[Site], Figures]]] = {
@@ -183,6 +207,7 @@ CASES: dict[str, dict[str, Callable[[Site], Figures]]] = {
         "also without a delay of full syncs": partial(promoted_dies, True, 0),
         "no sentinel restarts": partial(promoted_dies, False, 5),
     },
+    "promoted-stalls": {"2 s after its promotion": partial(promoted_stalls, 2), "20 s after it": partial(promoted_stalls, 20)},
 }
 ONLY = {"frozen-replica": "Valkey"}
 """What other software cannot do."""
