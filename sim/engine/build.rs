@@ -1,20 +1,13 @@
-//! Computes the build id and embeds the built-in scenarios (the gallery) in the program.
+//! Computes the build id.
 //!
 //! The build id is a digest of `Cargo.lock` and of the sources that can change a run. Two programs with the same build
 //! id must produce the same run from the same seed.
 
-use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 fn main() {
     let here = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     println!("cargo::rustc-env=FIREDRILL_ENGINE={:016x}", build_id(&here));
-    // A development build reads the checkout's folder itself, and would take minutes after each change of a scenario.
-    if std::env::var("PROFILE").is_ok_and(|profile| profile == "release") {
-        println!("cargo::rerun-if-changed=scenarios");
-    }
-    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
-    std::fs::write(out.join("gallery.rs"), gallery(&here.join("scenarios"))).expect("OUT_DIR can be written");
 }
 
 fn build_id(here: &Path) -> u64 {
@@ -31,14 +24,18 @@ fn build_id(here: &Path) -> u64 {
         "reports",
         "sim/input",
         "sim/compose",
+        "sim/simulator",
         "sim/worlds",
         "sim/clients",
         "sim/binary",
+        "sim/deployments",
+        "sim/systems",
+        "sim/scenario",
     ] {
         collect(&root.join(member).join("src"), "rs", &mut files);
     }
     collect(&here.join("src"), "", &mut files);
-    collect(&here.join("clients"), "", &mut files);
+    collect(&root.join("sim/deployments/clients"), "", &mut files);
     // Tests decide no run.
     let decides = |file: &PathBuf| {
         let below = file.strip_prefix(&root).or(file.strip_prefix(here)).unwrap_or(file);
@@ -57,24 +54,6 @@ fn build_id(here: &Path) -> u64 {
         }
     }
     digest
-}
-
-/// Returns the files of the gallery as a Rust expression.
-fn gallery(folder: &Path) -> String {
-    let mut files = Vec::new();
-    collect(folder, "", &mut files);
-    files.sort();
-    let mut source = String::from("&[\n");
-    for file in files {
-        // `firedrill new` reads a server's folder from the program, also in a development build.
-        if file.with_file_name("server.yaml").is_file() {
-            println!("cargo::rerun-if-changed={}", file.display());
-        }
-        let name = file.strip_prefix(folder).expect("it is below").to_string_lossy().replace('\\', "/");
-        let text = std::fs::read_to_string(&file).expect("scenarios are text");
-        writeln!(source, "({name:?}, {text:?}),").expect("a string takes all");
-    }
-    source + "]\n"
 }
 
 /// Adds the files with this extension, or all if it is empty. Hidden files and Python's caches are left out.

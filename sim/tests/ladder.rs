@@ -1,103 +1,42 @@
-//! Tests that dependencies between crates point one way: `contract <- protocols, driver <- node <- worlds <- engine` and
-//! `checkers <- reports <- engine`. Both chains begin at `terms` and first meet in `worlds`, which links the simulated
-//! network.
+//! Tests that dependencies between crates, and between the modules of a crate, point one way.
 
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Who may depend on whom inside the workspace.
-const ALLOWED: [(&str, &[&str]); 21] = [
-    ("firedrill-terms", &[]),
-    ("firedrill-contract", &["firedrill-terms"]),
-    ("firedrill-protocols", &["firedrill-terms", "firedrill-contract"]),
-    ("firedrill-driver", &["firedrill-contract"]),
-    ("firedrill-node", &["firedrill-protocols", "firedrill-driver"]),
-    ("firedrill-checkers", &["firedrill-terms"]),
-    ("firedrill-reports", &["firedrill-checkers"]),
-    ("firedrill-worlds", &["firedrill-terms", "firedrill-protocols", "firedrill-node", "firedrill-checkers"]),
-    ("firedrill-clients", &[]),
-    ("firedrill-input", &["firedrill-terms", "firedrill-protocols"]),
-    ("firedrill-compose", &["firedrill-terms", "firedrill-input"]),
-    ("firedrill-images", &[]),
+/// Each crate, with those that it may depend on. The names lack their `firedrill-`.
+const ALLOWED: &[(&str, &str)] = &[
+    ("terms", ""),
+    ("contract", "terms"),
+    ("protocols", "terms contract"),
+    ("driver", "contract"),
+    ("node", "protocols driver"),
+    ("checkers", "terms"),
+    ("reports", "checkers"),
+    ("gallery", "terms"),
+    ("input", "terms"),
+    ("compose", "terms input"),
+    ("images", ""),
+    ("clients", ""),
+    ("simulator", "terms contract driver checkers"),
+    ("libc", "simulator"),
+    ("binary", "contract driver checkers simulator clients images"),
+    ("kubelet", "binary images"),
+    ("deployments", "terms contract checkers reports input compose images clients simulator binary kubelet"),
+    ("worlds", "simulator protocols"),
+    ("systems", "protocols node checkers reports gallery simulator worlds binary deployments"),
+    ("scenario", "protocols checkers reports gallery input simulator systems"),
+    ("drills", "terms reports gallery input compose deployments scenario"),
+    ("import", "terms protocols reports gallery input compose systems scenario drills"),
     (
-        "firedrill-binary",
-        &[
-            "firedrill-clients",
-            "firedrill-images",
-            "firedrill-worlds",
-            "firedrill-protocols",
-            "firedrill-node",
-            "firedrill-checkers",
-        ],
+        "engine",
+        "protocols node checkers reports gallery input images worlds libc binary deployments systems scenario",
     ),
-    ("firedrill-kubelet", &["firedrill-binary", "firedrill-images"]),
-    ("firedrill-libc", &["firedrill-worlds"]),
-    (
-        "firedrill-engine",
-        &[
-            "firedrill-compose",
-            "firedrill-input",
-            "firedrill-kubelet",
-            "firedrill-libc",
-            "firedrill-binary",
-            "firedrill-clients",
-            "firedrill-images",
-            "firedrill-worlds",
-            "firedrill-protocols",
-            "firedrill-node",
-            "firedrill-checkers",
-            "firedrill-reports",
-        ],
-    ),
-    (
-        "firedrill-import",
-        &[
-            "firedrill-compose",
-            "firedrill-input",
-            "firedrill-engine",
-            "firedrill-protocols",
-            "firedrill-reports",
-        ],
-    ),
-    ("firedrill-calibration", &["firedrill-engine", "firedrill-protocols", "firedrill-checkers"]),
-    (
-        "firedrill-search",
-        &[
-            "firedrill-engine",
-            "firedrill-input",
-            "firedrill-protocols",
-            "firedrill-checkers",
-            "firedrill-reports",
-        ],
-    ),
-    (
-        "firedrill-bench",
-        &[
-            "firedrill-search",
-            "firedrill-engine",
-            "firedrill-protocols",
-            "firedrill-node",
-            "firedrill-checkers",
-            "firedrill-reports",
-        ],
-    ),
-    (
-        "firedrill",
-        &[
-            "firedrill-bench",
-            "firedrill-search",
-            "firedrill-calibration",
-            "firedrill-compose",
-            "firedrill-import",
-            "firedrill-engine",
-            "firedrill-protocols",
-            "firedrill-node",
-            "firedrill-checkers",
-            "firedrill-reports",
-        ],
-    ),
+    ("calibration", "protocols checkers engine"),
+    ("search", "protocols checkers reports input engine"),
+    ("bench", "protocols node checkers reports engine search"),
+    ("firedrill", "protocols node checkers reports compose import engine calibration search bench"),
 ];
 
 fn metadata() -> Value {
@@ -126,10 +65,30 @@ fn edges(metadata: &Value) -> BTreeMap<String, Vec<String>> {
 fn arrows_between_our_crates_point_one_way() {
     let edges = edges(&metadata());
     assert_eq!(edges.len(), ALLOWED.len(), "a new crate needs its place on the ladder");
-    for (from, allowed) in ALLOWED {
-        let ours = edges[from].iter().filter(|dependency| dependency.starts_with("firedrill"));
-        for dependency in ours {
-            assert!(allowed.contains(&dependency.as_str()), "{from} must not depend on {dependency}");
+    for (from, dependencies) in &edges {
+        let name = from.trim_start_matches("firedrill-");
+        let at = ALLOWED.iter().position(|(own, _)| *own == name).expect("each crate is on the ladder");
+        for dependency in dependencies.iter().filter_map(|it| it.strip_prefix("firedrill-")) {
+            assert!(
+                ALLOWED[at].1.split(' ').any(|it| it == dependency),
+                "{name} must not depend on {dependency}"
+            );
+            assert!(
+                ALLOWED[..at].iter().any(|(own, _)| *own == dependency),
+                "{dependency} must come before {name}"
+            );
+        }
+    }
+}
+
+#[test]
+fn real_programs_need_no_model_and_drills_no_engine() {
+    let edges = edges(&metadata());
+    for (from, forbidden) in [("deployments", "protocols"), ("import", "engine")] {
+        let mut open = vec![format!("firedrill-{from}")];
+        while let Some(name) = open.pop() {
+            assert_ne!(name, format!("firedrill-{forbidden}"), "{from} reaches it");
+            open.extend(edges[&name].iter().filter(|it| it.starts_with("firedrill-")).cloned());
         }
     }
 }
@@ -147,6 +106,22 @@ fn protocols_have_no_io_and_the_real_node_no_simulated_network() {
     forbid("firedrill-driver", &["turmoil"]);
     forbid("firedrill-node", &["turmoil"]);
     forbid("firedrill-checkers", &["tokio", "turmoil"]);
+}
+
+#[test]
+fn the_tests_compile_no_crate_of_the_program_with_other_features() {
+    let crates = |arguments: &[&str]| -> BTreeSet<String> {
+        let output = Command::new(env!("CARGO"))
+            .args(["tree", "--offline", "--prefix", "none", "--format", "{p} with {f}"])
+            .args(arguments)
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .expect("cargo runs");
+        String::from_utf8_lossy(&output.stdout).lines().map(|line| line.replace(" (*)", "")).collect()
+    };
+    let (program, tests) = (crates(&["--edges", "normal,build"]), crates(&["--workspace"]));
+    assert!(program.len() > 100, "{program:?}");
+    assert_eq!(Vec::from_iter(program.difference(&tests)), [""; 0]);
 }
 
 /// What a test of somebody's own server compiles along.
@@ -203,7 +178,7 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
         "failover/node",
         "checkers",
         "reports",
-        "sim/worlds",
+        "sim/simulator",
         "sim/engine",
         "sim/import",
         "sim",

@@ -47,6 +47,7 @@ pub mod flat;
 mod observe;
 mod operation;
 mod random;
+mod settings;
 mod time;
 #[allow(missing_docs, reason = "its small functions are explained by their types")]
 pub mod units;

@@ -10,16 +10,15 @@ use crate::driver::{
 use crate::resp::RespWire;
 use crate::resp::about::Process;
 use crate::tls::{Tls, TlsNet};
+pub use firedrill_driver::host::{live, machine_clock};
 use firedrill_protocols::contract::*;
 use firedrill_protocols::sentinel::SentinelSystem;
 use std::cell::OnceCell;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::PathBuf;
-use std::pin::Pin;
 use std::rc::Rc;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::task::LocalSet;
 
 /// All that a process needs to be a node of any system.
 pub struct Post<S: System> {
@@ -174,25 +173,7 @@ pub fn run_until(
     }))
 }
 
-/// Run the life of a process to its end, with whatever it spawns. Boxed, so that tokio is compiled for one future and not for
-/// one a system.
-///
-/// # Errors
-/// What the life ends with, or there is no runtime to be had.
-pub fn live(life: Pin<Box<dyn Future<Output = io::Result<()>> + '_>>) -> io::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(LocalSet::new().run_until(life))
-}
-
 type Prepared<S> = (Driver<S>, Handle<S>);
-
-/// The clocks of this machine: the monotonic one from zero on.
-pub fn machine_clock() -> Clock {
-    let clock = Clock::new(LocalTime(0), WallTime(wall_now()));
-    // A clock runs from its first reading on: a later one would leave the wall clock behind by so long.
-    clock.now();
-    clock
-}
 
 fn prepare<S: System>(
     post: Post<S>,
@@ -240,12 +221,6 @@ fn sessions_max() -> usize {
         .current
         .map_or(most, |current| usize::try_from(current.saturating_sub(OWN_DESCRIPTORS)).unwrap_or(most));
     most.min(descriptors)
-}
-
-#[expect(clippy::disallowed_methods, reason = "a real process shows the wall clock of its machine")]
-fn wall_now() -> i64 {
-    let now = std::time::SystemTime::now().duration_since(std::time::SystemTime::UNIX_EPOCH);
-    now.map_or(0, |since| since.as_micros() as i64)
 }
 
 #[cfg(test)]

@@ -8,8 +8,11 @@
 #![forbid(unsafe_code)]
 extern crate alloc;
 
+#[macro_use(settings)]
+pub extern crate firedrill_contract as contract;
+
 #[macro_use]
-mod settings;
+mod quirks;
 
 pub mod agent;
 #[cfg(test)]
@@ -23,7 +26,7 @@ pub mod redis;
 mod requests;
 pub mod sentinel;
 
-pub use firedrill_contract::{self as contract, flat, units};
+pub use firedrill_contract::{flat, settings, units};
 
 #[doc(hidden)]
 pub use firedrill_contract::as_text;

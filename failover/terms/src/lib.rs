@@ -14,6 +14,18 @@ pub use sort::CompactSort;
 #[doc(hidden)]
 pub use words::in_words;
 
+/// The options of Redis and its sentinels whose value is a password.
+#[doc(hidden)]
+pub const REDIS_PASSWORD_OPTIONS: &[&str] = &[
+    "requirepass",
+    "masterauth",
+    "primaryauth",
+    "tls-key-file-pass",
+    "tls-client-key-file-pass",
+    "sentinel-pass",
+    "auth-pass",
+];
+
 /// A part of the data with a primary of its own. Systems without shards use shard 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Shard(pub u16);

@@ -115,6 +115,15 @@ pub fn begin(activity: Activity) -> Listed {
     })
 }
 
+/// Begins the activity of a run. Once runs are stopped, it unwinds instead.
+pub fn begin_run(activity: Activity) -> Listed {
+    leave_if_stopped();
+    let listed = begin(activity);
+    // A thread that has just stopped the runs has not seen this one, and will not wait for it.
+    leave_if_stopped();
+    listed
+}
+
 impl Drop for Listed {
     fn drop(&mut self) {
         let Some(own) = self.0.take() else { return };

@@ -40,14 +40,14 @@ pub use sandbox::{Mount, Running, Sandbox, Source};
 pub use snapshots::{Branching, Snapshots};
 pub use startup::{ContainerState, Startup, Watcher};
 
-use firedrill_node::driver::Wire;
-use firedrill_protocols::contract::{SocketAddrV4, System};
-use firedrill_worlds::compiled::Simulation;
-use firedrill_worlds::kernel::Settings;
-use firedrill_worlds::shared::disk::DiskMode;
+use firedrill_contract::{SocketAddrV4, System};
+use firedrill_driver::driver::Wire;
+use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::simulation::Simulation;
 #[cfg(doc)]
-use firedrill_worlds::world::World;
-use firedrill_worlds::world::{HostIndex, Layout};
+use firedrill_simulator::world::World;
+use firedrill_simulator::world::{HostIndex, Layout};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -126,6 +126,12 @@ impl From<BusyLoop> for KnownLoop {
 impl KnownLoop {
     /// A run is repeated for at most this many loops.
     pub const MAX: usize = 12;
+
+    /// Whether a run that knew only `known` is to be repeated with this loop.
+    #[doc(hidden)]
+    pub fn is_new_among(&self, known: &[KnownLoop]) -> bool {
+        !known.contains(self) && known.len() < KnownLoop::MAX
+    }
 }
 
 /// What client programs store under a key.

@@ -5,7 +5,7 @@
 
 use crate::{Command, Exit, Sandbox};
 pub use firedrill_checkers::record::KUBERNETES_STEP;
-pub use firedrill_worlds::shared::net::Translations;
+pub use firedrill_simulator::shared::net::Translations;
 use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// The time since 1970 at which every world begins.
-pub const EPOCH: Duration = Duration::from_micros(firedrill_worlds::kernel::clock::EPOCH_MICROS as u64);
+pub const EPOCH: Duration = Duration::from_micros(firedrill_simulator::kernel::clock::EPOCH_MICROS as u64);
 
 /// The address of the name server on every host.
 pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);

@@ -1,7 +1,7 @@
 //! Describes a real program: the files on its disk, how it is started, and how its state is read.
 
-use firedrill_protocols::contract::{Ipv4Addr, Observation, Shard};
-use firedrill_worlds::world::{Data, Log};
+use firedrill_contract::{Ipv4Addr, Observation, Shard};
+use firedrill_simulator::world::{Data, Log};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;

@@ -1,10 +1,10 @@
 //! Defines the interface through which runs share a start of their servers.
 
 use crate::{Deployment, Error, ProgramWorld};
-use firedrill_node::driver::Wire;
-use firedrill_protocols::contract::System;
-use firedrill_worlds::kernel::Settings;
-use firedrill_worlds::world::Layout;
+use firedrill_contract::System;
+use firedrill_driver::driver::Wire;
+use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::world::Layout;
 use std::rc::Rc;
 use std::time::Duration;
 

@@ -3,8 +3,8 @@
 
 use crate::{Exit, Monitor, Query, Running};
 use firedrill_clients::{Failure, Reply, Request, Settings};
-use firedrill_protocols::contract::{Observation, Shard};
-use firedrill_worlds::world::Log;
+use firedrill_contract::{Observation, Shard};
+use firedrill_simulator::world::Log;
 use std::time::Duration;
 
 /// Returns when the run may begin. An error is a sentence without its full stop, and makes the run inconclusive.

@@ -3,8 +3,8 @@
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Deployment;
 use firedrill_checkers::record::NodeIndex;
-use firedrill_worlds::shared::disk::DiskMode;
-use firedrill_worlds::world::{Action, Data, DiskFault, FaultId, HostIndex};
+use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, HostIndex};
 use std::collections::BTreeSet;
 
 const NODE: NodeIndex = NodeIndex(0);

@@ -3,9 +3,9 @@
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::{Command, Deployment};
 use firedrill_checkers::record::NodeIndex;
-use firedrill_protocols::contract::{Random, stream};
-use firedrill_worlds::shared::disk::DiskMode;
-use firedrill_worlds::world::{Action, Data, HostIndex};
+use firedrill_contract::{Random, stream};
+use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::world::{Action, Data, HostIndex};
 use std::path::Path;
 
 pub const MODES: [DiskMode; 2] = [DiskMode::Ext4, DiskMode::Strict];

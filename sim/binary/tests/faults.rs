@@ -3,7 +3,7 @@
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Command;
 use firedrill_checkers::record::NodeIndex;
-use firedrill_worlds::world::{Action, ClockFault, Data, DiskFault, FaultId, HostIndex, LookUpTrouble};
+use firedrill_simulator::world::{Action, ClockFault, Data, DiskFault, FaultId, HostIndex, LookUpTrouble};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -4,7 +4,7 @@ use crate::generated::many_seeds;
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Deployment;
 use firedrill_checkers::record::NodeIndex;
-use firedrill_worlds::world::{Action, ClockFault, Data, HostIndex};
+use firedrill_simulator::world::{Action, ClockFault, Data, HostIndex};
 use std::collections::BTreeSet;
 
 const HOST: HostIndex = HostIndex(0);

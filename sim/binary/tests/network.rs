@@ -6,7 +6,7 @@
 use crate::stage::{Stage, compiled, privileged, program, script_output};
 use firedrill_binary::Program;
 use firedrill_checkers::record::NodeIndex;
-use firedrill_worlds::world::{Action, Data, HostIndex};
+use firedrill_simulator::world::{Action, Data, HostIndex};
 use std::path::{Path, PathBuf};
 
 fn of_case(case: &str) -> Program {

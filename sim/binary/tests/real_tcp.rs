@@ -4,8 +4,8 @@
 
 use crate::stage::{Stage, compiled, program, script_output};
 use firedrill_binary::Deployment;
-use firedrill_worlds::kernel::Latency;
-use firedrill_worlds::world::{Action, Degradation, HostIndex};
+use firedrill_simulator::kernel::Latency;
+use firedrill_simulator::world::{Action, Degradation, HostIndex};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

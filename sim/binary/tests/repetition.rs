@@ -2,7 +2,7 @@
 
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::Deployment;
-use firedrill_worlds::world::{Action, Degradation, FaultId, HostIndex};
+use firedrill_simulator::world::{Action, Degradation, FaultId, HostIndex};
 use std::collections::BTreeSet;
 
 fn run(seed: u64) -> (String, Vec<String>) {

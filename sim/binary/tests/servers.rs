@@ -4,9 +4,9 @@ use crate::engines::{MODES, POWER_LOSSES, Promises};
 use crate::stage::{Stage, compiled, program};
 use firedrill_binary::{Command, Deployment, Program};
 use firedrill_checkers::record::NodeIndex;
-use firedrill_protocols::contract::{Random, stream};
-use firedrill_worlds::shared::disk::DiskMode;
-use firedrill_worlds::world::{Action, Data, HostIndex};
+use firedrill_contract::{Random, stream};
+use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::world::{Action, Data, HostIndex};
 use std::path::Path;
 
 /// A server that has not answered so many milliseconds after its boot does not start.

@@ -3,7 +3,7 @@
 use crate::stage::{StageIn, compiled, parts, program};
 use firedrill_binary::{Branching, Deployment, Monitor, Program, Query, Snapshots};
 use firedrill_checkers::record::NodeIndex;
-use firedrill_worlds::world::{Action, HostIndex};
+use firedrill_simulator::world::{Action, HostIndex};
 use std::time::Duration;
 
 /// A run that leaves its start after this many microseconds.

@@ -2,11 +2,11 @@
 
 use firedrill_binary::{Additions, Capability, Command, Deployment, Program, ProgramWorld};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
-use firedrill_protocols::contract::{Observation, Shard};
-use firedrill_protocols::raft::service::Service;
-use firedrill_worlds::kernel::{Latency, Settings};
-use firedrill_worlds::secrets::without_passwords;
-use firedrill_worlds::world::{Action, FaultId, Happening, Host, HostIndex, Layout, Names, Process};
+use firedrill_contract::{Observation, Shard};
+use firedrill_simulator::kernel::{Latency, Settings};
+use firedrill_simulator::layout::NoModel;
+use firedrill_simulator::secrets::without_passwords;
+use firedrill_simulator::world::{Action, FaultId, Happening, Host, HostIndex, Layout, Names, Process};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -116,14 +116,14 @@ pub fn parts(
     programs: Vec<Program>,
     seed: u64,
     deployment: Deployment,
-) -> (Layout<Service>, Settings, Deployment) {
+) -> (Layout<NoModel>, Settings, Deployment) {
     let host = |at: usize| Host {
         name: format!("node-{at}"),
         zone: "z".into(),
         region: "r".into(),
         ip: [10, 1, 0, at as u8].into(),
     };
-    let process = |at: usize| Process::<Service> {
+    let process = |at: usize| Process::<NoModel> {
         name: format!("node-{at}"),
         class: NodeClass::Data,
         host: HostIndex(at as u16),

@@ -31,4 +31,5 @@ pub use client::Client;
 pub use failure::{Cause, Failure};
 pub use io::{ConnectionId, Effect, Event};
 pub use operation::{Action, Operation, Reply, Request, Role};
+pub use redis::cluster::slot_of;
 pub use settings::{Address, Login, Protocol, Settings};

@@ -13,25 +13,22 @@ pub mod stderr;
 pub mod backends;
 pub mod campaign;
 pub mod explore;
-pub mod faults;
 pub mod files;
-pub mod gallery;
-#[doc(hidden)]
-pub mod images;
-pub mod nearest;
 pub mod own;
-mod password_places;
 #[doc(hidden)]
 pub mod passwords;
-#[doc(hidden)]
-pub mod reservations;
 pub mod run;
-pub mod scenario;
-pub mod systems;
 pub mod testing;
-pub mod units;
 
 #[doc(hidden)]
 pub use firedrill_checkers::CompactSort;
-use firedrill_worlds::secrets;
+#[doc(hidden)]
+pub use firedrill_deployments::images;
+pub use firedrill_gallery as gallery;
+pub use firedrill_input::nearest;
+use firedrill_scenario::password_places;
+#[doc(hidden)]
+pub use firedrill_scenario::reservations;
+pub use firedrill_scenario::{self as scenario, faults, units};
+pub use firedrill_systems as systems;
 pub use firedrill_worlds::{certificates, kernel, papers, trace, view, world};

@@ -179,7 +179,8 @@ fn server_accepts(server: &Path, project: &Project, line: &str) -> bool {
 fn options_are_accepted_and_refused_as_by_the_servers() {
     // Whether these are accepted depends on the machine, or on the value of another option.
     const OF_MACHINE: [&str; 5] = ["dir", "logfile", "mptcp", "repl-mptcp", "array-sparse-kmax"];
-    let rows = include_str!("../src/redis/directives.txt").lines().filter(|row| !row.starts_with('#'));
+    let rows =
+        include_str!("../src/translation/redis/directives.txt").lines().filter(|row| !row.starts_with('#'));
     let mut names: Vec<&str> =
         rows.filter_map(|row| row.split(' ').next()).filter(|name| !OF_MACHINE.contains(name)).collect();
     names.dedup();

@@ -12,6 +12,7 @@ mod error;
 pub mod interpolation;
 mod ledger;
 pub mod limits;
+pub mod nearest;
 pub mod rules;
 pub mod secrets;
 pub mod text;

@@ -5,7 +5,7 @@
 //! functions of [`Secrets`].
 
 use super::unknown;
-use firedrill_protocols::redis::passwords::OPTIONS;
+use firedrill_terms::REDIS_PASSWORD_OPTIONS as OPTIONS;
 use serde_json::Value;
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,5 +1,5 @@
 //! Defines `getrandom`, `syscall` and `clock_gettime`, so that a user's server gets its random numbers and its time from
-//! the simulation. `firedrill_worlds::own::system` has the implementations.
+//! the simulation. `firedrill_simulator::own::system` has the implementations.
 //!
 //! This is a separate crate because a linker includes an object file either whole or not at all. The linker can then
 //! leave these definitions out of a program that creates no drill and links the C library first, as `firedrill` does.
@@ -14,7 +14,7 @@ pub fn link() {
         not(target_feature = "crt-static")
     ))]
     {
-        use firedrill_worlds::own::system::{clock_gettime, getrandom, syscall};
+        use firedrill_simulator::own::system::{clock_gettime, getrandom, syscall};
 
         /// The symbols are weak, so that another definition in the program wins. `#[linkage = "weak"]` is not stable.
         macro_rules! weak {

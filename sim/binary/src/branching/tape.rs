@@ -3,8 +3,8 @@
 
 use crate::world::{BinaryWorld, Clients, Progress};
 use firedrill_checkers::record::{NodeIndex, SimTime};
-use firedrill_protocols::contract::{Observation, Op, Outcome, RequestId};
-use firedrill_worlds::world::{Action, FaultId, Happening, Point, World};
+use firedrill_contract::{Observation, Op, Outcome, RequestId};
+use firedrill_simulator::world::{Action, FaultId, Happening, Point, World};
 use std::rc::Rc;
 use std::time::Duration;
 

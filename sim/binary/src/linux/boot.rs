@@ -1,8 +1,8 @@
 //! Cuts a machine's power, and boots it again.
 
 use super::Linux;
-use firedrill_protocols::contract::Random;
-use firedrill_worlds::world::HostIndex;
+use firedrill_contract::Random;
+use firedrill_simulator::world::HostIndex;
 
 /// A boot starts up to this many processes more or fewer than the first one did. A new process therefore often gets the id
 /// that a stale pid file names.

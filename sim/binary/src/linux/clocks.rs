@@ -4,10 +4,10 @@
 use super::signals::SignalInfo;
 use super::waiting::Channel;
 use super::{Event, FileId, Linux, ProcessId, SECOND, ThreadId, files::Kind};
-use firedrill_protocols::contract::{ChaCha8Rng, LocalTime, Random};
-use firedrill_worlds::kernel::clock::{Clock, EPOCH_MICROS};
-use firedrill_worlds::kernel::lateness::Wake;
-use firedrill_worlds::world::{ClockFault, FaultId, HostIndex};
+use firedrill_contract::{ChaCha8Rng, LocalTime, Random};
+use firedrill_simulator::kernel::clock::{Clock, EPOCH_MICROS};
+use firedrill_simulator::kernel::lateness::Wake;
+use firedrill_simulator::world::{ClockFault, FaultId, HostIndex};
 use std::collections::BTreeMap;
 
 /// When a timer fires, and a number that makes it unique.
@@ -68,7 +68,7 @@ impl Machine {
         let uptime = random.between(1_000 * SECOND, 100_000 * SECOND);
         Machine {
             name,
-            prefix: firedrill_worlds::shared::net::PREFIX,
+            prefix: firedrill_simulator::shared::net::PREFIX,
             clock: Clock::new(),
             uptime: uptime as i64,
             boot_id: boot_id(&mut random),

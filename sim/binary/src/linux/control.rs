@@ -17,13 +17,13 @@ use super::waiting::Channel;
 use super::{Disk, HOME, HostFiles, Linux, Node, PipeId, ProcessId, purpose};
 use crate::guest::{Supervisor, Tracee};
 use crate::{Capability, Command, Exit, Sandbox, Usage};
-use firedrill_protocols::contract::{Random, stream};
-use firedrill_worlds::kernel::Settings;
-use firedrill_worlds::kernel::lateness::LateWakes;
-use firedrill_worlds::shared::disk::DiskMode;
-use firedrill_worlds::shared::net::{Change, Net};
-use firedrill_worlds::trace::Tracer;
-use firedrill_worlds::world::{DiskFault, FaultId, Host, HostIndex};
+use firedrill_contract::{Random, stream};
+use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::lateness::LateWakes;
+use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::shared::net::{Change, Net};
+use firedrill_simulator::trace::Tracer;
+use firedrill_simulator::world::{DiskFault, FaultId, Host, HostIndex};
 use linux_raw_sys::general::{O_RDONLY, O_WRONLY, SI_USER, SIGKILL, SIGSTOP};
 use rustix::io::Errno;
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ pub enum Event {
     /// A thread stands at a watched system call.
     Reached {
         node: usize,
-        point: firedrill_worlds::world::Point,
+        point: firedrill_simulator::world::Point,
         subject: String,
     },
     /// The first process of a job has ended.

@@ -6,8 +6,8 @@
 use super::fs::{InodeId, Tree};
 use super::table::cases;
 use super::{Linux, SECOND, ThreadId};
-use firedrill_protocols::contract::ChaCha8Rng;
-use firedrill_worlds::shared::power_loss::DiskFaults;
+use firedrill_contract::ChaCha8Rng;
+use firedrill_simulator::shared::power_loss::DiskFaults;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;

@@ -7,8 +7,8 @@ use super::fs::{Device, InodeId, LockOwner, Target};
 use super::pipes::Pipe;
 use super::waiting::Channel;
 use super::{FileId, JobId, Linux, PipeId, ProcessId};
-use firedrill_worlds::shared::net::SocketId;
-use firedrill_worlds::world::HostIndex;
+use firedrill_simulator::shared::net::SocketId;
+use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::general::{
     IN_CLOSE_NOWRITE, IN_CLOSE_WRITE, O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, O_WRONLY, POLLERR, POLLHUP,
     POLLIN, POLLOUT, POLLRDHUP, POLLRDNORM, POLLWRNORM, RLIMIT_NOFILE,

@@ -2,8 +2,8 @@
 
 use super::table::cases;
 use super::{Event, Linux};
-use firedrill_worlds::shared::net::{PREFIX, host_bits};
-use firedrill_worlds::world::HostIndex;
+use firedrill_simulator::shared::net::{PREFIX, host_bits};
+use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::netlink::{IFA_F_NOPREFIXROUTE, IFA_F_PERMANENT, IFA_F_SECONDARY};
 use nix::libc::{
     ARPHRD_ETHER, ARPHRD_LOOPBACK, IFF_BROADCAST, IFF_LOOPBACK, IFF_LOWER_UP, IFF_MULTICAST, IFF_RUNNING,

@@ -4,7 +4,7 @@ use super::processes::child_info;
 use super::signals::{DEFAULT, IGNORE, bit};
 use super::waiting::Channel;
 use super::{Linux, ProcessId};
-use firedrill_worlds::kernel::lateness::Wake;
+use firedrill_simulator::kernel::lateness::Wake;
 use linux_raw_sys::general::{SA_NOCLDSTOP, SIGCHLD, SIGCONT, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU};
 
 /// The wait status of a process that has continued, and the low byte of that of a stopped one.

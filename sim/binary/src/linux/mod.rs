@@ -48,13 +48,13 @@ use crate::guest::Supervisor;
 use clocks::Machine;
 use disk::Disk;
 use files::OpenFile;
-use firedrill_protocols::contract::ChaCha8Rng;
-use firedrill_worlds::kernel::Latency;
-use firedrill_worlds::kernel::lateness::LateWakes;
-use firedrill_worlds::shared::disk::DiskMode;
-use firedrill_worlds::shared::net::Net;
-use firedrill_worlds::trace::Tracer;
-use firedrill_worlds::world::{FaultId, HostIndex};
+use firedrill_contract::ChaCha8Rng;
+use firedrill_simulator::kernel::Latency;
+use firedrill_simulator::kernel::lateness::LateWakes;
+use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::shared::net::Net;
+use firedrill_simulator::trace::Tracer;
+use firedrill_simulator::world::{FaultId, HostIndex};
 use fs::{InodeId, Mounts, RunFolder, Stores, Tree};
 use pipes::Pipe;
 use processes::{Process, Thread};
@@ -125,7 +125,7 @@ pub struct Linux {
     pub disk_mode: DiskMode,
     fast_path: fast_path::FastPath,
     /// The points at which a thread stops, because a fault waits for them.
-    pub watched: Vec<firedrill_worlds::world::Point>,
+    pub watched: Vec<firedrill_simulator::world::Point>,
     events: Vec<Event>,
     effects: BTreeMap<FaultId, u64>,
     /// Why this run is no evidence, without repetitions.

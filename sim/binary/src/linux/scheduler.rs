@@ -5,8 +5,8 @@ use super::calls::{Call, Halt};
 use super::{Linux, SECOND, ThreadId};
 use crate::guest::Stop;
 use crate::guest::layout::{CALL_NANOS, CALL_YIELD, READING_NANOS, field};
-use firedrill_protocols::contract::{ChaCha8Rng, Random, stream};
-use firedrill_worlds::shared::net::Net;
+use firedrill_contract::{ChaCha8Rng, Random, stream};
+use firedrill_simulator::shared::net::Net;
 use linux_raw_sys::general::{SIGKILL, SIGTRAP};
 use std::io;
 

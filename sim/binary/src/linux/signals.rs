@@ -5,7 +5,7 @@ use super::credentials::Sender;
 use super::waiting::Channel;
 use super::{Linux, ProcessId, ThreadId};
 use crate::guest::Fault;
-use firedrill_worlds::kernel::lateness::Wake;
+use firedrill_simulator::kernel::lateness::Wake;
 use linux_raw_sys::general::{
     SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SI_KERNEL, SI_TIMER, SIGALRM, SIGBUS, SIGCHLD, SIGCONT,
     SIGFPE, SIGILL, SIGKILL, SIGRTMIN, SIGSEGV, SIGSTOP, SIGSYS, SIGTRAP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG,

@@ -4,8 +4,8 @@ use super::calls::Call;
 use super::calls::arguments::Type;
 use super::calls::table::types_of;
 use super::{Linux, ThreadId};
-use firedrill_worlds::secrets::without_passwords;
-use firedrill_worlds::trace::StableHasher;
+use firedrill_simulator::secrets::without_passwords;
+use firedrill_simulator::trace::StableHasher;
 use syscalls::Sysno;
 
 /// Codes of traced events. The world's own have other numbers.

@@ -6,10 +6,10 @@ use super::clocks::Alarm;
 use super::fs::InodeId;
 use super::{Event, FileId, Linux, PipeId, ProcessId, ThreadId};
 use crate::guest::layout::TIMER_SLACK;
-use firedrill_protocols::contract::Random;
-use firedrill_worlds::kernel::lateness::Wake;
-use firedrill_worlds::shared::net::SocketId;
-use firedrill_worlds::world::HostIndex;
+use firedrill_contract::Random;
+use firedrill_simulator::kernel::lateness::Wake;
+use firedrill_simulator::shared::net::SocketId;
+use firedrill_simulator::world::HostIndex;
 use rustix::io::Errno;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

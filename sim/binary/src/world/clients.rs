@@ -4,11 +4,11 @@ use super::{BinaryWorld, Purpose, Task};
 use crate::linux::{JobId, SECOND};
 use crate::{Command, Exit, Values};
 use firedrill_checkers::record::{NodeClass, NodeIndex};
-use firedrill_protocols::contract::{
+use firedrill_contract::{
     Failure, Key, Observation, Op, Outcome, RequestId, Role, Shard, SocketAddrV4, Value,
 };
-use firedrill_worlds::secrets::without_passwords;
-use firedrill_worlds::world::Happening;
+use firedrill_simulator::secrets::without_passwords;
+use firedrill_simulator::world::Happening;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -3,8 +3,8 @@
 
 use super::{BinaryWorld, Task, docker, images, owner};
 use crate::linux::NAME_SERVER;
-use firedrill_worlds::shared::net::{Net, SocketId};
-use firedrill_worlds::world::{HostIndex, Resolution};
+use firedrill_simulator::shared::net::{Net, SocketId};
+use firedrill_simulator::world::{HostIndex, Resolution};
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use super::BinaryWorld;
 use firedrill_checkers::record::Life;
-use firedrill_protocols::contract::{Orchestration, SocketAddrV4};
-use firedrill_worlds::world::{Action, Data, FaultId, HostIndex};
+use firedrill_contract::{Orchestration, SocketAddrV4};
+use firedrill_simulator::world::{Action, Data, FaultId, HostIndex};
 
 impl BinaryWorld {
     pub(super) fn inject(&mut self, fault: FaultId, action: &Action) {

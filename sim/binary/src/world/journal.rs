@@ -1,7 +1,7 @@
 //! Copies state that cannot be cloned, such as a closure or a future, by giving a new one the same inputs.
 
-use firedrill_protocols::contract::{Observation, Shard};
-use firedrill_worlds::world::Log;
+use firedrill_contract::{Observation, Shard};
+use firedrill_simulator::world::Log;
 use std::rc::Rc;
 
 /// A journal that grows beyond this is given up, and its owner can no longer be copied.

@@ -1,6 +1,6 @@
 //! Keeps the lines of a program that explain why it has ended.
 
-use firedrill_worlds::secrets::without_passwords;
+use firedrill_simulator::secrets::without_passwords;
 use std::collections::VecDeque;
 
 const LAST_LINES: usize = 12;

@@ -27,11 +27,11 @@ use crate::activity;
 use crate::linux::{Event, JobId, Linux};
 use crate::{ProgramWorld, Report};
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
-use firedrill_protocols::contract::{Inspection, Op, RequestId, SocketAddrV4};
-use firedrill_worlds::compiled::Simulation;
-use firedrill_worlds::shared::net::Change;
-use firedrill_worlds::trace::{StableHasher, TraceHash};
-use firedrill_worlds::world::{
+use firedrill_contract::{Inspection, Op, RequestId, SocketAddrV4};
+use firedrill_simulator::shared::net::Change;
+use firedrill_simulator::simulation::Simulation;
+use firedrill_simulator::trace::{StableHasher, TraceHash};
+use firedrill_simulator::world::{
     Action, Data, FaultId, Happening, Host, HostIndex, Names, Point, Traffic, World,
 };
 use models::Models;
@@ -438,7 +438,7 @@ impl World for BinaryWorld {
         Vec::new()
     }
 
-    fn unfinished(&self, node: NodeIndex) -> Vec<firedrill_protocols::contract::Unfinished> {
+    fn unfinished(&self, node: NodeIndex) -> Vec<firedrill_contract::Unfinished> {
         self.models.unfinished(usize::from(node.0))
     }
 

@@ -6,15 +6,15 @@ use super::{Shared, owner};
 use crate::linux::TimerKey;
 use bytes::{Buf, BytesMut};
 use firedrill_checkers::record::{Life, NodeIndex};
-use firedrill_node::driver::{Codec, Side, Wire};
-use firedrill_protocols::contract::{
+use firedrill_contract::{
     Closed, Cx, DiskImage, Effect, Endpoint, LocalTime, LookedUp, Node, Op, Opened, Orchestration, RequestId,
     SessionId, Signal, SocketAddrV4, Surroundings, System, Unfinished, WallTime, stream,
 };
-use firedrill_worlds::kernel::Settings;
-use firedrill_worlds::kernel::process::PURPOSE_PROTOCOL;
-use firedrill_worlds::shared::net::{Options, SocketId};
-use firedrill_worlds::world::{Happening, Machine, Process};
+use firedrill_driver::driver::{Codec, Side, Wire};
+use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::kernel::process::PURPOSE_PROTOCOL;
+use firedrill_simulator::shared::net::{Options, SocketId};
+use firedrill_simulator::world::{Happening, Machine, Process};
 use std::collections::{BTreeMap, VecDeque};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};

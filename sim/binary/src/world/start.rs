@@ -7,8 +7,8 @@ use super::{BinaryWorld, Member, Purpose, Task};
 use crate::activity::{self, Phase};
 use crate::linux::{JobId, SECOND};
 use crate::{Exit, Watcher};
-use firedrill_protocols::contract::{Random, stream};
-use firedrill_worlds::secrets::without_passwords;
+use firedrill_contract::{Random, stream};
+use firedrill_simulator::secrets::without_passwords;
 use std::time::Duration;
 
 /// Each of the three steps may take this long.

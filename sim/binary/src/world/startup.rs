@@ -3,8 +3,8 @@
 use super::{BinaryWorld, Task};
 use crate::{ContainerState, Monitor, Query, Running, Startup};
 use firedrill_clients::{Failure, Reply, Request, Settings};
-use firedrill_protocols::contract::{Observation, Shard};
-use firedrill_worlds::world::Log;
+use firedrill_contract::{Observation, Shard};
+use firedrill_simulator::world::Log;
 use std::time::Duration;
 
 impl BinaryWorld {

@@ -5,13 +5,18 @@ use crate::Address;
 use crate::failure::{Redirect, Result};
 use std::ops::RangeInclusive;
 
+/// Returns the slot of a key in Redis Cluster.
+pub fn slot_of(key: &str) -> u16 {
+    redis_protocol::redis_keyslot(key.as_bytes())
+}
+
 /// The primary of each range of slots.
 #[derive(Default)]
 pub(crate) struct Slots(Vec<(RangeInclusive<i64>, Address)>);
 
 impl Slots {
     pub(crate) fn owner_of(&self, key: &str) -> Option<Address> {
-        let slot = redis_protocol::redis_keyslot(key.as_bytes()).into();
+        let slot = slot_of(key).into();
         self.0.iter().find(|(slots, _)| slots.contains(&slot)).map(|(_, owner)| owner.clone())
     }
 }

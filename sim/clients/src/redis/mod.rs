@@ -1,6 +1,6 @@
 //! Speaks RESP2 with a data node or a sentinel of Redis or Valkey.
 
-mod cluster;
+pub(crate) mod cluster;
 
 pub(crate) use cluster::Slots;
 

@@ -10,13 +10,12 @@ use super::starts;
 use crate::faults::Fault;
 use crate::run::{Detail, Injected, Outcome, Setup, drive_with_plans, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
-use crate::systems::deployment::{Findings, SURVEYED};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
-use crate::systems::{compose, kubernetes};
 use crate::world::Layout;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::{Crash, Programs};
+use firedrill_deployments::Findings;
 use firedrill_protocols::contract::System;
 use std::time::Duration;
 
@@ -206,40 +205,6 @@ pub fn inspect(scenario: &Scenario, seed: u64, at: Span, node: &str, command: &s
     Inspected { output, failure }
 }
 
-impl compose::Config {
-    /// Starts the project once, and finds its servers, their roles and the way to them.
-    ///
-    /// # Errors
-    /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<compose::Survey, String> {
-        survey(&serde_json::json!({ "compose": self.before_survey()? }), |findings| findings.survey)
-    }
-}
-
-impl kubernetes::Config {
-    /// Applies the manifests once, and finds their pods, their servers and the way to them.
-    ///
-    /// # Errors
-    /// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
-    pub fn surveyed(&self) -> Result<kubernetes::Survey, String> {
-        survey(&serde_json::json!({ "kubernetes": self.before_survey()? }), |findings| {
-            findings.survey_of_pods
-        })
-    }
-}
-
-fn survey<T>(system: &serde_json::Value, result_in: fn(Findings) -> Option<T>) -> Result<T, String> {
-    super::installation::check_host()?;
-    let text = serde_json::json!({ "name": "survey", "system": system }).to_string();
-    let scenario =
-        crate::scenario::load_recorded(&text, "survey").map_err(|error| error.to_string())?.scenario;
-    let Ran { outcome, findings, .. } =
-        run_with(&scenario, 1, &Detail::default(), Extras { from_beginning: true, ..Extras::default() });
-    let mut problems = outcome.records.programs.unwrap_or_default().problems;
-    problems.retain(|problem| problem != SURVEYED);
-    result_in(findings).filter(|_| problems.is_empty()).ok_or_else(|| problems.join("\n"))
-}
-
 fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> Ran {
     // A copy would show none of the events and system calls before its snapshot.
     let shows_all = !detail.events.is_empty() || tracing::enabled!(tracing::Level::TRACE);
@@ -269,10 +234,8 @@ fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras,
     let _listed = super::stoppable::begin(scenario, seed);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone(), kept);
-        let is_new = |found: &KnownLoop| {
-            !extras.busy_loops.contains(found) && extras.busy_loops.len() < KnownLoop::MAX
-        };
-        let Some(found) = ran.report.known_loop.take().filter(is_new) else {
+        let Some(found) = ran.report.known_loop.take().filter(|found| found.is_new_among(&extras.busy_loops))
+        else {
             let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
             let programs = ran.outcome.records.programs.get_or_insert_default();
             (programs.busy_loops, programs.starts) = (places.collect(), starts::count(&scenario.system));

@@ -3,26 +3,13 @@
 use super::activity::{self, Activity, Phase};
 use crate::scenario::Scenario;
 use crate::systems::SystemConfig;
-use crate::systems::installed::Installed;
 use crate::systems::release::{Release, Simulated};
 use firedrill_binary::{Exit, Program};
+use firedrill_deployments::installed::Installed;
 use firedrill_protocols::redis::version::Version;
 use std::io;
-use std::sync::OnceLock;
 
-/// Checks that this machine can simulate real programs.
-///
-/// # Errors
-/// Returns the reason as a message for the user.
-pub fn check_host() -> Result<(), String> {
-    static HOST: OnceLock<Result<(), String>> = OnceLock::new();
-    let check = || {
-        // The check starts a process, which an interrupt must wait for.
-        let _listed = activity::begin(Activity::default());
-        firedrill_binary::check_host().map_err(|error| error.to_string())
-    };
-    HOST.get_or_init(check).clone()
-}
+pub use firedrill_deployments::host::check_host;
 
 /// Whether the system names no program, or the one that `--real` finds for its release.
 pub fn is_usual(system: &SystemConfig) -> bool {

@@ -5,8 +5,8 @@
 //! busy, but has the same start made once more.
 
 use super::starts::Start;
-use crate::systems::deployment::Findings;
 use firedrill_binary::Snapshots;
+use firedrill_deployments::Findings;
 use std::panic::resume_unwind;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Mutex, MutexGuard, PoisonError};

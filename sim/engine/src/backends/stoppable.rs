@@ -15,12 +15,8 @@ const TICK: u64 = 1 << 61;
 
 /// Lists a run until the result is dropped. No run begins once runs are stopped.
 pub(super) fn begin(scenario: &Scenario, seed: u64) -> activity::Listed {
-    activity::leave_if_stopped();
     let name = format!("{} seed {seed}", scenario.name);
-    let listed = activity::begin(Activity { name, duration: scenario.duration.0, ..Activity::default() });
-    // A thread that has just stopped the runs has not seen this one, and will not wait for it.
-    activity::leave_if_stopped();
-    listed
+    activity::begin_run(Activity { name, duration: scenario.duration.0, ..Activity::default() })
 }
 
 /// A world in real time that announces its time, and can be stopped.

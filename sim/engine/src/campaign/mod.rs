@@ -16,10 +16,10 @@ mod violations;
 mod warnings;
 mod work;
 
-pub use crate::systems::passwords::fields_with_passwords;
 pub use capsule::{Capsule, CapsuleError};
 pub use cross_check::cross_check;
 pub use evidence::has_unexplained_crash;
+pub use firedrill_deployments::passwords::fields_with_passwords;
 pub use made::MadeRuns;
 pub use plan::{Part, Plan, PlannedJob};
 pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline, unpack_run};

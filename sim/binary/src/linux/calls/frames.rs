@@ -9,7 +9,7 @@ use crate::linux::files::Kind;
 use crate::linux::interfaces::{ETHERNET, LOOPBACK};
 use crate::linux::table::cases;
 use crate::linux::{FileId, Linux};
-use firedrill_worlds::shared::net::{IpOptions, Protocol, SocketId};
+use firedrill_simulator::shared::net::{IpOptions, Protocol, SocketId};
 use linux_raw_sys::net::{SOCK_DGRAM, SOCK_RAW};
 use nix::libc::{ETH_P_ARP, PACKET_BROADCAST, PACKET_HOST, PACKET_MULTICAST};
 use rustix::io::Errno;

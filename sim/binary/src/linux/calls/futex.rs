@@ -5,7 +5,7 @@ use crate::linux::abi::{nanos, read_timespec};
 use crate::linux::table::options;
 use crate::linux::waiting::{Channel, FutexKey, OnSignal, Timeout};
 use crate::linux::{Linux, ProcessId, SECOND};
-use firedrill_worlds::kernel::lateness::Wake;
+use firedrill_simulator::kernel::lateness::Wake;
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
 

@@ -4,7 +4,7 @@ use super::socket_addresses::Address;
 use super::{Call, Halt, Reply};
 use crate::linux::Linux;
 use crate::linux::interfaces::Interface;
-use firedrill_worlds::shared::net::host_bits;
+use firedrill_simulator::shared::net::host_bits;
 use linux_raw_sys::ioctl::{
     SIOCGIFADDR, SIOCGIFBRDADDR, SIOCGIFCONF, SIOCGIFDSTADDR, SIOCGIFFLAGS, SIOCGIFHWADDR, SIOCGIFINDEX,
     SIOCGIFMAP, SIOCGIFMETRIC, SIOCGIFMTU, SIOCGIFNAME, SIOCGIFNETMASK, SIOCGIFTXQLEN,

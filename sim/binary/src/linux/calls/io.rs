@@ -10,7 +10,7 @@ use crate::linux::signals::SignalInfo;
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{Event, FileId, Linux, PipeId};
-use firedrill_worlds::shared::disk::{SECTOR, Scope};
+use firedrill_simulator::shared::disk::{SECTOR, Scope};
 use linux_raw_sys::general::{
     __O_SYNC, IN_ACCESS, IN_MODIFY, O_APPEND, O_DIRECT, O_DSYNC, O_SYNC, POSIX_FADV_NOREUSE, RWF_APPEND,
     RWF_DSYNC, RWF_HIPRI, RWF_SYNC, SEEK_CUR, SEEK_DATA, SEEK_END, SEEK_HOLE, SEEK_SET, SI_USER, SIGPIPE,

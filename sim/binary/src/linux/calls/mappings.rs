@@ -6,7 +6,7 @@ use crate::guest::layout::PAGE_SIZE;
 use crate::guest::range_of_mapping;
 use crate::linux::fs::{InodeId, Tree};
 use crate::linux::{FileId, Linux, ProcessId};
-use firedrill_worlds::shared::disk::Scope;
+use firedrill_simulator::shared::disk::Scope;
 use linux_raw_sys::general::{MREMAP_DONTUNMAP, MS_ASYNC, MS_SYNC};
 use rustix::io::Errno;
 use std::io;

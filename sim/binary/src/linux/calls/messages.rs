@@ -10,7 +10,7 @@ use crate::linux::abi::{Buffers, decode, encode};
 use crate::linux::files::{Descriptor, Kind};
 use crate::linux::table::cases;
 use crate::linux::{FileId, Linux, PipeId};
-use firedrill_worlds::shared::net::SocketId;
+use firedrill_simulator::shared::net::SocketId;
 use linux_raw_sys::net::*;
 use rustix::io::Errno;
 use std::io::ErrorKind;

@@ -5,7 +5,7 @@ use super::ip_options::{IP, IPV6};
 use super::messages::ControlMessage;
 use super::socket_options::OptionName;
 use crate::linux::{FileId, Linux};
-use firedrill_worlds::shared::net::Datagram;
+use firedrill_simulator::shared::net::Datagram;
 use linux_raw_sys::net::*;
 use rustix::io::Errno;
 

@@ -9,7 +9,7 @@ use crate::linux::pipes::{PIPE_CAPACITY, Pipe};
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal};
 use crate::linux::{Linux, ProcessId};
-use firedrill_worlds::shared::disk::WHOLE;
+use firedrill_simulator::shared::disk::WHOLE;
 use linux_raw_sys::general::*;
 use rustix::io::Errno;
 

@@ -9,8 +9,8 @@ use crate::linux::Linux;
 use crate::linux::abi::encode;
 use crate::linux::interfaces::{ETHERNET, Interface, InterfaceAddress, Ipv6Address, LOOPBACK};
 use crate::linux::table::cases;
-use firedrill_worlds::shared::net::host_bits;
-use firedrill_worlds::world::HostIndex;
+use firedrill_simulator::shared::net::host_bits;
+use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::net::{AF_INET, AF_INET6, AF_UNSPEC, IFNAMSIZ};
 use linux_raw_sys::netlink::{
     IFA_F_NOPREFIXROUTE, IFA_F_PERMANENT, NLM_F_EXCL, NLM_F_REPLACE, RTM_F_CLONED, ifaddrmsg, ifinfomsg,

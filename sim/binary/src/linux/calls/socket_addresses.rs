@@ -2,7 +2,7 @@
 
 use super::Call;
 use crate::linux::Linux;
-use firedrill_worlds::shared::net::SocketId;
+use firedrill_simulator::shared::net::SocketId;
 use linux_raw_sys::net::*;
 use nix::libc::ARPHRD_ETHER;
 use rustix::io::Errno;

@@ -8,7 +8,7 @@ use crate::linux::abi::{encode, read_timeval, timeval_of};
 use crate::linux::files::Kind;
 use crate::linux::table::{cases, options};
 use crate::linux::{FileId, Linux};
-use firedrill_worlds::shared::net::{Options, Protocol, SocketId};
+use firedrill_simulator::shared::net::{Options, Protocol, SocketId};
 use linux_raw_sys::net::*;
 use linux_raw_sys::netlink::{NETLINK_ADD_MEMBERSHIP, NETLINK_DROP_MEMBERSHIP};
 use rustix::io::Errno;

@@ -7,7 +7,7 @@ use crate::linux::files::{Kind, UnixSocket};
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
-use firedrill_worlds::shared::net::{IpOptions, Protocol, SocketId};
+use firedrill_simulator::shared::net::{IpOptions, Protocol, SocketId};
 use linux_raw_sys::general::{O_CLOEXEC, O_NONBLOCK, O_RDWR};
 use linux_raw_sys::net::*;
 use linux_raw_sys::netlink::{NETLINK_ROUTE, NETLINK_SOCK_DIAG};

@@ -6,7 +6,7 @@ use crate::linux::fs::InodeId;
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux};
-use firedrill_worlds::shared::disk::{Pending, Scope, WHOLE};
+use firedrill_simulator::shared::disk::{Pending, Scope, WHOLE};
 use rustix::io::Errno;
 
 const RANGE_WAIT_BEFORE: u32 = 1;

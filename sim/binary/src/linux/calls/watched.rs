@@ -5,7 +5,7 @@ use super::socket_addresses::Address;
 use crate::linux::files::Kind;
 use crate::linux::fs::Target;
 use crate::linux::{Event, Linux};
-use firedrill_worlds::world::{Point, Syscall};
+use firedrill_simulator::world::{Point, Syscall};
 use linux_raw_sys::general::PATH_MAX;
 use syscalls::Sysno;
 

@@ -3,7 +3,7 @@
 use crate::linux::{JobId, Linux, SECOND};
 use crate::{Command, Exit, Mount, Sandbox, Source};
 use firedrill_images::{Config, Entry, Image, Kind};
-use firedrill_worlds::world::{DiskFault, FaultId, Host, HostIndex};
+use firedrill_simulator::world::{DiskFault, FaultId, Host, HostIndex};
 use std::sync::Arc;
 
 /// Each volume is mounted under its name.

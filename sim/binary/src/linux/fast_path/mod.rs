@@ -16,7 +16,7 @@ use super::files::Kind;
 use super::{FileId, Linux, ProcessId, ThreadId};
 use crate::guest::layout::{SHARED_SIZE, field, record, slot};
 use crate::guest::patch::Trampolines;
-use firedrill_worlds::shared::net::SocketId;
+use firedrill_simulator::shared::net::SocketId;
 use std::collections::BTreeMap;
 use syscalls::Sysno;
 

@@ -1,7 +1,7 @@
 //! The bytes of a regular file as programs see them, and the search for stores that they have made through a mapping.
 
 use super::extents::Extents;
-use firedrill_worlds::shared::disk::{Cache, PAGE};
+use firedrill_simulator::shared::disk::{Cache, PAGE};
 use rustix::fs::{MemfdFlags, SeekFrom, memfd_create};
 use rustix::io::Errno;
 use std::collections::BTreeMap;

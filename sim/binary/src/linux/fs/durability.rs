@@ -3,8 +3,8 @@
 
 use super::tree::Entry;
 use super::{Body, Content, InodeId, Tree};
-use firedrill_protocols::contract::ChaCha8Rng;
-use firedrill_worlds::shared::disk::{Cache, DiskMode, Pending, Place, Scope, Stamp, Volume, WHOLE};
+use firedrill_contract::ChaCha8Rng;
+use firedrill_simulator::shared::disk::{Cache, DiskMode, Pending, Place, Scope, Stamp, Volume, WHOLE};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;

@@ -3,7 +3,7 @@
 use super::{Body, Device, InodeId, Mounts, Tree, sys};
 use crate::linux::credentials::Owner;
 use crate::linux::{HOME, USER};
-use firedrill_worlds::kernel::clock::EPOCH_MICROS;
+use firedrill_simulator::kernel::clock::EPOCH_MICROS;
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};

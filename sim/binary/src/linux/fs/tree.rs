@@ -4,7 +4,7 @@
 use super::Content;
 use super::durability::Journal;
 use crate::linux::credentials::Owner;
-use firedrill_worlds::shared::disk::DiskMode;
+use firedrill_simulator::shared::disk::DiskMode;
 use linux_raw_sys::general::{F_SEAL_SEAL, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK};
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};

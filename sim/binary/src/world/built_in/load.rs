@@ -6,8 +6,8 @@ use crate::linux::SECOND;
 use crate::world::{BinaryWorld, owner};
 use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Action, Address, Cause, Failure, Operation, Reply, Request, Settings};
-use firedrill_protocols::contract::{self, Key, Op, Outcome};
-use firedrill_worlds::secrets::without_passwords;
+use firedrill_contract::{self as contract, Key, Op, Outcome};
+use firedrill_simulator::secrets::without_passwords;
 use std::collections::BTreeMap;
 
 /// A run without a fault ends early if an operation has been denied for this long. A new user may take a moment to replicate.

@@ -10,8 +10,8 @@ mod sockets;
 
 use super::{BinaryWorld, Task, monitors, owner};
 use firedrill_clients::{Cause, Failure, Reply, Request, Settings};
-use firedrill_protocols::contract::{Random, stream};
-use firedrill_worlds::shared::net::SocketId;
+use firedrill_contract::{Random, stream};
+use firedrill_simulator::shared::net::SocketId;
 use sockets::Driver;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -50,7 +50,7 @@ pub(super) struct BuiltIn {
 }
 
 impl BuiltIn {
-    pub(super) fn new(settings: &firedrill_worlds::kernel::Settings) -> BuiltIn {
+    pub(super) fn new(settings: &firedrill_simulator::kernel::Settings) -> BuiltIn {
         BuiltIn {
             drivers: BTreeMap::new(),
             rounds: BTreeMap::new(),

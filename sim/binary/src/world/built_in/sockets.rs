@@ -3,8 +3,8 @@
 use super::journaled::JournaledClient;
 use crate::world::{Shared, models};
 use firedrill_clients::{Address, ConnectionId, Effect, Event, Failure, Reply};
-use firedrill_protocols::contract::LookedUp;
-use firedrill_worlds::shared::net::{Net, Options, SocketId};
+use firedrill_contract::LookedUp;
+use firedrill_simulator::shared::net::{Net, Options, SocketId};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};

@@ -5,8 +5,8 @@ use super::Chore;
 use crate::linux::JobId;
 use crate::world::{BinaryWorld, Purpose};
 use crate::{Exit, HealthCheck};
-use firedrill_protocols::contract::{Observation, Shard};
-use firedrill_worlds::secrets::without_passwords;
+use firedrill_contract::{Observation, Shard};
+use firedrill_simulator::secrets::without_passwords;
 
 const OUTPUT_MAX: usize = 4_096;
 

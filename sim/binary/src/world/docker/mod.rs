@@ -9,7 +9,7 @@ pub(super) use network::NAME_SERVER;
 
 use super::{BinaryWorld, Task};
 use crate::{Condition, Container, ContainerState, Exit, Restart};
-use firedrill_protocols::contract::{Random, stream};
+use firedrill_contract::{Random, stream};
 use health::Health;
 use std::collections::BTreeMap;
 use std::time::Duration;

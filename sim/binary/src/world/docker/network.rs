@@ -4,7 +4,7 @@
 use super::{Chore, Managed};
 use crate::world::dns::address_in;
 use crate::world::{BinaryWorld, Shared};
-use firedrill_worlds::world::{FaultId, HostIndex};
+use firedrill_simulator::world::{FaultId, HostIndex};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 

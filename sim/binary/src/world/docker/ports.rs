@@ -4,8 +4,8 @@
 //! peer. That proxy runs only while its container does.
 
 use crate::world::Shared;
-use firedrill_worlds::shared::net::Translations;
-use firedrill_worlds::world::HostIndex;
+use firedrill_simulator::shared::net::Translations;
+use firedrill_simulator::world::HostIndex;
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, SocketAddrV4};
 

@@ -9,9 +9,9 @@ mod transfers;
 use super::{BinaryWorld, Shared, Task};
 use crate::orchestration::{Handle, Orchestration, Orchestrator, Output, Translations};
 use crate::{Command, Exit};
-use firedrill_protocols::contract::{ChaCha8Rng, stream};
-use firedrill_worlds::kernel::Settings;
-use firedrill_worlds::world::{Action, FaultId, Happening, HostIndex};
+use firedrill_contract::{ChaCha8Rng, stream};
+use firedrill_simulator::kernel::Settings;
+use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 

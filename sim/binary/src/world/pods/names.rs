@@ -3,8 +3,8 @@
 use crate::orchestration::Record;
 use crate::world::Shared;
 use crate::world::dns::{self, NO_ERROR, NO_SUCH_NAME, SERVER_FAILURE, TYPE_A, TYPE_PTR};
-use firedrill_protocols::contract::Random;
-use firedrill_worlds::world::HostIndex;
+use firedrill_contract::Random;
+use firedrill_simulator::world::HostIndex;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 

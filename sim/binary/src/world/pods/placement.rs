@@ -4,7 +4,7 @@ use super::Pods;
 use crate::orchestration::Translations;
 use crate::world::{BinaryWorld, Shared};
 use firedrill_checkers::record::NodeIndex;
-use firedrill_worlds::world::{Action, FaultId, Happening, HostIndex, Pair};
+use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex, Pair};
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 impl Pods {

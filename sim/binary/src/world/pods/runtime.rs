@@ -7,8 +7,8 @@ use crate::world::programs::RealNode;
 use crate::world::{BinaryWorld, Member};
 use crate::{Additions, Command, Program, Sandbox};
 use firedrill_checkers::record::{Life, NodeClass, SimTime};
-use firedrill_protocols::contract::{Observation, Random, Shard};
-use firedrill_worlds::world::{Data, Host, HostIndex};
+use firedrill_contract::{Observation, Random, Shard};
+use firedrill_simulator::world::{Data, Host, HostIndex};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 

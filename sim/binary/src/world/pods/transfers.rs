@@ -4,7 +4,7 @@ use crate::linux::JobId;
 use crate::orchestration::{Handle, Transfer};
 use crate::world::{BinaryWorld, Purpose, owner};
 use crate::{Command, Exit};
-use firedrill_worlds::shared::net::{Keepalive, Net, Options, SocketId};
+use firedrill_simulator::shared::net::{Keepalive, Net, Options, SocketId};
 use std::io::ErrorKind;
 use std::net::SocketAddrV4;
 use std::time::Duration;

@@ -1,0 +1,56 @@
+//! Defines how a scenario refers to a Compose project.
+
+use super::Node;
+use firedrill_contract::settings;
+use firedrill_contract::units::Span;
+use std::collections::BTreeMap;
+
+settings! {
+    /// Settings of the system `compose`, which `firedrill new --real` writes. Paths are relative to the file that has them.
+    #[non_exhaustive]
+    #[schemars(rename = "ComposeConfig")]
+    pub struct Config {
+        /// The Compose files, in the order of `docker compose -f`.
+        files: Vec<String> = Vec::new(),
+        /// The files of variables. The default is `.env` beside the first Compose file.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        env_files: Vec<String> = Vec::new(),
+        /// The places in which images are sought, after those of `--images`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        images: Vec<String> = Vec::new(),
+        /// The active profiles.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        profiles: Vec<String> = Vec::new(),
+        /// Values for the variables in the Compose files. They take precedence over the shell and over `.env`.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        variables: BTreeMap<String, String> = BTreeMap::new(),
+        /// Other images to run. A key is a service, an image, or the name of an image without its tag.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        replace_images: BTreeMap<String, String> = BTreeMap::new(),
+        /// The containers, as their first start has shown them. Change them with `x-firedrill` and `new --update`.
+        containers: Vec<Node> = Vec::new(),
+        /// For each shard of a Redis or Valkey cluster, its ranges of slots.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        shards: Vec<Vec<[u16; 2]>> = Vec::new(),
+        /// Whether the data nodes tell which of them is the primary.
+        has_primary: bool = true,
+        /// Whether the arbiters are sentinels whose output shows the steps of a failover.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        logs_votes: bool = false,
+        /// Whether a run may begin although the cluster is incomplete, for example because a replica does not replicate.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        starts_degraded: bool = false,
+        /// The digests that the files and images had when the drills were written.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        digests: BTreeMap<String, String> = BTreeMap::new(),
+        /// A digest of the parts of the files from which the drills follow. If it changes, the drills must be updated.
+        basis: String = String::new(),
+        /// The time from the moment at which the cluster has formed to the first operation.
+        warmup: Span = Span::secs(1),
+        /// The time that replication needs after the last write, before the final reads check what survived.
+        quiesce: Span = Span::secs(3),
+        /// The number of starts from which all runs branch. The default is 4. With 0, each seed starts the servers itself.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        starts: Option<u32> = None,
+    }
+}

@@ -1,0 +1,141 @@
+//! Defines the system `compose`, which runs the containers of a Compose project as they are, on the backend `binary`.
+//!
+//! Every run reads the user's files again, and `plan` turns them into containers. At their `start`, the module
+//! `discovery` finds the servers and their logins. A scenario therefore holds no password. Its `description`
+//! only lists the containers with their roles, which a first start, the `survey`, has found.
+
+mod description;
+mod plan;
+mod start;
+mod survey;
+
+#[doc(hidden)]
+pub use super::discovery::hints::check_hints;
+pub use super::discovery::nodes::{Node, NodeRole};
+pub use description::Config;
+pub use survey::Survey;
+
+use crate::{RealPrograms, RealSystem};
+use firedrill_binary::Container;
+use firedrill_checkers::measure::Voters;
+use firedrill_checkers::record::NodeIndex;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Ipv4Addr, Key, Shard};
+use firedrill_simulator::layout::{Builder, Client, Network, NoModel, no_model};
+use firedrill_simulator::world::{Layout, Resolution};
+use plan::Plan;
+use std::collections::BTreeMap;
+
+/// Each is at least one real process of this machine.
+const CONTAINERS_MAX: usize = 100;
+
+impl Config {
+    /// Returns the project with the containers that its files have now, none of which has a role yet.
+    pub(crate) fn before_survey(&self) -> Result<Config, String> {
+        Ok(Config { containers: Plan::read(self)?.nodes(), shards: Vec::new(), ..self.clone() })
+    }
+
+    fn is_surveyed(&self) -> bool {
+        self.containers.iter().any(|node| node.role == NodeRole::Data)
+    }
+
+    /// The digests that the project's files and images have now, with the same keys as `digests`.
+    ///
+    /// # Errors
+    /// A file or an image is missing or invalid.
+    pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
+        Ok(Plan::read(self)?.digests())
+    }
+
+    /// The names of the containers on each machine that hints have defined.
+    #[doc(hidden)]
+    pub fn machines(&self) -> Vec<Vec<String>> {
+        let mut machines = BTreeMap::<&String, Vec<String>>::new();
+        for node in &self.containers {
+            node.machine
+                .iter()
+                .for_each(|machine| machines.entry(machine).or_default().push(node.name.clone()));
+        }
+        machines.into_values().collect()
+    }
+
+    /// The time after which Docker has restarted a container whose process was killed, if its policy asks for that.
+    #[doc(hidden)]
+    pub fn restart_time(&self, node: NodeIndex) -> Option<Span> {
+        let service = &self.containers.get(usize::from(node.0))?.service;
+        let restarts = plan::load(self).ok()?.service(service)?.restart != firedrill_compose::Restart::No;
+        restarts.then_some(Span(Container::FIRST_BACK_OFF + Container::START_TIME))
+    }
+
+    /// The free addresses beside most of the containers, because servers often admit only clients of their own network.
+    fn client_addresses(&self) -> impl Iterator<Item = Ipv4Addr> {
+        let taken: Vec<u32> = self.containers.iter().map(|node| node.address.to_bits()).collect();
+        let neighbours = |address: u32| taken.iter().filter(|other| *other >> 8 == address >> 8).count();
+        let last = taken.iter().copied().max_by_key(|address| (neighbours(*address), *address)).unwrap_or(0);
+        let all = (1..).map(move |step| last.wrapping_add(step));
+        all.filter(move |address| !taken.contains(address) && !matches!(address & 255, 0 | 255))
+            .map(Ipv4Addr::from)
+    }
+}
+
+impl RealSystem for Config {
+    fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel> {
+        let (mut build, mut hosts, mut addresses) = (Builder::new(network), BTreeMap::new(), Vec::new());
+        for (node, at) in self.containers.iter().zip(1..) {
+            let host = *hosts.entry(node.address).or_insert_with(|| {
+                addresses.push(node.address);
+                build.host(&node.name, "containers", "here")
+            });
+            let (class, shard) = node.class_and_shard();
+            // Containers that share an address are told apart by their ports.
+            build.process(&node.name, class, host, &[(node.port.unwrap_or(at), ())], shard, no_model);
+            build.names().everywhere(&node.name, Resolution::Ip(node.address));
+        }
+        clients.iter().for_each(|client| build.client(client, "clients", "here", no_model));
+        build.shards(self.shards.len().max(1) as u16);
+        let mut layout = build.build();
+        let addresses = addresses.into_iter().chain(self.client_addresses());
+        layout.hosts.iter_mut().zip(addresses).for_each(|(host, address)| host.ip = address);
+        layout
+    }
+
+    fn shard_of(&self, key: Key) -> Shard {
+        super::discovery::nodes::shard_with(&self.shards, firedrill_clients::slot_of(&format!("k{}", key.0)))
+            .unwrap_or(Shard(0))
+    }
+
+    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
+        let plan = Plan::read(self)?;
+        plan.check_against(self)?;
+        let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
+        plan.add_containers(&mut real.deployment)?;
+        start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
+        Ok(real)
+    }
+
+    fn mistakes(&self) -> Vec<String> {
+        let lacks_shard = |node: &Node| usize::from(node.shard.unwrap_or(0)) >= self.shards.len().max(1);
+        let is_wrong = self.files.is_empty()
+            || !self.is_surveyed()
+            || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
+            || self.containers.iter().any(lacks_shard);
+        let what = "the system `compose` needs its `files` and `containers` as `firedrill new --from compose.yaml --real` writes them";
+        Vec::from_iter(is_wrong.then(|| what.to_owned()))
+    }
+
+    fn voters(&self) -> Option<Voters> {
+        self.logs_votes.then_some(Voters::Sentinels)
+    }
+
+    fn follows_addresses(&self) -> bool {
+        true
+    }
+
+    fn warmup(&self) -> Span {
+        self.warmup
+    }
+
+    fn quiesce(&self) -> Span {
+        self.quiesce
+    }
+}

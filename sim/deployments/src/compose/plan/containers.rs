@@ -1,0 +1,175 @@
+//! Merges a service with the defaults of its image, as Docker does when it creates a container.
+
+use super::addresses::HOST_GATEWAY;
+use super::{Instance, Plan};
+use firedrill_binary::{
+    Command, Condition, Container, Deployment, HealthCheck, Program, Restart, Sandbox, signal_number,
+};
+use firedrill_compose::{self as compose, NetworkMode};
+use std::collections::BTreeMap;
+
+impl Instance {
+    /// A command as `docker exec` would run it.
+    pub(in crate::compose) fn command(&self, words: Vec<String>) -> Command {
+        let mut environment = self.image.config.environment.clone();
+        environment.retain(|name, _| !self.service.unset_environment.contains(name));
+        environment.extend(self.service.environment.clone());
+        Command { environment, ..Command::new(words) }
+    }
+
+    fn main_command(&self) -> Result<Command, String> {
+        let (service, image) = (&self.service, &self.image.config);
+        let inherited = if service.entrypoint.is_some() { &[] } else { &image.command[..] };
+        let arguments = service.command.as_deref().filter(|words| !words.is_empty()).unwrap_or(inherited);
+        let entry_point = service.entrypoint.as_deref().unwrap_or(&image.entrypoint);
+        let words = [if entry_point == [""] { &[] } else { entry_point }, arguments].concat();
+        match words.is_empty() {
+            true => Err(format!(
+                "{}: neither `{}` nor its image has a command: add `command`",
+                service.place, service.name
+            )),
+            false => Ok(self.command(words)),
+        }
+    }
+
+    fn health_check(&self) -> Option<HealthCheck> {
+        let (own, image) =
+            (&self.service.healthcheck, self.image.config.health_check.clone().unwrap_or_default());
+        let words = match own.test.as_ref().unwrap_or(&image.test).split_first()? {
+            (kind, words) if kind == "CMD" => words.to_vec(),
+            (kind, script) if kind == "CMD-SHELL" => {
+                [&["/bin/sh".to_owned(), "-c".to_owned()], script].concat()
+            }
+            _ => return None,
+        };
+        let mut check = HealthCheck::new(self.command(words));
+        check.interval = own.interval.or(image.interval).unwrap_or(check.interval);
+        check.timeout = own.timeout.or(image.timeout).unwrap_or(check.timeout);
+        check.start_period = own.start_period.or(image.start_period).unwrap_or(check.start_period);
+        check.start_interval = own.start_interval.or(image.start_interval).unwrap_or(check.start_interval);
+        check.retries = own.retries.or(image.retries).unwrap_or(check.retries);
+        Some(check)
+    }
+
+    /// Docker's ids are random. This one is the same in every run.
+    fn short_id(&self) -> String {
+        format!("c{:011x}", xxhash_rust::xxh3::xxh3_64(self.name.as_bytes()) >> 20)
+    }
+
+    fn host_name(&self) -> String {
+        self.service.hostname.clone().unwrap_or_else(|| self.short_id())
+    }
+}
+
+impl Plan {
+    pub(in crate::compose) fn add_containers(&self, deployment: &mut Deployment) -> Result<(), String> {
+        for (node, instance) in self.instances.iter().enumerate() {
+            deployment.programs.insert(node, Program::new(instance.main_command()?));
+            deployment.containers.insert(node, self.container(node)?);
+        }
+        deployment.accepted_refusals.clone_from(&self.hints.accept_refusals);
+        deployment.cpu_features.clone_from(&self.hints.cpu_features);
+        Ok(())
+    }
+
+    fn sandbox(&self, node: usize, host_name: String) -> Result<Sandbox, String> {
+        let Instance { service, image, .. } = &self.instances[node];
+        let mut sandbox = Sandbox::new(image.clone(), host_name);
+        let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
+        sandbox.user = given(&service.user).unwrap_or(sandbox.user);
+        sandbox.working_directory = given(&service.working_dir).unwrap_or(sandbox.working_directory);
+        #[cfg(unix)]
+        if let Some(file) = self.project.files.first().and_then(|path| path.metadata().ok()) {
+            sandbox.project_owner = Some(std::os::unix::fs::MetadataExt::uid(&file));
+        }
+        sandbox.groups.clone_from(&service.group_add);
+        (sandbox.added_capabilities, sandbox.dropped_capabilities) = match service.privileged {
+            true => (vec!["ALL".to_owned()], Vec::new()),
+            false => (service.cap_add.clone(), service.cap_drop.clone()),
+        };
+        sandbox.no_new_privileges = service.no_new_privileges;
+        (sandbox.has_read_only_root, sandbox.has_init) = (service.read_only, service.init);
+        sandbox.memory_limit = service.memory_limit;
+        sandbox.cpu_limit = service.cpu_limit.map(|cpus| (cpus * 1e3).round() as u32);
+        sandbox.mounts = self.mounts_of(node)?.into_values().collect();
+        Ok(sandbox)
+    }
+
+    fn container(&self, node: usize) -> Result<Container, String> {
+        // A container in another one's network namespace also has that one's host name and name servers.
+        let (instance, owner) = (&self.instances[node], &self.instances[self.namespace_of(node)?]);
+        let (service, mut container) =
+            (&instance.service, Container::new(self.sandbox(node, owner.host_name())?));
+        for dependency in &service.depends_on {
+            let condition = match dependency.condition {
+                compose::Condition::Started => Condition::Started,
+                compose::Condition::Healthy => Condition::Healthy,
+                compose::Condition::CompletedSuccessfully => Condition::Completed,
+            };
+            container.dependencies.extend(self.nodes_of(&dependency.service).map(|other| (other, condition)));
+            container
+                .optional_dependencies
+                .extend(self.nodes_of(&dependency.service).filter(|_| !dependency.required));
+        }
+        container.health_check = instance.health_check();
+        container.restart = match service.restart {
+            compose::Restart::No => Restart::No,
+            compose::Restart::Always | compose::Restart::UnlessStopped => Restart::Always,
+            compose::Restart::OnFailure(limit) => Restart::OnFailure(limit),
+        };
+        let signal = service.stop_signal.as_ref().unwrap_or(&instance.image.config.stop_signal);
+        let unknown = || {
+            format!(
+                "{}: `{signal}` is no signal: write a name such as SIGINT",
+                service.place_of("stop_signal")
+            )
+        };
+        container.stop_signal = signal_number(signal).ok_or_else(unknown)?;
+        (container.networks, container.prefix_length) = (self.names_of(node), instance.prefix_length);
+        (container.gateway, container.published) = (owner.gateway, self.published_by(node));
+        self.add_resolver(&owner.service, &mut container);
+        Ok(container)
+    }
+
+    fn add_resolver(&self, service: &compose::Service, container: &mut Container) {
+        for link in &service.links {
+            container
+                .links
+                .extend(self.nodes_of(&link.service).map(|other| (link.alias.to_lowercase(), other)));
+        }
+        for (name, address) in &service.extra_hosts {
+            container
+                .hosts_lines
+                .push(format!("{}\t{name}", address.replace("host-gateway", &HOST_GATEWAY.to_string())));
+        }
+        for (keyword, words) in [("search", &service.dns_search), ("options", &service.dns_opt)] {
+            container
+                .resolver_lines
+                .extend((!words.is_empty()).then(|| format!("{keyword} {}", words.join(" "))));
+        }
+        container.domain = service.domainname.clone().unwrap_or_default();
+    }
+
+    /// The names of a container on each of its networks.
+    pub(in crate::compose) fn names_of(&self, node: usize) -> BTreeMap<String, Vec<String>> {
+        let (instance, bridge) = (&self.instances[node], "bridge".to_owned());
+        let own = [
+            instance.container_name.clone(),
+            instance.service.name.clone(),
+            instance.short_id(),
+            instance.host_name(),
+        ];
+        let names = |attachment: &compose::Attachment| {
+            let names = own.iter().chain(&attachment.aliases).map(|name| name.to_lowercase());
+            (self.project.networks[&attachment.network].name.to_lowercase(), names.collect())
+        };
+        match instance.service.network_mode {
+            NetworkMode::Bridge => [(bridge, Vec::new())].into(),
+            NetworkMode::Host => {
+                let all = self.project.networks.values().map(|network| network.name.to_lowercase());
+                all.chain([bridge]).map(|network| (network, Vec::new())).collect()
+            }
+            _ => instance.service.networks.iter().map(names).collect(),
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Computes the digests by which drills and stored runs notice that a project has changed.
+
+use super::Plan;
+use firedrill_binary::file_fingerprint;
+use firedrill_compose::{Service, Source};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+/// A mounted folder may also hold data or results, which change without changing the project.
+const CONFIGURATION_ENDINGS: [&str; 10] =
+    ["acl", "cfg", "cnf", "conf", "ini", "sh", "sql", "toml", "yaml", "yml"];
+
+fn digest_of(value: &serde_json::Value) -> String {
+    format!("{:016x}", xxhash_rust::xxh3::xxh3_64(value.to_string().as_bytes()))
+}
+
+impl Plan {
+    /// The files that are mounted, and the configuration files that lie directly in mounted folders.
+    pub(in crate::compose) fn mounted_files(&self) -> BTreeSet<PathBuf> {
+        let is_configuration = |path: &PathBuf| {
+            path.extension().is_some_and(|end| CONFIGURATION_ENDINGS.iter().any(|own| end == *own))
+        };
+        let mut files = BTreeSet::new();
+        for mount in self.instances.iter().flat_map(|instance| &instance.service.mounts) {
+            if let Source::Bind { path } = &mount.source {
+                let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+                files
+                    .extend(entries.map(|entry| entry.path()).filter(is_configuration).chain([path.clone()]));
+            }
+        }
+        files.retain(|path| path.is_file());
+        files
+    }
+
+    /// The digests of the images, of the shell's variables, and of the files by their paths from the project's folder.
+    pub(in crate::compose) fn digests(&self) -> BTreeMap<String, String> {
+        let (project, mounted) = (&self.project, self.mounted_files());
+        let file = |path: &PathBuf| {
+            let name = path.strip_prefix(project.files.first()?.parent()?).unwrap_or(path);
+            Some((name.display().to_string(), file_fingerprint(path)?))
+        };
+        // A password could be guessed from a digest of so little text.
+        let variable = |name: &String| {
+            Some((name.clone(), project.passwords.hide(&format!("{name}={}", std::env::var(name).ok()?))))
+        };
+        let variables: Vec<_> =
+            project.shell_variables.iter().filter(|name| *name != "PWD").filter_map(variable).collect();
+        let shell = ("a variable of the shell".to_owned(), digest_of(&serde_json::json!(variables)));
+        let images =
+            self.instances.iter().map(|it| (format!("image {}", it.service.image), it.image.digest.clone()));
+        images.chain(project.files.iter().chain(&mounted).filter_map(file)).chain([shell]).collect()
+    }
+
+    /// A digest of the parts that only take effect when the drills are written, including those that forbid a pass.
+    pub(in crate::compose) fn basis(&self) -> String {
+        let omitted: Vec<_> = self.project.not_honoured.iter().map(|it| &it.name).collect();
+        let part = |it: &Service| {
+            (it.stop_grace_period, it.networks.iter().filter(|own| own.address.is_some()).count())
+        };
+        let services: Vec<_> = self.project.services.iter().map(part).collect();
+        digest_of(&serde_json::json!([
+            omitted,
+            services,
+            self.hints.drills,
+            self.hints.check.is_some(),
+            self.hints.client.is_some()
+        ]))
+    }
+}

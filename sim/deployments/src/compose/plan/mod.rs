@@ -1,0 +1,195 @@
+//! Reads a project and its images, and lists the containers that `docker compose up` would create.
+
+mod addresses;
+mod containers;
+mod digests;
+mod mounts;
+mod ports;
+
+use super::{CONTAINERS_MAX, Config, Node};
+use crate::discovery::hints::{ProjectHints, ServiceHints};
+use crate::discovery::{HOW_TO_IGNORE, HOW_TO_UPDATE};
+use firedrill_compose::{Project, Request, Service};
+use firedrill_contract::Ipv4Addr;
+use firedrill_images::{Image, Store};
+use firedrill_simulator::view::WORDS;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+pub(super) struct Plan {
+    pub(super) project: Project,
+    pub(super) hints: ProjectHints,
+    /// In the order of the nodes.
+    pub(super) instances: Vec<Instance>,
+    /// The address of the Docker host in its LAN.
+    pub(super) host_address: Option<Ipv4Addr>,
+}
+
+/// One container of a service.
+pub(super) struct Instance {
+    /// The name of its node, and Docker's name for it.
+    pub(super) name: String,
+    container_name: String,
+    pub(super) service: Service,
+    pub(super) hints: ServiceHints,
+    image: Arc<Image>,
+    pub(super) address: Ipv4Addr,
+    prefix_length: u8,
+    gateway: Option<Ipv4Addr>,
+}
+
+pub(super) fn load(config: &Config) -> Result<Project, String> {
+    let paths = |paths: &[String]| paths.iter().map(PathBuf::from).collect();
+    let shell =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let request = Request {
+        files: paths(&config.files),
+        env_files: paths(&config.env_files),
+        profiles: config.profiles.clone(),
+        variables: shell.chain(config.variables.clone()).collect(),
+    };
+    let project = firedrill_compose::load(&request).map_err(|error| error.to_string())?;
+    match config.variables.keys().find(|name| !project.shell_variables.contains(*name)) {
+        Some(name) => Err(format!(
+            "the Compose files do not use the variable `{name}`: write `${{{name}}}` where it should apply"
+        )),
+        None => Ok(project),
+    }
+}
+
+fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>) -> Result<(), String> {
+    let names_image = |key: &str, service: &Service| {
+        service.image.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '@']))
+    };
+    let is_used = |key: &String| project.services.iter().any(|it| it.name == *key || names_image(key, it));
+    if let Some(key) = replacements.keys().find(|key| !is_used(key)) {
+        return Err(format!(
+            "`{key}` is neither a service nor an image of the project, so nothing would be replaced"
+        ));
+    }
+    for service in &mut project.services {
+        let by_image =
+            replacements.iter().rfind(|(key, _)| names_image(key, service)).map(|(_, image)| image);
+        if let Some(image) = replacements.get(&service.name).or(by_image) {
+            (service.image, service.is_built) = (image.clone(), false);
+        }
+    }
+    Ok(())
+}
+
+fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
+    let (name, image) = (&service.name, &service.image);
+    store.image(image).map_err(|error| match (error.is_missing(), service.is_built) {
+        (true, true) => format!(
+            "{}: the image `{image}` has not been built. Run `docker compose build {name}`, and on a machine without Docker give \
+             --images the file of `docker save {image}`. {HOW_TO_IGNORE}",
+            service.place_of("build")
+        ),
+        _ => format!("{}: {error}", service.place_of("image")),
+    })
+}
+
+/// A node has the name of its service, unless that would also mean something else in a fault.
+fn node_name(project: &Project, service: &Service, number: u32) -> String {
+    let is_reserved = |name: &str| {
+        let stem = name.trim_end_matches(|letter: char| letter.is_ascii_digit());
+        name == "operator"
+            || ["client-", "probe-"].contains(&stem)
+            || WORDS.iter().any(|(word, _)| *word == name)
+    };
+    let numbered = format!("{}-{number}", service.name);
+    if service.replicas == 1 && !is_reserved(&service.name) {
+        service.name.clone()
+    } else if is_reserved(&numbered) || project.service(&numbered).is_some() {
+        format!("{}-container-{number}", service.name)
+    } else {
+        numbered
+    }
+}
+
+impl Plan {
+    pub(super) fn read(config: &Config) -> Result<Plan, String> {
+        let mut project = load(config)?;
+        replace_images(&mut project, &config.replace_images)?;
+        let hide = |message: String| project.passwords.hide(&message);
+        let hints = ProjectHints::read(&project.hints, &project.hints_place).map_err(hide)?;
+        let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
+        let mut instances = Vec::new();
+        for service in &project.services {
+            let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill")).map_err(hide)?;
+            let count = if hints.ignore { 0 } else { service.replicas };
+            if instances.len() + count as usize > CONTAINERS_MAX {
+                return Err(format!(
+                    "{}: the project has more than {CONTAINERS_MAX} containers. {HOW_TO_IGNORE}",
+                    service.place
+                ));
+            }
+            for number in 1..=count {
+                let usual_name = || format!("{}-{}-{number}", project.name, service.name);
+                instances.push(Instance {
+                    name: node_name(&project, service, number),
+                    container_name: service.container_name.clone().unwrap_or_else(usual_name),
+                    service: service.clone(),
+                    hints: hints.clone(),
+                    image: image_of(service, &store)?,
+                    address: Ipv4Addr::UNSPECIFIED,
+                    prefix_length: 0,
+                    gateway: None,
+                });
+            }
+        }
+        let mut plan = Plan { project, hints, instances, host_address: None };
+        plan.host_address = plan.hints.host_address.or_else(|| plan.guess_host_address());
+        plan.assign_addresses()?;
+        Ok(plan)
+    }
+
+    fn nodes_of<'a>(&'a self, service: &'a str) -> impl Iterator<Item = usize> + 'a {
+        (0..self.instances.len()).filter(move |node| self.instances[*node].service.name == service)
+    }
+
+    /// The first container of a service without which `user` cannot be created.
+    fn needed(&self, service: &str, user: &Service) -> Result<usize, String> {
+        let ignored = || {
+            format!("{}: `{}` needs the service `{service}`: ignore both or neither", user.place, user.name)
+        };
+        self.nodes_of(service).next().ok_or_else(ignored)
+    }
+
+    /// The containers without their roles.
+    pub(super) fn nodes(&self) -> Vec<Node> {
+        let node = |instance: &Instance| Node {
+            name: instance.name.clone(),
+            service: instance.service.name.clone(),
+            image: instance.service.image.clone(),
+            address: instance.address,
+            machine: instance.hints.machine.clone(),
+            ..Node::default()
+        };
+        self.instances.iter().map(node).collect()
+    }
+
+    /// Fails if the scenario's faults and checks would be about other containers than those that run.
+    pub(super) fn check_against(&self, config: &Config) -> Result<(), String> {
+        if config.is_surveyed() && config.basis != self.basis() {
+            return Err(format!(
+                "a `stop_grace_period`, a hint or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
+            ));
+        }
+        let is_same = |(instance, node): (&Instance, &Node)| {
+            (&instance.name, instance.address, &instance.hints.machine)
+                == (&node.name, node.address, &node.machine)
+                && instance.hints.role.is_none_or(|role| role == node.role || !config.is_surveyed())
+        };
+        match self.instances.len() == config.containers.len()
+            && self.instances.iter().zip(&config.containers).all(is_same)
+        {
+            true => Ok(()),
+            false => Err(format!(
+                "the containers of {} are no longer those of the drills: {HOW_TO_UPDATE}",
+                config.files.join(", ")
+            )),
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Lets the discovery watch the containers of a plan while they start.
+
+use super::plan::{self, Plan};
+use super::{Config, Survey};
+use crate::Findings;
+use crate::RealPrograms;
+use crate::discovery::watch::{self, Watch};
+use crate::discovery::{Instance, Presence, Subject};
+use crate::survey::SURVEYED;
+use std::ops::Range;
+
+fn subject_of(plan: &Plan, config: &Config) -> Subject {
+    let instance = |(node, it): (usize, &plan::Instance)| Instance {
+        name: it.name.clone(),
+        image: it.service.image.clone(),
+        address: it.address,
+        host_names: plan.names_of(node).into_values().flatten().collect(),
+        hints: it.hints.clone(),
+        hints_place: it.service.place_of("x-firedrill").to_string(),
+        environment: it.service.environment.clone(),
+        command_environment: it.command(Vec::new()).environment,
+        presence: Presence::Required,
+    };
+    Subject {
+        instances: plan.instances.iter().enumerate().map(instance).collect(),
+        nodes: config.containers.clone(),
+        hints: plan.hints.clone(),
+        hints_place: plan.project.hints_place.to_string(),
+        shards: config.shards.clone(),
+        starts_degraded: config.starts_degraded,
+        has_parallel_pods: false,
+    }
+}
+
+/// Adds the clients and the watcher to the containers of a plan.
+pub(super) fn prepare(
+    plan: Plan,
+    config: &Config,
+    clients: Range<usize>,
+    real: &mut RealPrograms,
+) -> Result<(), String> {
+    let (subject, hide) =
+        (subject_of(&plan, config), |message: String| plan.project.passwords.hide(&message));
+    watch::follow_hints(&subject, &mut real.deployment).map_err(hide)?;
+    watch::add_clients(&subject, clients.clone(), &mut real.deployment).map_err(hide)?;
+    let (findings, config) = (real.findings.clone(), config.clone());
+    // An entry point may print a password and then fail.
+    let passwords = watch::passwords_in(plan.mounted_files())
+        .chain(plan.project.passwords.iter().map(str::to_owned))
+        .collect();
+    findings.replace(Findings { digests: plan.digests(), passwords, ..Findings::default() });
+    real.deployment.watcher = Some(Box::new(move |world| {
+        let Findings { software, passwords, survey, .. } = &mut *findings.borrow_mut();
+        let mut watch = Watch::new(world, &subject, clients, passwords);
+        let formation = watch.await_cluster()?;
+        *software = watch.software(&formation);
+        if !config.is_surveyed() {
+            *survey = Some(Survey::new(&plan, &subject, &config, &formation, software));
+            return Err(SURVEYED.to_owned());
+        }
+        watch.observe(&formation)?;
+        watch.direct_clients(&formation);
+        Ok(())
+    }));
+    Ok(())
+}

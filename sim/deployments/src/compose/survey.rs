@@ -1,0 +1,148 @@
+//! Puts what the first start of a project has shown into a description and into words.
+
+use super::Config;
+use super::plan::Plan;
+use crate::discovery::watch::{Formation, Route};
+use crate::discovery::{Subject, summary};
+use firedrill_compose::{NetworkMode, Restart, Service, Source};
+use firedrill_contract::units::Span;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// The result of a project's first start. It holds no password.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Survey {
+    /// The system, with its containers and digests.
+    pub config: Config,
+    /// The servers with their releases.
+    pub software: String,
+    /// The chosen roles, route and login, in phrases for the user.
+    pub choices: Vec<String>,
+    pub warnings: Vec<String>,
+    pub assumed: Vec<String>,
+    /// The parts that are not simulated, but keep no drill from passing.
+    pub left_out: Vec<String>,
+    /// The parts without which no drill may pass.
+    pub not_simulated: Vec<String>,
+    /// The fields of a `server.yaml` that fit the standard drills to the project.
+    pub profile: Value,
+    /// The grace period of the primary's service, and whether that service has a restart policy.
+    pub stop_grace: Span,
+    pub restarts: bool,
+    /// Whether the client can read back what it has written.
+    pub measures_loss: bool,
+    /// Whether the final reads reach each data node.
+    pub compares_copies: bool,
+    /// Whether runs measure `sentinels.primaries`.
+    pub asks_sentinels: bool,
+}
+
+impl Survey {
+    pub(super) fn new(
+        plan: &Plan,
+        subject: &Subject,
+        before: &Config,
+        formation: &Formation,
+        software: &str,
+    ) -> Survey {
+        let primary = &plan.instances[formation.first_target()];
+        let config = Config {
+            containers: summary::nodes(subject, formation),
+            shards: formation.shards.clone(),
+            has_primary: summary::has_primary(subject, formation),
+            logs_votes: formation.logs_votes,
+            starts_degraded: !formation.flaws.is_empty(),
+            digests: plan.digests(),
+            basis: plan.basis(),
+            ..before.clone()
+        };
+        let mut survey = Survey {
+            software: software.to_owned(),
+            choices: summary::choices(&config.containers, formation),
+            warnings: [summary::warnings(&config.containers, formation), plan.port_conflicts()].concat(),
+            assumed: [assumed(plan), summary::assumed(formation)].concat(),
+            left_out: Vec::new(),
+            not_simulated: Vec::new(),
+            profile: summary::profile(subject, formation, software),
+            stop_grace: primary.service.stop_grace_period.map_or(Span::secs(10), Span),
+            restarts: primary.service.restart != Restart::No,
+            measures_loss: plan.hints.check.is_none(),
+            compares_copies: formation.route != Route::Application,
+            asks_sentinels: summary::asks_sentinels(subject, formation),
+            config,
+        };
+        survey.add_omissions(plan);
+        survey
+    }
+
+    fn add_omissions(&mut self, plan: &Plan) {
+        let mut left_out = BTreeMap::<&str, Vec<String>>::new();
+        for service in &plan.project.services {
+            if plan.instances.iter().all(|instance| instance.service.name != service.name) {
+                self.left_out.push(format!(
+                    "{}: the service `{}` does not run, because of `ignore`",
+                    service.place, service.name
+                ));
+                continue;
+            }
+            if service.networks.iter().filter(|attachment| attachment.address.is_some()).count() > 1 {
+                let place = service.place_of("networks");
+                self.not_simulated
+                    .push(format!("{place}: `{}` gets only the first of its fixed addresses", service.name));
+            }
+            for (key, what) in differences(service) {
+                left_out.entry(what).or_default().push(service.place_of(key).to_string());
+            }
+        }
+        self.left_out.extend(left_out.into_iter().map(|(what, places)| match places.len() {
+            1 => format!("{}: {what}", places[0]),
+            count => format!("{} and {} more: {what}", places[0], count - 1),
+        }));
+    }
+}
+
+fn assumed(plan: &Plan) -> Vec<String> {
+    let of_docker = [
+        "a container returns with its old address, and an operator starts it after a fault if no restart policy does",
+        "the look-up of a stopped container's name fails at once (Docker asks the host's name server, which can take seconds)",
+    ];
+    let guessed = plan.host_address.filter(|_| plan.hints.host_address.is_none()).map(|address| {
+        format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)")
+    });
+    of_docker.into_iter().map(str::to_owned).chain(guessed).collect()
+}
+
+/// The ways in which a service runs differently than in Docker, each with the key that causes it.
+fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let has_sized_tmpfs =
+        service.mounts.iter().any(|it| matches!(it.source, Source::Tmpfs { size: Some(_), .. }));
+    let all = [
+        (service.networks.len() > 1, "networks", "a container has the same address on all its networks"),
+        (
+            service
+                .ports
+                .iter()
+                .any(|port| port.published.is_some() && (port.is_udp || service.replicas > 1)),
+            "ports",
+            "only TCP ports are published, and only for the first replica",
+        ),
+        (service.tty || service.stdin_open, "tty", "a container gets no terminal, and its input is empty"),
+        (
+            service.memory_limit.is_some() || service.cpu_limit.is_some() || has_sized_tmpfs,
+            "deploy",
+            "limits of memory and CPU are not enforced",
+        ),
+        (
+            service.network_mode == NetworkMode::Host,
+            "network_mode",
+            "all containers on the host's network share one machine",
+        ),
+        (
+            matches!(service.network_mode, NetworkMode::Service(_)),
+            "network_mode",
+            "a container keeps the network of another one that stops or restarts, although Docker disconnects it",
+        ),
+    ];
+    all.into_iter().filter_map(|(applies, key, what)| applies.then_some((key, what)))
+}

@@ -1,0 +1,151 @@
+//! Reads `x-firedrill`, with which a Compose file overrides what Firedrill would find by itself.
+
+use super::NodeRole;
+use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status};
+use firedrill_compose::{Place, Project};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+
+#[derive(Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ProjectHints {
+    pub(crate) client: Option<ClientProgram>,
+    /// A URL that answers with a status of 2xx while the application works.
+    pub(crate) check: Option<String>,
+    /// The address of the Docker host in its LAN.
+    pub(crate) host_address: Option<std::net::Ipv4Addr>,
+    /// The fields of a `server.yaml`.
+    pub(crate) drills: Map<String, Value>,
+    pub(crate) accept_refusals: Vec<String>,
+    pub(crate) cpu_features: Vec<String>,
+}
+
+#[derive(Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ServiceHints {
+    pub(crate) ignore: bool,
+    pub(crate) role: Option<NodeRole>,
+    pub(crate) machine: Option<String>,
+    pub(crate) protocol: Option<Protocol>,
+    pub(crate) port: Option<u16>,
+    pub(crate) user: Option<String>,
+    pub(crate) password: Option<String>,
+    pub(crate) database: Option<String>,
+    pub(crate) log: BTreeMap<Event, String>,
+    pub(crate) status: Option<Status>,
+}
+
+fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place) -> Result<T, String> {
+    if value.is_null() {
+        return Ok(T::default());
+    }
+    serde_path_to_error::deserialize(value).map_err(|error| {
+        let path = error.path().to_string();
+        // Serde's message would quote the value.
+        let what = if path.ends_with("password") {
+            "write it in quotes".to_owned()
+        } else {
+            error.inner().to_string()
+        };
+        format!("{place}: {}: {what}", format!("x-firedrill.{path}").trim_end_matches('.'))
+    })
+}
+
+/// Checks the hints of a project without its images.
+///
+/// # Errors
+/// A hint is invalid. The message gives its file and line.
+pub fn check_hints(project: &Project) -> Result<(), String> {
+    let of_services = |_| {
+        project
+            .services
+            .iter()
+            .try_for_each(|it| ServiceHints::read(&it.hints, it.place_of("x-firedrill")).map(drop))
+    };
+    ProjectHints::read(&project.hints, &project.hints_place)
+        .and_then(of_services)
+        .map_err(|why| project.passwords.hide(&why))
+}
+
+impl ProjectHints {
+    pub(crate) fn read(value: &Value, place: &Place) -> Result<ProjectHints, String> {
+        let mut hints: ProjectHints = read(value, place)?;
+        let refusals = firedrill_binary::refusal_names();
+        if let Some(name) = hints.accept_refusals.iter().find(|name| !refusals.contains(&name.as_str())) {
+            return Err(format!(
+                "{place}: x-firedrill.accept_refusals: write `{name}` as the result of a run names it"
+            ));
+        }
+        if let Some(url) = &hints.check {
+            let wrong = || format!("{place}: x-firedrill.check: write a URL such as http://app:8080/health");
+            if hints.client.replace(checking_client(url).ok_or_else(wrong)?).is_some() {
+                return Err(format!("{place}: x-firedrill has both `check` and `client`: leave one out"));
+            }
+        }
+        Ok(hints)
+    }
+
+    pub(crate) fn built_in_client(&self) -> Option<&BuiltInClient> {
+        if let Some(ClientProgram::BuiltIn(client)) = &self.client { Some(client) } else { None }
+    }
+}
+
+/// Each check counts as a write. Nothing can be read back, so every read fails, and a run makes no claim about lost writes.
+fn checking_client(url: &str) -> Option<ClientProgram> {
+    let rest = url.strip_prefix("http://")?;
+    let (server, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let (server, path) =
+        (if server.contains(':') { server.to_owned() } else { format!("{server}:80") }, format!("/{path}"));
+    let requests = json!({
+        "append": { "method": "GET", "path": path },
+        "read_list": { "path": path, "failed": [{ "matches": "^" }] },
+    });
+    serde_json::from_value(json!({ "protocol": "http", "servers": [server], "requests": requests })).ok()
+}
+
+impl ServiceHints {
+    pub(crate) fn read(value: &Value, place: &Place) -> Result<ServiceHints, String> {
+        let hints: ServiceHints = read(value, place)?;
+        let tells_roles = !hints.log.is_empty() || hints.status.is_some();
+        let what = match hints.protocol {
+            Some(Protocol::Zookeeper) => {
+                "ZooKeeper tells no session its role: leave `protocol` out, and give the project a `client`"
+            }
+            Some(Protocol::Http) => {
+                "HTTP has no standard requests: leave `protocol` out, and give the project a `client`"
+            }
+            _ if tells_roles && (hints.port.is_none() || hints.role.is_none()) => {
+                "`log` and `status` need a `role` and a `port`"
+            }
+            _ => return Ok(hints),
+        };
+        Err(format!("{place}: x-firedrill: {what}"))
+    }
+
+    /// Whether the hints say how to recognise the primary.
+    pub(crate) fn tell_primary(&self) -> bool {
+        self.status.is_some() || self.log.contains_key(&Event::Primary)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_hint_is_named_with_its_place_and_without_its_password() {
+        let place = Place { file: "compose.yaml".to_owned(), line: 7 };
+        let error = |hints: Value| ServiceHints::read(&hints, &place).err().unwrap();
+        assert!(error(json!({"rol": "data"})).starts_with("compose.yaml:7: x-firedrill.rol: unknown field"));
+        assert_eq!(
+            error(json!({"password": 918273})),
+            "compose.yaml:7: x-firedrill.password: write it in quotes"
+        );
+        assert!(error(json!({"log": {"primary": "leads"}})).contains("need a `role` and a `port`"));
+        assert!(ProjectHints::read(&json!({"check": "app/health"}), &place).is_err());
+        let hints = ProjectHints::read(&json!({"check": "http://app/health"}), &place).ok().unwrap();
+        assert_eq!(hints.built_in_client().unwrap().servers, ["app:80"]);
+    }
+}

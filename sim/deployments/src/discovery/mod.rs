@@ -1,0 +1,105 @@
+//! Finds out what runs in a set of containers, so that no description has to say it. Compose projects and Kubernetes share this.
+//!
+//! While the containers start, `watch` sees which of the `known` servers they run, finds the logins, and waits for the cluster.
+//! `hints` override its choices. `summary` puts them into words, and into the `nodes` that a scenario stores.
+
+pub(crate) mod hints;
+mod known;
+pub(crate) mod nodes;
+pub(crate) mod summary;
+pub(crate) mod watch;
+
+use firedrill_binary::Command;
+use firedrill_contract::Ipv4Addr;
+use hints::{ProjectHints, ServiceHints};
+use nodes::{Node, NodeRole, Shards};
+use std::collections::BTreeMap;
+
+pub(crate) const HOW_TO_IGNORE: &str =
+    "If the service has no part in a failover, give it `x-firedrill: {ignore: true}`";
+pub(crate) const HOW_TO_NAME_HOST: &str = ". If that is a published port of the Docker host, give the project `x-firedrill: {host_address: ADDRESS}`";
+pub(crate) const HOW_TO_UPDATE: &str =
+    "run `firedrill new --update --real --out FOLDER` for the folder of the drills";
+
+/// The containers that are watched, and what an earlier survey has found about them.
+#[derive(Clone, Default)]
+pub(crate) struct Subject {
+    /// Both lists are in the order of the world's nodes. The nodes have no roles in the survey itself.
+    pub(crate) instances: Vec<Instance>,
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) hints: ProjectHints,
+    pub(crate) hints_place: String,
+    pub(crate) shards: Shards,
+    pub(crate) starts_degraded: bool,
+    /// A StatefulSet starts all its pods at once.
+    pub(crate) has_parallel_pods: bool,
+}
+
+#[derive(Clone)]
+pub(crate) struct Instance {
+    pub(crate) name: String,
+    pub(crate) image: String,
+    /// The address by which the checks know it, and the names by which servers may.
+    pub(crate) address: Ipv4Addr,
+    pub(crate) host_names: Vec<String>,
+    pub(crate) hints: ServiceHints,
+    pub(crate) hints_place: String,
+    /// The variables that the user's files give it, and all variables of a command in it.
+    pub(crate) environment: BTreeMap<String, String>,
+    pub(crate) command_environment: BTreeMap<String, String>,
+    pub(crate) presence: Presence,
+}
+
+/// The expectations that the watch has of a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Presence {
+    /// It must run or finish its work, and gets some time to start a server.
+    Required,
+    /// It may listen on no port, as most sidecars do.
+    Sidecar,
+    /// It is not looked at.
+    Absent,
+}
+
+impl Subject {
+    pub(crate) fn is_surveyed(&self) -> bool {
+        self.nodes.iter().any(|node| node.role == NodeRole::Data)
+    }
+
+    /// A sentence to append, if the manifests suggest a cause.
+    fn cause_of_several_primaries(&self) -> &'static str {
+        match self.has_parallel_pods {
+            true => {
+                ". With `podManagementPolicy: Parallel`, pods start together, so each may have found no primary and have made itself one"
+            }
+            false => "",
+        }
+    }
+
+    fn watched(&self) -> impl Iterator<Item = usize> + Clone {
+        (0..self.instances.len()).filter(|node| self.instances[*node].presence != Presence::Absent)
+    }
+}
+
+impl Instance {
+    /// An instance that is not looked at.
+    pub(crate) fn absent() -> Instance {
+        let (name, image, host_names, hints, hints_place, environment, command_environment) =
+            Default::default();
+        Instance {
+            name,
+            image,
+            address: Ipv4Addr::UNSPECIFIED,
+            host_names,
+            hints,
+            hints_place,
+            environment,
+            command_environment,
+            presence: Presence::Absent,
+        }
+    }
+
+    fn command(&self, words: Vec<String>) -> Command {
+        Command { environment: self.command_environment.clone(), ..Command::new(words) }
+    }
+}

@@ -1,0 +1,73 @@
+//! Defines what a survey stores about each container.
+
+use firedrill_checkers::record::NodeClass;
+use firedrill_contract::settings;
+use firedrill_contract::{Ipv4Addr, Shard};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// For each shard, the first and the last slot of each of its ranges.
+pub(crate) type Shards = Vec<Vec<[u16; 2]>>;
+
+settings! {
+    /// A container.
+    #[non_exhaustive]
+    #[schemars(rename = "ComposeContainer")]
+    pub struct Node {
+        /// The name by which faults and results know the container.
+        name: String = String::new(),
+        /// The service of the Compose file.
+        service: String = String::new(),
+        /// The name of the image.
+        image: String = String::new(),
+        /// The server that it runs, if that is a known one.
+        #[serde(skip_serializing_if = "String::is_empty")]
+        product: String = String::new(),
+        /// How faults and checks treat the container.
+        role: NodeRole = NodeRole::Service,
+        /// The container's address.
+        address: Ipv4Addr = Ipv4Addr::UNSPECIFIED,
+        /// The port that clients use.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        port: Option<u16> = None,
+        /// The shard of a node of a Redis or Valkey cluster.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        shard: Option<u16> = None,
+        /// The machine that it shares with other containers. By default it has its own.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        machine: Option<String> = None,
+    }
+}
+
+impl Node {
+    pub(crate) fn class_and_shard(&self) -> (NodeClass, Option<Shard>) {
+        match self.role {
+            NodeRole::Data => (NodeClass::Data, Some(Shard(self.shard.unwrap_or(0)))),
+            NodeRole::Arbiter => (NodeClass::Arbiter, None),
+            _ => (NodeClass::Service, None),
+        }
+    }
+}
+
+/// How faults and checks treat a container.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum NodeRole {
+    /// The container holds the clients' data, and is read at the end of a run.
+    Data,
+    /// The container decides on failovers, as a sentinel does.
+    Arbiter,
+    /// The clients connect through the container.
+    Proxy,
+    /// The container runs, and has any other purpose.
+    Service,
+    /// The container does its work and ends before the run begins.
+    Job,
+}
+
+pub(crate) fn shard_with(shards: &Shards, slot: u16) -> Option<Shard> {
+    let has_slot =
+        |ranges: &Vec<[u16; 2]>| ranges.iter().any(|[first, last]| (*first..=*last).contains(&slot));
+    shards.iter().position(has_slot).map(|at| Shard(at as u16))
+}

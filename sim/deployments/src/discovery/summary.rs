@@ -1,0 +1,168 @@
+//! Puts what a first start has shown into the roles of the nodes, the times of the drills, and words for the user.
+
+use super::known::Purpose;
+use super::watch::{Formation, Route};
+use super::{Node, NodeRole, Subject};
+use crate::programs::description::{ClientOperation, Protocol};
+use firedrill_contract::units::Span;
+use firedrill_reports::cover::listed;
+use firedrill_reports::text::plural;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// Whether the data nodes tell which of them is the primary.
+pub(crate) fn has_primary(subject: &Subject, formation: &Formation) -> bool {
+    matches!(formation.with_role(NodeRole::Data)[0].kind.purpose, Purpose::Store(_))
+        || subject.instances[formation.first_target()].hints.tell_primary()
+}
+
+/// Whether a run asks sentinels for their primary. It leaves alone the nodes whose hints tell their roles.
+pub(crate) fn asks_sentinels(subject: &Subject, formation: &Formation) -> bool {
+    formation.group.is_some() && subject.instances.iter().all(|it| !it.hints.tell_primary())
+}
+
+pub(crate) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
+    let mut nodes = subject.nodes.clone();
+    for (at, node) in nodes.iter_mut().enumerate() {
+        let own = || formation.servers.iter().filter(|server| server.node == at);
+        if let Some(main) = own().min_by_key(|server| server.role) {
+            let manager = own().find(|server| server.kind.purpose == Purpose::Manager);
+            (node.role, node.product) = (main.role, manager.unwrap_or(main).kind.product.to_owned());
+            node.port = (main.role < NodeRole::Service).then_some(main.port);
+        }
+        node.role = subject.instances[at]
+            .hints
+            .role
+            .or(formation.jobs.contains(&at).then_some(NodeRole::Job))
+            .unwrap_or(node.role);
+        node.shard = formation.shard_of.get(&at).map(|shard| shard.0);
+    }
+    nodes
+}
+
+pub(crate) fn choices(nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let mut groups = BTreeMap::<(NodeRole, &str), Vec<String>>::new();
+    nodes
+        .iter()
+        .filter(|node| !node.name.is_empty())
+        .for_each(|node| groups.entry((node.role, &node.product)).or_default().push(node.name.clone()));
+    let group = |((role, product), names): ((NodeRole, &str), Vec<String>)| {
+        let title = match role {
+            NodeRole::Data => "data nodes",
+            NodeRole::Arbiter => "arbiters",
+            NodeRole::Proxy => "proxies",
+            NodeRole::Service => "other containers, which run but get no workload",
+            NodeRole::Job => "jobs, which end before a drill begins",
+        };
+        format!(
+            "{title}: {}{}",
+            listed(&names),
+            if product.is_empty() { String::new() } else { format!(" ({product})") }
+        )
+    };
+    let mut choices: Vec<String> = groups.into_iter().map(group).collect();
+    let name = |node: usize| &nodes[node].name;
+    choices.extend(formation.primary.map(|node| {
+        format!("each run asks the data nodes for the primary, which was {} this time", name(node))
+    }));
+    let proxies: Vec<String> = formation
+        .with_role(NodeRole::Proxy)
+        .iter()
+        .map(|it| format!("{}:{}", name(it.node), it.port))
+        .collect();
+    choices
+        .extend(formation.service.iter().map(|service| format!("clients connect to the Service {service}")));
+    choices.push(match formation.route {
+        Route::Direct if !formation.shards.is_empty() => {
+            format!("clients follow the slots of {}", plural(formation.shards.len() as u64, "shard"))
+        }
+        Route::Direct if formation.service.is_some() => {
+            "clients reconnect until a node takes their writes".to_owned()
+        }
+        Route::Direct => "clients try each data node until one takes their writes".to_owned(),
+        Route::Sentinels => format!(
+            "clients ask the sentinels for the primary of `{}`",
+            formation.group.as_deref().unwrap_or_default()
+        ),
+        Route::Proxies => format!("clients connect through {}", listed(&proxies)),
+        Route::Hinted | Route::Application => "clients work as `x-firedrill` says".to_owned(),
+    });
+    choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
+    choices
+}
+
+pub(crate) fn warnings(nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let mut flaws = BTreeMap::<&String, Vec<String>>::new();
+    formation
+        .flaws
+        .iter()
+        .for_each(|(node, flaw)| flaws.entry(flaw).or_default().push(nodes[*node].name.clone()));
+    let flaws = flaws.into_iter().map(|(flaw, names)| {
+        format!(
+            "before any fault, {}{} {flaw}",
+            if names.len() > 1 { "each of " } else { "" },
+            listed(&names)
+        )
+    });
+    let silent = formation.silent.iter().map(|node| {
+        let name = &nodes[*node].name;
+        format!("{name} listens on no port that others can reach (`x-firedrill: {{role: service}}` says that it need not)")
+    });
+    let alone = formation.with_role(NodeRole::Data).len() == 1;
+    flaws
+        .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
+        .chain(silent)
+        .chain(formation.bypassed.clone())
+        .chain(alone.then(|| "there is only one data node, so nothing can take over".to_owned()))
+        .collect()
+}
+
+pub(crate) fn assumed(formation: &Formation) -> Vec<String> {
+    let mut assumed = Vec::new();
+    if formation.group.is_some() && !formation.logs_votes {
+        assumed.push(
+            "detection and election count as promotion, because the sentinels do not log to their output"
+                .to_owned(),
+        );
+    }
+    if formation.timing.setting.is_none() {
+        let detection = Span(formation.timing.detection);
+        assumed.push(format!("failures are detected after {detection} or more (`x-firedrill: {{drills: {{detection: TIME}}}}` sets yours)"));
+    }
+    assumed
+}
+
+pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) -> Value {
+    let (timing, data) = (&formation.timing, formation.with_role(NodeRole::Data));
+    let about = [software.to_owned(), plural(data.len() as u64, "data node")]
+        .into_iter()
+        .chain(timing.setting.clone());
+    let mut profile = json!({
+        "about": about.collect::<Vec<_>>().join(", "),
+        "detection": Span(timing.detection),
+        "recovery": Span(timing.recovery),
+        "round": Span(timing.round),
+        "rejoins": Span(timing.rejoins),
+        "asynchronous": timing.is_asynchronous,
+    });
+    let requests = subject
+        .hints
+        .built_in_client()
+        .map(|client| &client.requests)
+        .filter(|requests| !requests.is_empty());
+    if requests.is_some_and(|requests| !requests.contains_key(&ClientOperation::Append)) {
+        profile["workload"] = json!("register");
+    }
+    if let Some(proxy) = formation.with_role(NodeRole::Proxy).first() {
+        profile["proxy"] = json!(subject.nodes[proxy.node].name);
+    }
+    if data[0].kind.purpose == Purpose::Store(Protocol::Etcd) || !formation.shards.is_empty() {
+        profile["without"] = json!({ "volume-lost": "a node without its data is no member, so an operator must add it again" });
+    }
+    if formation.never_syncs {
+        profile["without"]["slow-disk"] =
+            json!("without `appendonly`, the primary does not wait for its disk");
+    }
+    subject.hints.drills.iter().for_each(|(field, value)| profile[field] = value.clone());
+    profile
+}

@@ -1,0 +1,128 @@
+//! Checks whether the servers have formed their cluster: it has one primary, takes a write, and every data node gets that write.
+
+use super::redis::Member;
+use super::servers::with_role;
+use super::software::Timing;
+use super::{Obstacle, Route, Server, Watch};
+use crate::discovery::NodeRole;
+use crate::discovery::nodes::Shards;
+use firedrill_clients::{Action, Operation, Reply, Request, Role, Settings};
+use firedrill_contract::Shard;
+use std::collections::BTreeMap;
+
+/// A cluster that takes writes.
+#[derive(Default)]
+pub(crate) struct Formation {
+    pub(crate) servers: Vec<Server>,
+    /// The node of the primary, unless there are shards or only hints tell it.
+    pub(crate) primary: Option<usize>,
+    pub(crate) shards: Shards,
+    pub(crate) shard_of: BTreeMap<usize, Shard>,
+    /// The nodes of a Redis cluster.
+    pub(super) members: Vec<Member>,
+    /// The name by which sentinels know the primary, and whether they print their events.
+    pub(crate) group: Option<String>,
+    pub(crate) logs_votes: bool,
+    pub(crate) route: Route,
+    /// The Service of Kubernetes at which that route begins.
+    pub(crate) service: Option<String>,
+    /// The built-in client, and its login in words.
+    pub(crate) client: Option<Settings>,
+    pub(crate) login: Option<String>,
+    pub(crate) timing: Timing,
+    /// The ways in which the cluster is incomplete, each with the node that shows it.
+    pub(crate) flaws: Vec<(usize, String)>,
+    /// The ways in which the sentinels contradict each other, in words.
+    pub(crate) discord: Option<String>,
+    /// A warning for each proxy that the clients do not use, because it passed no writes on.
+    pub(crate) bypassed: Vec<String>,
+    /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
+    pub(crate) never_syncs: bool,
+    pub(crate) jobs: Vec<usize>,
+    /// The containers that run without listening, and may still start a server.
+    pub(crate) silent: Vec<usize>,
+}
+
+/// An operation on a key that the workload never uses.
+pub(super) fn trial(action: Action) -> Operation {
+    Operation { key: "firedrill-ready".to_owned(), action }
+}
+
+impl Formation {
+    /// The primary, or else the first data node.
+    pub(crate) fn first_target(&self) -> usize {
+        self.primary.unwrap_or_else(|| self.with_role(NodeRole::Data)[0].node)
+    }
+
+    pub(crate) fn with_role(&self, role: NodeRole) -> Vec<Server> {
+        with_role(&self.servers, role)
+    }
+}
+
+impl Watch<'_> {
+    pub(super) fn examine(&mut self) -> Result<Formation, Obstacle> {
+        let servers = self.servers()?;
+        let (jobs, silent) = self.jobs_and_silent(&servers);
+        let mut formation =
+            Formation { timing: self.timing(&servers), servers, jobs, silent, ..Formation::default() };
+        let (data, mut primaries) = (formation.with_role(NodeRole::Data), Vec::new());
+        for server in &data {
+            match self.log_in(server, &formation.servers)? {
+                Some(Role::Primary | Role::ReadOnlyPrimary) => primaries.push(server),
+                None if self.world.state(server.node).lacks_health => {
+                    return Err(self.obstacle(server.node, "is not healthy"));
+                }
+                _ => {}
+            }
+        }
+        self.examine_redis(&mut formation)?;
+        let is_asked = |server: &Server| {
+            server.protocol().is_some() && !self.subject.instances[server.node].hints.tell_primary()
+        };
+        // Sentinels that disagree explain any later obstacle, and its own advice would mislead.
+        let discord = formation.discord.clone();
+        let explained = |obstacle| discord.clone().map_or(obstacle, Obstacle::new);
+        if formation.shards.is_empty() && data.iter().all(is_asked) {
+            formation.primary = Some(self.only_primary(&primaries, &data).map_err(explained)?);
+        }
+        self.find_route(&mut formation).map_err(explained)?;
+        if let Some(primary) = formation.primary {
+            for server in data.iter().filter(|server| server.node != primary) {
+                if !self.has_trial_write(server, &formation) {
+                    formation
+                        .flaws
+                        .push((server.node, format!("does not get the writes of {}", self.name(primary))));
+                }
+            }
+        }
+        match formation.flaws.first() {
+            Some((node, flaw)) if self.subject.is_surveyed() && !self.subject.starts_degraded => {
+                Err(explained(self.obstacle(*node, &format!("{flaw}, unlike when the drills were written"))))
+            }
+            _ => Ok(formation),
+        }
+    }
+
+    fn only_primary(&self, primaries: &[&Server], data: &[Server]) -> Result<usize, Obstacle> {
+        match primaries {
+            [primary] => Ok(primary.node),
+            [] => Err(self.obstacle(data[0].node, "is not the primary, and neither is any other node")),
+            several => Err(Obstacle::new(format!(
+                "{} each act as a primary{}. Give those that do not belong to the cluster `x-firedrill: {{role: service}}`. If \
+                 they are replicas that accept writes, make them read-only, or let `status` tell their roles",
+                self.names(several.iter().copied()),
+                self.subject.cause_of_several_primaries()
+            ))),
+        }
+    }
+
+    fn has_trial_write(&mut self, server: &Server, formation: &Formation) -> bool {
+        let Some(protocol) = server.protocol() else { return true };
+        let mut settings = self.account(server).settings(protocol);
+        if let Some(client) = formation.client.as_ref().filter(|_| formation.route != Route::Application) {
+            settings.database.clone_from(&client.database);
+        }
+        let request = Request::ReadAt(self.address(server), trial(Action::Read));
+        matches!(self.world.request(self.clients.start, settings, request), Ok(Reply::Value(Some(_))))
+    }
+}

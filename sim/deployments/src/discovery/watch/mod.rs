@@ -1,0 +1,177 @@
+//! Watches the containers start, until they have formed a cluster that takes writes.
+//!
+//! In each round, `servers` sees what listens in the containers, `logins` finds a way into each server, `formation` asks them for
+//! their roles, and `route` finds the way that an application would take. At the end, `observe` follows the roles during the run.
+
+mod formation;
+mod logins;
+mod observe;
+mod redis;
+mod route;
+mod servers;
+mod software;
+
+pub(crate) use formation::Formation;
+pub(crate) use logins::passwords_in;
+pub(crate) use observe::follow_hints;
+pub(crate) use route::{Route, add_clients};
+pub(crate) use servers::Server;
+
+use super::{HOW_TO_IGNORE, NodeRole, Subject};
+use firedrill_binary::activity::{self, Phase};
+use firedrill_binary::{Exit, Startup};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+const ROUND: Duration = Duration::from_secs(1);
+/// The start is given up if nothing new has happened for the first time, and in any case after the second.
+const PATIENCE: Duration = Duration::from_secs(240);
+const START_WITHIN: Duration = Duration::from_secs(900);
+/// A cluster that takes writes but is incomplete is tested as it is, once it has not changed for this long.
+const FLAWED_FOR: Duration = Duration::from_secs(70);
+
+/// The reason why the run cannot begin yet.
+struct Obstacle {
+    /// The node whose last lines may explain it.
+    node: Option<usize>,
+    what: String,
+    /// Waiting cannot help.
+    is_final: bool,
+}
+
+impl Obstacle {
+    fn new(what: String) -> Obstacle {
+        Obstacle { node: None, what, is_final: false }
+    }
+}
+
+pub(crate) struct Watch<'a> {
+    pub(crate) world: &'a mut dyn Startup,
+    subject: &'a Subject,
+    clients: Range<usize>,
+    /// The login that has worked at each node and port.
+    accounts: BTreeMap<(usize, u16), logins::Account>,
+    passwords: &'a mut BTreeSet<String>,
+    /// The nodes in which a known server has run. Patroni exits with 0 when it fails, and must not be taken for a job.
+    have_served: BTreeSet<usize>,
+}
+
+impl<'a> Watch<'a> {
+    /// The watch adds each password that it tries to `passwords`.
+    pub(crate) fn new(
+        world: &'a mut dyn Startup,
+        subject: &'a Subject,
+        clients: Range<usize>,
+        passwords: &'a mut BTreeSet<String>,
+    ) -> Self {
+        Watch { world, subject, clients, accounts: BTreeMap::new(), have_served: BTreeSet::new(), passwords }
+    }
+}
+
+impl Watch<'_> {
+    fn name(&self, node: usize) -> &str {
+        &self.subject.instances[node].name
+    }
+
+    fn names<'a>(&self, servers: impl IntoIterator<Item = &'a Server>) -> String {
+        let names: Vec<String> =
+            servers.into_iter().map(|server| self.name(server.node).to_owned()).collect();
+        firedrill_reports::cover::listed(&names)
+    }
+
+    /// `what` continues a sentence that begins with the node's name.
+    fn obstacle(&self, node: usize, what: &str) -> Obstacle {
+        Obstacle { node: Some(node), ..Obstacle::new(format!("{} {what}", self.name(node))) }
+    }
+
+    /// The role that the survey has found, or in the survey the role that a hint gives.
+    fn given_role(&self, node: usize) -> Option<NodeRole> {
+        match self.subject.is_surveyed() {
+            true => Some(self.subject.nodes[node].role),
+            false => self.subject.instances[node].hints.role,
+        }
+    }
+
+    pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
+        let limit = self.world.now() + START_WITHIN;
+        let (mut seen, mut progress_at, mut stable) = (BTreeSet::new(), Duration::ZERO, None);
+        activity::enter(Phase::Starting(vec!["the containers".to_owned()]));
+        while self.world.wait(ROUND) && self.world.now() < limit + PATIENCE {
+            let (examined, now) = (self.check_containers().and_then(|()| self.examine()), self.world.now());
+            match examined {
+                Ok(formation) => {
+                    let starts: u32 =
+                        formation.servers.iter().map(|server| self.world.state(server.node).starts).sum();
+                    let state =
+                        (starts, formation.primary, formation.flaws.clone(), formation.silent.clone());
+                    let since =
+                        stable.take().filter(|(before, _)| *before == state).map_or(now, |(_, since)| since);
+                    let is_complete = formation.flaws.is_empty() && formation.silent.is_empty();
+                    if now - since >= if is_complete { formation.timing.settles } else { FLAWED_FOR } {
+                        return Ok(formation);
+                    }
+                    stable = Some((state, since));
+                }
+                Err(Obstacle { node, what, is_final }) => {
+                    stable = None;
+                    activity::enter(Phase::Starting(vec![
+                        node.map_or("the cluster", |node| self.name(node)).to_owned(),
+                    ]));
+                    if seen.insert(what.clone()) {
+                        progress_at = now;
+                    }
+                    if is_final || now > limit.min(progress_at + PATIENCE) {
+                        let Obstacle { node, what, .. } = self
+                            .crash_loop()
+                            .filter(|_| !is_final)
+                            .unwrap_or(Obstacle { node, what, is_final });
+                        let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
+                        return Err(format!(
+                            "{} s after the start of the containers, {what}{log}",
+                            now.as_secs()
+                        ));
+                    }
+                }
+            }
+        }
+        Err(format!("the cluster kept restarting or changing its primary for {} s", START_WITHIN.as_secs()))
+    }
+
+    /// A container that keeps failing explains a failed start best, even if it happens to run at the moment.
+    fn crash_loop(&self) -> Option<Obstacle> {
+        const STARTS_MIN: u32 = 6;
+        let states = self.subject.watched().map(|node| (node, self.world.state(node)));
+        let failing = states.filter(|(_, it)| it.starts >= STARTS_MIN && it.exit != Some(Exit::Code(0)));
+        let (node, state) = failing.max_by_key(|(_, it)| (!it.is_running, it.starts))?;
+        Some(self.obstacle(
+            node,
+            &format!(
+                "has started {} times, and last ended with {}. {HOW_TO_IGNORE}",
+                state.starts, state.exit?
+            ),
+        ))
+    }
+
+    /// Fails while a container is broken, has not been started, or has not done its work.
+    fn check_containers(&self) -> Result<(), Obstacle> {
+        let states = || self.subject.watched().map(|node| (node, self.world.state(node)));
+        for (node, state) in states().filter(|(_, state)| !state.is_running) {
+            if let Some(exit) =
+                state.exit.filter(|exit| *exit != Exit::Code(0) || self.have_served.contains(&node))
+            {
+                let how = if state.is_finished { "has ended" } else { "keeps ending" };
+                let obstacle = self.obstacle(node, &format!("{how} with {exit}. {HOW_TO_IGNORE}"));
+                return Err(Obstacle { is_final: state.is_finished, ..obstacle });
+            }
+        }
+        for (node, state) in states() {
+            if state.starts == 0 {
+                return Err(self.obstacle(node, "still waits for the services in its `depends_on`"));
+            } else if self.given_role(node) == Some(NodeRole::Job) && state.exit != Some(Exit::Code(0)) {
+                return Err(self.obstacle(node, "has not finished its work"));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,286 @@
+//! Asks sentinels and the nodes of a Redis or Valkey cluster what they know.
+
+use super::{Formation, Obstacle, Server, Watch};
+use crate::discovery::HOW_TO_UPDATE;
+use crate::discovery::NodeRole;
+use crate::discovery::known::Purpose;
+use crate::discovery::nodes::{Shards, shard_with};
+use crate::programs::description::Protocol;
+use crate::redis_text::quoted;
+use firedrill_binary::Query;
+use firedrill_checkers::meter::FOLLOWED_PRIMARY;
+use firedrill_contract::{Observation, Shard, SocketAddrV4};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use xxhash_rust::xxh3::xxh3_64;
+
+pub(super) const CLUSTER_STATE: &str = "CLUSTER INFO\r\nCLUSTER NODES";
+
+/// A line of `CLUSTER NODES`.
+#[derive(Clone)]
+pub(super) struct Member {
+    pub(super) id: String,
+    pub(super) address: Option<SocketAddrV4>,
+    pub(super) is_myself: bool,
+    pub(super) is_primary: bool,
+    /// The slots of a replica are those of its primary.
+    slots: Vec<[u16; 2]>,
+}
+
+impl Member {
+    pub(super) fn all_in(reply: &str) -> Vec<Member> {
+        let lines = reply.lines().map(|line| line.split(' ').collect::<Vec<_>>());
+        let lines: Vec<Vec<&str>> =
+            lines.filter(|words| words.len() >= 8 && words[1].contains('@')).collect();
+        let range = |text: &&str| {
+            let (first, last) = text.split_once('-').unwrap_or((text, text));
+            Some([first.parse().ok()?, last.parse().ok()?])
+        };
+        let member = |words: &Vec<&str>| Member {
+            id: words[0].to_owned(),
+            address: words[1].split('@').next().and_then(|address| address.parse().ok()),
+            is_myself: words[2].contains("myself"),
+            is_primary: words[2].contains("master"),
+            slots: lines.iter().find(|other| other[0] == words[3]).unwrap_or(words)[8..]
+                .iter()
+                .filter_map(range)
+                .collect(),
+        };
+        lines.iter().map(member).collect()
+    }
+
+    pub(super) fn shard(&self, shards: &Shards) -> Option<Shard> {
+        shard_with(shards, self.slots.first()?[0])
+    }
+}
+
+/// The values that follow this name in the arrays of a reply.
+fn values<'a>(reply: &'a str, name: &str) -> Vec<&'a str> {
+    let lines: Vec<&str> = reply.lines().collect();
+    lines.windows(3).filter(|lines| lines[0] == name).map(|lines| lines[2]).collect()
+}
+
+fn number(reply: &str, name: &str) -> Option<u64> {
+    values(reply, name).first()?.parse().ok()
+}
+
+/// The server that a sentinel takes for the primary.
+pub(super) struct Followed {
+    address: String,
+    run_id: String,
+}
+
+impl Followed {
+    /// Reads the reply to `SENTINEL MASTER`.
+    fn of(reply: &str) -> Option<Followed> {
+        let field = |name| values(reply, name).first().copied();
+        let address = format!("{}:{}", field("ip")?, field("port")?);
+        // A sentinel that has never reached its primary knows no run id.
+        let run_id = field("runid").filter(|id| !id.is_empty()).unwrap_or(&address).to_owned();
+        Some(Followed { address, run_id })
+    }
+
+    pub(super) fn facts_in(reply: &str) -> Vec<(Shard, Observation)> {
+        let Some(Followed { address, run_id }) = Followed::of(reply) else {
+            return FOLLOWED_PRIMARY.map(|name| (Shard(0), Observation::Gauge { name, value: 0 })).into();
+        };
+        // Records store a gauge as a floating-point number, which has only 53 bits.
+        let gauge =
+            |(name, text): (_, &String)| Observation::Gauge { name, value: xxh3_64(text.as_bytes()) >> 11 };
+        let gauges = FOLLOWED_PRIMARY.into_iter().zip([&address, &run_id]).map(gauge);
+        let note = Observation::Note(format!("names {address} as the primary"));
+        gauges.chain([note]).map(|fact| (Shard(0), fact)).collect()
+    }
+
+    fn differs_from(&self, other: &Followed) -> bool {
+        self.address != other.address && self.run_id != other.run_id
+    }
+}
+
+impl Watch<'_> {
+    pub(super) fn redis_query(&self, server: &Server, commands: &str) -> Query {
+        let account = self.account(server);
+        let login = match (account.user.as_str(), account.password.as_str()) {
+            (_, "") => String::new(),
+            ("", password) => format!("AUTH {}\r\n", quoted(password)),
+            (user, password) => format!("AUTH {} {}\r\n", quoted(user), quoted(password)),
+        };
+        // Sentinels of some releases do not know QUIT, so the answer to a PING ends the reply.
+        let request = format!("{login}{commands}\r\nPING\r\n").into_bytes();
+        Query::Exchange {
+            port: server.port,
+            request,
+            is_complete: |reply| reply.ends_with(b"+PONG\r\n") || reply.ends_with(b"in memory\r\n"),
+        }
+    }
+
+    fn ask_redis(&mut self, server: &Server, commands: &str) -> String {
+        let query = self.redis_query(server, commands);
+        self.world.ask(server.node, query).unwrap_or_default().1
+    }
+
+    pub(super) fn examine_redis(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
+        let data = formation.with_role(NodeRole::Data);
+        if data[0].kind.purpose != Purpose::Store(Protocol::Redis) {
+            return Ok(());
+        }
+        let never_syncs = |info: String| info.contains("role:master") && info.contains("aof_enabled:0");
+        formation.never_syncs =
+            !self.subject.is_surveyed() && data.iter().any(|it| never_syncs(self.ask_redis(it, "INFO")));
+        if data.iter().any(|server| self.ask_redis(server, "INFO cluster").contains("cluster_enabled:1")) {
+            return self.examine_cluster(&data, formation);
+        }
+        let sentinels = sentinels_in(formation);
+        formation.logs_votes = !sentinels.is_empty()
+            && sentinels.iter().all(|it| data.iter().all(|other| other.node != it.node));
+        let mut views = Vec::new();
+        for sentinel in &sentinels {
+            self.log_in(sentinel, &formation.servers)?;
+            let followed =
+                self.examine_sentinel(sentinel, (data.len() - 1, sentinels.len() - 1), formation)?;
+            views.extend(followed.map(|followed| (sentinel.node, followed)));
+        }
+        // One view that agrees with all others shows that they mean the same server.
+        let has_opponent =
+            |(_, one): &(usize, Followed)| views.iter().any(|(_, other)| other.differs_from(one));
+        if !views.is_empty() && views.iter().all(has_opponent) {
+            let each = views
+                .iter()
+                .map(|(node, followed)| format!("{} names {}", self.name(*node), followed.address));
+            formation.discord = Some(format!(
+                "the sentinels follow different primaries: {}{}",
+                firedrill_reports::cover::listed(&Vec::from_iter(each)),
+                self.subject.cause_of_several_primaries()
+            ));
+        }
+        Ok(())
+    }
+
+    fn group_of(&mut self, sentinel: &Server) -> Result<String, Obstacle> {
+        let reply = self.ask_redis(sentinel, "SENTINEL MASTERS");
+        let (groups, hinted) = (
+            values(&reply, "name"),
+            self.subject.hints.built_in_client().and_then(|client| client.group.clone()),
+        );
+        match (hinted, &groups[..]) {
+            (Some(group), _) if groups.contains(&group.as_str()) => Ok(group),
+            (None, [group]) => Ok((*group).to_owned()),
+            (_, []) => Err(self.obstacle(sentinel.node, "monitors no primary")),
+            _ => Err(Obstacle::new(format!(
+                "{} monitors the groups {}. Choose one with the project's `x-firedrill: {{client: {{protocol: redis-sentinel, group: NAME}}}}`",
+                self.name(sentinel.node),
+                groups.join(", ")
+            ))),
+        }
+    }
+
+    fn examine_sentinel(
+        &mut self,
+        sentinel: &Server,
+        (replicas, others): (usize, usize),
+        formation: &mut Formation,
+    ) -> Result<Option<Followed>, Obstacle> {
+        let group = self.group_of(sentinel)?;
+        let primary = self.ask_redis(sentinel, &format!("SENTINEL MASTER {}", quoted(&group)));
+        let known = self.ask_redis(sentinel, &format!("SENTINEL SLAVES {}", quoted(&group)));
+        let states = values(&known, "flags").into_iter().zip(values(&known, "master-link-status"));
+        let working = states.filter(|state| *state == ("slave", "ok")).count();
+        let peers = number(&primary, "num-other-sentinels").unwrap_or(0) as usize;
+        let names_replica = values(&primary, "role-reported") == ["slave"];
+        let flaws = [
+            (names_replica, "takes a replica for the primary".to_owned()),
+            (
+                values(&primary, "flags") != ["master"] && !names_replica,
+                "cannot reach the primary, or cannot log in to it".to_owned(),
+            ),
+            (
+                working < replicas && !names_replica,
+                format!(
+                    "sees only {working} of {replicas} replicas working (check their passwords and announced addresses)"
+                ),
+            ),
+            (peers < others, format!("knows only {peers} of the {others} other sentinels")),
+        ];
+        formation
+            .flaws
+            .extend(flaws.into_iter().filter(|(applies, _)| *applies).map(|(_, flaw)| (sentinel.node, flaw)));
+        formation.logs_votes &=
+            self.subject.is_surveyed() || self.world.explanation(sentinel.node).contains(":X ");
+        if let Some(millis) = number(&primary, "down-after-milliseconds") {
+            formation.timing.follow_redis("down-after-milliseconds", Duration::from_millis(millis));
+        }
+        formation.group = Some(group);
+        Ok(Followed::of(&primary))
+    }
+
+    fn examine_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
+        for server in data {
+            let reply = self.ask_redis(server, &format!("{CLUSTER_STATE}\r\nINFO replication"));
+            let members = Member::all_in(&reply);
+            let shards = members.iter().map(|member| member.slots.clone()).filter(|slots| !slots.is_empty());
+            let shards = Vec::from_iter(shards.collect::<BTreeSet<_>>());
+            let shard =
+                members.iter().find(|member| member.is_myself).and_then(|myself| myself.shard(&shards));
+            let Some(shard) = shard.filter(|_| reply.contains("cluster_state:ok")) else {
+                let what = "serves no slots of a working cluster. Add a service that runs `redis-cli --cluster create`, or give a \
+                    spare node `x-firedrill: {role: service}`";
+                return Err(self.obstacle(server.node, what));
+            };
+            if reply.contains("master_link_status:down") {
+                formation.flaws.push((server.node, "does not get the writes of its primary".to_owned()));
+            } else if members.iter().filter(|member| !member.slots.is_empty()).count() < data.len() {
+                formation.flaws.push((server.node, "does not know all other nodes".to_owned()));
+            }
+            formation.shard_of.insert(server.node, shard);
+            (formation.members, formation.shards) = (members, shards);
+        }
+        if self.subject.is_surveyed() && formation.shards != self.subject.shards {
+            return Err(Obstacle::new(format!(
+                "the shards have other slots than when the drills were written: {HOW_TO_UPDATE}"
+            )));
+        }
+        if let Some(millis) =
+            number(&self.ask_redis(&data[0], "CONFIG GET cluster-node-timeout"), "cluster-node-timeout")
+        {
+            formation.timing.follow_redis("cluster-node-timeout", Duration::from_millis(millis));
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn sentinels_in(formation: &Formation) -> Vec<Server> {
+    formation
+        .with_role(NodeRole::Arbiter)
+        .into_iter()
+        .filter(|it| it.kind.purpose == Purpose::Sentinel)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sentinels_differ_only_if_both_the_address_and_the_run_id_do() {
+        let followed = |ip: &str, id: &str| {
+            Followed::of(&format!("*6\n$2\nip\n$1\n{ip}\n$4\nport\n$1\n1\n$5\nrunid\n$1\n{id}\n+PONG\n"))
+                .unwrap()
+        };
+        assert!(followed("a", "x").differs_from(&followed("b", "y")));
+        assert!(followed("a", "").differs_from(&followed("b", "")));
+        assert!(!followed("a", "x").differs_from(&followed("b", "x")));
+        assert!(!followed("a", "x").differs_from(&followed("a", "")));
+    }
+
+    #[test]
+    fn a_replica_belongs_to_the_shard_of_its_primary() {
+        let reply = "cluster_state:ok\r\n$9\r\na 10.0.0.1:1@2 master - 0 0 1 connected 0-99 200 [5->-b]\n\
+            b 10.0.0.2:1@2,db master,fail - 0 0 2 connected 100-199\nc 10.0.0.3:1@2 myself,slave b 0 0 2 connected\n\
+            d :0@0 master,noaddr - 0 0 0 disconnected\n";
+        let (members, shards) = (Member::all_in(reply), vec![vec![[0, 99], [200, 200]], vec![[100, 199]]]);
+        assert_eq!(members[0].slots, shards[0]);
+        let found: Vec<_> =
+            members.iter().map(|it| (it.is_primary, it.shard(&shards).map(|shard| shard.0))).collect();
+        assert_eq!(found, [(true, Some(0)), (true, Some(1)), (false, Some(1)), (true, None)]);
+    }
+}

@@ -1,0 +1,273 @@
+//! Finds the way that an application would take to the data, and sends the clients along it.
+
+use super::formation::trial;
+use super::logins::Account;
+use super::redis::sentinels_in;
+use super::{Formation, Obstacle, Server, Watch};
+use crate::discovery::known::{KINDS, Purpose, moves_addresses};
+use crate::discovery::{HOW_TO_NAME_HOST, NodeRole, Subject};
+use crate::programs::client::ClientSetting;
+use crate::programs::description::{BuiltInClient, ClientProgram};
+use firedrill_binary::{Command, Deployment, Program};
+use firedrill_clients::{Action, Address, Cause, Failure, Protocol, Request, Settings};
+use std::ops::Range;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// The clients know all data nodes.
+    #[default]
+    Direct,
+    Sentinels,
+    Proxies,
+    /// The project's hints describe the client.
+    Hinted,
+    /// The hinted client speaks with an application, and so cannot read the data nodes themselves.
+    Application,
+}
+
+/// Adds the client program of the hints, or clients whose settings follow when the cluster has formed.
+pub(crate) fn add_clients(
+    subject: &Subject,
+    nodes: Range<usize>,
+    deployment: &mut Deployment,
+) -> Result<(), String> {
+    let data = subject.nodes.iter().filter(|node| node.role == NodeRole::Data);
+    let servers = data.filter_map(|node| Some(format!("{}:{}", node.name, node.port?))).collect();
+    let setting = ClientSetting { servers, ..ClientSetting::default() };
+    let placed = |mistake| format!("{}: x-firedrill.client: {mistake}", subject.hints_place);
+    match &subject.hints.client {
+        Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
+        Some(program) => {
+            program.check(&setting).map_err(placed)?;
+            return program.add_to(deployment, nodes, &setting);
+        }
+        None => {}
+    }
+    deployment
+        .programs
+        .extend(nodes.map(|node| (node, Program { is_client: true, ..Program::new(Command::default()) })));
+    Ok(())
+}
+
+impl Watch<'_> {
+    fn addresses(&self, servers: &[Server]) -> Vec<Address> {
+        servers.iter().map(|server| self.address(server)).collect()
+    }
+
+    pub(crate) fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
+        let request = Request::Perform(trial(Action::Write("1".to_owned())));
+        self.world.request(self.clients.start, settings.clone(), request).map(drop)
+    }
+
+    /// Writes with the first login that may, and remembers it for this server. The function gives the client for a login.
+    fn write_at(
+        &mut self,
+        server: &Server,
+        all: &[Server],
+        client: &dyn Fn(&Account) -> Settings,
+    ) -> Result<Account, Failure> {
+        let known = self.account(server);
+        let denial = match self.write(&client(&known)) {
+            Err(failure) if failure.cause == Cause::Denied => failure,
+            result => return result.map(|()| known),
+        };
+        let account = self
+            .candidates(server, all)
+            .into_iter()
+            .find(|it| self.write(&client(it)).is_ok())
+            .ok_or(denial)?;
+        self.accounts.insert((server.node, server.port), account.clone());
+        Ok(account)
+    }
+
+    /// Without this warning, a floating address that never moves would pass every drill unnoticed.
+    fn bypassed_address(&mut self) -> Option<String> {
+        let holders: Vec<String> = (0..self.subject.instances.len())
+            .filter(|node| self.world.running(*node).iter().any(moves_addresses))
+            .map(|node| self.subject.instances[node].name.clone())
+            .collect();
+        (!holders.is_empty()).then(|| {
+            format!(
+                "clients bypass the floating address of {}, so no drill tests it (`x-firedrill: {{client: {{protocol: NAME, servers: [ADDRESS:PORT]}}}}` sends them there)",
+                firedrill_reports::cover::listed(&holders)
+            )
+        })
+    }
+
+    pub(super) fn find_route(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
+        let data = formation.with_role(NodeRole::Data);
+        let first = data.iter().find(|server| Some(server.node) == formation.primary).unwrap_or(&data[0]);
+        let protocol =
+            if formation.shards.is_empty() { first.protocol() } else { Some(Protocol::RedisCluster) };
+        if let Some(protocol) = protocol {
+            let (servers, first_only) = (self.addresses(&data), vec![self.address(first)]);
+            let tried = if formation.primary.is_some() { &first_only } else { &servers };
+            let client =
+                |account: &Account| Settings { servers: tried.clone(), ..account.settings(protocol.clone()) };
+            let written = self.write_at(first, &formation.servers, &client);
+            let account =
+                written.map_err(|it| self.obstacle(first.node, &format!("takes no write: {}", it.reason)))?;
+            formation.client = Some(Settings { servers: servers.clone(), ..client(&account) });
+            formation.login = Some(account.in_words());
+        }
+        match &self.subject.hints.client {
+            Some(ClientProgram::BuiltIn(client)) => return self.follow_hint(client, formation),
+            Some(_) => (formation.route, formation.client, formation.login) = (Route::Hinted, None, None),
+            None if formation.client.is_none() => {
+                let what = "runs a server that no built-in client knows. Give the project `x-firedrill: {client: ...}`";
+                return Err(Obstacle { node: None, is_final: true, ..self.obstacle(first.node, what) });
+            }
+            None => {
+                self.prefer_proxies(first, formation)?;
+                self.prefer_sentinels(formation)?;
+                formation.bypassed.extend(self.bypassed_address());
+            }
+        }
+        Ok(())
+    }
+
+    fn follow_hint(&mut self, client: &BuiltInClient, formation: &mut Formation) -> Result<(), Obstacle> {
+        let mut settings =
+            client.settings(&Default::default()).map_err(|mistake| Obstacle::new(mistake.into()))?;
+        let (is_http, sentinels) = (matches!(settings.protocol, Protocol::Http(_)), sentinels_in(formation));
+        let mut servers = formation.with_role(NodeRole::Data);
+        if let (Protocol::RedisSentinel { group, login }, Some(sentinel)) =
+            (&mut settings.protocol, sentinels.first())
+        {
+            (*group, servers) = (formation.group.clone().unwrap_or_default(), sentinels.clone());
+            *login = if client.sentinel_password.is_some() {
+                login.clone()
+            } else {
+                self.account(sentinel).login()
+            };
+        }
+        formation.route =
+            if is_http && !settings.servers.is_empty() { Route::Application } else { Route::Hinted };
+        if settings.servers.is_empty() {
+            settings.servers = self.addresses(&servers);
+        }
+        match formation
+            .client
+            .take()
+            .filter(|_| !is_http && client.user.is_none() && client.password.is_none())
+        {
+            Some(found) if settings.database.is_empty() => {
+                (settings.login, settings.database) = (found.login, found.database)
+            }
+            Some(found) => settings.login = found.login,
+            None => formation.login = None,
+        }
+        let appends = matches!(&settings.protocol, Protocol::Http(api) if !api.contains_key("write"));
+        let action = if appends { Action::Append } else { Action::Write }("1".to_owned());
+        let written =
+            self.world.request(self.clients.start, settings.clone(), Request::Perform(trial(action)));
+        formation.client = Some(settings);
+        written
+            .map(drop)
+            .map_err(|it| Obstacle::new(format!("the client of `x-firedrill` cannot write: {}", it.reason)))
+    }
+
+    /// Finds the port of a proxy that leads to the primary. A port that also leads to replicas fails within one write for each node.
+    fn port_for_writes(
+        &mut self,
+        proxy: &Server,
+        primary: &Server,
+        formation: &Formation,
+    ) -> Result<(Server, Settings), String> {
+        let given = self.subject.instances[proxy.node].hints.port.or(self.subject.nodes[proxy.node].port);
+        let is_fixed = given == Some(proxy.port);
+        let others = proxy.ports.iter().copied().filter(|port| !is_fixed && *port != proxy.port);
+        let (protocol, mut failures) =
+            (formation.client.clone().expect("the primary took a write").protocol, Vec::new());
+        for port in [proxy.port].into_iter().chain(others) {
+            let (proxy, account) = (Server { port, ..proxy.clone() }, self.account(primary));
+            self.accounts.entry((proxy.node, port)).or_insert(account);
+            let address = self.address(&proxy);
+            let client = |account: &Account| Settings {
+                servers: vec![address.clone()],
+                ..account.settings(protocol.clone())
+            };
+            let mut rounds = 0..formation.with_role(NodeRole::Data).len();
+            match rounds.try_for_each(|_| self.write_at(&proxy, &formation.servers, &client).map(drop)) {
+                Ok(()) => return Ok((proxy.clone(), client(&self.account(&proxy)))),
+                Err(failure) => failures.push(failure.reason),
+            }
+        }
+        Err(failures.join("; "))
+    }
+
+    fn prefer_proxies(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
+        let rank = |it: &Server| {
+            KINDS
+                .iter()
+                .position(|kind| kind == it.kind)
+                .filter(|_| self.given_role(it.node) != Some(NodeRole::Proxy))
+        };
+        let best = formation.with_role(NodeRole::Proxy).iter().map(rank).min();
+        for proxy in
+            formation.servers.iter_mut().filter(|it| it.role == NodeRole::Proxy && Some(rank(it)) != best)
+        {
+            proxy.role = NodeRole::Service;
+        }
+        for (at, proxy) in
+            formation.servers.clone().iter().enumerate().filter(|(_, it)| it.role == NodeRole::Proxy)
+        {
+            match self.port_for_writes(proxy, primary, formation) {
+                Ok((proxy, client)) => {
+                    (formation.route, formation.client) = (Route::Proxies, Some(client));
+                    formation.login = Some(self.account(&proxy).in_words());
+                    formation.servers[at] = proxy;
+                }
+                Err(_)
+                    if proxy.kind.purpose == Purpose::WebProxy && self.given_role(proxy.node).is_none() =>
+                {
+                    formation.servers[at].role = NodeRole::Service;
+                    formation.bypassed.push(format!("clients bypass {}, because none of its ports passes every write on (`x-firedrill` settles this with `role: proxy` or `role: service`)", self.name(proxy.node)));
+                }
+                Err(why) => {
+                    let hint =
+                        "If clients of the database do not use it, give it `x-firedrill: {role: service}`";
+                    return Err(self.obstacle(
+                        proxy.node,
+                        &format!("has no port that passes every write on ({why}). {hint}"),
+                    ));
+                }
+            }
+        }
+        let proxies = self.addresses(&formation.with_role(NodeRole::Proxy));
+        formation
+            .client
+            .iter_mut()
+            .filter(|_| !proxies.is_empty())
+            .for_each(|client| client.servers.clone_from(&proxies));
+        Ok(())
+    }
+
+    fn prefer_sentinels(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
+        let sentinels = sentinels_in(formation);
+        let (Route::Direct, Some(group), Some(client)) =
+            (formation.route, formation.group.clone(), &mut formation.client)
+        else {
+            return Ok(());
+        };
+        client.protocol = Protocol::RedisSentinel { group, login: self.account(&sentinels[0]).login() };
+        (client.servers, formation.route) = (self.addresses(&sentinels), Route::Sentinels);
+        self.write(client).map_err(|failure| {
+            self.obstacle(
+                sentinels[0].node,
+                &format!(
+                    "names a primary to which clients cannot write ({}){HOW_TO_NAME_HOST}",
+                    failure.reason
+                ),
+            )
+        })
+    }
+
+    /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` strikes.
+    pub(crate) fn direct_clients(&mut self, formation: &Formation) {
+        let Some(settings) = formation.client.clone() else { return };
+        let (rotates, reads_copies) =
+            (formation.route != Route::Proxies, formation.route != Route::Application);
+        self.world.set_clients(self.clients.clone(), settings, rotates, reads_copies);
+    }
+}

@@ -1,0 +1,82 @@
+//! Finds the programs of the control plane, in images or in the `PATH`.
+
+use super::Config;
+use super::manifests::Manifests;
+use crate::installed::Installed;
+use firedrill_binary::{Command, PATH, Program};
+use firedrill_images::{Image, Kind};
+use firedrill_kubelet::control_plane::{self, KUBECTL, MANIFESTS, PROCESSES};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// The official programs are linked statically, so each runs from this folder without the rest of its image.
+const FOLDER: &str = "/opt/installed/kubernetes";
+
+/// Returns the file of the cache that holds a program of an image.
+fn file_in(image: &Image, name: &str) -> Option<PathBuf> {
+    PATH.split(':').find_map(|folder| {
+        let entry =
+            folder.split('/').skip(1).chain([name]).try_fold(&image.root, |entry, part| match &entry.kind {
+                Kind::Directory(entries) => entries.get(part.as_bytes()),
+                _ => None,
+            });
+        if let Kind::File { content, .. } = &entry?.kind { Some(content.clone()) } else { None }
+    })
+}
+
+fn files_in_images(config: &Config) -> Result<BTreeMap<&'static str, PathBuf>, String> {
+    let (find, names, mut files) =
+        (super::programs::images(config), PROCESSES.map(control_plane::program), BTreeMap::new());
+    for reference in &config.control_plane {
+        let image = find(reference)?;
+        let found = Vec::from_iter(names.iter().filter_map(|name| Some((*name, file_in(&image, name)?))));
+        if found.is_empty() {
+            return Err(format!(
+                "the image {reference} has none of {}: remove it from `control_plane`",
+                names.join(", ")
+            ));
+        }
+        files.extend(found);
+    }
+    Ok(files)
+}
+
+fn program(name: &str, arguments: Vec<String>, of_image: Option<PathBuf>) -> Result<Program, String> {
+    let with = |mut command: Command, search_path| {
+        command.environment = search_path;
+        // Only one thread runs at a time, so further processors would only look for work.
+        command.environment.insert("GOMAXPROCS".to_owned(), "1".to_owned());
+        Program { files: control_plane::files(), ..Program::new(command) }
+    };
+    if let Some(file) = of_image {
+        let command = Command::new([name.to_owned()].into_iter().chain(arguments));
+        let program = with(command, [("PATH".to_owned(), format!("{FOLDER}:{PATH}"))].into());
+        return Ok(Program { mounts: vec![(file, format!("{FOLDER}/{name}").into())], ..program });
+    }
+    let installed = Installed::all(name).find(Installed::is_compiled).ok_or_else(|| {
+        format!(
+            "manifests run on the real control plane, and `{name}` is not in the PATH. Install `kubernetes-server` and `kubernetes-client` \
+             from conda-forge, and etcd, or name their images (`firedrill manual kubernetes`). Without --real, `firedrill new` writes \
+             drills for the models"
+        )
+    })?;
+    let mut program =
+        with(installed.command(arguments), Installed::search_path(std::slice::from_ref(&installed)));
+    installed.show_to(&mut program);
+    Ok(program)
+}
+
+/// Returns the programs in the order of the layout.
+pub(super) fn programs(config: &Config, manifests: &Manifests) -> Result<Vec<Program>, String> {
+    let kinds = manifests.objects().filter_map(|object| object["kind"].as_str()).collect();
+    let mut files = files_in_images(config)?;
+    let of_process = |process| {
+        let name = control_plane::program(process);
+        let mut program = program(name, control_plane::arguments(process, &kinds), files.remove(name))?;
+        program
+            .files
+            .extend((process == KUBECTL).then(|| (MANIFESTS.to_owned(), manifests.applied_text().into())));
+        Ok(program)
+    };
+    PROCESSES.into_iter().map(of_process).collect()
+}

@@ -1,0 +1,126 @@
+//! Defines how a scenario refers to manifests, and describes the cluster in which they run.
+
+use crate::discovery::nodes::{Node, NodeRole};
+use firedrill_contract::settings;
+use firedrill_contract::units::Span;
+use std::collections::BTreeMap;
+
+settings! {
+    /// Settings of the system `kubernetes`, which `firedrill new --real` writes. Paths are relative to the file that has them.
+    #[non_exhaustive]
+    #[schemars(rename = "KubernetesConfig")]
+    pub struct Config {
+        /// The manifests, in the order of `kubectl apply -f`.
+        files: Vec<String> = Vec::new(),
+        /// The places in which images are sought, after those of `--images`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        images: Vec<String> = Vec::new(),
+        /// Other images to run. A key is an image, or the name of an image without its tag.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        replace_images: BTreeMap<String, String> = BTreeMap::new(),
+        /// The images with the programs of the control plane. A program that none of them has comes from the `PATH`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        control_plane: Vec<String> = Vec::new(),
+        /// The number of nodes that run pods.
+        nodes: u8 = 3,
+        /// The number of zones, which get the nodes in turns.
+        zones: u8 = 3,
+        /// The time from a change of a Service's endpoints until new connections follow it.
+        proxy_delay: Span = Span::millis(500),
+        /// The time for which the name server repeats an answer.
+        dns_cache: Span = Span::secs(5),
+        /// The time that a volume needs to attach to another node. By default, a volume stays on its first node.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        attach_time: Option<Span> = None,
+        /// The containers, as their first start has shown them. Change them with the annotation `firedrill/hints` and `new --update`.
+        containers: Vec<Container> = Vec::new(),
+        /// The Service and the port to which the clients connect. Without one, they connect to the pods.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        service: Option<String> = None,
+        /// For each shard of a Redis or Valkey cluster, its ranges of slots.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        shards: Vec<Vec<[u16; 2]>> = Vec::new(),
+        /// Whether the arbiters are sentinels whose output shows the steps of a failover.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        logs_votes: bool = false,
+        /// Whether a run may begin although the cluster is incomplete, for example because a pod is not ready.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        starts_degraded: bool = false,
+        /// The fields that the first start has reported as not simulated. Any further one makes a run inconclusive.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        omissions: Vec<String> = Vec::new(),
+        /// The digests that the manifests and images had when the drills were written. Secrets do not count.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        digests: BTreeMap<String, String> = BTreeMap::new(),
+        /// The time that replication needs after the last write, before the final reads check what survived.
+        quiesce: Span = Span::secs(3),
+        /// The number of starts from which all runs branch. With 0, each seed starts the cluster itself.
+        starts: u32 = 2,
+    }
+
+    /// A container of a pod, and of the pods that replace it.
+    #[non_exhaustive]
+    #[schemars(rename = "KubernetesContainer")]
+    pub struct Container {
+        /// The name by which faults and results know the container. The first container of a pod has the name of that pod.
+        name: String = String::new(),
+        /// The name of the pod, with a number in the place of a generated ending.
+        pod: String = String::new(),
+        /// The namespace and the name that the pods share which can take the place of this one.
+        group: String = String::new(),
+        /// The name that the container has in its pod.
+        #[serde(skip_serializing_if = "String::is_empty")]
+        container: String = String::new(),
+        /// The grace period of its pod.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        grace_period: Option<Span> = None,
+        /// The name of the image.
+        image: String = String::new(),
+        /// The server that it runs, if that is a known one.
+        #[serde(skip_serializing_if = "String::is_empty")]
+        product: String = String::new(),
+        /// How faults and checks treat the container.
+        role: NodeRole = NodeRole::Service,
+        /// The port that clients use.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        port: Option<u16> = None,
+        /// The shard of a node of a Redis or Valkey cluster.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        shard: Option<u16> = None,
+    }
+}
+
+impl Container {
+    pub(super) fn of_node(
+        Node { name, service, image, product, role, port, shard, machine, .. }: Node,
+    ) -> Container {
+        Container {
+            name,
+            pod: machine.unwrap_or_default(),
+            group: service,
+            image,
+            product,
+            role,
+            port,
+            shard,
+            ..Container::default()
+        }
+    }
+
+    /// Returns the same facts in the form that Compose projects have.
+    #[doc(hidden)]
+    pub fn as_node(&self) -> Node {
+        let Container { name, pod, group, image, product, role, port, shard, .. } = self.clone();
+        Node {
+            name,
+            service: group,
+            image,
+            product,
+            role,
+            port,
+            shard,
+            machine: Some(pod),
+            ..Node::default()
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Reads the annotations that begin with `firedrill/`. Each holds YAML, with the hints that a Compose file has in `x-firedrill`.
+
+use super::Config;
+use crate::discovery::hints::{ProjectHints, ServiceHints};
+use firedrill_input::{Ledger, Place, yaml};
+use firedrill_kubelet::object::{Object, containers_of};
+use regex_lite::Regex;
+use serde_json::{Map, Value, json};
+
+const HINTS: &str = "firedrill/hints";
+/// The settings of the system that hints can give.
+const OF_CLUSTER: [&str; 6] = ["control_plane", "nodes", "zones", "proxy_delay", "dns_cache", "attach_time"];
+
+/// The hints of all objects, apart from those of pods.
+#[derive(Default)]
+pub(super) struct Hints {
+    pub(super) project: ProjectHints,
+    pub(super) place: firedrill_compose::Place,
+    fields: Map<String, Value>,
+}
+
+/// Rewrites a message about the hints of Compose files for manifests.
+pub(super) fn reworded(message: &str) -> String {
+    let example = Regex::new(r"`x-firedrill: (\{[^`]*\})`").expect("it is valid");
+    let message = message.replace(crate::discovery::HOW_TO_NAME_HOST, "");
+    let message = example.replace_all(&message, format!("the annotation `{HINTS}: \"$1\"`"));
+    let words = [
+        ("x-firedrill", HINTS),
+        ("the service ", "the pod "),
+        ("the project's ", ""),
+        ("Give the project", "Give an object"),
+        ("Add a service", "Add a Job"),
+        ("manual compose", "manual kubernetes"),
+    ];
+    words.iter().fold(message.into_owned(), |text, (old, new)| text.replace(old, new))
+}
+
+fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {
+    let annotations = &object["metadata"]["annotations"];
+    let is_of_container =
+        |key: &str| containers_of(object).any(|it| key == format!("{HINTS}.{}", it["name"].text()));
+    let is_unknown = |key: &&String| key.starts_with("firedrill/") && *key != HINTS && !is_of_container(key);
+    if let Some(other) = annotations.fields().map(|(key, _)| key).find(is_unknown) {
+        return Err(format!(
+            "the annotation `{other}` is unknown: write the hints in `{HINTS}`, or in `{HINTS}.CONTAINER` of a pod"
+        ));
+    }
+    let Some(text) = annotations.get(key) else { return Ok(Map::new()) };
+    let documents = yaml::documents(&Ledger::default(), text.text(), &Place::default()).unwrap_or_default();
+    match documents.first().map(|document| document.cursor().peek_json()) {
+        Some(Value::Object(fields)) => Ok(fields),
+        _ => Err(format!(
+            "the annotation `{key}` of {} must be YAML in quotes, such as \"{{ignore: true}}\"",
+            object.name()
+        )),
+    }
+}
+
+/// Whether an object, or the template of its pods, asks to be left out.
+pub(super) fn is_ignored(object: &Value) -> Result<bool, String> {
+    let asks =
+        |it: &Value| annotation(it, HINTS).map(|hints| hints.get("ignore") == Some(&Value::Bool(true)));
+    Ok(asks(object)? || asks(&object["spec"]["template"])?)
+}
+
+/// Returns the hints of a pod's container. Those without the name of a container are for the first one.
+pub(super) fn of_container(pod: &Value, container: &Value) -> Result<ServiceHints, String> {
+    let mut fields =
+        if pod["spec"]["containers"][0] == *container { annotation(pod, HINTS)? } else { Map::new() };
+    fields.extend(annotation(pod, &format!("{HINTS}.{}", container["name"].text()))?);
+    if let Some(key) = ["log", "status", "machine", "ignore"]
+        .iter()
+        .find(|key| fields.get(**key).is_some_and(|it| *it != false))
+    {
+        return Err(format!(
+            "the pod {} has the hint `{key}`, which containers in Kubernetes cannot have: leave it out",
+            pod.name()
+        ));
+    }
+    ServiceHints::read(
+        &fields.into(),
+        &firedrill_compose::Place { file: format!("the pod {}", pod.name()), line: 0 },
+    )
+}
+
+impl Hints {
+    pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
+        let fields = annotation(object, HINTS)?;
+        if object["kind"] != "Pod" && !fields.is_empty() {
+            if fields.contains_key("host_address") {
+                return Err(format!("{place}: {HINTS}.host_address is only for Compose files: leave it out"));
+            }
+            self.fields.extend(fields);
+            let of_project = self
+                .fields
+                .clone()
+                .into_iter()
+                .filter(|(key, _)| key != "ignore" && !OF_CLUSTER.contains(&key.as_str()));
+            (self.project, self.place) = (ProjectHints::read(&of_project.collect(), place)?, place.clone());
+        }
+        Ok(())
+    }
+
+    pub(super) fn applied_to(&self, config: &Config) -> Result<Config, String> {
+        let mut fields = json!(config);
+        self.fields
+            .iter()
+            .filter(|(key, _)| OF_CLUSTER.contains(&key.as_str()))
+            .for_each(|(key, value)| fields[key] = value.clone());
+        serde_path_to_error::deserialize(&fields).map_err(|error| format!("{}: {HINTS}.{error}", self.place))
+    }
+}

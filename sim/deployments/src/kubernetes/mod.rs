@@ -1,0 +1,162 @@
+//! Defines the system `kubernetes`, which applies manifests as they are to a real control plane, on the backend `binary`.
+//!
+//! Every run reads the `manifests` again. `programs` joins the `control_plane` and the images, and `firedrill-kubelet` runs the pods.
+//! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
+//! containers that a first start, the `survey`, has shown.
+
+mod control_plane;
+mod description;
+mod hints;
+mod manifests;
+mod programs;
+mod services;
+mod start;
+mod survey;
+
+pub use description::{Config, Container};
+#[doc(hidden)]
+pub use manifests::{reason_to_skip, separate_secrets};
+pub use survey::{PodFacts, SeenPod, Survey};
+
+use super::discovery::nodes::{NodeRole, shard_with};
+use crate::{RealPrograms, RealSystem};
+use firedrill_checkers::measure::Voters;
+use firedrill_checkers::record::{NodeClass, NodeIndex};
+use firedrill_contract::units::Span;
+use firedrill_contract::{Ipv4Addr, Key, Shard};
+use firedrill_kubelet::control_plane::{ADDRESS, API_SERVER, PROCESSES};
+use firedrill_kubelet::{Slot, node_place};
+use firedrill_simulator::layout::{Builder, Client, Network, NoModel, no_model};
+use firedrill_simulator::world::{Layout, Resolution};
+use manifests::Manifests;
+use std::collections::BTreeMap;
+
+const NODES_MAX: u8 = 30;
+const CONTAINERS_MAX: usize = 100;
+
+/// The address by which the checks know the pods of a slot. No packet goes there.
+fn identity_of(slot: &Slot) -> Ipv4Addr {
+    Ipv4Addr::new(10, 245, 0, slot.first_node as u8)
+}
+
+impl Config {
+    /// Returns the system without containers, and with the size of the cluster that the hints ask for.
+    pub(crate) fn before_survey(&self) -> Result<Config, String> {
+        let config = Manifests::read(self)?.hints.applied_to(self)?;
+        config.check_size()?;
+        Ok(Config { containers: Vec::new(), shards: Vec::new(), service: None, ..config })
+    }
+
+    fn is_surveyed(&self) -> bool {
+        self.containers.iter().any(|container| container.role == NodeRole::Data)
+    }
+
+    fn check_size(&self) -> Result<(), String> {
+        match (1..=NODES_MAX).contains(&self.nodes) && self.zones > 0 {
+            true => Ok(()),
+            false => Err(format!("a cluster needs from 1 to {NODES_MAX} `nodes`, and at least one zone")),
+        }
+    }
+
+    /// The digests that the manifests and images have now, with the same keys as `digests`.
+    ///
+    /// # Errors
+    /// A file or an image is missing or invalid.
+    pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
+        programs::digests(self, &Manifests::read(self)?)
+    }
+
+    /// The time after which a fault leaves a killed container to the kubelet, which needs longer than that to restart it.
+    #[doc(hidden)]
+    pub fn release_time(&self, node: NodeIndex) -> Option<Span> {
+        self.containers.get(usize::from(node.0)).map(|_| Span::millis(200))
+    }
+
+    fn slots(&self) -> Vec<Slot> {
+        let mut next_node = 0;
+        let slot = |containers: &[Container]| {
+            let mut slot = Slot::default();
+            (slot.group, slot.names) =
+                (containers[0].group.clone(), containers.iter().map(|it| it.name.clone()).collect());
+            (slot.first_node, slot.is_checked) =
+                (next_node, containers.iter().any(|it| it.role == NodeRole::Data));
+            next_node += containers.len();
+            slot
+        };
+        self.containers.chunk_by(|a, b| a.pod == b.pod).map(slot).collect()
+    }
+}
+
+impl RealSystem for Config {
+    fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel> {
+        let (mut build, mut addresses) = (Builder::new(network), Vec::new());
+        for slot in self.slots() {
+            let host = build.host(&slot.names[0], "pods", "here");
+            addresses.push(identity_of(&slot));
+            for (container, at) in self.containers[slot.first_node..][..slot.names.len()].iter().zip(1..) {
+                let (class, shard) = container.as_node().class_and_shard();
+                // Processes that share an address are told apart by their ports.
+                build.process(
+                    &container.name,
+                    class,
+                    host,
+                    &[(container.port.unwrap_or(at), ())],
+                    shard,
+                    no_model,
+                );
+            }
+        }
+        let host = build.host("control-plane", "control-plane", "here");
+        addresses.push(ADDRESS);
+        for (name, at) in PROCESSES.iter().zip(1..) {
+            build.process(name, NodeClass::Service, host, &[(at, ())], None, no_model);
+        }
+        build.names().everywhere(API_SERVER, Resolution::Ip(ADDRESS));
+        for (name, zone, address) in (1..=self.nodes).map(|number| node_place(number, self.zones)) {
+            let host = build.host(&name, &zone, "here");
+            addresses.push(address);
+            build.process(&name, NodeClass::Service, host, &[(1, ())], None, no_model);
+        }
+        clients.iter().for_each(|client| build.client(client, "clients", "here", no_model));
+        build.shards(self.shards.len().max(1) as u16);
+        let mut layout = build.build();
+        // The clients are in the network of the pods, because servers often admit no others.
+        let of_clients = (Ipv4Addr::new(10, 244, 128, 2).to_bits()..).map(Ipv4Addr::from);
+        layout
+            .hosts
+            .iter_mut()
+            .zip(addresses.into_iter().chain(of_clients))
+            .for_each(|(host, address)| host.ip = address);
+        layout
+    }
+
+    fn shard_of(&self, key: Key) -> Shard {
+        shard_with(&self.shards, firedrill_clients::slot_of(&format!("k{}", key.0))).unwrap_or(Shard(0))
+    }
+
+    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
+        let manifests = Manifests::read(self)?;
+        let mut real = programs::of(self, &manifests)?;
+        let clients = real.deployment.programs.len()..layout.processes.len();
+        start::prepare(manifests, self, clients, &mut real)?;
+        Ok(real)
+    }
+
+    fn mistakes(&self) -> Vec<String> {
+        let lacks_shard = |it: &Container| usize::from(it.shard.unwrap_or(0)) >= self.shards.len().max(1);
+        let is_wrong = self.files.is_empty()
+            || !self.is_surveyed()
+            || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
+            || self.containers.iter().any(lacks_shard);
+        let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";
+        is_wrong.then(|| what.to_owned()).into_iter().chain(self.check_size().err()).collect()
+    }
+
+    fn voters(&self) -> Option<Voters> {
+        self.logs_votes.then_some(Voters::Sentinels)
+    }
+
+    fn quiesce(&self) -> Span {
+        self.quiesce
+    }
+}

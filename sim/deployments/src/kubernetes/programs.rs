@@ -1,0 +1,84 @@
+//! Finds the images, and hands them to the kubelet.
+
+use super::Config;
+use super::manifests::Manifests;
+use crate::RealPrograms;
+use crate::redis_text::with_notes;
+use firedrill_binary::orchestration::Orchestration;
+use firedrill_binary::{Command, Program};
+use firedrill_kubelet::control_plane::{API_SERVER, PROCESSES};
+use firedrill_kubelet::object::containers_of;
+use firedrill_kubelet::{Cluster, Images, Settings, node_place};
+use firedrill_simulator::view::WORDS;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+fn names_image(key: &str, image: &str) -> bool {
+    image.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '@']))
+}
+
+fn replaced<'a>(config: &'a Config, image: &'a str) -> &'a str {
+    config.replace_images.iter().rfind(|(key, _)| names_image(key, image)).map_or(image, |(_, other)| other)
+}
+
+pub(super) fn images(config: &Config) -> Images {
+    let (store, config) =
+        (crate::images::store(&Vec::from_iter(config.images.iter().map(PathBuf::from))), config.clone());
+    Box::new(move |name| store.image(replaced(&config, name)).map_err(|error| error.to_string()))
+}
+
+/// Fails before the control plane starts if the image of a workload is missing.
+pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap<String, String>, String> {
+    let written = manifests
+        .workloads()
+        .flat_map(|it| containers_of(&it["spec"]["template"]))
+        .filter_map(|it| it["image"].as_str())
+        .chain(config.control_plane.iter().map(String::as_str));
+    let (written, find): (BTreeSet<&str>, _) = (written.collect(), images(config));
+    // An operator chooses its images itself. If the manifests have changed, those of the first start may be gone.
+    let seen: BTreeSet<&str> = config.containers.iter().map(|it| &*it.image).collect();
+    let all: Vec<&str> =
+        written.union(&seen).copied().filter(|name| written.contains(name) || find(name).is_ok()).collect();
+    if let Some(key) =
+        config.replace_images.keys().find(|key| !all.iter().any(|image| names_image(key, image)))
+    {
+        return Err(format!("`{key}` is no image of the manifests, so nothing would be replaced"));
+    }
+    let of_images = all
+        .into_iter()
+        .map(|name| Ok((format!("image {}", replaced(config, name)), find(name)?.digest.clone())));
+    of_images.chain([Ok(("a manifest".to_owned(), manifests.digest()))]).collect()
+}
+
+fn settings(config: &Config) -> Settings {
+    let mut settings = Settings::new(config.containers.len(), (config.nodes, config.zones), images(config));
+    (settings.proxy_delay, settings.dns_cache) = (config.proxy_delay.0, config.dns_cache.0);
+    settings.attach_time = config.attach_time.map(|time| time.0);
+    settings.known_omissions = config.is_surveyed().then(|| config.omissions.clone());
+    let numbered = (1..=100)
+        .flat_map(|number| [format!("client-{number}"), format!("probe-{number}"), node_place(number, 1).0]);
+    let words = WORDS.iter().map(|(word, _)| *word).chain(PROCESSES).chain(["operator"]);
+    settings.reserved_names = words.map(str::to_owned).chain(numbered).collect();
+    settings
+}
+
+/// Returns all programs but the clients, in the order of the layout.
+pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms, String> {
+    let in_pod = |_| Program {
+        log: Box::new(|| with_notes(Box::new(|_| Vec::new()))),
+        ..Program::new(Command::default())
+    };
+    let mut programs: Vec<Program> = config.containers.iter().map(in_pod).collect();
+    programs.extend(super::control_plane::programs(config, manifests)?);
+    let settings = settings(config);
+    let name_server = settings.process(API_SERVER);
+    let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);
+    orchestration.containers = (0..config.containers.len()).collect();
+    orchestration.agents = (programs.len()..).take(config.nodes.into()).collect();
+    programs.extend(orchestration.agents.iter().map(|_| Program::new(Command::default())));
+    let mut real = RealPrograms::new(String::new(), &[], programs.into_iter().enumerate().collect());
+    real.deployment.orchestration = Some(orchestration);
+    real.deployment.accepted_refusals.clone_from(&manifests.hints.project.accept_refusals);
+    real.deployment.cpu_features.clone_from(&manifests.hints.project.cpu_features);
+    Ok(real)
+}

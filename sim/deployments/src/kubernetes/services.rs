@@ -1,0 +1,113 @@
+//! Chooses the Service through which the clients reach the servers that the discovery has chosen for them.
+
+use super::Config;
+use super::start::{ROUND, cluster_of};
+use crate::discovery::HOW_TO_UPDATE;
+use crate::discovery::nodes::NodeRole;
+use crate::discovery::watch::{Formation, Route, Server, Watch};
+use firedrill_clients::Address;
+use firedrill_kubelet::object::Object;
+use firedrill_kubelet::{Cluster, ServicePort};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::net::SocketAddrV4;
+use std::time::Duration;
+
+/// An operator or a sidecar may take this long to give the primary the label that a Service selects.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The names by which a server may call a pod: those in its subdomain and those of Services for it alone, in every length.
+pub(super) fn names_of(cluster: &Cluster, pod: &Value) -> Vec<String> {
+    let is_own = |route: &&ServicePort| {
+        route.is_for_one_pod && route.backends.iter().any(|to| pod["status"]["podIP"] == to.ip().to_string())
+    };
+    let in_subdomain =
+        format!("{}.{}.{}.svc.cluster.local", pod.name(), pod["spec"]["subdomain"].text(), pod.namespace());
+    let all: BTreeSet<&String> =
+        cluster.routes().iter().filter(is_own).map(|route| &route.host).chain([&in_subdomain]).collect();
+    all.into_iter()
+        .flat_map(|name| {
+            name.match_indices('.').map(|(at, _)| at).chain([name.len()]).map(|end| name[..end].to_owned())
+        })
+        .collect()
+}
+
+/// Returns a port that leads to exactly these servers, if possible at a cluster address.
+fn leading_to(cluster: &Cluster, servers: &[Server]) -> Option<ServicePort> {
+    let address = |server: &Server| {
+        let slot = cluster.slots().iter().rfind(|slot| slot.first_node <= server.node)?;
+        Some(SocketAddrV4::new(slot.pod["status"]["podIP"].text().parse().ok()?, server.port))
+    };
+    let wanted: BTreeSet<SocketAddrV4> =
+        servers.iter().map(address).collect::<Option<_>>().filter(|_| !servers.is_empty())?;
+    // A chart without failovers pins its Service to the primary's pod. Where each pod has such a Service, they only give addresses.
+    let mut pinned =
+        cluster.routes().iter().filter(|route| route.is_for_one_pod).flat_map(|route| &route.backends);
+    let is_only_pinned = pinned.all(|to| wanted.iter().any(|own| own.ip() == to.ip()));
+    cluster
+        .routes()
+        .iter()
+        .filter(|route| route.backends == wanted && (is_only_pinned || !route.is_for_one_pod))
+        .min_by_key(|route| (route.is_for_one_pod, route.address.is_none()))
+        .cloned()
+}
+
+/// Returns the port that an application would use.
+fn usual_port(cluster: &Cluster, formation: &Formation) -> Option<ServicePort> {
+    let data = formation.with_role(NodeRole::Data);
+    let candidates = match formation.route {
+        Route::Proxies => vec![formation.with_role(NodeRole::Proxy)],
+        Route::Sentinels => vec![formation.with_role(NodeRole::Arbiter)],
+        _ => {
+            vec![data.iter().filter(|server| Some(server.node) == formation.primary).cloned().collect(), data]
+        }
+    };
+    candidates.iter().find_map(|servers| leading_to(cluster, servers))
+}
+
+fn name_of(route: &ServicePort) -> String {
+    format!(
+        "{}:{}",
+        route.host.trim_end_matches(".svc.cluster.local").trim_end_matches(".default"),
+        route.port
+    )
+}
+
+/// Sends the clients through the Service that the survey has chosen, or chooses one in the survey itself.
+pub(super) fn choose(
+    watch: &mut Watch<'_>,
+    formation: &mut Formation,
+    config: &Config,
+) -> Result<(), String> {
+    if matches!(formation.route, Route::Hinted | Route::Application)
+        || config.is_surveyed() && config.service.is_none()
+    {
+        return Ok(());
+    }
+    let (deadline, mut failure) = (watch.world.now() + config.proxy_delay.0 + PATIENCE, None);
+    while watch.world.wait(ROUND) && watch.world.now() < deadline {
+        let cluster = cluster_of(watch.world);
+        let found = match &config.service {
+            Some(name) => cluster
+                .routes()
+                .iter()
+                .find(|route| name_of(route) == *name && !route.backends.is_empty())
+                .cloned(),
+            None => usual_port(cluster, formation),
+        };
+        let (Some(route), Some(client)) = (found, &mut formation.client) else { continue };
+        // Each attempt may reach another pod, so a client makes as many as it would with the addresses of the pods.
+        client.servers = vec![Address { host: route.host.clone(), port: route.port }; route.backends.len()];
+        let name = formation.service.insert(name_of(&route));
+        let Err(why) = watch.write(client) else { return Ok(()) };
+        failure = Some(format!("clients cannot write through the Service {name}: {}", why.reason));
+    }
+    let missing = config
+        .service
+        .as_ref()
+        .map(|name| format!("the Service {name} leads to no pod. If it has changed, {HOW_TO_UPDATE}"));
+    formation.bypassed.push(
+        "no Service leads to the servers that clients need, so they connect to the pods themselves (`x-firedrill: {client: {protocol: NAME, servers: [SERVICE:PORT]}}` names one)".to_owned(),
+    );
+    failure.or(missing).map_or(Ok(()), Err)
+}

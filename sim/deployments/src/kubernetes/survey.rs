@@ -1,0 +1,177 @@
+//! Puts what the first start of the manifests has shown into a description and into words.
+
+use super::hints::reworded;
+use super::{Config, Container};
+use crate::discovery::nodes::{Node, NodeRole};
+use crate::discovery::watch::{Formation, Route};
+use crate::discovery::{Subject, summary};
+use firedrill_contract::units::Span;
+use firedrill_kubelet::object::{Object, containers_of, has_ended};
+use firedrill_kubelet::{Cluster, Slot, node_place};
+use firedrill_reports::text::plural;
+use firedrill_terms::CompactSort;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The result of the first start of manifests. It holds no password.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Survey {
+    /// The system, with its containers and digests.
+    pub config: Config,
+    /// The servers with their releases.
+    pub software: String,
+    /// The chosen roles, route and login, in phrases for the user.
+    pub choices: Vec<String>,
+    pub warnings: Vec<String>,
+    pub assumed: Vec<String>,
+    /// The objects that have no effect, but keep no drill from passing.
+    pub left_out: Vec<String>,
+    /// The fields of a `server.yaml` that fit the standard drills to the servers.
+    pub profile: Value,
+    pub pods: PodFacts,
+    /// Whether the client can read back what it has written.
+    pub measures_loss: bool,
+    /// Whether the final reads reach each data node.
+    pub compares_copies: bool,
+    /// Whether runs measure `sentinels.primaries`.
+    pub asks_sentinels: bool,
+}
+
+/// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PodFacts {
+    pub count: usize,
+    pub grace_period: Span,
+    /// The time from a pod's arrival on its node until all its containers ran, and until it was ready.
+    pub start_time: Span,
+    pub ready_time: Span,
+    pub has_claims: bool,
+    /// The workloads that `kubectl rollout restart` would roll.
+    pub rolling_workloads: BTreeSet<String>,
+    /// Whether any pod has used the DNS.
+    pub uses_dns: bool,
+    /// The names of the cluster's nodes.
+    pub nodes: Vec<String>,
+    /// All running pods, including those without data.
+    pub seen: Vec<SeenPod>,
+}
+
+/// A pod as the first start has shown it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SeenPod {
+    /// The name by which faults know it.
+    pub name: String,
+    pub metadata: Value,
+    /// The name of each container in the pod, and in faults.
+    pub containers: Vec<(String, String)>,
+    /// The index of the container that is a data node.
+    pub data_container: Option<usize>,
+    pub is_primary: bool,
+}
+
+impl SeenPod {
+    fn new(slot: &Slot, nodes: &[Node], primary: Option<usize>) -> SeenPod {
+        let data_container = nodes
+            .iter()
+            .skip(slot.first_node)
+            .take(slot.names.len())
+            .position(|node| node.role == NodeRole::Data);
+        SeenPod {
+            name: slot.names[0].clone(),
+            metadata: slot.pod["metadata"].clone(),
+            containers: containers_of(&slot.pod)
+                .map(|it| it["name"].text().to_owned())
+                .zip(slot.names.clone())
+                .collect(),
+            data_container,
+            is_primary: data_container.is_some_and(|at| Some(slot.first_node + at) == primary),
+        }
+    }
+}
+
+impl Survey {
+    pub(super) fn new(
+        cluster: &Cluster,
+        subject: &Subject,
+        before: &Config,
+        formation: &Formation,
+        software: &str,
+    ) -> Survey {
+        let nodes = summary::nodes(subject, formation);
+        let mut config = Config {
+            containers: cluster.slots().iter().flat_map(|slot| containers_in(slot, &nodes)).collect(),
+            shards: formation.shards.clone(),
+            service: formation.service.clone(),
+            logs_votes: formation.logs_votes,
+            starts_degraded: !formation.flaws.is_empty(),
+            omissions: cluster.omissions().iter().cloned().collect(),
+            ..before.clone()
+        };
+        // The slots are in the order in which their pods happened to start.
+        config.containers.compact_sort_by_key(|container| container.pod.clone());
+        let for_manifests = |texts: Vec<String>| texts.iter().map(|text| reworded(text)).collect();
+        Survey {
+            software: software.to_owned(),
+            choices: for_manifests(summary::choices(&nodes, formation)),
+            warnings: for_manifests(summary::warnings(&nodes, formation)),
+            assumed: for_manifests([assumed(&config), summary::assumed(formation)].concat()),
+            left_out: Vec::new(),
+            profile: summary::profile(subject, formation, software),
+            pods: pod_facts(cluster, &nodes, formation.primary),
+            measures_loss: subject.hints.check.is_none(),
+            compares_copies: formation.route != Route::Application,
+            asks_sentinels: summary::asks_sentinels(subject, formation),
+            config,
+        }
+    }
+}
+
+fn containers_in(slot: &Slot, nodes: &[Node]) -> impl Iterator<Item = Container> {
+    containers_of(&slot.pod).zip(nodes.iter().skip(slot.first_node)).map(|(spec, node)| Container {
+        container: spec["name"].text().to_owned(),
+        grace_period: slot.pod["spec"]["terminationGracePeriodSeconds"].seconds().map(Span),
+        ..Container::of_node(node.clone())
+    })
+}
+
+fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFacts {
+    let seen = |slot: &Slot| SeenPod::new(slot, nodes, primary);
+    let is_live = |slot: &&Slot| cluster.pods().any(|pod| pod.uid() == slot.pod.uid() && !has_ended(pod));
+    let slots = Vec::from_iter(cluster.slots().iter().filter(|slot| seen(slot).data_container.is_some()));
+    let longest = |time: fn(&Slot) -> Option<Duration>| {
+        Span::secs(
+            slots.iter().filter_map(|slot| time(slot)).max().unwrap_or_default().as_secs_f64().ceil() as u64
+        )
+    };
+    PodFacts {
+        count: slots.len(),
+        seen: cluster.slots().iter().filter(is_live).map(seen).collect(),
+        grace_period: longest(|slot| slot.pod["spec"]["terminationGracePeriodSeconds"].seconds()),
+        start_time: longest(|slot| slot.start_time),
+        ready_time: longest(|slot| slot.ready_time),
+        has_claims: slots.iter().all(|slot| !slot.claims().is_empty()),
+        rolling_workloads: slots.iter().filter_map(|slot| slot.workload()).collect(),
+        uses_dns: cluster.pods_use_dns(),
+        nodes: (1..=cluster.settings().nodes).map(|number| node_place(number, 1).0).collect(),
+    }
+}
+
+fn assumed(config: &Config) -> Vec<String> {
+    let volumes = config
+        .attach_time
+        .map_or("stay on their node".to_owned(), |time| format!("attach to any node in {time}"));
+    vec![
+        format!(
+            "the cluster has {} in {} and Kubernetes' default timings, and its volumes {volumes} (`firedrill manual kubernetes` has the hints)",
+            plural(config.nodes.into(), "node"),
+            plural(config.zones.min(config.nodes).into(), "zone")
+        ),
+        format!("Services follow their pods after {}, and the DNS caches an answer for {}", config.proxy_delay, config.dns_cache),
+        "the successor of a pod that is deleted by force starts only when that pod has ended".to_owned(),
+        "every node has the images already, so a pod starts in about a second, and limits of memory and CPU are not enforced".to_owned(),
+    ]
+}

@@ -1,0 +1,64 @@
+//! Turns a deployment of real programs into what the world of [`firedrill_binary`] runs. No model takes part.
+//!
+//! There are three kinds: a [`compose`] project, manifests for [`kubernetes`], and a description of installed [`programs`]. Each is a
+//! [`RealSystem`]. The first two say nothing about roles, so a `survey` starts them once while `discovery` watches. Its result is all
+//! that the drills need.
+
+pub mod compose;
+mod discovery;
+pub mod host;
+pub mod images;
+pub mod installed;
+pub mod kubernetes;
+mod log_notes;
+pub mod passwords;
+pub mod programs;
+mod real_programs;
+pub mod redis_text;
+mod survey;
+
+pub use real_programs::{Findings, RealPrograms};
+
+use firedrill_checkers::measure::Voters;
+use firedrill_contract::units::Span;
+use firedrill_contract::{Key, Shard};
+use firedrill_simulator::layout::{Client, Network, NoModel};
+use firedrill_simulator::world::Layout;
+
+/// A system in which every process is a real program.
+pub trait RealSystem {
+    /// Returns its machines and processes, with one process for each client.
+    fn layout(&self, network: Network, clients: &[Client]) -> Layout<NoModel>;
+
+    /// Returns the programs of a layout's processes.
+    ///
+    /// # Errors
+    /// A program, a file or an image is missing or invalid.
+    fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String>;
+
+    /// Returns the reasons for which its settings cannot run.
+    fn mistakes(&self) -> Vec<String>;
+
+    /// Returns the shard that owns a key.
+    fn shard_of(&self, _: Key) -> Shard {
+        Shard(0)
+    }
+
+    /// Returns the kind of node that votes on failovers, if its log shows their steps.
+    fn voters(&self) -> Option<Voters> {
+        None
+    }
+
+    /// Whether a fault may give its nodes another address.
+    fn follows_addresses(&self) -> bool {
+        false
+    }
+
+    /// Returns the time that it needs before the load may begin.
+    fn warmup(&self) -> Span {
+        Span::secs(1)
+    }
+
+    /// Returns the time that replication needs after the last write.
+    fn quiesce(&self) -> Span;
+}

@@ -1,0 +1,48 @@
+//! Defines what every system hands to the backend `binary`, whether a description or the settings of a model produce it.
+
+use super::installed::Installed;
+use super::{compose, kubernetes};
+use firedrill_binary::{Deployment, Program};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+/// The facts that a run learns only while its containers start.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct Findings {
+    pub software: String,
+    pub digests: BTreeMap<String, String>,
+    pub passwords: BTreeSet<String>,
+    pub(crate) survey: Option<compose::Survey>,
+    pub(crate) survey_of_pods: Option<kubernetes::Survey>,
+}
+
+/// What runs on the backend `binary`.
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct RealPrograms {
+    /// The software and its release, for results.
+    pub software: String,
+    /// How the configuration files differ from the user's.
+    pub changes: Vec<String>,
+    /// The first words of operators' commands that only the model takes.
+    pub modelled_commands: Vec<&'static str>,
+    pub deployment: firedrill_binary::Deployment,
+    /// The deployment's watcher completes these while the containers start.
+    pub findings: Rc<RefCell<Findings>>,
+}
+
+impl RealPrograms {
+    /// A deployment of these programs, by the indices of their processes. Operators' commands find what is `installed`.
+    pub fn new(software: String, installed: &[Installed], programs: BTreeMap<usize, Program>) -> Self {
+        let environment = Installed::search_path(installed);
+        RealPrograms {
+            software,
+            findings: Rc::default(),
+            changes: Vec::new(),
+            modelled_commands: Vec::new(),
+            deployment: Deployment { programs, environment, ..Deployment::default() },
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Drafts the deployment that runs the containers of a Compose project as they are. It starts them once to find their roles.
+
+use crate::Request;
+use crate::draft::{Docker, Draft};
+use crate::folder::record::seen_from;
+use crate::profile::{Profile, millis};
+use firedrill_compose::{Omission, Project};
+use firedrill_deployments::compose::{Config, Survey};
+use firedrill_input::Error;
+use firedrill_input::{Ledger, Place};
+use firedrill_reports::text::plural;
+use serde_json::json;
+use std::path::{Path, PathBuf};
+
+/// Reads the project of these files, and starts it once.
+///
+/// # Errors
+/// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
+pub fn draft(
+    ledger: &Ledger,
+    files: Vec<PathBuf>,
+    env_files: Vec<PathBuf>,
+    inputs: &Request,
+) -> Result<Draft, Error> {
+    check_inputs(&files, &env_files, inputs)?;
+    let request = firedrill_compose::Request {
+        files,
+        env_files,
+        profiles: inputs.profiles.clone(),
+        variables: inputs.environment.clone(),
+    };
+    let project = firedrill_compose::load(&request)?;
+    project.passwords.iter().for_each(|password| ledger.secrets().learn(password));
+    let set_paths = |config: &mut Config, change: &dyn Fn(&Path) -> PathBuf| {
+        [config.files, config.env_files, config.images] =
+            [&request.files, &request.env_files, &inputs.images]
+                .map(|paths| paths.iter().map(|path| change(path).display().to_string()).collect());
+    };
+    let mut config = Config::default();
+    config.profiles.clone_from(&request.profiles);
+    set_paths(&mut config, &Path::to_owned);
+    let mut survey = config.surveyed().map_err(|why| not_started(&why, &project))?;
+    let out = without_links(&inputs.out);
+    set_paths(&mut survey.config, &|path| seen_from(&out, path));
+    let profile = profile(ledger, &survey.profile, &format!("{}: x-firedrill", project.hints_place))?;
+    let mut deployment = of_survey(survey, profile);
+    account(&project, &request, &mut deployment);
+    Ok(deployment)
+}
+
+/// Resolves the links in the path of a folder that may not exist yet, because a run follows `..` from the real folder.
+pub(crate) fn without_links(folder: &Path) -> PathBuf {
+    let resolved = |start: &Path| Some(start.canonicalize().ok()?.join(folder.strip_prefix(start).ok()?));
+    folder.ancestors().find_map(resolved).unwrap_or_else(|| folder.to_owned())
+}
+
+fn check_inputs(files: &[PathBuf], env_files: &[PathBuf], inputs: &Request) -> Result<(), Error> {
+    let refusal = |what: String, help: &str| Err(Error::Usage(format!("{what}\n  help: {help}")));
+    if let Some(pipe) = files.iter().chain(env_files).find(|path| crate::request::is_pipe(path)) {
+        let what = format!("{}: with --real, every run reads the Compose file again", Place::of(pipe));
+        return refusal(what, "save it in a file, and give that");
+    }
+    if let Some(other) = inputs.from.iter().find(|path| !files.contains(path) && !env_files.contains(path)) {
+        let what =
+            format!("{}: with --real, the containers get only the files that they mount", Place::of(other));
+        return refusal(what, "give only Compose files");
+    }
+    if inputs.version.is_some() || inputs.chart.is_some() {
+        return refusal(
+            "with --real, the images decide the release".to_owned(),
+            "leave out --version and --chart",
+        );
+    }
+    Ok(())
+}
+
+/// Returns the error of a survey, with the parts of the input that may be its cause.
+fn not_started(why: &str, project: &Project) -> Error {
+    let omitted = project.not_honoured.iter().take(5).map(|item| format!("not simulated: {item}"));
+    let notes = unset_variables(project).into_iter().chain(omitted).map(|text| format!("note: {text}"));
+    let lines = why.lines().map(|line| line.strip_prefix("  ").unwrap_or(line).to_owned());
+    Error::BadInput(lines.chain(notes).collect::<Vec<_>>().join("\n  "))
+}
+
+fn unset_variables(project: &Project) -> Option<String> {
+    let names = Vec::from_iter(project.unset_variables.iter().cloned()).join(", ");
+    (!names.is_empty()).then(|| format!("these variables are not set, so they are empty: {names}"))
+}
+
+/// Checks the profile of a survey. Errors begin with `hints`, which says where the user has changed it.
+pub(crate) fn profile(ledger: &Ledger, fields: &serde_json::Value, hints: &str) -> Result<Profile, Error> {
+    let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
+    let profile = Profile::of_value(fields.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
+    let written = json!([profile.switchover, profile.repairs, profile.drills]);
+    let mut hidden = written.clone();
+    ledger.secrets().hide_in_file(&mut hidden);
+    if hidden != written {
+        let help = "let the command read a variable of its container, as in `$$PASSWORD`";
+        return Err(refusal("this would write a password into the drills", help));
+    }
+    Ok(profile)
+}
+
+fn of_survey(survey: Survey, profile: Profile) -> Draft {
+    Draft {
+        summary: format!(
+            "{} in {}",
+            survey.software,
+            plural(survey.config.containers.len() as u64, "container")
+        ),
+        system: json!({ "compose": survey.config }),
+        detection_ms: millis(profile.detection),
+        warnings: [survey.warnings, profile.warnings.clone()].concat(),
+        assumed: survey.assumed,
+        cannot: [survey.left_out, survey.not_simulated.clone()].concat(),
+        not_simulated: survey.not_simulated,
+        profile,
+        docker: Some(Docker {
+            choices: survey.choices,
+            stop_grace_ms: millis(survey.stop_grace),
+            restarts: survey.restarts,
+            measures_loss: survey.measures_loss,
+            compares_copies: survey.compares_copies,
+            asks_sentinels: survey.asks_sentinels,
+            ..Docker::default()
+        }),
+        ..Draft::default()
+    }
+}
+
+/// Adds what the parser left out, and what it took from outside the named files.
+fn account(project: &Project, request: &firedrill_compose::Request, deployment: &mut Draft) {
+    let name = |path: &Path| path.file_name().unwrap_or_default().display().to_string();
+    for item in &project.not_honoured {
+        // The deployment's file must not depend on the folder in which the import ran.
+        let mut item = item.clone();
+        item.place.file = name(Path::new(&item.place.file));
+        deployment.breaks_unseen(item.to_string());
+    }
+    if let Some(docker) = &mut deployment.docker {
+        let pair = |item: &Omission| (item.reason.clone(), item.name.clone());
+        docker.without_effect = project.without_effect.iter().map(pair).collect();
+    }
+    deployment.warnings.extend(unset_variables(project));
+    deployment
+        .used
+        .extend(project.files.iter().filter(|path| !request.files.contains(path)).map(|path| name(path)));
+    let mut of_shell = project.shell_variables.clone();
+    if of_shell.remove("PWD") {
+        deployment.assumed.push("`$PWD` is the folder of the Compose file".to_owned());
+    }
+    if !of_shell.is_empty() {
+        let names = Vec::from_iter(of_shell).join(", ");
+        deployment
+            .notes
+            .push(format!("every run needs these variables of your shell, which are not stored: {names}"));
+    }
+}

@@ -1,0 +1,152 @@
+//! Defines `Draft`, which holds all that is known about a deployment before its drills are written.
+
+use crate::expect::Objectives;
+use crate::profile::{Profile, millis};
+use crate::programs::{self, Drills};
+use crate::{Files, Model};
+use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
+use firedrill_gallery::DEPLOYMENT;
+use firedrill_scenario::NOT_SIMULATED;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+/// A deployment as the `system` of a scenario, with an account of how it was read.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Draft {
+    /// The value of `system` in a scenario.
+    pub system: Value,
+    /// The deployment in a few words.
+    pub summary: String,
+    /// The silence after which a node is suspected, in ms.
+    pub detection_ms: u64,
+    /// Fits the standard drills to real programs.
+    pub profile: Profile,
+    /// If it is set, its drills replace the standard ones.
+    pub model: Option<Model>,
+    /// It is set if the drills run the containers of a Compose project or of manifests.
+    pub(crate) docker: Option<Docker>,
+    /// The user's experiments of Chaos Mesh on real pods.
+    pub experiments: Vec<Experiment>,
+    /// The options that the simulation uses, with their values.
+    pub used: Vec<String>,
+    /// The options on which failover does not depend.
+    pub ignored: Vec<String>,
+    /// The options on which it can depend, and that are not simulated.
+    pub cannot: Vec<String>,
+    /// The assumptions that fill the gaps in the files.
+    pub assumed: Vec<String>,
+    /// The options that decide whether anything fails over at all, with their consequences.
+    pub warnings: Vec<String>,
+    /// The parts that may break a failover and are not simulated. With any of them, no drill passes.
+    pub not_simulated: Vec<String>,
+    /// The remarks for the user that no report of a run needs to repeat.
+    pub notes: Vec<String>,
+    /// The name and the text of each file for real servers.
+    pub copies: Vec<(String, String)>,
+    /// The name and the text of each file that keeps manifests from a pipe. They may hold passwords, so the record lacks them.
+    pub(crate) piped: Vec<(String, String)>,
+}
+
+/// The facts that the drills and the report need about containers that run as they are.
+#[derive(Debug, Default)]
+pub(crate) struct Docker {
+    /// The roles and the client that were chosen, in words.
+    pub choices: Vec<String>,
+    /// The time for which `docker stop` waits before it kills the primary.
+    pub stop_grace_ms: u64,
+    /// Whether the primary has a restart policy.
+    pub restarts: bool,
+    /// Whether the workload writes and reads back, which a plain HTTP check does not.
+    pub measures_loss: bool,
+    /// Whether each data node can be read at the end.
+    pub compares_copies: bool,
+    pub asks_sentinels: bool,
+    /// It is set if the containers run in Kubernetes.
+    pub pods: Option<PodFacts>,
+    /// The reason and the name of each key that cannot affect a failover.
+    pub without_effect: Vec<(String, String)>,
+}
+
+/// An experiment, a schedule or a workflow of Chaos Mesh, in the words of a scenario.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Experiment {
+    /// The name of its scenario.
+    pub name: String,
+    pub story: String,
+    pub faults: Vec<Value>,
+    /// From the first fault to the end of the last one, in ms.
+    pub lasts_ms: u64,
+    /// The effects of the experiment that its faults lack.
+    pub not_simulated: Vec<String>,
+}
+
+impl Experiment {
+    /// Gives a scenario of this experiment its name and its omissions, and returns it with the name of its file.
+    pub fn file(&self, mut scenario: Value, prefix: &str) -> (String, Value) {
+        scenario["name"] = json!(format!("{prefix}{}", self.name));
+        if !self.not_simulated.is_empty() {
+            scenario[NOT_SIMULATED] = json!(self.not_simulated);
+        }
+        (format!("{}.json", self.name), scenario)
+    }
+}
+
+impl Draft {
+    /// Returns the pods that have run, if the deployment consists of manifests.
+    pub fn pods(&self) -> Option<&[SeenPod]> {
+        Some(&self.docker.as_ref()?.pods.as_ref()?.seen)
+    }
+
+    /// Notes something that is known to break failovers and cannot be simulated.
+    pub(crate) fn breaks_unseen(&mut self, what: String) {
+        self.cannot.push(what.clone());
+        self.not_simulated.push(what);
+    }
+
+    /// Several files often say the same.
+    pub(crate) fn remove_repetitions(&mut self) {
+        let Draft { warnings, assumed, used, ignored, cannot, not_simulated, .. } = self;
+        for texts in [warnings, assumed, used, ignored, cannot, not_simulated] {
+            let mut said = BTreeSet::new();
+            texts.retain(|text| said.insert(text.clone()));
+        }
+    }
+
+    /// Returns the time that a healthy failover needs.
+    pub(crate) fn usual_recovery_ms(&self) -> u64 {
+        self.model.as_ref().map_or(millis(self.profile.recovery), |model| model.usual_recovery_ms)
+    }
+
+    /// Returns the load of the drills, in words.
+    pub(crate) fn load(&self) -> String {
+        self.model
+            .as_ref()
+            .map_or_else(|| programs::assumed_load(&self.system["programs"]), |model| model.load.clone())
+    }
+
+    /// Returns the deployment's file and its drills, by their names.
+    pub(crate) fn files(&self, objectives: Objectives, prefix: &str) -> Files {
+        let mut shared = self.system.clone();
+        if !self.not_simulated.is_empty() {
+            shared[NOT_SIMULATED] = json!(self.not_simulated);
+        }
+        let drills = match &self.model {
+            Some(model) => (model.drills)(objectives, prefix),
+            None => self.standard_drills(objectives, prefix),
+        };
+        [vec![(DEPLOYMENT.to_owned(), shared)], drills].concat()
+    }
+
+    fn standard_drills(&self, objectives: Objectives, prefix: &str) -> Files {
+        let docker = self.docker.as_ref();
+        let kind = docker.map_or("programs", |it| if it.pods.is_some() { "kubernetes" } else { "compose" });
+        let recovery = objectives.time_for_failover_ms(self.usual_recovery_ms());
+        let drills =
+            Drills { programs: &self.system[kind], docker, profile: &self.profile, objectives, recovery };
+        let experiments =
+            self.experiments.iter().filter_map(|it| Some(it.file(drills.of_experiment(it)?, prefix)));
+        drills.files(prefix).into_iter().chain(experiments).collect()
+    }
+}

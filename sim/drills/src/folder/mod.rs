@@ -1,0 +1,283 @@
+//! Writes the deployment and its scenarios into a folder, or updates an earlier import there.
+
+mod copies;
+mod merge;
+pub(crate) mod record;
+pub(crate) mod reservations;
+
+pub(crate) use copies::write_privately;
+
+use firedrill_gallery::DEPLOYMENT;
+use firedrill_input::Error;
+use firedrill_scenario::reservations::RESERVATIONS;
+use firedrill_scenario::{NOT_SIMULATED, decode, load_text};
+use firedrill_terms::CompactSort;
+use merge::Merge;
+use record::{RECORD, Record};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+
+/// The keys of a scenario, in the order in which they are written.
+const KEYS: [&str; 9] =
+    ["version", "name", "story", "system", "workload", "duration", "faults", "expect", "seeds"];
+
+/// The folder of the copies, below that of the scenarios. The user's own files may be in the latter.
+pub const COPIES: &str = "real";
+
+/// The keys of a scenario that depend on the deployment. An update without a record replaces only these.
+const DERIVED: [&str; 7] = ["story", "duration", "heal_at", "faults", "machines", "zones", NOT_SIMULATED];
+
+/// The generated files by their names. The deployment comes first.
+pub type Files = Vec<(String, Value)>;
+
+/// The name and the text of each file for real servers.
+pub(crate) type Copies = [(String, String)];
+
+/// The changes to a folder. They are prepared and checked before the first file is touched.
+#[derive(Default)]
+pub(crate) struct Changes {
+    write: Vec<(String, String)>,
+    remove: Vec<String>,
+    /// The files that only their owner may read.
+    private: Vec<String>,
+    /// The names of the deployment and the scenarios that the folder has afterwards.
+    pub names: Vec<String>,
+    /// The names of the files for real servers.
+    pub copies: Vec<String>,
+    /// The list `not_simulated` that the deployment has afterwards.
+    pub not_simulated: Vec<String>,
+    /// What an update changed and what it kept.
+    pub notes: Vec<String>,
+}
+
+impl Changes {
+    /// Prepares a first import. It never overwrites a file, because the user may have edited it.
+    pub fn create(folder: &Path, files: &Files, copies: &Copies) -> Result<Changes, Error> {
+        let texts = files.iter().map(|(name, value)| (name.clone(), text(name, value)));
+        let write: Vec<(String, String)> = texts.chain(copies.iter().cloned()).collect();
+        if let Some((name, _)) = write.iter().find(|(name, _)| folder.join(name).exists()) {
+            let help = "`--update` reads the files again and keeps your expectations; or name another folder with --out";
+            return Err(Error::Usage(format!(
+                "{} exists already\n  help: {help}",
+                folder.join(name).display()
+            )));
+        }
+        check(folder, files, copies)?;
+        Ok(Changes {
+            write,
+            copies: copies.iter().map(|(name, _)| name.clone()).collect(),
+            names: files.iter().map(|(name, _)| name.clone()).collect(),
+            not_simulated: not_simulated(files),
+            ..Changes::default()
+        })
+    }
+
+    /// Prepares an update. The expectations on `replaced_metrics` are generated anew even where the user edited them.
+    pub fn update(
+        folder: &Path,
+        files: &Files,
+        copies: &Copies,
+        record: Option<&Record>,
+        replaced_metrics: &[&str],
+    ) -> Result<Changes, Error> {
+        let (mut changes, mut merged) = (Changes::default(), Files::new());
+        for (name, fresh) in files {
+            let base = record.and_then(|record| record.generated.get(name));
+            let value = match (read(&folder.join(name))?, base) {
+                (None, Some(_)) if name != DEPLOYMENT => {
+                    changes.notes.push(format!("{name} stays deleted"));
+                    continue;
+                }
+                (Some(_), None) if record.is_some() => {
+                    changes
+                        .notes
+                        .push(format!("{name} is your own scenario, so the generated one is left out"));
+                    continue;
+                }
+                (Some((old, edited)), base) => {
+                    let base = base.cloned().unwrap_or_else(|| guessed_base(name, &edited, fresh));
+                    let value = changes.merge(name, [&base, &edited, fresh], replaced_metrics);
+                    if value != edited && record.is_none() {
+                        changes.notes.push(format!(
+                            "the folder has no {RECORD}, so the old {name} is kept as {name}.bak"
+                        ));
+                        changes.write.push((format!("{name}.bak"), old));
+                    }
+                    if value != edited {
+                        changes.write.push((name.clone(), text(name, &value)));
+                    }
+                    value
+                }
+                (None, _) => {
+                    changes.write.push((name.clone(), text(name, fresh)));
+                    fresh.clone()
+                }
+            };
+            merged.push((name.clone(), value));
+        }
+        check(folder, &merged, copies)?;
+        changes.renew_copies(folder, copies, record)?;
+        changes.not_simulated = not_simulated(&merged);
+        changes.names = merged.into_iter().map(|(name, _)| name).collect();
+        let earlier = record.into_iter().flat_map(|record| &record.generated);
+        for (name, base) in earlier.filter(|(name, _)| files.iter().all(|(fresh, _)| fresh != *name)) {
+            match read(&folder.join(name))? {
+                Some((_, edited)) if edited == *base => {
+                    changes
+                        .notes
+                        .push(format!("{name} was removed, because its fault cannot occur with the new settings; to keep it, restore it under another name"));
+                    changes.remove.push(name.clone());
+                }
+                Some(_) => changes
+                    .notes
+                    .push(format!("{name} is no longer generated, and stays because you edited it")),
+                None => {}
+            }
+        }
+        Ok(changes)
+    }
+
+    fn merge(&mut self, name: &str, sides: [&Value; 3], replaced_metrics: &[&str]) -> Value {
+        // The configuration files are the truth about the deployment, but the scenarios belong to the user.
+        let prefers_fresh = name == DEPLOYMENT;
+        let mut merge = Merge { prefers_fresh, replaced_metrics, kept: Vec::new(), replaced: Vec::new() };
+        let value = merge.value("", sides.map(Some)).unwrap_or_default();
+        if !merge.kept.is_empty() {
+            self.notes.push(format!("{name} keeps your edits of {}", merge.kept.join(", ")));
+        }
+        if !merge.replaced.is_empty() {
+            self.notes.push(format!(
+                "in {name} the changed files replace your edits of {}",
+                merge.replaced.join(", ")
+            ));
+        }
+        value
+    }
+
+    /// Returns the names of the files whose text changes.
+    pub fn changed(&self) -> Vec<String> {
+        self.write
+            .iter()
+            .map(|(name, _)| name.clone())
+            .filter(|name| self.names.contains(name) || self.copies.contains(name))
+            .collect()
+    }
+
+    /// Writes all files or, if the disk is full, none of them.
+    pub fn apply(&self, folder: &Path, record: Record) -> Result<(), Error> {
+        let unwritable = |path: &Path| {
+            let path = path.to_owned();
+            move |source| Error::Unwritable { path, source }
+        };
+        std::fs::create_dir_all(folder).map_err(unwritable(folder))?;
+        if !self.copies.is_empty() {
+            std::fs::create_dir_all(folder.join(COPIES)).map_err(unwritable(&folder.join(COPIES)))?;
+        }
+        let record = (RECORD.to_owned(), record.into_text());
+        let all = || self.write.iter().chain([&record]);
+        let staged = |name: &str| -> PathBuf { folder.join(format!("{name}.new")) };
+        let written = all().try_for_each(|(name, text)| {
+            if self.private.contains(name) {
+                write_privately(&staged(name), text)
+            } else {
+                std::fs::write(staged(name), text)
+            }
+            .map_err(unwritable(&folder.join(name)))
+        });
+        let placed = written.and_then(|()| {
+            all().try_for_each(|(name, _)| {
+                std::fs::rename(staged(name), folder.join(name)).map_err(unwritable(&folder.join(name)))
+            })
+        });
+        if placed.is_err() {
+            // The first error is the one to report, and some of these files were never created.
+            all().for_each(|(name, _)| drop(std::fs::remove_file(staged(name))));
+        }
+        placed?;
+        self.remove
+            .iter()
+            .map(|name| folder.join(name))
+            .try_for_each(|path| std::fs::remove_file(&path).map_err(unwritable(&path)))
+    }
+}
+
+/// Stands in for the generated text of a file in a folder without a record. It differs from the user's file wherever that is to be kept.
+fn guessed_base(name: &str, edited: &Value, fresh: &Value) -> Value {
+    if name == DEPLOYMENT {
+        return edited.clone();
+    }
+    let of = |side: &Value, is_derived: bool| {
+        let all = side.as_object().into_iter().flatten();
+        all.filter(|(key, _)| DERIVED.contains(&key.as_str()) == is_derived)
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect::<Vec<_>>()
+    };
+    Value::Object(of(edited, true).into_iter().chain(of(fresh, false)).collect())
+}
+
+fn invalid(why: &str) -> Error {
+    Error::BadInput(format!("{why}\n  help: correct this file; nothing was changed"))
+}
+
+/// Reads a JSON file of the folder, with its text.
+fn read(path: &Path) -> Result<Option<(String, Value)>, Error> {
+    let Some(text) = read_text(path)? else { return Ok(None) };
+    let value =
+        serde_json::from_str(&text).map_err(|error| invalid(&format!("{}: {error}", path.display())))?;
+    Ok(Some((text, value)))
+}
+
+fn read_text(path: &Path) -> Result<Option<String>, Error> {
+    let shown = path.display().to_string();
+    let bytes = match std::fs::read(path) {
+        Ok(bytes) => bytes,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(Error::Missing(format!("cannot read {shown}: {error}"))),
+    };
+    decode(&bytes, &shown).map(Some).map_err(|error| invalid(&error.to_string()))
+}
+
+/// Checks each scenario together with the deployment, as `firedrill run` will.
+fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
+    let Some(((_, deployment), scenarios)) = files.split_first() else { return Ok(()) };
+    let mut system = deployment.clone();
+    if let Some(fields) = system.as_object_mut() {
+        fields.retain(|key, _| key != NOT_SIMULATED && key != RESERVATIONS);
+    }
+    copies::insert_texts(&mut system, folder, copies)?;
+    for (name, scenario) in scenarios {
+        let (mut whole, mut own) = (scenario.clone(), scenario["system"].clone());
+        whole["system"] = system.clone();
+        if own
+            .as_object_mut()
+            .and_then(|changes| changes.remove("from"))
+            .is_some_and(|from| from == DEPLOYMENT)
+        {
+            copies::insert_texts(&mut own, folder, copies)?;
+            firedrill_scenario::merge(&mut whole["system"], &own);
+        } else if own != DEPLOYMENT {
+            continue;
+        }
+        load_text(&format!("{whole:#}"), name)
+            .map_err(|error| Error::BadInput(format!("no scenario can have this deployment\n  {error}\n  help: nothing was written. Check that your files describe every server, or write the scenario by hand: `firedrill manual scenarios`")))?;
+    }
+    Ok(())
+}
+
+fn not_simulated(files: &Files) -> Vec<String> {
+    let list = files.first().and_then(|(_, deployment)| deployment[NOT_SIMULATED].as_array());
+    list.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
+fn text(name: &str, value: &Value) -> String {
+    if name == DEPLOYMENT { format!("{value:#}\n") } else { lines(value, &KEYS) }
+}
+
+/// Writes an object with one key on each line, beginning with the keys in `order`.
+fn lines(object: &Value, order: &[&str]) -> String {
+    let mut fields: Vec<(&String, &Value)> = object.as_object().into_iter().flatten().collect();
+    fields.compact_sort_by_key(|(key, _)| order.iter().position(|known| known == key).unwrap_or(order.len()));
+    let lines: Vec<String> =
+        fields.iter().map(|(key, value)| format!("  {}: {value}", Value::from(key.as_str()))).collect();
+    format!("{{\n{}\n}}\n", lines.join(",\n"))
+}

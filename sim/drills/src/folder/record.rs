@@ -1,0 +1,107 @@
+//! Reads and writes `import.lock`, which records the inputs and outputs of an import. An update uses it to
+//! repeat the import and to distinguish the user's edits from generated text.
+
+use crate::folder::COPIES;
+use firedrill_gallery::DEPLOYMENT;
+use firedrill_input::Error;
+use firedrill_input::text::normalized;
+use firedrill_scenario::decode;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+/// The file's name. It does not end in `.json`, because `firedrill run` takes every such file in a folder for a scenario.
+pub(crate) const RECORD: &str = "import.lock";
+
+/// The version of the file's format.
+const FORMAT: u32 = 1;
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Record {
+    pub format: u32,
+    /// The input files. Relative paths start at the folder of the record.
+    pub from: Vec<PathBuf>,
+    /// The server, or the path of its description, if there are no input files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub system: Option<String>,
+    pub version: Option<String>,
+    pub chart: Option<String>,
+    pub prefix: String,
+    pub profiles: Vec<String>,
+    pub env_files: Vec<PathBuf>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub images: Vec<PathBuf>,
+    pub rto_ms: Option<u64>,
+    pub rpo_ms: Option<u64>,
+    pub assumed_recovery_ms: Option<u64>,
+    /// The detection time of the first import, from which the lengths of short faults follow.
+    pub first_detection_ms: Option<u64>,
+    /// Each file as it was generated, before any edit.
+    pub generated: BTreeMap<String, Value>,
+    /// The same for the copies of configuration files.
+    pub copies: BTreeMap<String, String>,
+}
+
+impl Record {
+    /// Reads the record of a folder, if it has one.
+    pub fn read(folder: &Path) -> Result<Option<Record>, Error> {
+        let path = folder.join(RECORD);
+        let damaged = |why: String| {
+            let help = "restore it from version control, or delete it and give `--from` again";
+            Error::BadInput(format!("{}: {why}\n  help: {help}", path.display()))
+        };
+        let bytes = match std::fs::read(&path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+            Err(error) => return Err(Error::Missing(format!("cannot read {}: {error}", path.display()))),
+        };
+        let text = decode(&bytes, RECORD).map_err(|_| damaged("this is not a text file".to_owned()))?;
+        let record: Record = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
+        if record.format != FORMAT {
+            return Err(damaged(format!("this release reads format {FORMAT}, not {}", record.format)));
+        }
+        // An update deletes files that the record names, so each must be in the folder.
+        let is_plain = |name: &str| Path::new(name).file_name().is_some_and(|last| last == name);
+        let is_copy =
+            |name: &str| name.split_once('/').is_some_and(|(first, rest)| first == COPIES && is_plain(rest));
+        let stray = record.generated.keys().find(|name| !is_plain(name));
+        match stray.or(record.copies.keys().find(|name| !is_copy(name))) {
+            Some(name) => Err(damaged(format!("`{name}` is not a file of this folder"))),
+            None => Ok(Some(record)),
+        }
+    }
+
+    /// Fails if an update would turn drills of containers into others, or the reverse.
+    pub fn check_kind(&self, folder: &Path, runs_containers: bool) -> Result<(), Error> {
+        let ran_containers = self
+            .generated
+            .get(DEPLOYMENT)
+            .is_some_and(|file| file.get("compose").or(file.get("kubernetes")).is_some());
+        let why = match (ran_containers, runs_containers) {
+            (true, false) => "run containers, which an update must start once\n  help: add --real",
+            (false, true) => {
+                "do not run containers\n  help: name another folder with --out, or leave out --real"
+            }
+            _ => return Ok(()),
+        };
+        Err(Error::Usage(format!("the drills in {} {why}", folder.display())))
+    }
+
+    pub fn into_text(self) -> String {
+        super::lines(&serde_json::json!(Record { format: FORMAT, ..self }), &["format", "from"])
+    }
+}
+
+/// Returns the path by which `folder` reaches a file, so that an update works from any working directory and in any checkout.
+pub(crate) fn seen_from(folder: &Path, file: &Path) -> PathBuf {
+    if file.is_absolute() || file == Path::new("-") {
+        return file.to_owned();
+    }
+    let absolute = |path: &Path| normalized(&std::path::absolute(path).unwrap_or_else(|_| path.to_owned()));
+    let (folder, file) = (absolute(folder), absolute(file));
+    let common = folder.components().zip(file.components()).take_while(|(a, b)| a == b).count();
+    let up = folder.components().skip(common).map(|_| Component::ParentDir);
+    up.chain(file.components().skip(common)).collect()
+}

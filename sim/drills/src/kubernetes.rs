@@ -1,0 +1,105 @@
+//! Drafts the deployment that runs manifests as they are. It applies them once to find their pods and roles.
+
+use crate::Request;
+use crate::compose::{profile, without_links};
+use crate::draft::{Docker, Draft};
+use crate::folder::COPIES;
+use crate::folder::record::seen_from;
+use crate::profile::millis;
+use crate::request::is_pipe;
+use firedrill_deployments::kubernetes::{Config, Survey, separate_secrets};
+use firedrill_input::Error;
+use firedrill_input::{Ledger, Place};
+use firedrill_reports::text::plural;
+use serde_json::json;
+use std::path::{Path, PathBuf};
+
+/// The files below the folder of the copies that keep what came through a pipe.
+const STORED: [&str; 2] = ["manifests.yaml", "secrets.yaml"];
+
+/// Applies the manifests once. `files` are the inputs with Kubernetes objects, each with its text.
+///
+/// # Errors
+/// A program, a file or an image is missing or invalid, or the pods form no cluster that takes writes.
+pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> Result<Draft, Error> {
+    check_inputs(files, inputs)?;
+    let piped = files.iter().filter(|(path, _)| is_pipe(path)).flat_map(|(_, text)| [text, "\n---\n"]);
+    let of_pipe = Ledger::default();
+    let texts = separate_secrets(&of_pipe, &piped.collect::<String>()).map_err(Error::BadInput)?;
+    let betrays_password = texts[0].contains("checksum/secret")
+        || of_pipe.secrets().passwords().iter().any(|it| !it.starts_with('/') && texts[0].contains(it));
+    let stored: Vec<(&str, String)> =
+        STORED.into_iter().zip(texts).filter(|(_, text)| !text.is_empty()).collect();
+    // The folder of the drills stays unchanged unless the import succeeds.
+    let unwritable = |source| Error::Unwritable { path: std::env::temp_dir(), source };
+    let staging = tempfile::tempdir().map_err(unwritable)?;
+    stored
+        .iter()
+        .try_for_each(|(name, text)| crate::folder::write_privately(&staging.path().join(name), text))
+        .map_err(unwritable)?;
+    let set_paths = |config: &mut Config, folder: &Path, change: &dyn Fn(&Path) -> PathBuf| {
+        let own = files.iter().filter(|(path, _)| !is_pipe(path)).map(|(path, _)| change(path));
+        config.files = own
+            .chain(stored.iter().map(|(name, _)| folder.join(name)))
+            .map(|path| path.display().to_string())
+            .collect();
+        config.images = inputs.images.iter().map(|path| change(path).display().to_string()).collect();
+    };
+    let mut config = Config::default();
+    set_paths(&mut config, staging.path(), &Path::to_owned);
+    let mut survey = config.surveyed().map_err(Error::BadInput)?;
+    let out = without_links(&inputs.out);
+    set_paths(&mut survey.config, Path::new(COPIES), &|path| seen_from(&out, path));
+    let mut deployment = of_survey(ledger, survey)?;
+    if stored.iter().any(|(name, _)| *name == STORED[1]) {
+        deployment.piped.push((format!("{COPIES}/.gitignore"), format!("{}*\n", STORED[1])));
+        deployment.notes.push(format!("git ignores {COPIES}/{}, which has the Secrets. Every run needs it, and `--update` writes it again", STORED[1]));
+    }
+    deployment.notes.extend(betrays_password.then(|| format!("{COPIES}/{} may have a password outside a Secret, or the checksum of one. Read it before you commit it", STORED[0])));
+    deployment.piped.extend(stored.into_iter().map(|(name, text)| (format!("{COPIES}/{name}"), text)));
+    Ok(deployment)
+}
+
+fn check_inputs(files: &[(PathBuf, String)], inputs: &Request) -> Result<(), Error> {
+    if let Some(other) = inputs.from.iter().find(|path| files.iter().all(|(own, _)| own != *path)) {
+        return Err(Error::Usage(format!(
+            "{}: with --real, the pods get only what the manifests give them\n  help: give only manifests",
+            Place::of(other)
+        )));
+    }
+    if inputs.version.is_some()
+        || inputs.chart.is_some()
+        || !inputs.profiles.is_empty()
+        || !inputs.env_files.is_empty()
+    {
+        return Err(Error::Usage("with --real, manifests run as they are\n  help: leave out --version, --chart, --profile and --env-file".to_owned()));
+    }
+    Ok(())
+}
+
+fn of_survey(ledger: &Ledger, survey: Survey) -> Result<Draft, Error> {
+    let mut profile = profile(ledger, &survey.profile, "firedrill/hints")?;
+    for (name, why) in crate::cluster::without(&survey.pods) {
+        profile.without.entry(name.to_owned()).or_insert_with(|| why.to_owned());
+    }
+    let pods = survey.config.containers.iter().filter(|container| container.name == container.pod).count();
+    Ok(Draft {
+        summary: format!("{} in {}", survey.software, plural(pods as u64, "pod")),
+        system: json!({ "kubernetes": survey.config }),
+        detection_ms: millis(profile.detection),
+        warnings: [survey.warnings, profile.warnings.clone()].concat(),
+        assumed: survey.assumed,
+        cannot: [survey.left_out, survey.config.omissions.clone()].concat(),
+        not_simulated: survey.config.omissions,
+        profile,
+        docker: Some(Docker {
+            choices: survey.choices,
+            measures_loss: survey.measures_loss,
+            compares_copies: survey.compares_copies,
+            asks_sentinels: survey.asks_sentinels,
+            pods: Some(survey.pods),
+            ..Docker::default()
+        }),
+        ..Draft::default()
+    })
+}

@@ -1,0 +1,106 @@
+//! Writes the standard drills of a deployment into a folder.
+//!
+//! 1. A [`Draft`] holds what is known about the deployment. [`compose`] and [`kubernetes`] draft one by starting the containers
+//!    once, and a [`Server`] by reading its folder. The translation in `firedrill-import` drafts one for a [`Model`].
+//! 2. [`standard`] lists the drills. `programs` fits them to the draft's [`Profile`], `cluster` adds those of Kubernetes, and
+//!    [`expect`] gives them the user's objectives.
+//! 3. `folder` writes or updates the files, and a [`Report`] says what happened.
+
+mod cluster;
+pub mod compose;
+mod description;
+mod draft;
+pub mod expect;
+mod folder;
+pub mod kubernetes;
+mod model;
+mod profile;
+mod programs;
+mod report;
+mod request;
+mod servers;
+pub mod standard;
+
+#[doc(hidden)]
+pub use cluster::DELETE;
+pub use draft::{Draft, Experiment};
+pub use folder::{COPIES, Files};
+pub use model::{Model, NodeConfig};
+pub use profile::Profile;
+pub use report::{Report, entry_for};
+pub use request::Request;
+pub use servers::Server;
+
+use expect::{Objectives, RPO_METRICS, RTO_METRICS};
+use firedrill_input::{Error, Ledger};
+use folder::Changes;
+use folder::record::Record;
+
+/// Drafts the deployment that the files of a request describe, and accounts for their parts in the ledger.
+pub type Reader = fn(&Ledger, &Request) -> Result<Draft, Error>;
+
+/// Writes the drills of a request. No password of the input is in the report, the error or the files.
+///
+/// # Errors
+/// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
+pub fn write(request: &Request, read: Reader) -> Result<Report, Error> {
+    let ledger = Ledger::default();
+    match write_unmasked(&ledger, request, read) {
+        Ok(report) => Ok(report.without_secrets(ledger.secrets())),
+        Err(error) => Err(error.cleaned(|message| ledger.secrets().hide(message))),
+    }
+}
+
+fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
+    let earlier = if given.update { Record::read(&given.out)? } else { None };
+    let remembered = earlier.as_ref().filter(|_| !given.forget_options);
+    let options = given.completed(remembered)?;
+    earlier.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
+    let mut deployment = match &options.system {
+        Some(system) => Server::find(system)?.into_draft()?,
+        None => read(ledger, &options)?,
+    };
+    deployment.remove_repetitions();
+    let runs_containers = deployment.docker.is_some();
+    earlier.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
+    // The parser of Compose projects keeps a ledger of its own.
+    let account = if runs_containers && deployment.experiments.is_empty() {
+        Default::default()
+    } else {
+        ledger.account()
+    };
+    let known = deployment.warnings.len();
+    report::add_not_understood(&account, &mut deployment);
+    let unread = deployment.warnings[known..].to_vec();
+    deployment.copies.iter_mut().for_each(|(_, text)| *text = ledger.secrets().hide_in_text(text));
+
+    let mut record = options.record();
+    let kept_target = remembered.and_then(|earlier| earlier.assumed_recovery_ms);
+    let assumed_recovery_ms = kept_target.unwrap_or_else(|| deployment.usual_recovery_ms());
+    let kept_detection = remembered.and_then(|earlier| earlier.first_detection_ms);
+    let first_detection_ms = kept_detection.unwrap_or(deployment.detection_ms);
+    let objectives =
+        Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms, first_detection_ms };
+    objectives.report(&mut deployment);
+    deployment.assumed.push(deployment.load());
+    let mut files = deployment.files(objectives, &record.prefix);
+    // Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.
+    files.iter_mut().filter(|_| !runs_containers).for_each(|(_, file)| ledger.secrets().hide_in_file(file));
+    folder::reservations::add(&mut files, &deployment, &unread, ledger.secrets());
+
+    let mut changes = if options.update {
+        // An objective that is given now replaces the user's edits. One that is only remembered does not.
+        let replaced = [given.rto.map(|_| RTO_METRICS), given.rpo.map(|_| RPO_METRICS)];
+        let replaced: Vec<&str> = replaced.into_iter().flatten().flatten().collect();
+        Changes::update(&options.out, &files, &deployment.copies, earlier.as_ref(), &replaced)?
+    } else {
+        Changes::create(&options.out, &files, &deployment.copies)?
+    };
+    changes.add_piped(&options.out, &deployment.piped, options.update)?;
+    record.assumed_recovery_ms = Some(assumed_recovery_ms);
+    record.first_detection_ms = Some(first_detection_ms);
+    record.generated = files.into_iter().collect();
+    record.copies = deployment.copies.iter().cloned().collect();
+    changes.apply(&options.out, record)?;
+    Ok(Report::new(&options, deployment, account, objectives, changes))
+}

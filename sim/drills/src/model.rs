@@ -1,0 +1,63 @@
+//! Lets a translation into one of our models bring its own drills, which are longer and have more seeds.
+
+use crate::Files;
+use crate::expect::Objectives;
+use serde::{Deserialize, Serialize};
+
+/// Makes the drills for these objectives, with this prefix in their names.
+type MakeDrills = Box<dyn Fn(Objectives, &str) -> Files>;
+
+/// The part of a draft that only a model has.
+#[non_exhaustive]
+pub struct Model {
+    pub drills: MakeDrills,
+    /// The time in ms that a healthy failover needs.
+    pub usual_recovery_ms: u64,
+    /// Whether nothing replaces a primary.
+    pub is_unwatched: bool,
+    /// The load of the drills, in words.
+    pub load: String,
+    /// The chart that made the deployment, with its release.
+    pub chart: Option<String>,
+    pub nodes: Vec<NodeConfig>,
+    /// The notes that the report shows last.
+    pub closing_notes: Vec<String>,
+    /// Whether the report may count an ignored option, and need not name it.
+    pub is_minor: fn(&str) -> bool,
+}
+
+impl Default for Model {
+    fn default() -> Model {
+        Model {
+            drills: Box::new(|_, _| Vec::new()),
+            usual_recovery_ms: 0,
+            is_unwatched: false,
+            load: String::new(),
+            chart: None,
+            nodes: Vec::new(),
+            closing_notes: Vec::new(),
+            is_minor: |_| false,
+        }
+    }
+}
+
+/// The configuration lines of nodes that have the same ones.
+///
+/// The lines are in the order in which the server reads them, with included files, variables, start scripts and arguments applied.
+/// Each password becomes `password-N` and each new name of a command `renamed-N`, so values that were equal stay equal. Addresses are
+/// those of the input. If the input has fewer files than nodes, the last file also stands for the remaining nodes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NodeConfig {
+    /// The names of the nodes in scenarios, such as `data-1` or `sentinel-2`.
+    pub nodes: Vec<String>,
+    /// The lines of their `redis.conf` or `sentinel.conf`.
+    pub lines: Vec<String>,
+}
+
+impl NodeConfig {
+    #[doc(hidden)]
+    pub fn new(nodes: Vec<String>, lines: Vec<String>) -> NodeConfig {
+        NodeConfig { nodes, lines }
+    }
+}

@@ -1,0 +1,123 @@
+//! Defines what the user asks for, and completes it with the options that a folder of drills remembers.
+
+use crate::folder::record::{RECORD, Record, seen_from};
+use crate::servers;
+use firedrill_input::Error;
+use firedrill_input::text::normalized;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Faults last longer than the recovery time objective, so a larger one would make the runs very long.
+const RTO_MAX: Duration = Duration::from_secs(3_600);
+
+/// The input files, the objectives and the folder of the drills. `firedrill_import::Options` explains the fields.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct Request {
+    pub from: Vec<PathBuf>,
+    pub system: Option<String>,
+    pub out: PathBuf,
+    pub version: Option<String>,
+    pub chart: Option<String>,
+    pub prefix: Option<String>,
+    pub rto: Option<Duration>,
+    pub rpo: Option<Duration>,
+    pub profiles: Vec<String>,
+    pub env_files: Vec<PathBuf>,
+    pub environment: BTreeMap<String, String>,
+    pub update: bool,
+    pub forget_options: bool,
+    pub real: bool,
+    pub images: Vec<PathBuf>,
+}
+
+impl Request {
+    /// Returns the error for a remembered option that is invalid.
+    pub fn damaged(&self, why: &str) -> Error {
+        Error::BadInput(format!("{}: {why}", self.out.join(RECORD).display()))
+    }
+
+    /// Returns these options, completed with those of an earlier import, and checks them.
+    pub(crate) fn completed(&self, record: Option<&Record>) -> Result<Request, Error> {
+        let mut all = self.clone();
+        if let Some(record) = record {
+            if all.from.is_empty() && all.system.is_none() {
+                // The path of a description in the working folder must not look like a name.
+                let found = |path: &Path| Path::new(".").join(normalized(&self.out.join(path)));
+                all.system = record.system.as_deref().map(|system| moved(system, found));
+            }
+            if all.from.is_empty() && all.system.is_none() && !record.from.iter().any(|path| is_pipe(path)) {
+                all.from = record.from.iter().map(|path| normalized(&self.out.join(path))).collect();
+            }
+            all.version = all.version.or_else(|| record.version.clone());
+            all.chart = all.chart.or_else(|| record.chart.clone());
+            if all.profiles.is_empty() {
+                all.profiles.clone_from(&record.profiles);
+            }
+            for (paths, earlier) in
+                [(&mut all.env_files, &record.env_files), (&mut all.images, &record.images)]
+            {
+                if paths.is_empty() {
+                    *paths = earlier.iter().map(|path| normalized(&self.out.join(path))).collect();
+                }
+            }
+            all.prefix = all.prefix.or_else(|| Some(record.prefix.clone()));
+            all.rto = all.rto.or(record.rto_ms.map(Duration::from_millis));
+            all.rpo = all.rpo.or(record.rpo_ms.map(Duration::from_millis));
+        }
+        let is_about_files = !all.from.is_empty() || all.version.is_some() || all.chart.is_some();
+        if all.system.is_some() && (is_about_files || !all.profiles.is_empty() || !all.env_files.is_empty()) {
+            return Err(Error::Usage(
+                "--system reads no configuration files, so --from, --version, --chart, --profile and --env-file do not apply\n  \
+                 help: leave them out, and adapt the description that it writes".to_owned(),
+            ));
+        }
+        if all.from.is_empty() && all.system.is_none() {
+            let why = match record {
+                Some(_) => "was imported from a pipe".to_owned(),
+                None => format!("has no {RECORD} that names the configuration files"),
+            };
+            return Err(Error::Usage(format!(
+                "{} {why}\n  help: give the files with --from",
+                self.out.display()
+            )));
+        }
+        if all.rto.is_some_and(|rto| !(Duration::from_millis(1)..=RTO_MAX).contains(&rto)) {
+            return Err(Error::Usage("--rto must be between 1ms and 1h".to_owned()));
+        }
+        Ok(all)
+    }
+
+    /// Returns a record of these options, without the generated files.
+    pub(crate) fn record(&self) -> Record {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        Record {
+            from: self.from.iter().map(|path| seen_from(&self.out, path)).collect(),
+            system: self
+                .system
+                .as_deref()
+                .map(|system| moved(system, |path| Path::new(".").join(seen_from(&self.out, path)))),
+            version: self.version.clone(),
+            chart: self.chart.clone(),
+            prefix: self.prefix.clone().unwrap_or_default(),
+            profiles: self.profiles.clone(),
+            env_files: self.env_files.iter().map(|path| seen_from(&self.out, path)).collect(),
+            images: self.images.iter().map(|path| seen_from(&self.out, path)).collect(),
+            rto_ms: self.rto.map(millis),
+            rpo_ms: self.rpo.map(millis),
+            ..Record::default()
+        }
+    }
+}
+
+/// Changes the value of `--system` if it is a path.
+fn moved(system: &str, change: impl Fn(&Path) -> PathBuf) -> String {
+    if servers::is_path(system) { change(Path::new(system)).display().to_string() } else { system.to_owned() }
+}
+
+/// Whether a path names something that can be read only once.
+pub(crate) fn is_pipe(path: &Path) -> bool {
+    path == Path::new("-")
+        || ["/dev/stdin", "/dev/fd", "/proc/self/fd"].iter().any(|start| path.starts_with(start))
+}

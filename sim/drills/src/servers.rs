@@ -1,0 +1,110 @@
+//! Reads what is known about one server. All of it is data, in a folder of the gallery: the description `deployment.json`, the files
+//! that it includes, and `server.yaml`. A folder of the user's can take that place.
+
+use crate::Draft;
+use crate::description::{self, read};
+use crate::profile::{Profile, millis};
+use crate::programs::applies;
+use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, SERVER};
+use firedrill_input::Error;
+use firedrill_input::Place;
+use firedrill_reports::text::plural;
+use serde_json::Value;
+use std::path::Path;
+
+/// The folder of one server.
+#[non_exhaustive]
+pub struct Server {
+    /// The value of `system` in a scenario. It names included files by the paths at which they can be read.
+    pub system: Value,
+    /// A folder of the user's may lack it.
+    pub profile: Option<Profile>,
+}
+
+/// Whether the value of `--system` names a file or folder, and not a server that comes with Firedrill.
+pub(crate) fn is_path(system: &str) -> bool {
+    system.contains(['/', '\\', '.'])
+}
+
+impl Server {
+    /// Reads a server that comes with Firedrill, or the description at a path.
+    pub fn find(system: &str) -> Result<Server, Error> {
+        if is_path(system) {
+            return Server::at(Path::new(system));
+        }
+        let names = gallery::servers();
+        if names.contains(&system) {
+            return Server::at(&Path::new(BUILT_IN).join(system));
+        }
+        Err(Error::Usage(format!(
+            "--system: there is no description of `{system}`\n  help: choose one of {}. For Redis, Valkey, Pika and Memgraph, give \
+             your files with --from. For a description of your own, give a path such as ./{DEPLOYMENT}",
+            names.join(", ")
+        )))
+    }
+
+    fn at(path: &Path) -> Result<Server, Error> {
+        let file = if gallery::is_folder(path) { path.join(DEPLOYMENT) } else { path.to_owned() };
+        let (system, beside) = (description::load(&file)?, file.with_file_name(SERVER));
+        let profile = gallery::is_file(&beside).then(|| Profile::parse(&read(&beside)?, &Place::of(&beside)));
+        let mut profile = profile.transpose()?;
+        for patch in profile.iter_mut().flat_map(Profile::patches) {
+            description::locate_files(patch, file.parent().unwrap_or(Path::new("")));
+        }
+        let lacking = profile.as_ref().and_then(|profile| {
+            profile.changed_drills().find(|name| {
+                profile.without.contains_key(*name) || !applies(name, &system["programs"], profile)
+            })
+        });
+        if let Some(name) = lacking {
+            let what = format!("the drill `{name}` does not apply to this description");
+            return Err(
+                Place::of(&beside).error(&what, "`firedrill manual servers` says what each drill needs")
+            );
+        }
+        Ok(Server { system, profile })
+    }
+
+    /// Returns the deployment that runs the description as it is.
+    pub(crate) fn into_draft(mut self) -> Result<Draft, Error> {
+        let mut parts = vec![&mut self.system];
+        parts.extend(self.profile.iter_mut().flat_map(Profile::patches));
+        let copies = description::copy_files(parts)?;
+        let (programs, profile) = (&self.system["programs"], self.profile.clone().unwrap_or_default());
+        let nodes = plural(description::nodes_with_role(programs, "data").len() as u64, "data node");
+        let origin = match self.profile {
+            Some(_) => format!(
+                "the timeouts in {DEPLOYMENT} stay as they are (after a change, `--update --rto` fits the drills to it)"
+            ),
+            None => format!(
+                "failures are detected after {} or more, and the client can append (a {SERVER} beside the description sets yours: \
+                 `firedrill manual servers`)",
+                profile.detection
+            ),
+        };
+        Ok(Draft {
+            summary: if profile.about.is_empty() {
+                format!("real programs with {nodes}")
+            } else {
+                profile.about.clone()
+            },
+            detection_ms: millis(profile.detection),
+            warnings: profile.warnings.clone(),
+            assumed: vec![origin],
+            notes: Vec::from_iter(needs(programs)),
+            profile,
+            system: self.system,
+            copies,
+            ..Draft::default()
+        })
+    }
+}
+
+/// Says what must be installed.
+fn needs(programs: &Value) -> Option<String> {
+    let mut packages: Vec<&str> = programs["needs"].as_object()?.values().filter_map(Value::as_str).collect();
+    firedrill_terms::CompactSort::compact_sort(&mut packages[..]);
+    packages.dedup();
+    (!packages.is_empty())
+        .then(|| format!("the drills run the installed programs of these packages: {}", packages.join(", ")))
+}

@@ -1,0 +1,98 @@
+//! Reads the input files, and sorts them and their YAML documents by kind.
+
+use crate::kind::{self, DocumentKind, TextKind};
+use crate::translation::sources::{other_software, session};
+use firedrill_drills::Request;
+use firedrill_input::yaml::{self, Node};
+use firedrill_input::{Error, Ledger, Place, text};
+use std::path::{Path, PathBuf};
+
+/// The YAML documents of all inputs by their kind, each with its file.
+#[derive(Default)]
+pub(crate) struct Documents {
+    pub compose: Vec<(PathBuf, Node)>,
+    pub resources: Vec<Node>,
+    pub values: Vec<Node>,
+    pub experiments: Vec<Node>,
+    pub patroni: Vec<Node>,
+    /// The text of each file with resources or experiments.
+    pub manifests: Vec<(PathBuf, String)>,
+}
+
+/// The inputs by their kinds.
+pub(crate) struct Sorted {
+    pub documents: Documents,
+    pub texts: Vec<(TextKind, PathBuf, String)>,
+    pub env_files: Vec<PathBuf>,
+    /// The error for a file of variables without a Compose file.
+    pub stray_variables: Option<Error>,
+}
+
+pub(crate) fn sort(ledger: &Ledger, inputs: &Request) -> Result<Sorted, Error> {
+    let (mut documents, mut texts, mut env_files) =
+        (Documents::default(), Vec::new(), inputs.env_files.clone());
+    let mut stray_variables = None;
+    for path in &inputs.from {
+        let (text, place) = (text::read(ledger, path)?, Place::of(path));
+        let text = session::without_noise(ledger, &text, &place)?;
+        match kind::of_text(path, &text, &place)? {
+            TextKind::Empty => {}
+            TextKind::Yaml => match yaml::documents(ledger, &text, &place) {
+                Ok(found) if found.iter().all(|document| document.cursor().is_map()) => {
+                    documents.add(path, &text, found)?
+                }
+                found => match kind::of_broken_yaml(path, &text) {
+                    Some(software) => texts.push((TextKind::Other(software), path.clone(), text)),
+                    None => documents.add(path, &text, found?)?,
+                },
+            },
+            TextKind::Variables => {
+                let software =
+                    other_software::of_text(path, &text).filter(|_| !other_software::mentions_ours(&text));
+                stray_variables =
+                    stray_variables.or(software.map(|software| software.refusal_of_file(&place)));
+                env_files.push(path.clone());
+            }
+            kind => texts.push((kind, path.clone(), text)),
+        }
+    }
+    Ok(Sorted { documents, texts, env_files, stray_variables })
+}
+
+impl Documents {
+    fn add(&mut self, path: &Path, text: &str, documents: Vec<Node>) -> Result<(), Error> {
+        let earlier = self.resources.len() + self.experiments.len();
+        for document in documents {
+            match kind::of_document(document.cursor(), !self.compose.is_empty())? {
+                DocumentKind::Compose => self.compose.push((path.to_owned(), document)),
+                DocumentKind::Resource => self.resources.push(document),
+                DocumentKind::Experiment => self.experiments.push(document),
+                DocumentKind::Patroni => self.patroni.push(document),
+                DocumentKind::Values => self.values.push(document),
+            }
+        }
+        self.manifests.extend(
+            (self.resources.len() + self.experiments.len() > earlier)
+                .then(|| (path.to_owned(), text.to_owned())),
+        );
+        Ok(())
+    }
+
+    /// Returns the Compose files if their containers are to run. Configuration files need nothing more for `--real`, because
+    /// their drills can run on installed servers anyway.
+    pub fn files_to_run(&self, inputs: &Request) -> Result<Option<Vec<PathBuf>>, Error> {
+        let mut files: Vec<PathBuf> = self.compose.iter().map(|(path, _)| path.clone()).collect();
+        files.dedup();
+        if let Some(document) = self.values.first().filter(|_| inputs.real && files.is_empty()) {
+            return Err(Error::Usage(format!(
+                "{}: --real runs Compose files and manifests, and these look like the values of a chart\n  help: render the chart: \
+                 `helm template NAME CHART -f VALUES | firedrill new --from - --real --out drills`",
+                document.entry.place().file
+            )));
+        }
+        if files.is_empty() && self.resources.is_empty() && !inputs.images.is_empty() {
+            return Err(Error::Usage("--images needs a Compose file or manifests".to_owned()));
+        }
+        Ok(Some(files).filter(|files| inputs.real && !files.is_empty()))
+    }
+}

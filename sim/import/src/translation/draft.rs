@@ -1,0 +1,72 @@
+//! Hands a translated deployment over to the writer of drills.
+
+use super::deployment::{Deployment, node_config, releases};
+use super::redis::options::is_bookkeeping;
+use super::scenarios;
+use firedrill_drills::{Draft, Model, entry_for};
+use firedrill_input::{Account, Place};
+use firedrill_scenario::NOT_SIMULATED;
+use std::mem::take;
+
+const OTHER_CHART: &str = "if your chart is not the one named above, give the output of `helm template`, which is read for any chart";
+
+impl Deployment {
+    /// `account` has the parts of the input that were not understood.
+    pub(super) fn into_draft(mut self, account: &Account) -> Draft {
+        self.cover_new_options(account);
+        self.add_copies();
+        let is_doubted = !self.chart.is_empty() && account.not_understood.iter().any(|item| item.may_matter);
+        let closing_notes =
+            is_doubted.then(|| OTHER_CHART.to_owned()).into_iter().chain(real_note(&self)).collect();
+        let mut draft = Draft::default();
+        (draft.system, draft.summary, draft.detection_ms) =
+            (self.system.clone(), take(&mut self.summary), self.detection_ms);
+        (draft.used, draft.ignored, draft.cannot) =
+            (take(&mut self.used), take(&mut self.ignored), take(&mut self.cannot));
+        (draft.assumed, draft.warnings) = (take(&mut self.assumed), take(&mut self.warnings));
+        (draft.not_simulated, draft.copies) = (take(&mut self.not_simulated), take(&mut self.copies));
+        if let Some(profile) = self.profile.take() {
+            (draft.profile, draft.notes) = (profile, self.notes);
+            return draft;
+        }
+        draft.notes = scenarios::notes(&self);
+        let model = draft.model.insert(Model::default());
+        (model.usual_recovery_ms, model.is_unwatched) =
+            (scenarios::usual_recovery_ms(&self), self.is_unwatched);
+        (model.load, model.nodes) = (scenarios::ASSUMED_LOAD.to_owned(), node_config::of(&self));
+        (model.closing_notes, model.is_minor) = (closing_notes, is_bookkeeping);
+        model.chart = Some(self.chart.clone()).filter(|chart| !chart.is_empty());
+        model.drills = Box::new(move |objectives, prefix| scenarios::files(&self, objectives, prefix));
+        draft
+    }
+
+    /// Real servers get the options that are too new for the model, with the copies.
+    fn cover_new_options(&mut self, account: &Account) {
+        let new_options = node_config::new_options(self);
+        for item in account.not_understood.iter().filter(|item| item.may_matter) {
+            let (place, entry) =
+                (Place { file: item.file.as_str().into(), line: item.line }, entry_for(item));
+            if new_options.contains(&(place, item.name.clone())) && !self.covered.contains(&entry) {
+                self.covered.push(entry);
+            }
+        }
+    }
+}
+
+/// Points to real servers if their copies have an option that the model lacks.
+fn real_note(deployment: &Deployment) -> Option<String> {
+    deployment.version().filter(|_| !deployment.copies.is_empty())?;
+    let flag = match deployment.real_release {
+        Some(release) => releases::can_run(release).then_some("--run")?,
+        None => "--real",
+    };
+    let covered = match deployment.covered.join("; ") {
+        all if all.is_empty() => all,
+        all => format!(". These entries of `{NOT_SIMULATED}` then do not count: {all}"),
+    };
+    (!deployment.cannot.is_empty() || !covered.is_empty()).then(|| {
+        format!(
+            "with `{flag}`, real servers get your options, except addresses, paths, logins and TLS{covered}"
+        )
+    })
+}

@@ -1,0 +1,236 @@
+//! Passes each input file to the reader for its kind, and combines the results into one deployment.
+
+pub(crate) mod chaos_mesh;
+pub(crate) mod chart;
+pub(crate) mod cluster_nodes;
+mod compose;
+mod config_files;
+pub(crate) mod haproxy;
+mod kubernetes;
+mod memgraph;
+pub(crate) mod other_software;
+pub(crate) mod patroni;
+pub(crate) mod session;
+
+use crate::Error;
+use crate::kind::TextKind;
+use crate::sorted::{Documents, Sorted};
+use crate::translation::deployment::Deployment;
+use crate::translation::formats::yaml::{self, Node};
+use crate::translation::input::AS_PROGRAMS;
+use crate::translation::input::{Ledger, Place};
+use crate::translation::redis::foreign;
+use crate::translation::redis::release::{self, Named, Release};
+use config_files::ConfigFiles;
+use firedrill_drills::{Draft, Request};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// The files to read, and what the user says about them.
+pub(crate) struct Inputs<'a> {
+    pub from: &'a [PathBuf],
+    pub version: Option<Named>,
+    pub chart: Option<&'a chart::Named>,
+    pub profiles: &'a [String],
+    pub environment: &'a BTreeMap<String, String>,
+}
+
+/// Translates the deployment that the files of a request describe together.
+pub(crate) fn draft(ledger: &Ledger, request: &Request, sorted: Sorted) -> Result<Draft, Error> {
+    // Options that the user has just given are valid, so an invalid one was remembered.
+    let damaged = |why: String| request.damaged(&why);
+    let chart = request.chart.as_deref().map(chart::parse).transpose().map_err(damaged)?;
+    let inputs = &Inputs {
+        from: &request.from,
+        version: request.version.as_deref().map(release::parse).transpose().map_err(damaged)?,
+        chart: chart.as_ref(),
+        profiles: &request.profiles,
+        environment: &request.environment,
+    };
+    let deployment = match sorted.documents.patroni.is_empty() {
+        true => read_for_models(ledger, inputs, sorted)?,
+        false => sorted.documents.read_patroni(ledger, inputs, sorted.texts, sorted.env_files)?,
+    };
+    Ok(deployment.into_draft(&ledger.account()))
+}
+
+/// Translates experiments of Chaos Mesh for manifests that run as they are.
+pub(crate) fn add_experiments(ledger: &Ledger, documents: &[Node], draft: &mut Draft) -> Result<(), Error> {
+    let mut deployment = Deployment {
+        kind: crate::translation::deployment::Kind::Programs,
+        system: draft.system.clone(),
+        summary: draft.summary.clone(),
+        profile: Some(draft.profile.clone()),
+        running: draft.pods().map(<[_]>::to_vec),
+        ..Deployment::default()
+    };
+    chaos_mesh::add_experiments(ledger, documents, &mut deployment)?;
+    (draft.summary, draft.experiments) = (deployment.summary, deployment.experiments);
+    draft.assumed.extend(deployment.assumed);
+    draft.warnings.extend(deployment.warnings);
+    Ok(())
+}
+
+fn refuse_other_software(texts: &[(TextKind, PathBuf, String)], inputs: &Inputs<'_>) -> Result<(), Error> {
+    for (kind, path, _) in texts {
+        if let TextKind::Other(software) = kind {
+            let error = software.refusal_of_file(&Place::of(path));
+            let others = if inputs.from.len() > 1 {
+                "\n  help: to import the other files, leave this one out"
+            } else {
+                ""
+            };
+            return Err(Error::BadInput(format!("{error}{others}")));
+        }
+    }
+    Ok(())
+}
+
+fn read_for_models(ledger: &Ledger, inputs: &Inputs<'_>, sorted: Sorted) -> Result<Deployment, Error> {
+    let Sorted { mut documents, texts, env_files, stray_variables } = sorted;
+    refuse_other_software(&texts, inputs)?;
+    let named = inputs.version;
+    let release =
+        Release { is_valkey: inputs.from.iter().any(|path| is_of_valkey(path)), ..Release::default() };
+    let release = match named {
+        Some(Named::Server(version, stated)) => {
+            Release { version: Some(version), stated, is_named: true, ..release }
+        }
+        Some(Named::Memgraph(number)) => Release { memgraph: Some(number), ..release },
+        None => release,
+    };
+    let has_documents =
+        !documents.compose.is_empty() || !documents.resources.is_empty() || !documents.values.is_empty();
+    if inputs.chart.is_some() && documents.values.is_empty() && (has_documents || !texts.is_empty()) {
+        return Err(Error::Usage("--chart: these are not the values of a chart".to_owned()));
+    }
+    if documents.compose.is_empty() && (!env_files.is_empty() || !inputs.profiles.is_empty()) {
+        let file = env_files.first().map(|path| format!("{}: ", Place::of(path))).unwrap_or_default();
+        let help = format!("give the compose.yaml too. If this configures another server, {AS_PROGRAMS}");
+        return Err(stray_variables.unwrap_or(Error::Usage(format!(
+            "{file}variables and profiles belong to a Compose file, and none is among the inputs\n  help: {help}"
+        ))));
+    }
+    let experiments = std::mem::take(&mut documents.experiments);
+    let mut deployment =
+        if !experiments.is_empty() && !has_documents && texts.is_empty() && inputs.chart.is_none() {
+            chaos_mesh::assumed_deployment(&experiments, release)?
+        } else {
+            let described = documents.read(ledger, inputs, &env_files, release, texts.is_empty())?;
+            ConfigFiles::read(ledger, texts)?.complete(ledger, described, release)?
+        };
+    if named.is_some_and(|named| matches!(named, Named::Memgraph(_)))
+        && deployment.kind != crate::translation::deployment::Kind::Memgraph
+    {
+        let help = "for Memgraph give the values of its chart, its manifests or its Compose file";
+        return Err(Error::Usage(format!("--version: these are no files of Memgraph\n  help: {help}")));
+    }
+    if deployment.detection_ms > DETECTION_MAX_MS {
+        let help = "check `down-after-milliseconds` or `cluster-node-timeout`";
+        return Err(Error::BadInput(format!(
+            "a failure would be detected only after more than a day, which is not simulated\n  help: {help}"
+        )));
+    }
+    chaos_mesh::add_experiments(ledger, &experiments, &mut deployment)?;
+    deployment.warn_of_priorities();
+    deployment.assume_surroundings();
+    deployment.say_start_script();
+    Ok(deployment)
+}
+
+/// Faults outlast the detection, and a run of several days is of no use.
+const DETECTION_MAX_MS: u64 = 86_400_000;
+
+impl Documents {
+    /// Reads a cluster of Patroni and its proxies. All other documents and files are reported.
+    fn read_patroni(
+        self,
+        ledger: &Ledger,
+        inputs: &Inputs<'_>,
+        texts: Vec<(TextKind, PathBuf, String)>,
+        mut other_files: Vec<PathBuf>,
+    ) -> Result<Deployment, Error> {
+        if inputs.version.is_some() || inputs.chart.is_some() || !inputs.profiles.is_empty() {
+            let help = "leave them out; `firedrill run --run PROGRAM` chooses the installation of Patroni";
+            return Err(Error::Usage(format!(
+                "--version, --chart and --profile do not apply to Patroni\n  help: {help}"
+            )));
+        }
+        let why = "beside the files of Patroni, only those of HAProxy and keepalived are read";
+        let compose = self.compose.iter().map(|(_, document)| document);
+        for document in compose.chain(&self.resources).chain(&self.values).chain(&self.experiments) {
+            document.entry.reject(why);
+        }
+        let mut proxies = patroni::proxy::Files::default();
+        for (kind, path, text) in texts {
+            match kind {
+                TextKind::HaProxy => proxies.haproxy.push((Place::of(&path), text)),
+                TextKind::Other(software) if software.name == "keepalived" => {
+                    proxies.keepalived.push((Place::of(&path), text))
+                }
+                _ => other_files.push(path),
+            }
+        }
+        for path in &other_files {
+            ledger.add(Place::of(path), "")?.reject(why);
+        }
+        patroni::deployment(ledger, &self.patroni, &proxies)
+    }
+
+    /// Reads the deployment that the documents describe, if there are any. With `is_alone`, no other file has content.
+    fn read(
+        self,
+        ledger: &Ledger,
+        inputs: &Inputs<'_>,
+        env_files: &[PathBuf],
+        release: Release,
+        is_alone: bool,
+    ) -> Result<Option<Deployment>, Error> {
+        let chart = inputs.chart;
+        // Documents of another kind than the one that is read stay unmarked, and are reported.
+        let Documents { compose, resources, values, .. } = self;
+        if !compose.is_empty() || !resources.is_empty() {
+            let why = "it is not a Compose file or a Kubernetes object like the other documents";
+            values.iter().for_each(|document| document.entry.reject(why));
+        }
+        if !compose.is_empty() {
+            resources.iter().for_each(|document| {
+                document.entry.reject("it is a Kubernetes object beside a Compose file")
+            });
+            return compose::deployment(ledger, compose, inputs, env_files, release).map(Some);
+        }
+        if !resources.is_empty() {
+            return kubernetes::deployment(ledger, &resources, release).map(Some);
+        }
+        // Of several files and documents the later ones count, as with `helm install -f`.
+        let merged = values.into_iter().reduce(|mut earlier, later| {
+            earlier.merge(later);
+            earlier
+        });
+        let place = Place::of(&inputs.from[0]);
+        match merged {
+            Some(values) => {
+                foreign::check_values(
+                    &values.cursor().peek_json(),
+                    &format!("{}: ", values.entry.place().file),
+                )?;
+                chart::deployment(ledger, values.cursor(), release, chart).map(Some)
+            }
+            // `helm get values` prints no values for a chart with its defaults.
+            None if is_alone && chart.is_some() => {
+                chart::deployment(ledger, yaml::Cursor::default(), release, chart).map(Some)
+            }
+            None if is_alone => Err(place.error(
+                "there is nothing in it",
+                "if these are values of a chart with its defaults, name it with --chart",
+            )),
+            None => Ok(None),
+        }
+    }
+}
+
+/// The two servers have the same options, so a file tells by its name or its folder's, as `/etc/valkey/sentinel.conf` does.
+fn is_of_valkey(path: &Path) -> bool {
+    let names = [path.file_name(), path.parent().and_then(Path::file_name)];
+    names.into_iter().flatten().any(|name| name.to_string_lossy().to_lowercase().contains("valkey"))
+}

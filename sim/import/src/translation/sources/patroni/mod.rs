@@ -1,0 +1,168 @@
+//! Imports Patroni's configuration files. There is no model of Patroni, so the deployment describes the real
+//! programs.
+//!
+//! `options` selects the options that are copied from each file, `risks` warns of those that put data at risk,
+//! `store` describes etcd or Consul, `system` writes the description and the copies, and `proxy` adds HAProxy and keepalived.
+
+mod options;
+pub(super) mod proxy;
+mod risks;
+mod store;
+mod system;
+
+use crate::Error;
+use crate::translation::deployment::{Deployment, Kind};
+use crate::translation::formats::yaml::{Cursor, Node};
+use crate::translation::input::Ledger;
+use firedrill_drills::Profile;
+use firedrill_drills::Server;
+use firedrill_reports::text::plural;
+use firedrill_scenario::Span;
+use firedrill_terms::CompactSort;
+use options::{Member, Options};
+use proxy::{Nodes, Proxy};
+use serde_json::Value;
+use store::Store;
+
+const RULES: [&str; 1] = [include_str!("../../../../rules/patroni.txt")];
+
+const NOTE: &str = "there is no model of Patroni: the scenarios run the installed programs, and each run takes a minute or more";
+
+/// One file does not say how many nodes there are. With fewer, a failover leaves no synchronous replica.
+const ASSUMED_NODES: usize = 3;
+
+/// Every node costs two real programs.
+const NODES_MAX: usize = 9;
+
+/// Whether a document is a `patroni.yml`, or the output of `patronictl show-config`.
+pub(crate) fn is_one(document: Cursor<'_>) -> bool {
+    let has = |path: &str| document.at(path).exists();
+    has("bootstrap/dcs") || has("scope") && (has("postgresql") || has("restapi")) || is_dynamic(document)
+}
+
+fn is_dynamic(document: Cursor<'_>) -> bool {
+    let has = |key: &str| document.get(key).exists();
+    has("ttl") && has("loop_wait") && !has("scope") && !has("bootstrap")
+}
+
+/// Reads the files of one cluster: one for all nodes, or one for each.
+pub(super) fn deployment(
+    ledger: &Ledger,
+    documents: &[Node],
+    proxies: &proxy::Files,
+) -> Result<Deployment, Error> {
+    let (shown, mut files): (Vec<Cursor<'_>>, Vec<Cursor<'_>>) =
+        documents.iter().map(Node::cursor).partition(|document| is_dynamic(*document));
+    check(&files)?;
+    // The first node is the first primary.
+    files.compact_sort_by_key(|file| file.at("tags/nofailover").peek_bool() == Some(true));
+    let mut found = Deployment { kind: Kind::Programs, ..Deployment::default() };
+    let dynamic = dynamic_options(&shown, &files, &mut found)?;
+    let store = Store::of(&files, &mut found);
+    let mut members: Vec<Member> = files.iter().map(|file| Member::of(*file, &mut found)).collect();
+    if members.windows(2).all(|pair| pair[0] == pair[1]) {
+        members = vec![members.pop().unwrap_or_default()];
+    }
+    if members.iter().all(|member| member.tags.get("nofailover") == Some(&Value::Bool(true))) {
+        found.warnings.push(
+            "every node has the tag nofailover, so none is ever promoted: give the file of each node"
+                .to_owned(),
+        );
+    }
+    let mut addresses = Nodes::of(&files);
+    let proxy = Proxy::read(ledger, proxies, &mut addresses, &mut found)?;
+    let nodes = count_nodes(files.len(), proxy.as_ref().map(|_| addresses.behind_proxy()), &mut found);
+    found.assumed.push("every node reaches the others and the store, and accepts their logins: addresses, paths, passwords, TLS and pg_hba are replaced".to_owned());
+    let [ttl, loop_wait, retry_timeout] =
+        options::TIMES.map(|(name, _)| dynamic[name].as_u64().unwrap_or_default());
+    if loop_wait + 2 * retry_timeout > ttl {
+        found.warnings.push("loop_wait + 2 * retry_timeout exceeds ttl, so the leader key can expire before the primary demotes itself".to_owned());
+    }
+    (found.nodes, found.replicas, found.detection_ms) = (nodes as u32, nodes as u32 - 1, ttl * 1_000);
+    found.summary = format!("Patroni with {} and {store}, ttl {ttl} s", plural(nodes as u64, "node"));
+    found.warnings.extend(risks::warnings(&dynamic, &members));
+    // pg_rewind needs checksums or `wal_log_hints`.
+    let mut initdb = files.iter().flat_map(|file| file.at("bootstrap/initdb").items());
+    let has_checksums =
+        initdb.find(|option| option.peek() == Some("data-checksums")).and_then(Cursor::text).is_some();
+    found.used.extend(has_checksums.then(|| "data-checksums".to_owned()));
+    let server = Server::find("patroni")?;
+    found.profile = server.profile.map(|usual| profile(usual, &dynamic, &store));
+    found.notes.push(NOTE.to_owned());
+    system::describe(&mut found, &server.system, dynamic, &members, &store, has_checksums);
+    proxy.map(|proxy| proxy.add_to(&mut found)).transpose()?;
+    documents.iter().for_each(|document| document.cursor().apply_rules(&RULES));
+    Ok(found)
+}
+
+/// Returns the number of nodes, which the files of Patroni or the servers of its proxy tell.
+fn count_nodes(files: usize, behind_proxy: Option<usize>, found: &mut Deployment) -> usize {
+    let nodes =
+        if files > 1 { files } else { behind_proxy.filter(|nodes| *nodes > 1).unwrap_or(ASSUMED_NODES) };
+    if files < 2 {
+        found.assumed.push(format!("{nodes} nodes with the same options (give the file of each node, or set `count` in deployment.json)"));
+    }
+    if let Some(known) = behind_proxy.filter(|known| *known < nodes) {
+        found.warnings.push(format!(
+            "HAProxy knows only {known} of the {nodes} nodes, so clients cannot write while another one leads"
+        ));
+    }
+    nodes
+}
+
+/// Fits the drills to the user's timeouts.
+fn profile(mut profile: Profile, dynamic: &Options, store: &Store) -> Profile {
+    let [ttl, round] = ["ttl", "loop_wait"].map(|name| dynamic[name].as_u64().unwrap_or_default());
+    let is_synchronous = dynamic.get("synchronous_mode").is_some_and(|mode| *mode != false);
+    profile.recovery = Span::secs(ttl + 10);
+    // The primary chooses its synchronous replica in its next round.
+    profile.settles = Span::secs(if is_synchronous { round + 3 } else { 3 });
+    (profile.round, profile.rejoins) = (Span::secs(round), Span::secs(3 * round + 10));
+    (profile.coordinator, profile.asynchronous) = (Some(store.target()), !is_synchronous);
+    // The drills are about the user's own settings.
+    profile.keep_settings();
+    profile
+}
+
+fn check(files: &[Cursor<'_>]) -> Result<(), Error> {
+    if let Some(file) = files.get(NODES_MAX) {
+        return Err(file.place().error(
+            &format!("more than {NODES_MAX} nodes of Patroni are not simulated"),
+            "give fewer files",
+        ));
+    }
+    let mut scopes = files.iter().map(|file| file.get("scope")).filter(|scope| scope.peek().is_some());
+    let first = scopes.next().and_then(Cursor::peek);
+    match scopes.find(|scope| scope.peek() != first) {
+        Some(other) => {
+            Err(other
+                .error("this file is of another cluster than the first", "give the files of one cluster"))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Returns the options that all nodes share. Patroni reads `bootstrap.dcs` only when it creates the cluster.
+fn dynamic_options(
+    shown: &[Cursor<'_>],
+    files: &[Cursor<'_>],
+    found: &mut Deployment,
+) -> Result<Options, Error> {
+    let initial = files.iter().map(|file| file.at("bootstrap/dcs")).filter(|dcs| dcs.exists());
+    let mut all = shown.iter().copied().chain(initial);
+    let chosen = all.next().unwrap_or_default();
+    for other in all {
+        match () {
+            () if other.peek_json() == chosen.peek_json() => other.ignore("another file says the same"),
+            () if shown.len() == 1 => other.ignore("the running cluster's configuration replaces it"),
+            () => other.reject("another file has other values; give one output of `patronictl show-config`"),
+        }
+    }
+    if shown.is_empty() {
+        let values = if chosen.exists() { "the values of bootstrap.dcs" } else { "Patroni's defaults" };
+        found.assumed.push(format!(
+            "the running cluster has {values} (give the output of `patronictl show-config` too)"
+        ));
+    }
+    options::dynamic(chosen, found)
+}

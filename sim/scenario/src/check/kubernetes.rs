@@ -1,0 +1,61 @@
+//! Refuses the parts of a scenario that have no meaning where Kubernetes decides on places, addresses and volumes.
+
+use super::{Checked, Invalid, refuse_if};
+use crate::Scenario;
+use crate::faults::{DnsHarm, Fault, Keeps, Shape};
+use firedrill_systems::SystemConfig;
+
+pub(super) fn check(scenario: &Scenario) -> Checked {
+    if !matches!(scenario.system, SystemConfig::Kubernetes(_)) {
+        return Ok(());
+    }
+    let Scenario { machines, racks, zones, network, .. } = scenario;
+    for (field, count) in [
+        ("machines", machines.len()),
+        ("racks", racks.len()),
+        ("zones", zones.len()),
+        ("network.links", network.links.len()),
+    ] {
+        refuse_if(count > 0, || {
+            Invalid::new(field, "in Kubernetes, the scheduler places the pods")
+                .help("leave it out, and use `nodes` and `zones` of the system")
+        })?;
+    }
+    for (at, fault) in scenario.faults.iter().enumerate() {
+        if let Some((what, help)) = unsupported(fault) {
+            return Err(Invalid::new(
+                format!("faults[{at}].{}", fault.kind()),
+                format!("{what} is not simulated in Kubernetes"),
+            )
+            .help(help));
+        }
+    }
+    Ok(())
+}
+
+fn unsupported(fault: &Fault) -> Option<(&'static str, &'static str)> {
+    const DELETE_POD: &str = "use a `command` with the words `kubectl delete pod $POD --wait=false`";
+    let names_pod = fault.names().iter().any(|(_, target)| target.contains("pod:"));
+    let (data, name_vanishes) = match fault {
+        Fault::HostCrash(_) | Fault::Suspend(_) if names_pod => {
+            return Some(("this fault of a pod without its node", "leave `pod:` out"));
+        }
+        Fault::Crash(it) => (it.data, it.name_vanishes),
+        Fault::HostCrash(it) => (it.data, it.name_vanishes),
+        Fault::Terminate(_) => return Some(("a stop without the kubelet", DELETE_POD)),
+        Fault::Rename(_) => {
+            return Some(("a change of a name", "change the Service with `kubectl` in a `command`"));
+        }
+        Fault::Cut(cut) if cut.shape != Shape::Split => {
+            return Some(("this `shape`", "combine cuts that name nodes in `target` and `from`"));
+        }
+        Fault::Dns(dns) if matches!(dns.harm, DnsHarm::Stale | DnsHarm::OwnNameMissing) => {
+            return Some(("this `harm`", "raise `dns_cache` of the system"));
+        }
+        _ => return None,
+    };
+    let loses_data = (data != Keeps::Kept)
+        .then_some(("`data`", "delete the claims with `kubectl`, as the drill `volume-lost` does"));
+    loses_data.or((name_vanishes || fault.readdresses())
+        .then_some(("a change of a pod's name or address by a fault", DELETE_POD)))
+}

@@ -1,0 +1,249 @@
+//! Validates what the schema cannot express: names must exist, times must be in order, and faults must occur while
+//! clients are active.
+
+mod faults;
+mod kubernetes;
+mod names;
+
+use super::{Latency, Load, Scenario, Span, Workload, load_begins, view_of};
+use firedrill_protocols::agent::settings::Writers;
+use firedrill_systems::{Problem, SystemConfig};
+use serde_json::Value;
+
+/// What is wrong with a scenario.
+pub(super) struct Invalid {
+    /// The path to the value, as `faults[1].crash.at`.
+    pub(super) place: String,
+    pub(super) what: String,
+    /// What to write instead.
+    pub(super) help: Option<String>,
+    /// The line inside the value, if that is a template.
+    pub(super) line: Option<usize>,
+}
+
+impl Invalid {
+    fn new(place: impl Into<String>, what: impl Into<String>) -> Self {
+        Invalid { place: place.into(), what: what.into(), help: None, line: None }
+    }
+
+    fn help(self, help: impl Into<String>) -> Self {
+        Invalid { help: Some(help.into()), ..self }
+    }
+}
+
+type Checked = Result<(), Invalid>;
+
+/// Fails with the first complaint.
+fn refuse_if(wrong: bool, complaint: impl FnOnce() -> Invalid) -> Checked {
+    if wrong { Err(complaint()) } else { Ok(()) }
+}
+
+/// Look at all of a scenario; `text` is what it was read from.
+pub(super) fn check(scenario: &Scenario, text: &str) -> Checked {
+    refuse_if(scenario.version != 1, || {
+        let version = scenario.version;
+        Invalid::new("version", format!("this program reads version 1 of the format, not {version}"))
+    })?;
+    check_texts(text)?;
+    check_name(&scenario.name)?;
+    check_workload(scenario)?;
+    check_extent(scenario)?;
+    check_latencies(scenario)?;
+    check_expectations(scenario)?;
+    let view = view_of(scenario);
+    let hosts = view.all_hosts().len();
+    refuse_if(hosts > HOSTS_MAX, || {
+        Invalid::new("system", format!("{hosts} machines are more than {HOSTS_MAX}"))
+    })?;
+    names::check(scenario, &view)?;
+    check_times(scenario)?;
+    faults::check(scenario, &view)
+}
+
+/// Texts are printed: no control characters but line ends and tabs.
+fn check_texts(text: &str) -> Checked {
+    let tree: Value = serde_json::from_str(text).unwrap_or_default();
+    match place_of_control_character(&tree, "") {
+        Some(place) => Err(Invalid::new(place, "there is a control character in this text")
+            .help("leave it out: it would act on the terminal that shows the text")),
+        None => Ok(()),
+    }
+}
+
+fn place_of_control_character(value: &Value, place: &str) -> Option<String> {
+    match value {
+        Value::String(text) => {
+            let bad = text.chars().any(|c| c.is_control() && !matches!(c, '\n' | '\t' | '\r'));
+            bad.then(|| place.to_owned())
+        }
+        Value::Array(items) => (items.iter().enumerate())
+            .find_map(|(at, item)| place_of_control_character(item, &format!("{place}[{at}]"))),
+        Value::Object(fields) => fields.iter().find_map(|(key, field)| {
+            let dot = if place.is_empty() { "" } else { "." };
+            place_of_control_character(field, &format!("{place}{dot}{key}"))
+        }),
+        Value::Null | Value::Bool(_) | Value::Number(_) => None,
+    }
+}
+
+fn check_name(name: &str) -> Checked {
+    refuse_if(name.trim().is_empty() || name.contains(char::is_control), || {
+        Invalid::new("name", "a scenario needs a name, in one line")
+    })
+}
+
+/// What a kind of load, or the system under it, cannot do.
+fn check_workload(scenario: &Scenario) -> Checked {
+    match (&scenario.workload, &scenario.system) {
+        (Workload::Append(load), _) if load.removes.ppm > 0 => {
+            Err(Invalid::new("workload.append.removes", "an append workload cannot remove values")
+                .help("use the workload `register`, whose keys are set, changed and removed"))
+        }
+        (Workload::Register(_), SystemConfig::Agent(agent)) if agent.options.writers == Writers::Anywhere => {
+            Err(Invalid::new("workload.register", "where every node takes writes there are lists only")
+                .help("use the workload `append`"))
+        }
+        (Workload::Queue(_), _) if scenario.probe.shard.is_some() => {
+            Err(Invalid::new("probe.shard", "probes write to the queue, whichever shard has it")
+                .help("leave it out"))
+        }
+        (Workload::Append(_) | Workload::Register(_) | Workload::Queue(_), _) => Ok(()),
+    }
+}
+
+/// Operations and probes of a run: all of them are kept until it is judged.
+const OPERATIONS_MAX: u64 = 20_000_000;
+/// Machines of a run: links are kept for each pair.
+const HOSTS_MAX: usize = 2_000;
+const KEYS_MAX: u32 = 1_000_000;
+
+/// Phases of a day follow each other.
+fn check_phases(kind: &str, load: &Load) -> Checked {
+    let mut before = None;
+    for (at, phase) in load.phases.iter().enumerate() {
+        let place = format!("workload.{kind}.phases[{at}].from");
+        refuse_if(phase.from >= Span::secs(86_400), || {
+            Invalid::new(&*place, "a phase begins within the day")
+                .help("write a time below 24h; each day is like the first")
+        })?;
+        refuse_if(before.is_some_and(|before| phase.from <= before), || {
+            Invalid::new(&*place, "this phase begins before the one above it ends")
+                .help("put phases in order of time")
+        })?;
+        before = Some(phase.from);
+    }
+    Ok(())
+}
+
+/// What would not fit into memory, or never end.
+fn check_extent(scenario: &Scenario) -> Checked {
+    let (kind, load) = (scenario.workload.kind(), scenario.workload.load());
+    refuse_if(scenario.duration < Span::secs(1), || {
+        Invalid::new("duration", "a run of less than a second shows nothing")
+    })?;
+    refuse_if(load.clients == 0 || load.clients > 1_000, || {
+        Invalid::new(format!("workload.{kind}.clients"), "a workload has between 1 and 1000 clients")
+    })?;
+    refuse_if(load.threads == 0 || load.threads > load.clients, || {
+        let text = "a process has at least one thread, and not more than there are clients";
+        Invalid::new(format!("workload.{kind}.threads"), text)
+    })?;
+    refuse_if(load.keys == 0 || load.keys > KEYS_MAX, || {
+        let what = format!("a workload uses between 1 and {KEYS_MAX} keys at a time");
+        Invalid::new(format!("workload.{kind}.keys"), what)
+    })?;
+    let probes = scenario.duration.micros().checked_div(scenario.probe.every.micros());
+    refuse_if(probes.is_none_or(|probes| probes > OPERATIONS_MAX), || {
+        let what = format!("probes every {} are too many to be kept", scenario.probe.every);
+        Invalid::new("probe.every", what).help("1ms is fine enough for a planned switch")
+    })?;
+    check_phases(kind, load)?;
+    refuse_if(load.operations(scenario.duration) > OPERATIONS_MAX, || {
+        let what =
+            format!("{} for {} is more than {OPERATIONS_MAX} operations", load.rate, scenario.duration);
+        Invalid::new(format!("workload.{kind}.rate"), what)
+    })?;
+    if let SystemConfig::Programs(programs) = &scenario.system {
+        return programs.mistake().map_or(Ok(()), |mistake| {
+            let place = format!("system.programs{}", mistake.place);
+            Err(Invalid { place, what: mistake.what, help: mistake.help, line: mistake.line })
+        });
+    }
+    let impossible = scenario.system.problems().into_iter().find_map(|problem| match problem {
+        Problem::Impossible(what) => Some(what),
+        Problem::Hopeless(_) => None,
+    });
+    impossible.map_or(Ok(()), |what| Err(Invalid::new("system", what)))
+}
+
+fn check_latencies(scenario: &Scenario) -> Checked {
+    let network = &scenario.network;
+    let mut all = vec![
+        ("network.latency".to_owned(), &network.latency),
+        ("network.loopback".to_owned(), &network.loopback),
+        ("disk.sync".to_owned(), &scenario.disk.sync),
+    ];
+    let links = network.links.iter().enumerate();
+    all.extend(links.map(|(at, link)| (format!("network.links[{at}].latency"), &link.latency)));
+    match all.into_iter().find(|(_, latency)| latency.p99 < latency.p50) {
+        None => Ok(()),
+        Some((place, Latency { p50, p99 })) => {
+            let what = format!("the 99th percentile, {p99}, lies below the median, {p50}");
+            Err(Invalid::new(format!("{place}.p99"), what))
+        }
+    }
+}
+
+fn check_expectations(scenario: &Scenario) -> Checked {
+    refuse_if(matches!(scenario.system, SystemConfig::Own(_)) && super::logs::are_read(scenario), || {
+        Invalid::new("system", "faults and expectations cannot read the log of own code")
+            .help("leave them out, or describe the server in the system `programs`")
+    })?;
+    for (list, name) in [(&scenario.expect, "expect"), (&scenario.caught_by, "caught_by")] {
+        for (at, text) in list.iter().enumerate() {
+            let place = format!("{name}[{at}]");
+            let expectation = firedrill_checkers::expect::parse(text).map_err(|error| {
+                Invalid::new(&place, error.to_string())
+                    .help("`firedrill list --metrics` explains what can be expected")
+            })?;
+            if let Some((_, pattern)) = crate::logs::kind_and_pattern(expectation.subject.name()) {
+                check_pattern(&place, pattern)?;
+            }
+            check_metric(&place, expectation.subject.name(), &scenario.workload)?;
+        }
+    }
+    Ok(())
+}
+
+fn check_pattern(place: &str, pattern: &str) -> Checked {
+    regex_lite::Regex::new(pattern).map(drop).map_err(|error| {
+        Invalid::new(place, format!("`{pattern}` is not a regular expression: {error}"))
+            .help("to match a sign such as + or (, put it in brackets: [+]")
+    })
+}
+
+/// The workload must be able to show the metric.
+fn check_metric(place: &str, metric: &str, workload: &Workload) -> Checked {
+    const OF_READS: [&str; 5] = ["linearizable", "converged", "rto.read", "reads.", "sessions."];
+    let is_queue = matches!(workload, Workload::Queue(_));
+    refuse_if(is_queue && OF_READS.iter().any(|name| metric.starts_with(name)), || {
+        Invalid::new(place, format!("the workload `queue` reads only once, which cannot show `{metric}`"))
+            .help("expect `rpo.writes_max == 0` to forbid lost messages, or use the workload `append`")
+    })?;
+    refuse_if(!is_queue && metric == "rpo.unexpected", || {
+        Invalid::new(place, "only the workload `queue` measures `rpo.unexpected`")
+            .help("expect `linearizable`, which forbids values that no client wrote")
+    })
+}
+
+/// The load begins before it ends, and faults heal in between.
+fn check_times(scenario: &Scenario) -> Checked {
+    let (begins, duration, heal_at) = (load_begins(scenario), scenario.duration, scenario.heal_at());
+    refuse_if(begins >= duration, || {
+        let what = format!("the run ends at {duration}, and the first operation comes at {begins}");
+        Invalid::new("duration", what).help("choose a longer `duration`")
+    })?;
+    refuse_if(heal_at > duration, || {
+        Invalid::new("heal_at", format!("faults heal at {heal_at}, after the end at {duration}"))
+    })
+}

@@ -1,0 +1,161 @@
+//! Defines crashes: a process is killed (by the OOM killer, a segmentation fault or SIGKILL), or a machine loses power.
+
+use super::{Away, FaultKind, Keeps, Plan, named};
+use crate::units::{Length, Span};
+use firedrill_checkers::record::NodeIndex;
+use firedrill_simulator::view::View;
+use firedrill_simulator::world::Action;
+use rand_chacha::ChaCha8Rng;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+fault! {
+    /// The process is killed. Its host closes its sockets, so peers and clients are refused at once. Data that the
+    /// process had already written or sent survives.
+    pub struct Crash {
+        /// The processes to kill.
+        pub target: String,
+        /// The delay until the process restarts. By default it restarts when all faults heal.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub restart_after: Option<Length>,
+        /// What happens to the process's data before it restarts.
+        #[serde(default)]
+        pub data: Keeps,
+        /// Whether the process stays down permanently.
+        #[serde(default)]
+        pub forever: bool,
+        /// Whether the process returns with a new IP address, like a replaced pod. All other processes on its machine
+        /// are replaced with it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub new_address: bool,
+        /// Whether the machine's host names stop resolving until it is back, as after `docker stop` or with a headless
+        /// Service.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub name_vanishes: bool,
+    }
+}
+
+impl FaultKind for Crash {
+    fn names(&self) -> Vec<(&'static str, &str)> {
+        vec![("target", &self.target)]
+    }
+    fn over_after(&self) -> Option<Span> {
+        self.restart_after.map(Length::longest)
+    }
+    fn stays(&self) -> bool {
+        self.forever
+    }
+    fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
+        (self.forever && self.new_address).then_some(NO_ADDRESS)
+    }
+    fn readdresses(&self) -> bool {
+        self.new_address
+    }
+    fn needs_names(&self) -> Option<&'static str> {
+        self.name_vanishes.then_some("name_vanishes")
+    }
+    fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
+        let away = Away { new_address: self.new_address, name_vanishes: self.name_vanishes };
+        let targets = away.with_neighbours(view, view.resolve(&self.target, random));
+        let start = |node| self.data.start(view, node);
+        let heal_after = self.restart_after.map(|span| span.draw(random));
+        Plan {
+            label: format!("{} killed{}{}", named(view, &targets), away.label(), self.data.label()),
+            actions: targets
+                .iter()
+                .map(|node| Action::Kill(*node))
+                .chain(away.leave(view, &targets))
+                .collect(),
+            later: restarts(&targets, heal_after, self.forever, away, view, start),
+            targets,
+            heal_after,
+            ..Plan::default()
+        }
+    }
+}
+
+fault! {
+    /// The machine loses power. Peers are not notified, and data that was in flight or not yet on the disk is lost.
+    pub struct HostCrash {
+        /// The processes whose machines lose power.
+        pub target: String,
+        /// The delay until the machine is powered on again. By default it stays off until all faults heal.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub restart_after: Option<Length>,
+        /// What happens to the data of the machine's processes before they restart.
+        #[serde(default)]
+        pub data: Keeps,
+        /// Whether the machine stays off permanently.
+        #[serde(default)]
+        pub forever: bool,
+        /// Whether the machine returns with a new IP address, like a replaced pod. All processes on it are replaced
+        /// together.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub new_address: bool,
+        /// Whether the machine's host names stop resolving until it is back, as after `docker stop` or with a headless
+        /// Service.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub name_vanishes: bool,
+    }
+}
+
+impl FaultKind for HostCrash {
+    fn names(&self) -> Vec<(&'static str, &str)> {
+        vec![("target", &self.target)]
+    }
+    fn over_after(&self) -> Option<Span> {
+        self.restart_after.map(Length::longest)
+    }
+    fn stays(&self) -> bool {
+        self.forever
+    }
+    fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
+        (self.forever && self.new_address).then_some(NO_ADDRESS)
+    }
+    fn readdresses(&self) -> bool {
+        self.new_address
+    }
+    fn needs_names(&self) -> Option<&'static str> {
+        self.name_vanishes.then_some("name_vanishes")
+    }
+    fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
+        let away = Away { new_address: self.new_address, name_vanishes: self.name_vanishes };
+        let hosts = view.hosts_of(&view.resolve(&self.target, random));
+        let targets: Vec<_> = hosts.iter().flat_map(|host| view.processes_on(*host)).collect();
+        let start = |node| self.data.start(view, node);
+        let heal_after = self.restart_after.map(|span| span.draw(random));
+        Plan {
+            label: format!("power lost under {}{}{}", named(view, &targets), away.label(), self.data.label()),
+            actions: hosts
+                .iter()
+                .map(|host| Action::LoseHost(*host))
+                .chain(away.leave(view, &targets))
+                .collect(),
+            later: restarts(&targets, heal_after, self.forever, away, view, start),
+            targets,
+            heal_after,
+            ..Plan::default()
+        }
+    }
+}
+
+/// What is wrong with a new address of a process that stays away.
+const NO_ADDRESS: (&str, &str) =
+    ("what never comes back gets no new address", "leave out `forever` or `new_address`");
+
+/// The starts that follow: after the given time, else when all faults heal, else never.
+fn restarts(
+    targets: &[NodeIndex],
+    after: Option<Span>,
+    forever: bool,
+    away: Away,
+    view: &View,
+    start: impl Fn(NodeIndex) -> Action,
+) -> Vec<(Span, Action)> {
+    if forever {
+        return Vec::new();
+    }
+    let after = after.unwrap_or_else(|| view.until_heal());
+    let starts = targets.iter().map(|node| start(*node));
+    away.come_back(view, targets).into_iter().chain(starts).map(|action| (after, action)).collect()
+}

@@ -1,0 +1,26 @@
+//! Defines the ways in which scenarios differ from the deployment that they were generated from.
+//!
+//! `firedrill new` writes them into the deployment's file, beside the system. They change no run, so they are no part
+//! of a [`crate::Scenario`] or of its digest. They stay in the text of the loaded scenario, from which a
+//! campaign stores them and a report takes them.
+
+use serde::{Deserialize, Serialize};
+
+/// The key in the deployment's file.
+pub const RESERVATIONS: &str = "reservations";
+
+/// What a reader must know before applying the results to the real deployment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Reservations {
+    /// The risks in the configuration, and the parts that others stand in for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// What the configuration files do not say, and what was replaced.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub assumed: Vec<String>,
+    /// The parts of the deployment that are not simulated. Unlike `not_simulated`, they keep no scenario from passing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<String>,
+}

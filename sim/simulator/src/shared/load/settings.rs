@@ -1,0 +1,191 @@
+//! Defines the settings of the workload and the probes in a scenario file.
+
+use firedrill_contract::units::{Bytes, Chance, Rate, Span};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The load, named by its kind.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Workload {
+    /// Clients append unique elements to lists, and read whole lists. This shows every lost write.
+    Append(Load),
+    /// Clients write unique values to registers, and read, compare-and-set or remove them. This shows stale reads. The fields are
+    /// those of `append`.
+    Register(Load),
+    /// Clients and probes append unique messages to one queue, and nobody reads it until one final read, which may drain it.
+    /// This shows every lost message.
+    Queue(
+        #[serde(with = "super::queue")]
+        #[schemars(with = "super::queue::Producers")]
+        Load,
+    ),
+}
+
+impl Workload {
+    /// Its kind, as scenarios name it.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Workload::Append(_) => "append",
+            Workload::Register(_) => "register",
+            Workload::Queue(_) => "queue",
+        }
+    }
+
+    /// The load, whatever its kind.
+    pub fn load(&self) -> &Load {
+        match self {
+            Workload::Append(load) | Workload::Register(load) | Workload::Queue(load) => load,
+        }
+    }
+}
+
+impl Default for Workload {
+    fn default() -> Self {
+        Workload::Append(Load::default())
+    }
+}
+
+/// The number of clients, and the rate and kind of their operations.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Load {
+    /// The number of clients. Each has one open operation at a time.
+    pub clients: usize,
+    /// The rate of operations of all clients together. A client that still waits for an answer skips its turn.
+    pub rate: Rate,
+    /// Other rates for times of the day, in order, such as `[{"from": "6h", "rate": "50/s"}, {"from": "22h", "rate": "1/s"}]`. A run
+    /// begins at midnight, with `rate`, and each day is like the first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub phases: Vec<Phase>,
+    /// The time that a client waits after an answer before its next operation. The rate then only spreads the first operations.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pause: Option<Span>,
+    /// The time after which a client gives up an operation. Its outcome is then unknown, or failed if it was never sent.
+    pub op_timeout: Span,
+    /// The shard whose keys the clients use. By default they use all shards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shard: Option<u16>,
+    /// The number of keys that are in use at a time.
+    pub keys: u32,
+    /// The share of reads among the operations.
+    pub reads: Chance,
+    /// The share of compare-and-set among the writes. It applies only to registers.
+    pub cas: Chance,
+    /// The share of removals among the writes. It applies only to registers. The next write creates the key again.
+    pub removes: Chance,
+    /// The size of the payload of a write.
+    pub value: Bytes,
+    /// When the load begins. The default leaves the system enough time to form.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start: Option<Span>,
+    /// The number of clients that are threads of one process and share its connections.
+    #[serde(skip_serializing_if = "is_one")]
+    pub threads: usize,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for a reference")]
+pub(super) fn is_one(number: &usize) -> bool {
+    *number == 1
+}
+
+impl Default for Load {
+    fn default() -> Self {
+        Load {
+            clients: 4,
+            rate: Rate { per_1000s: 200_000 },
+            phases: Vec::new(),
+            pause: None,
+            op_timeout: Span::millis(500),
+            shard: None,
+            keys: 8,
+            reads: Chance { ppm: 500_000 },
+            cas: Chance::default(),
+            removes: Chance::default(),
+            value: Bytes(64),
+            start: None,
+            threads: 1,
+        }
+    }
+}
+
+/// A rate that holds from some time of the day on.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Phase {
+    /// The time after midnight from which the rate applies.
+    pub from: Span,
+    /// The rate of operations of all clients together.
+    pub rate: Rate,
+}
+
+const DAY_MICROS: u64 = 86_400_000_000;
+
+impl Load {
+    /// About how many operations there are in a run of this length.
+    pub fn operations(&self, duration: Span) -> u64 {
+        let (mut now, mut operations) = (0, 0_u64);
+        while now < duration.micros() {
+            let (rate, next) = self.rate_at(now);
+            let until = next.unwrap_or(u64::MAX).min(duration.micros());
+            let of_phase = u128::from(rate.per_1000s) * u128::from(until - now) / 1_000_000_000;
+            operations = operations.saturating_add(u64::try_from(of_phase).unwrap_or(u64::MAX));
+            now = until;
+        }
+        operations
+    }
+
+    /// The rate at a moment of the run, in microseconds, and when the next phase begins.
+    pub fn rate_at(&self, micros: u64) -> (Rate, Option<u64>) {
+        if self.phases.is_empty() {
+            return (self.rate, None);
+        }
+        let (day, time) = (micros / DAY_MICROS, micros % DAY_MICROS);
+        let rate = self
+            .phases
+            .iter()
+            .rfind(|phase| phase.from.micros() <= time)
+            .map_or(self.rate, |phase| phase.rate);
+        let next = self.phases.iter().map(|phase| phase.from.micros()).find(|from| *from > time);
+        (rate, Some(day * DAY_MICROS + next.unwrap_or(DAY_MICROS)))
+    }
+}
+
+/// The probes: one write and one read on keys of their own, open-loop, from a client of their own on each side of a
+/// cut that takes clients along.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Probe {
+    /// The time between two probes, which is the resolution of the recovery time.
+    pub every: Span,
+    /// The time after which a probe without an answer counts as failed.
+    pub deadline: Span,
+    /// The only shard to probe. Probes are load too, so the servers of other shards may act later without them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shard: Option<u16>,
+}
+
+impl Default for Probe {
+    fn default() -> Self {
+        Probe { every: Span::millis(50), deadline: Span::millis(500), shard: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rate_follows_the_time_of_day_on_every_day() {
+        let each_second = |times: u64| Rate { per_1000s: times * 1_000 };
+        let phase = |hour: u64, times| Phase { from: Span::secs(hour * 3_600), rate: each_second(times) };
+        let load = Load { rate: each_second(1), phases: vec![phase(6, 50), phase(22, 2)], ..Load::default() };
+        let at = |hour: u64| {
+            let (rate, next) = load.rate_at(hour * 3_600_000_000);
+            (rate.per_1000s / 1_000, next.map(|next| next / 3_600_000_000))
+        };
+        assert_eq!((at(0), at(6), at(23)), ((1, Some(6)), (50, Some(22)), (2, Some(24))));
+        assert_eq!((at(24), at(30)), ((1, Some(30)), (50, Some(46))));
+        assert_eq!(load.operations(Span::secs(7 * 3_600)), 6 * 3_600 + 3_600 * 50);
+    }
+}
