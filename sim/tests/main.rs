@@ -5,6 +5,7 @@ mod agent_lease;
 mod alike;
 mod any_server;
 mod backup;
+mod build_id;
 mod built_in_clients;
 mod campaigns;
 mod chaos_mesh;
