@@ -31,7 +31,7 @@ import jinja2
 
 Json = dict[str, Any]
 
-CLIENTS = Path(__file__).resolve().parent.parent / "engine/clients"
+CLIENTS = Path(__file__).resolve().parent.parent / "deployments/clients"
 NOBODY = 65534
 READY_WITHIN = 180
 # Each process has a private /tmp, and its disk lies there, because the host has no /data.

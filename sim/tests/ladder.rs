@@ -179,6 +179,8 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
         "checkers",
         "reports",
         "sim/simulator",
+        "sim/deployments",
+        "sim/drills",
         "sim/engine",
         "sim/import",
         "sim",

@@ -1,10 +1,9 @@
 //! This crate sets up the worlds of [`firedrill_worlds`] from scenarios, runs them, and evaluates the runs. The package
 //! `firedrill` re-exports it.
 //!
-//! Read the modules in this order. [`scenario`] defines the file that a user writes, [`systems`] lists the systems that
-//! can be tested, and [`faults`] lists the faults that can be injected. [`world`] defines the interface that a run
-//! needs, and [`kernel`] is its fast implementation. [`mod@run`] drives a world through a scenario and checks the
-//! records. [`trace`] computes the digest that shows whether two runs were identical.
+//! [`mod@run`] drives a world through one scenario with one seed, [`backends`] chooses that world, [`campaign`] makes all runs of a
+//! command and gives the verdict, and [`explore`] varies scenarios. [`scenario`], [`faults`], [`systems`], [`world`] and the other
+//! modules come from the crates below.
 
 #[doc(hidden)]
 #[macro_use]

@@ -7,6 +7,7 @@ use crate::translation::input::Place;
 use crate::translation::input::rules::is_listed;
 use crate::translation::redis::options::is_option;
 use crate::translation::redis::{foreign, pika, printed};
+use crate::translation::sources::files::TextKind;
 use crate::translation::sources::other_software::{self, Software};
 use crate::translation::sources::{chaos_mesh, cluster_nodes, haproxy, patroni, session};
 use std::path::Path;
@@ -16,23 +17,6 @@ const SUPPORTED: &str = "give a redis.conf, sentinel.conf, pika.conf or patroni.
 
 /// The keys at the top of a Compose file.
 const OF_COMPOSE: &str = "version name services include networks volumes configs secrets models x-*";
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TextKind {
-    /// Nothing but comments.
-    Empty,
-    /// YAML or JSON, whose documents have kinds of their own.
-    Yaml,
-    /// `NAME=value`, for a Compose file.
-    Variables,
-    HaProxy,
-    RedisConf,
-    PikaConf,
-    /// What `redis-cli` printed for one or more commands.
-    ClientOutput,
-    /// The configuration of software that is not read.
-    Other(&'static Software),
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DocumentKind {

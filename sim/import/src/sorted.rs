@@ -1,32 +1,12 @@
 //! Reads the input files, and sorts them and their YAML documents by kind.
 
-use crate::kind::{self, DocumentKind, TextKind};
+use crate::kind::{self, DocumentKind};
+use crate::translation::sources::files::{Documents, Sorted, TextKind};
 use crate::translation::sources::{other_software, session};
 use firedrill_drills::Request;
 use firedrill_input::yaml::{self, Node};
 use firedrill_input::{Error, Ledger, Place, text};
 use std::path::{Path, PathBuf};
-
-/// The YAML documents of all inputs by their kind, each with its file.
-#[derive(Default)]
-pub(crate) struct Documents {
-    pub compose: Vec<(PathBuf, Node)>,
-    pub resources: Vec<Node>,
-    pub values: Vec<Node>,
-    pub experiments: Vec<Node>,
-    pub patroni: Vec<Node>,
-    /// The text of each file with resources or experiments.
-    pub manifests: Vec<(PathBuf, String)>,
-}
-
-/// The inputs by their kinds.
-pub(crate) struct Sorted {
-    pub documents: Documents,
-    pub texts: Vec<(TextKind, PathBuf, String)>,
-    pub env_files: Vec<PathBuf>,
-    /// The error for a file of variables without a Compose file.
-    pub stray_variables: Option<Error>,
-}
 
 pub(crate) fn sort(ledger: &Ledger, inputs: &Request) -> Result<Sorted, Error> {
     let (mut documents, mut texts, mut env_files) =

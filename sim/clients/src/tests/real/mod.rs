@@ -20,7 +20,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 /// The clients in Python that come with Firedrill.
-const LIBRARIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../engine/clients");
+const LIBRARIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deployments/clients");
 const NOBODY: u32 = 65_534;
 
 /// A server with a folder and a port of its own.

@@ -2,10 +2,10 @@
 //! `redis-cli`, and `haproxy.cfg`.
 
 use super::cluster_nodes::{self, ClusterNodes};
+use super::files::TextKind;
 use super::haproxy::{self, HaProxy};
 use super::session;
 use crate::Error;
-use crate::kind::TextKind;
 use crate::translation::deployment::{Deployment, topology};
 use crate::translation::input::{Ledger, Place};
 use crate::translation::redis::line::{Line, last};

@@ -13,12 +13,12 @@ const LIMITS: [(&str, &[Limit]); 4] = [
     (
         "Scenarios",
         &[
-            ("Operations in one run", "engine/src/scenario/check/mod.rs", "OPERATIONS_MAX"),
-            ("Machines", "engine/src/scenario/check/mod.rs", "HOSTS_MAX"),
-            ("Keys of the workload", "engine/src/scenario/check/mod.rs", "KEYS_MAX"),
-            ("Repetitions of a fault", "engine/src/scenario/check/faults.rs", "TIMES_MAX"),
-            ("Seeds", "engine/src/scenario/seeds.rs", "SEEDS_MAX"),
-            ("Size of a file that a scenario includes", "engine/src/scenario/included.rs", "FILE_MAX"),
+            ("Operations in one run", "scenario/src/check/mod.rs", "OPERATIONS_MAX"),
+            ("Machines", "scenario/src/check/mod.rs", "HOSTS_MAX"),
+            ("Keys of the workload", "scenario/src/check/mod.rs", "KEYS_MAX"),
+            ("Repetitions of a fault", "scenario/src/check/faults.rs", "TIMES_MAX"),
+            ("Seeds", "scenario/src/seeds.rs", "SEEDS_MAX"),
+            ("Size of a file that a scenario includes", "scenario/src/included.rs", "FILE_MAX"),
         ],
     ),
     (
@@ -35,7 +35,7 @@ const LIMITS: [(&str, &[Limit]); 4] = [
         &[
             (
                 "Processes in the description of a system",
-                "engine/src/systems/programs/processes.rs",
+                "deployments/src/programs/processes.rs",
                 "PROCESSES_MAX",
             ),
             ("Threads", "binary/src/linux/processes.rs", "THREADS_MAX"),
