@@ -15,6 +15,46 @@ fi
 trap 'echo "FAILED: $BASH_COMMAND ($0, line $LINENO, exit $?)" >&2' ERR
 step() { printf '\n== %s (%ss)\n' "$*" "$SECONDS"; }
 
+fail() {
+  echo "error: $*" >&2
+  exit 1
+}
+
+# All scripts share one optimised build. Another selection of packages would compile the crates again with other features.
+gate=(--workspace --profile gate)
+# shellcheck disable=SC2034
+gate_program=$(realpath -m "${CARGO_TARGET_DIR:-target}/gate/firedrill")
+
+# run_tests [CARGO_OPTION...] -- [--ignored] [--skip TEXT] FILTER...: runs the tests that the filters select, in all test programs
+# unless an option names some. Cargo passes if a filter matches nothing, so a test that was renamed would be lost without this check.
+run_tests() {
+  local targets=() options=() filters=() filter selected ignored
+  while [ "${1?run_tests needs -- before its filters}" != -- ]; do
+    targets+=("$1")
+    shift
+  done
+  while shift && [ $# -gt 0 ]; do
+    case $1 in
+      --skip) options+=("$1" "$2") && shift ;;
+      --*) options+=("$1") ;;
+      *) filters+=("$1") ;;
+    esac
+  done
+  [ ${#filters[@]} -gt 0 ] || fail "run_tests needs a filter"
+  local command=(cargo test "${gate[@]}" "${targets[@]:---tests}" -- "${options[@]}" "${filters[@]}")
+  selected=$(CARGO_TERM_QUIET=true "${command[@]}" --list) || fail "the tests cannot be listed"
+  if [[ " ${options[*]} " != *" --ignored "* ]]; then
+    # The list also has the ignored tests, which will not run.
+    ignored=$(CARGO_TERM_QUIET=true "${command[@]}" --list --ignored) || fail "the tests cannot be listed"
+    selected=$(comm -23 <(sort <<< "$selected") <(sort <<< "$ignored"))
+  fi
+  selected=$(sed -n 's/: test$//p' <<< "$selected")
+  for filter in "${filters[@]}"; do
+    [[ $selected == *"$filter"* ]] || fail "the filter $filter selects no test. If its tests have moved, correct it in $0"
+  done
+  "${command[@]}"
+}
+
 # Debian's Python comes without pip and venv.
 install_pip() {
   if ! python3 -m pip --version > /dev/null 2>&1 || ! python3 -c 'import ensurepip' 2> /dev/null; then
