@@ -7,6 +7,7 @@ scenarios can run on a real program, or if a comparison differs in a way that `K
 
 import argparse
 import json
+import re
 import statistics
 import subprocess
 import sys
@@ -90,7 +91,10 @@ def check(options: argparse.Namespace, scenario: Run, release: str, is_sample: b
     common = ["run", str(path), "--format", "jsonl", "--jobs", "1", "--seeds"]
     real = firedrill(options.firedrill, *common, options.seeds, "--run", str(server))
     if not real.stdout:
-        result.skipped = real.stderr.splitlines()[0].split("skipped, ")[-1]
+        # A crash or a missing server prints no run either.
+        if not (skipped := re.search(": skipped, (.+)", real.stderr)):
+            sys.exit(f"{result.scenario} on {release} ended with {real.returncode}:\n{real.stderr}")
+        result.skipped = skipped[1]
         return result
     path.with_suffix(".jsonl").write_text(real.stdout)
     verdict = firedrill(options.firedrill, *common, options.seeds).returncode

@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # The beginning of the scripts that consist of steps.
-set -euo pipefail
+set -Eeuo pipefail
+# Without this, a function in `$(...)` goes on after a command has failed.
+shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # Nothing is compiled twice here, and what incremental builds keep fills disks.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
@@ -55,29 +57,53 @@ run_tests() {
   "${command[@]}"
 }
 
+# exits_with CODES COMMAND...: runs a command, which must end with one of the codes. Commas separate them.
+exits_with() {
+  local status=0
+  "${@:2}" || status=$?
+  [[ ,$1, == *,$status,* ]] || fail "the exit code is $status instead of $1: ${*:2}"
+}
+
+# any_verdict COMMAND...: runs drills whose verdict does not matter. An error, or a run that is not deterministic, still fails.
+any_verdict() { exits_with 0,1,3,4,6 "$@"; }
+
+# check_json FILE CONDITION: the file must have one JSON value, which meets the condition. Debian's `jq -e` passes without input.
+check_json() {
+  [ "$(jq "$2" "$1")" = true ] || fail "$1 does not meet the condition $2"
+}
+
 # Debian's Python comes without pip and venv.
 install_pip() {
   if ! python3 -m pip --version > /dev/null 2>&1 || ! python3 -c 'import ensurepip' 2> /dev/null; then
-    apt-get update -q > /dev/null && apt-get install -y -q python3-pip python3-venv > /dev/null
+    apt-get update -q > /dev/null
+    apt-get install -y -q python3-pip python3-venv > /dev/null
   fi
 }
 
 # Installs those of these Debian packages that are missing.
 install_debian() {
   if ! dpkg -s "$@" > /dev/null 2>&1; then
-    apt-get update -q > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" > /dev/null
+    apt-get update -q > /dev/null
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" > /dev/null
   fi
 }
 
 # need_micromamba WHAT: ends the script at once if micromamba is missing, which a later step needs to install WHAT.
 need_micromamba() {
-  if ! command -v micromamba > /dev/null; then
-    echo "micromamba is missing: it installs $1. Install it, and add it to the PATH" >&2
-    exit 1
-  fi
+  command -v micromamba > /dev/null || fail "micromamba is missing: it installs $1. Install it, and add it to the PATH"
 }
 
 # install_conda FOLDER PACKAGE...: installs packages of conda-forge in a folder, unless that exists.
 install_conda() {
   [ -d "$1/conda-meta" ] || micromamba create -y -q -p "$1" -c conda-forge "${@:2}" > /dev/null
+}
+
+# install_images NAME...: builds these images of `.ci/images` in $FIREDRILL_IMAGES, unless that exists. It needs root.
+install_images() {
+  [ ! -f "$FIREDRILL_IMAGES/index.json" ] || return 0
+  install_debian mmdebstrap umoci
+  # A build that fails must not leave a folder that looks complete.
+  rm -rf "$FIREDRILL_IMAGES.new"
+  .ci/images "$FIREDRILL_IMAGES.new" "$@"
+  mv -T "$FIREDRILL_IMAGES.new" "$FIREDRILL_IMAGES"
 }

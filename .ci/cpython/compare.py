@@ -38,9 +38,10 @@ def passing_natively(module: str) -> list[str]:
         command = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", enter, "sh", *PYTHON, module]
         variables = {"PATH": "/usr/bin:/usr/sbin:/bin:/sbin", "LANG": "C.UTF-8", "HOME": home, "TMPDIR": home}
         done = subprocess.run(command, cwd=home, env=variables, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if done.returncode:
+    passing = [name for name, verdict in verdicts_in(done.stdout).items() if not verdict]
+    if done.returncode or not passing:
         sys.exit(f"{module} does not run natively:\n{done.stderr}")
-    return [name for name, verdict in verdicts_in(done.stdout).items() if not verdict]
+    return passing
 
 
 def simulated(firedrill: str, module: str, names: list[str]) -> Verdicts:
@@ -86,7 +87,7 @@ def main() -> int:
     for row, count in explained.most_common():
         print(f"{count:5}  {row or 'unexplained'}")
     print(f"{total - explained.total()} of the {total} tests that pass natively pass in the simulation")
-    return 1 if explained[None] or total == 0 else 0
+    return 1 if explained[None] else 0
 
 
 if __name__ == "__main__":
