@@ -1,0 +1,39 @@
+#!/usr/bin/env python3
+"""Checks, without compiling, that the package of each crate has the files that its library and its programs include.
+
+A path that leaves the crate's folder works in a checkout, and fails once the crate is published. `.ci/packages` proves the same
+with a release build.
+"""
+
+import json
+import posixpath
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+INCLUDE = re.compile(r'(?:include_(?:str|bytes)!\(\s*|#\[path = )"([^"]+)"')
+DOCTEST = re.compile(r"#\[cfg\(doctest\)\]\n.*")
+
+
+def cargo(*arguments: str) -> str:
+    return subprocess.run(["cargo", *arguments], stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def main() -> int:
+    included, missing = 0, 0
+    for package in json.loads(cargo("metadata", "--no-deps", "--format-version", "1"))["packages"]:
+        folder = Path(package["manifest_path"]).parent
+        files = set(cargo("package", "--list", "--allow-dirty", "--quiet", "--package", package["name"]).splitlines())
+        for source in sorted(name for name in files if name.endswith(".rs") and not {"tests", "tests.rs"} & set(name.split("/"))):
+            for path in INCLUDE.findall(DOCTEST.sub("", (folder / source).read_text())):
+                included += 1
+                if posixpath.normpath(posixpath.join(posixpath.dirname(source), path)) not in files:
+                    print(f"{package['name']}: {source} includes {path}, which its package lacks. Link to it from inside the crate")
+                    missing += 1
+    print(f"{included - missing} of {included} included files are packaged")
+    return 0 if included and not missing else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
