@@ -1,5 +1,10 @@
 name: CI
-on: [push, pull_request]
+on:
+  push:
+    # For a tag, the release workflow calls this one.
+    branches: ["**"]
+  pull_request:
+  workflow_call:
 permissions:
   contents: read
 
@@ -10,9 +15,10 @@ jobs:
     container:
       image: rust:1.95-bookworm
       options: --privileged --init
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
-      - run: rustup component add rustfmt clippy && git config --global --add safe.directory "$PWD"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/prepare
+        with:
+          cache: true
       - run: .ci/run

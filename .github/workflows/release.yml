@@ -9,29 +9,53 @@ permissions:
 
 jobs:
   gate:
+    uses: ./.github/workflows/ci.yml
+
+  linux-x86_64:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    # The image of the Compose drill is built from the packages of Debian 12, as root.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - name: The tag is the version of the program
         if: github.ref_type == 'tag'
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - run: sudo apt-get update -q && sudo apt-get install -y -q redis-server redis-tools etcd-server patroni postgresql python3-etcd python3-psycopg2 haproxy keepalived default-mysql-client
-      - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run
+      - uses: ./.github/actions/prepare
+      - name: Build the static program and the wheel, and run a Compose drill with each
+        run: .ci/packages
+      - run: .ci/dist linux-x86_64
+      - uses: actions/upload-artifact@v4
+        with: {name: linux-x86_64, path: target/dist, if-no-files-found: error}
 
-  build:
+  from-source:
+    runs-on: ubuntu-24.04
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # Cargo clones this checkout, which must not be shallow.
+          fetch-depth: 0
+      - uses: ./.github/actions/prepare
+      - name: Install with cargo install --git, and run a Compose drill
+        run: .ci/build-times install drill
+
+  # These platforms have never been built. Their files stay with the workflow run, and the release does not wait for them.
+  unproven:
+    continue-on-error: true
     strategy:
       fail-fast: false
       matrix:
         include:
-          - {runner: ubuntu-24.04, platform: linux-x86_64}
           - {runner: ubuntu-24.04-arm, platform: linux-aarch64}
           - {runner: macos-15, platform: macos-aarch64}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
-    env:
-      PLATFORM: ${{ matrix.platform }}
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - name: Build the static program and the wheel
@@ -46,33 +70,22 @@ jobs:
           target/venv/bin/pip install --quiet --no-index target/packages/wheels/*.whl
           mkdir -p target/packages/bin
           cp target/venv/bin/firedrill target/packages/bin/
-      - name: Test the program that is published, outside the checkout
-        run: |
-          mkdir dist
-          cp target/packages/wheels/*.whl dist/
-          cp target/packages/bin/firedrill "dist/firedrill-$PLATFORM"
-          cd "$RUNNER_TEMP"
-          "$GITHUB_WORKSPACE/dist/firedrill-$PLATFORM" doctor --seeds 1
-          "$GITHUB_WORKSPACE/dist/firedrill-$PLATFORM" known-bugs
-          "$GITHUB_WORKSPACE/dist/firedrill-$PLATFORM" run --out results
+      - run: .ci/dist ${{ matrix.platform }}
       - uses: actions/upload-artifact@v4
         with:
-          name: dist-${{ matrix.platform }}
-          path: dist
+          name: ${{ matrix.platform }}
+          path: target/dist
           if-no-files-found: error
 
   publish:
     if: github.event_name == 'push'
-    needs: [gate, build]
+    needs: [gate, linux-x86_64, from-source]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v4
-        with:
-          pattern: dist-*
-          path: dist
-          merge-multiple: true
+        with: {name: linux-x86_64, path: dist}
       - name: Publish the files with their checksums
         working-directory: dist
         env:
