@@ -38,6 +38,7 @@ mod real_clients_simulated;
 mod real_programs;
 mod real_redis;
 mod released;
+mod released_deployments;
 mod scenarios;
 mod search;
 mod secrets;

@@ -1,0 +1,22 @@
+about: a store with a judge and a proxy
+workload: register
+detection: 3s
+recovery: 17s
+pause: 7s
+rejoins: 11s
+settles: 4s
+round: 2s
+asynchronous: true
+coordinator: judge-1
+proxy: front-1
+switchover: ./hand-over.sh
+repairs: {volume-lost: ./join.sh}
+drills:
+  frozen: {story: The store hangs.}
+without:
+  slow-disk: the store never syncs under this load
+unsafe_settings:
+  drill: all-restart
+  changes:
+    system: {programs: {settings: {syncs: false}}}
+warnings: [the judge is a single point of failure]
