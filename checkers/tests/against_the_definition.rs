@@ -33,6 +33,7 @@ fn append_only_lists() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn append_only_lists_with_repeated_elements() {
     agrees(Flavour::RepeatedList, 6);
 }

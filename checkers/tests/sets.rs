@@ -92,6 +92,7 @@ fn written(calls: &[Call<Does>], plain: &Plain) -> String {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn sets_and_counters_agree_with_a_search_over_a_plain_model() {
     for sums in [false, true] {
         let (plain, mut rng) = (Plain { sums }, Rng::new(7));

@@ -81,6 +81,7 @@ fn a_zookeeper_without_ticks_is_refused() {
 /// A ZooKeeper server answers pings by itself until it has missed its leader for ten seconds: a holder that is cut off with
 /// it serves on after its session has ended.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_holder_at_a_zookeeper_server_that_is_cut_off_serves_beside_its_successor() {
     let cut = r#"{"cut": {"target": "agent-1+coord-1", "at": "20s", "for": "30s", "with_clients": 1}}"#;
     let longest = |semantics| {

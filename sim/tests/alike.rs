@@ -36,6 +36,7 @@ fn assert_equal(a: &Outcome, b: &Outcome, what: &str) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn runs_that_share_their_beginning_are_those_made_alone() {
     for name in NAMES {
         let as_it_is = scenario(name);
@@ -55,6 +56,7 @@ fn runs_that_share_their_beginning_are_those_made_alone() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn continuations_from_copies_are_those_of_whole_runs() {
     for name in NAMES {
         let scenario = scenario(name);
@@ -94,6 +96,7 @@ fn scenarios_that_differ_before_their_faults_do_not_begin_alike() {
 
 /// While the text of any event is kept, the kernel takes none of its short cuts for messages.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn short_cuts_of_the_kernel_change_no_run() {
     for name in NAMES.into_iter().chain(["sentinel/one-way-cut", "sentinel/primary-frozen"]) {
         let scenario = scenario(name);

@@ -31,6 +31,7 @@ fn a_killed_agent_goes_on_behind_its_last_block_and_every_point_is_proved() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_cluster_that_lost_everything_comes_back_with_all_but_the_last_second() {
     let (measured, backup) = measured(&scenario("agent/dr-everything-lost"), 3);
     assert_eq!((measured.stuck, measured.converged), (false, Some(true)));
@@ -40,6 +41,7 @@ fn a_cluster_that_lost_everything_comes_back_with_all_but_the_last_second() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_snapshot_without_its_log_breaks_the_first_rules_and_nothing_else_does() {
     let mut naive = scenario("museum/agent/snapshot-without-its-log");
     let (_, backup) = measured(&naive, 1);
@@ -97,6 +99,7 @@ fn a_command_that_changes_nothing_is_a_fault_without_effect() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn one_seed_is_one_run() {
     let scenario = scenario("agent/backup-source-fails-over");
     let trace = |seed| run(&scenario, seed, &Detail::default()).trace;

@@ -135,6 +135,7 @@ fn a_stopped_campaign_is_resumed_and_takes_the_place_of_the_earlier_one() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_campaign_whose_messages_nobody_reads_ends_as_any_other() {
     let out = fresh("unread");
     let arguments =
@@ -265,6 +266,7 @@ fn merged_parts_are_the_folder_of_one_machine_byte_for_byte() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_part_without_runs_is_named_and_merged() {
     let parts = ["slice:1/3", "slice:2/3", "slice:3/3"].map(|part| {
         let folder = fresh(&format!("few-{}", &part[6..7]));

@@ -170,6 +170,7 @@ fn the_report_says_what_a_chart_makes_of_its_values() {
 
 /// A common hardening. Sentinels need the command.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_chart_that_disables_config_never_fails_over() {
     let values = "sentinel: {enabled: true}\nreplica: {disableCommands: [FLUSHALL, CONFIG]}\n";
     let (folder, said) = made("without-config", values, &[]);
@@ -204,6 +205,7 @@ fn encrypted_charts_are_simulated_with_valid_certificates() {
 
 /// Pods come back with other addresses; clients know the sentinels by the name of a Service, and start scripts ask them.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_upgrade_without_host_names_interrupts_nobody() {
     let (folder, said) = made("without-names", "sentinel: {enabled: true}\nuseHostnames: false\n", &[]);
     assert_eq!(exit(&folder, "rolling-upgrade.json"), Some(0), "{said}");
@@ -233,6 +235,7 @@ fn a_server_starts_as_it_was_if_no_sentinel_answers() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn another_release_of_a_chart_or_its_server_is_inconclusive() {
     let (described, _) = made("described", WATCHED, &["--chart", "redis-23.1.1"]);
     let (chart, _) = made("other-chart", WATCHED, &["--chart", "redis-23.1.0"]);
@@ -242,6 +245,7 @@ fn another_release_of_a_chart_or_its_server_is_inconclusive() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_shard_fails_over_although_another_has_no_replica() {
     let (folder, _) = made("uneven", "cluster_size:3\ncluster_known_nodes:4\n", &[]);
     let run = |name: &str| {

@@ -86,6 +86,7 @@ fn scenarios_of_two_deployments_run_together_if_their_names_begin_differently() 
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_cluster_becomes_ten_scenarios_that_run() {
     let (folder, said) = made("cluster", &[CLUSTER]);
     assert_eq!(said["wrote"].as_array().map(Vec::len), Some(11), "{said}");
@@ -95,6 +96,7 @@ fn a_cluster_becomes_ten_scenarios_that_run() {
 
 /// Options that newcomers take for details, and that prevent every failover.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn what_prevents_failovers_is_said_and_shown() {
     let closed = format!("bind 127.0.0.1\n{SENTINEL}");
     let renamed = "rename-command CONFIG hidden\n";
@@ -128,6 +130,7 @@ fn what_prevents_failovers_is_said_and_shown() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn each_service_of_a_compose_file_has_its_own_passwords() {
     let file = |mode: &str, password: &str| {
         format!(
@@ -201,6 +204,7 @@ fn values_of_an_older_chart_count_under_their_old_names() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_pod_without_a_volume_that_is_back_in_time_empties_all() {
     let values = "sentinel: {enabled: true}\nreplica: {persistence: {enabled: false}}\n";
     let (folder, said) = made("pod-lost", &[values]);
@@ -209,6 +213,7 @@ fn a_pod_without_a_volume_that_is_back_in_time_empties_all() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn clients_of_a_service_that_follows_the_primary_slowly_wait_for_it() {
     let of = |more: &str| {
         format!("architecture: replication\nreplicaCount: 3\nsentinel: {{enabled: true{more}}}\n")
@@ -239,6 +244,7 @@ fn what_people_paste_from_their_terminals_is_read() {
 
 /// Two machines with both, and one with a sentinel only: all three votes are there only as long as all machines are.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_lost_machine_takes_its_sentinel_along() {
     let file = "sentinel monitor main 10.0.0.1 6379 3\nsentinel down-after-milliseconds main 5000\n\
         sentinel known-replica main 10.0.0.2 6379\nsentinel known-sentinel main 10.0.0.2 26379 a\n\
@@ -268,6 +274,7 @@ fn files_of_the_user_are_not_overwritten() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_values_of_a_chart_become_scenarios_that_run() {
     let redis = "architecture: replication\r\nsentinel:\r\n  enabled: true\r\n  downAfterMilliseconds: 4000\r\nauth:\r\n  password: hush\r\n";
     let (folder, said) = made("chart", &[redis, "replica: {replicaCount: 5}\n"]);
@@ -280,6 +287,7 @@ fn the_values_of_a_chart_become_scenarios_that_run() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_upgrade_of_a_chart_replaces_one_pod_after_the_other_without_an_outage() {
     let (folder, said) = made("upgrade", &["sentinel: {enabled: true}\n"]);
     assert_eq!(exit(&folder, "rolling-upgrade.json"), Some(0), "{said}");
@@ -300,6 +308,7 @@ fn one_chart_has_single_servers_replication_and_clusters() {
 
 /// Its preStop hook asks a sentinel that ends at the same time, and its pods keep their addresses.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_upgrade_of_redis_ha_interrupts_clients_without_losing_writes() {
     let (folder, said) = made("upgrade-of-redis-ha", &["hardAntiAffinity: true\n"]);
     assert!(said["assumed"].to_string().contains("the preStop hook moves no role"), "{said}");
@@ -310,6 +319,7 @@ fn an_upgrade_of_redis_ha_interrupts_clients_without_losing_writes() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn clients_of_redis_ha_dial_its_haproxy_if_there_is_one() {
     let values =
         "hardAntiAffinity: true\nhaproxy: {enabled: true, checkInterval: 500, timeout: {connect: 1m}}\n";
@@ -350,6 +360,7 @@ fn a_primary_whose_pod_has_no_volume_returns_empty_and_empties_its_replicas() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_upgrade_of_a_cluster_without_volumes_loses_all_data() {
     let values = |more: &str| format!("cluster: {{nodes: 6, replicas: 1}}\n{more}");
     let (folder, _) = made("cluster-no-volume", &[&values("persistence: {enabled: false}\n")]);
@@ -364,6 +375,7 @@ fn an_upgrade_of_a_cluster_without_volumes_loses_all_data() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_compose_file_says_its_options_in_commands_mounted_files_and_variables() {
     let compose = "services:
   master: {image: 'redis:7.2', command: 'redis-server --appendonly yes --requirepass ${SECRET} --masterauth ${SECRET}'}
@@ -399,6 +411,7 @@ configs:
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_resource_of_an_operator_adds_to_what_the_operator_writes() {
     let resource = "kind: RedisFailover\nspec:\n  sentinel: {customConfig: [down-after-milliseconds 2000]}\n  \
                     redis: {replicas: 5, image: 'redis:7.2', customConfig: [min-replicas-to-write 1]}\n";
@@ -410,6 +423,7 @@ fn a_resource_of_an_operator_adds_to_what_the_operator_writes() {
 
 /// Its file makes each server a replica of itself, so an old primary never comes back as one.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_killed_primary_of_an_operator_returns_as_a_replica() {
     let (folder, _) = made(
         "operator-killed",
@@ -453,6 +467,7 @@ fn charts_say_which_pods_share_a_machine_and_whether_there_is_a_log() {
 
 /// As in charts before Memgraph 3.0.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn clients_outside_of_kubernetes_are_served_until_their_routing_table_expires() {
     let values = "memgraph:\n  image: {tag: 2.22.0}\n  externalAccessConfig:\n    dataInstance: {serviceType: NodePort}\n    \
                   coordinator: {serviceType: NodePort}\ndata:\n- id: '0'\n  args: [--also-log-to-stderr]\n- id: '1'\n";
@@ -481,6 +496,7 @@ const HAPROXY: &str = "\u{feff}# redis and a web site\r\nglobal\r\n  maxconn 256
     \x20 server r3 10.0.0.3:6379 check\r\n  acl office src 10.0.0.0/8\r\n";
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn clients_dial_the_proxy_that_haproxy_cfg_describes() {
     let (folder, said) = made("haproxy-cfg", &[SENTINEL, HAPROXY]);
     let system = std::fs::read_to_string(folder.join("deployment.json")).expect("it was written");
@@ -558,6 +574,7 @@ fn what_a_data_node_printed_is_not_taken_for_the_sentinel_in_the_same_file() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_order_of_the_files_never_changes_the_result() {
     let replica = |more: &str| format!("{LOCKED}replicaof 10.0.0.1 6379\n{more}\n");
     let (one, other) =
@@ -588,6 +605,7 @@ fn the_order_of_the_files_never_changes_the_result() {
 
 /// Redis 7.0.15 marks a primary `+sdown` that answers NOAUTH, and a replica gives up after each error of AUTH.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_login_that_fails_is_warned_of_and_simulated() {
     let watcher = format!("{WATCHER}sentinel auth-pass main hush\n");
     let user = "user copy on >other +psync +replconf +ping\nprimaryuser copy\n";
@@ -615,6 +633,7 @@ fn a_login_that_fails_is_warned_of_and_simulated() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_login_that_works_or_is_not_shown_is_not_warned_of() {
     let printed = "sentinel_masters:1\nmaster0:name=m,status=ok,address=10.0.0.1:6379,slaves=2,sentinels=3\n";
     let user = "user copy on >hush +psync +replconf +ping\nmasteruser copy\n";
@@ -716,6 +735,7 @@ fn keydb_and_dragonfly_are_refused_by_name() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn drills_of_memgraph_last_until_clients_have_recovered() {
     let (folder, _) = made("memgraph-recovers", &["data: [{id: '0'}, {id: '1'}]\n"]);
     let run = |scenario: &str| {
@@ -734,6 +754,7 @@ fn drills_of_memgraph_last_until_clients_have_recovered() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_slow_disk_is_drilled_wherever_something_waits_for_it() {
     let cases: [&[&str]; 3] = [
         &[WATCHER],
@@ -774,6 +795,7 @@ fn no_scenario_passes_while_something_that_breaks_failovers_is_not_simulated() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn categories_and_patterns_decide_whether_the_user_of_the_sentinels_can_promote() {
     let watcher = format!("{SENTINEL}sentinel auth-user main watch\nsentinel auth-pass main hush\n");
     let exit_with = |rules: &str| {
@@ -789,6 +811,7 @@ fn categories_and_patterns_decide_whether_the_user_of_the_sentinels_can_promote(
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_container_that_has_ended_has_no_name_and_old_sentinels_then_promote_nobody() {
     let compose = |tag: &str| {
         format!(

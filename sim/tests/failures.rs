@@ -77,6 +77,7 @@ fn a_promise_that_is_broken_without_faults_too_is_not_blamed_on_them() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_turning_point_lies_between_the_fault_and_the_new_primary() {
     let path = three_faults("why");
     let (why, _) = json(&["why", text(&path), "--seed", "1", "--runs", "2"], "why");

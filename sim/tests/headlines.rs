@@ -4,6 +4,7 @@ use crate::user::Folder;
 use serde_json::json;
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn why_names_a_split_vote_and_no_symptom() {
     let folder = Folder::new("why");
     let faults = json!([
@@ -39,6 +40,7 @@ fn shrink_names_what_it_changed_in_the_scenario() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn hunt_names_what_it_changed_in_the_scenario() {
     let folder = Folder::new("hunt");
     folder.scenario("cut", &json!({}));
@@ -59,6 +61,7 @@ fn hunt_names_what_it_changed_in_the_scenario() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_sweep_over_ten_scenarios_has_a_row_for_each() {
     let folder = Folder::new("sweep");
     let names: Vec<String> = (0..10).map(|number| format!("a-longer-name-{number}")).collect();

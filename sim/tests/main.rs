@@ -19,6 +19,8 @@ mod deployments;
 mod exploring;
 mod failures;
 mod figures;
+// Its drills are long, and its files cannot be given the attribute for that.
+#[cfg(debug_assertions)]
 mod frozen;
 mod headlines;
 mod known_bugs;

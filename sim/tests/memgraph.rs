@@ -23,6 +23,7 @@ fn a_killed_main_costs_seconds_and_no_write() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn bolt_over_bytes_recovers_as_fast_as_typed_messages() {
     let scenario = main_killed();
     Backend::Turmoil.supports(&scenario).expect("turmoil can do it");

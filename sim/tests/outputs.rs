@@ -4,6 +4,7 @@ use crate::user::Folder;
 use serde_json::json;
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn no_text_of_a_file_acts_on_the_terminal_or_a_ci_service() {
     let folder = Folder::new("injection");
     let text = "::warning::a\n::error::b ##[group]c";
@@ -53,6 +54,7 @@ fn no_text_of_a_file_acts_on_the_terminal_or_a_ci_service() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_flag_overwrites_only_a_file_of_its_own_kind() {
     let folder = Folder::new("overwrite");
     folder.scenario("a", &json!({"seeds": "1"}));
@@ -71,6 +73,7 @@ fn a_flag_overwrites_only_a_file_of_its_own_kind() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_earlier_result_in_the_same_folder_is_kept() {
     let folder = Folder::new("earlier");
     folder.scenario("a", &json!({}));

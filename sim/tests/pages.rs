@@ -150,6 +150,7 @@ fn is_current(path: &Path, fresh: &str) -> bool {
 const RENEW: &str = "run this test with FIREDRILL_WRITE_DOCS=1, then again";
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_pages_show_what_the_program_prints() {
     let mut stale = Vec::new();
     for (path, text) in pages() {

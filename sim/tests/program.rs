@@ -113,6 +113,7 @@ fn a_fault_that_harms_nothing_is_refused_and_what_can_never_come_true_is_doubted
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_hazard_without_a_cure_must_cost_what_it_states() {
     let path = format!("{SCENARIOS}/museum/memgraph/hazard-finalize-lost.json");
     let mut entry: serde_json::Value =
@@ -176,6 +177,7 @@ fn kept_records_are_judged_and_torn_ones_refused() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_folder_has_the_same_bytes_however_many_threads_made_it() {
     let made_by = |threads: &str| {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("campaign-by-{threads}"));
@@ -208,6 +210,7 @@ fn a_folder_has_the_same_bytes_however_many_threads_made_it() {
 
 /// What an earlier campaign left in the folder would pass for runs of the new one.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_new_campaign_replaces_the_one_in_its_folder_and_says_so() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("replaced");
     let _ = std::fs::remove_dir_all(&folder);
@@ -290,6 +293,7 @@ fn a_full_disk_behind_the_output_is_an_error_and_a_reader_that_left_is_none() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn ctrl_c_ends_comparisons_too_and_keeps_what_is_done() {
     let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("interrupted");
     let _ = std::fs::remove_dir_all(&out);

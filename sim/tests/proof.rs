@@ -66,6 +66,7 @@ fn a_scenario_can_allow_a_shortened_fault_which_is_still_named() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn year_sweep_and_compare_end_as_run_does() {
     let folder = Folder::new("codes");
     folder.scenario(
@@ -129,6 +130,7 @@ fn known_runs_each_capsule_or_names_it() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_recommended_fix_is_a_trade_off_and_the_old_gate_can_be_restored() {
     let folder = Folder::new("gate");
     folder.scenario("cut", &json!({"seeds": "1..10"}));
@@ -148,6 +150,7 @@ fn the_recommended_fix_is_a_trade_off_and_the_old_gate_can_be_restored() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_faster_recovery_that_breaks_a_lower_bound_is_not_worse() {
     let folder = Folder::new("lower-bound");
     let compare = "compare memgraph/main-killed --b version=3.13 --runs 8";

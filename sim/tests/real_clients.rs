@@ -72,6 +72,7 @@ fn whoever_leaves_hears_even_the_answers_that_waited_for_the_disk() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_replica_gets_a_copy_larger_than_what_may_wait_for_a_peer_and_what_was_written_meanwhile() {
     let addresses = free_addresses(2);
     let connect = |addr| redis::Client::open(format!("redis://{addr}")).expect("valid").get_connection().ok();

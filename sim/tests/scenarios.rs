@@ -434,6 +434,7 @@ fn what_is_no_json_is_told_by_its_name() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn texts_of_a_file_neither_fill_nor_steer_the_terminal() {
     let long = complaint("\"20s..30s\"", &format!("\"{}\"", "x".repeat(3_000_000)));
     assert!(long.len() < 3_000, "{} bytes", long.len());

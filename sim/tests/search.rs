@@ -17,6 +17,7 @@ fn search(folder: &Folder, options: &str) -> Value {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_finding_is_shrunk_and_fails_as_a_regression_test_until_the_bug_is_gone() {
     let folder = folder("search-finding", &["forgets_peers_on_switch"]);
     folder.says("hunt deployment.json --bugs --runs 20", 1, &["a sentinel forgets another one"]);
@@ -32,6 +33,7 @@ fn a_finding_is_shrunk_and_fails_as_a_regression_test_until_the_bug_is_gone() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn neither_threads_nor_a_continuation_change_a_search() {
     let folder = folder("search-same", &["forgets_peers_on_switch"]);
     search(&folder, "--runs 24 --jobs 1 --out a");
@@ -44,6 +46,7 @@ fn neither_threads_nor_a_continuation_change_a_search() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn merged_parts_report_each_symptom_once() {
     let folder = folder("search-parts", &["forgets_peers_on_switch"]);
     for part in 1..=2 {
@@ -65,6 +68,7 @@ fn merged_parts_report_each_symptom_once() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn lost_writes_are_a_finding_only_where_they_break_a_promise() {
     let folder = folder("search-promises", &[]);
     folder.says(
@@ -77,6 +81,7 @@ fn lost_writes_are_a_finding_only_where_they_break_a_promise() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_state_that_needs_an_operator_is_counted_and_is_no_finding() {
     let folder = folder("search-operator", &["forgets_peers_on_switch"]);
     let write = |more: &str| {
@@ -91,6 +96,7 @@ fn a_state_that_needs_an_operator_is_counted_and_is_no_finding() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn background_commands_are_sent_and_a_refused_command_has_its_reason() {
     let folder = folder("search-background", &[]);
     folder.write(
@@ -141,6 +147,7 @@ fn a_fault_strikes_the_node_that_logs_a_line() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_benchmark_credits_a_finding_that_the_fix_removes() {
     let line = "bench bugs --bug forgets_peers --search-seed 1 --strategy guided";
     Folder::new("search-bench").says(line, 0, &["a sentinel forgets another one"]);

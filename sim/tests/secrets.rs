@@ -142,6 +142,7 @@ fn new_shows_no_password_of_a_damaged_file() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn every_command_that_writes_a_capsule_names_its_passwords_once() {
     let folder = crate::user::Folder::new("capsule-passwords");
     let system = json!({"sentinel": {

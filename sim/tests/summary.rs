@@ -35,6 +35,7 @@ fn read(folder: &Path, name: &str) -> String {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn both_reports_say_what_was_tested_and_which_changes_meet_the_objectives() {
     let (scenario, folder) = slow_deployment("summary");
     let out = folder.join("out");
@@ -67,6 +68,7 @@ fn both_reports_say_what_was_tested_and_which_changes_meet_the_objectives() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_merged_campaign_has_the_date_of_its_last_part() {
     let (scenario, folder) = slow_deployment("summary-parts");
     let [one, two, merged, whole] = ["1", "2", "merged", "whole"].map(|name| folder.join(name));
@@ -120,6 +122,7 @@ const RESERVATIONS: [&str; 4] = [
 ];
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_reservations_of_an_import_reach_every_report_of_its_drills() {
     let folder = imported("reservations");
     folder.run("new --update --out drills", 0);
@@ -163,6 +166,7 @@ fn a_summary_attributes_to_the_files_only_what_comes_from_them() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn writes_that_were_acknowledged_and_lost_are_no_outage() {
     let folder = Folder::new("summary-outage");
     folder.write(

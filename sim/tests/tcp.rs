@@ -145,6 +145,7 @@ const SENTINEL_DRILLS: &[Drill] = &[
 ];
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn sentinel_over_real_sockets() {
     play_all(SENTINEL_DRILLS);
 }
@@ -214,6 +215,7 @@ const OTHER_DRILLS: &[Drill] = &[
 ];
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_other_systems_over_real_sockets() {
     play_all(OTHER_DRILLS);
 }
@@ -265,6 +267,7 @@ fn campaign(folder: &Path, fault: &str, seconds: u32) -> Command {
 
 /// A second run would differ in the number of messages.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_records_that_are_kept_are_those_of_the_run_that_was_judged() {
     let folder = folder("kept");
     let crash = r#"{ "crash": { "target": "replica", "at": "6s", "restart_after": "1s" } }"#;
@@ -281,6 +284,7 @@ fn the_records_that_are_kept_are_those_of_the_run_that_was_judged() {
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "real processes stand still in real time")]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_run_in_which_the_machine_let_a_process_stand_still_is_no_evidence() {
     let folder = folder("starved");
     let crash = r#"{ "crash": { "target": "replica", "at": "8s", "restart_after": "1s" } }"#;

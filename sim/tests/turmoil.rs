@@ -40,6 +40,7 @@ fn a_killed_primary_is_replaced_in_the_time_that_the_timers_allow() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_seed_is_one_run_on_every_thread_and_another_seed_is_another() {
     let lone = run(5).0;
     let threads: Vec<_> = (0..2).map(|_| std::thread::spawn(|| (run(5).0, run(6).0))).collect();
@@ -78,6 +79,7 @@ const EXPIRED: &str = r#"{
 }"#;
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn streams_are_encrypted_who_shows_an_expired_certificate_is_refused_and_a_seed_is_one_run() {
     let loaded = scenario(EXPIRED);
     let run = || turmoil::run(&loaded.scenario, 1, &Detail::default()).expect("it has a wire form");
@@ -106,6 +108,7 @@ fn digests(threads: &str) -> BTreeMap<String, String> {
 
 /// Some of them: `.ci/nightly` does it with all, in the release build.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_scenario_is_one_run_in_every_process_and_on_every_thread() {
     let alone = std::thread::spawn(|| digests("1"));
     let crowded = digests("3");

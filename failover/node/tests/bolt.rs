@@ -270,6 +270,7 @@ fn a_message_without_end_is_refused() {
 
 /// A million damaged inputs: refused, or understood, and never more.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn damaged_input_is_refused_without_harm() {
     let mut random = stream(7, 1, 0, 0);
     let (mut client, _) = pair();

@@ -332,6 +332,7 @@ mod tests {
     use super::{TARGETS, feed};
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn damaged_input_is_accepted_or_refused_and_nothing_else() {
         for target in TARGETS {
             // Enough to meet whole samples as well as damaged ones.

@@ -109,6 +109,7 @@ fn the_removed_parent_of_a_removed_folder_is_not_found() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_thread_that_polls_for_a_minute_makes_few_calls() {
     let mut stage = Stage::new(vec![program(&compiled("odd", &[]), &["poll"])], 1);
     assert_eq!(stage.finish().lines(), ["done"]);

@@ -117,6 +117,7 @@ fn make_random_calls(seeds: std::ops::RangeInclusive<u64>) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn random_calls_do_not_upset_the_supervisor() {
     make_random_calls(1..=2);
 }

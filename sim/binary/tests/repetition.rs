@@ -73,6 +73,7 @@ fn the_run_is_the_same_under_a_seccomp_filter_and_from_another_folder() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_busy_loop_that_counts_ends_the_first_run_and_the_next_one_gets_past_it_repeatably() {
     let programs = || vec![program(&compiled("odd", &[]), &["count"])];
     let mut first = Stage::new(programs(), 1);
@@ -106,12 +107,14 @@ fn a_spinning_thread_lets_the_others_run_in_the_same_way_whether_or_not_its_plac
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_long_computation_is_no_error_even_if_it_only_counts() {
     let mut stage = Stage::new(vec![program(&compiled("odd", &[]), &["compute", "3000000000"])], 1);
     assert_eq!(stage.finish().lines(), ["done"], "{}", stage.problems());
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_fast_path_changes_nothing_in_wakes_polls_and_naps() {
     for seed in 1..=6 {
         let [fast, slow] = [false, true].map(|without_fast_path| {

@@ -52,6 +52,7 @@ fn copies_keep_threads_and_mappings_and_do_not_see_each_other() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_programs_that_test_each_call_can_be_copied_at_any_moment() {
     let names = [
         "files",

@@ -261,6 +261,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn chance_puts_a_right_model_outside_now_and_then_and_a_constant_never() {
         let wide: Vec<f64> = (0..300).map(|i| 0.1 * f64::from(i)).collect();
         for measured in [5, 8, 16] {

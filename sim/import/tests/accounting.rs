@@ -96,6 +96,7 @@ fn text_of(documents: &[Yaml]) -> String {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_unknown_key_is_named_at_every_level_of_every_yaml_file() {
     let (mut blocking, mut too_mild) = (0, Vec::new());
     for sample in &SAMPLES {

@@ -80,6 +80,7 @@ fn mutated(text: &str, random: &mut Random) -> String {
 
 /// Set `FIREDRILL_FUZZ_ROUNDS` for a longer search.
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn no_mutation_of_a_sample_makes_the_importer_panic() {
     let rounds: u64 =
         std::env::var("FIREDRILL_FUZZ_ROUNDS").map_or(40, |text| text.parse().expect("it is a number"));

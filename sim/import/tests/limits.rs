@@ -13,6 +13,7 @@ fn script(text: &str) -> String {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn input_that_grows_without_bounds_is_refused() {
     let aliases = growing(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{},", n - 1).repeat(9)));
     for text in [

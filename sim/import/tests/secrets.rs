@@ -10,6 +10,7 @@ fn leaks(project: &Project, from: &[&str]) -> Option<String> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_damaged_line_of_a_sample_shows_no_password() {
     let damages: [&dyn Fn(&str) -> String; 9] = [
         &|line| line.to_owned(),

@@ -54,6 +54,7 @@ fn a_server_with_a_log_passes_repeatably_and_one_without_loses_writes() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_client_follows_a_failover_through_the_arbiters_and_status_sees_it() {
     let node = "firedrill node --listen {{ ip }}:{{ port }} --data /data --role";
     let sentinel = json!({
@@ -78,6 +79,7 @@ fn a_client_follows_a_failover_through_the_arbiters_and_status_sees_it() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_wrong_password_or_host_is_named_wherever_it_is() {
     let wrong = json!({"password": "swordfish", "every": "5s"});
     for (name, programs, process, words) in [
@@ -112,6 +114,7 @@ fn a_wrong_password_or_host_is_named_wherever_it_is() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_client_that_keeps_its_session_is_reported_if_it_waits_to_the_end() {
     let lost = json!({"faults": [{"host_crash": {"target": "primary", "at": "2s", "forever": true}}]});
     let hangs = |keeps_sessions: bool| {

@@ -270,6 +270,7 @@ fn hunt(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn random_faults_break_no_promise() {
     hunt(0..15);
 }

@@ -34,6 +34,7 @@ fn a_killed_primary_is_replaced_without_loss_and_the_same_way_each_time() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_hand_over_is_shorter_than_a_crash_and_notify_is_the_shortest() {
     let crash = write_gap_ms("cluster/hand-over-crash", 1);
     let plain = write_gap_ms("cluster/hand-over-plain-sigterm", 1);
@@ -51,12 +52,14 @@ fn without_a_majority_nobody_is_elected() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_manual_failover_loses_nothing_and_force_does() {
     assert_eq!(measured(&scenario("cluster/manual-failover"), 1).rpo.writes, Some(0));
     assert!(measured(&scenario("cluster/manual-failover-force"), 1).rpo.writes > Some(0));
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_replayed_order_fails_over_twice_until_it_names_its_replica() {
     let bug = scenario("museum/cluster/c24-the-order-is-replayed");
     assert_eq!(measured(&bug, 1).failover.count, 2);
@@ -86,6 +89,7 @@ fn slots_move_with_their_keys_and_nobody_notices() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_shard_that_gives_all_its_slots_away_is_asked_for_nothing() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/cluster/slots-move-under-load.json");
     let text = std::fs::read_to_string(path).expect("it is there");
@@ -114,6 +118,7 @@ fn probes_ask_the_shard_that_is_named_and_no_other() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_readiness_gate_keeps_what_a_hasty_restart_loses() {
     let gated = measured(&scenario("cluster/rolling-restart-readiness-gate"), 1);
     assert_eq!((gated.rpo.writes, gated.failover.count), (Some(0), 3), "one hand-over a primary");
@@ -121,6 +126,7 @@ fn a_readiness_gate_keeps_what_a_hasty_restart_loses() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_readiness_gate_opens_in_a_cluster_with_a_password() {
     let path = "../scenarios/cluster/rolling-restart-readiness-gate.json";
     let text =
@@ -132,6 +138,7 @@ fn a_readiness_gate_opens_in_a_cluster_with_a_password() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_orphan_gets_a_replica_that_can_take_it_over() {
     assert_eq!(measured(&scenario("cluster/orphan-gets-a-replica"), 1).failover.count, 1);
     assert_eq!(measured(&scenario("cluster/orphan-stays-alone"), 1).failover.count, 0);
@@ -159,6 +166,7 @@ fn only_some_libraries_leave_a_frozen_primary_of_a_shard() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_run_that_ends_while_slots_move_says_how_many_are_left() {
     let under_load = scenario("cluster/slots-move-under-load");
     assert!(measured(&under_load, 1).under_way.is_empty(), "all have moved");

@@ -68,6 +68,7 @@ fn for_programs(row: &Row) -> Option<Row> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn real_programs_in_virtual_time_keep_every_promise() {
     let played = |(at, row): (usize, &Row)| {
         let row = &for_programs(row)?;

@@ -950,6 +950,7 @@ fn play_for_real(at: usize) -> Option<String> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn real_processes_keep_every_promise() {
     let next = AtomicUsize::new(0);
     let work = || {

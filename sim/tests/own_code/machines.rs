@@ -111,6 +111,7 @@ fn a_process_that_handles_sigterm_ends_by_itself_and_any_other_at_once() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_power_loss_leaves_what_was_synced() {
     let fault = r#"{"host_crash": {"target": "one", "at": "5s", "restart_after": "1s"}}"#;
     let found = notes_with_seeds("1..10", fault, |env, note| async move {
@@ -172,6 +173,7 @@ fn votes_after_a_power_loss(mode: &str, syncs_folder: bool) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_file_that_replaces_another_is_whole_on_ext4_and_can_be_torn_in_the_strict_mode() {
     assert_eq!(votes_after_a_power_loss("ext4", false), ["new", "old"]);
     assert_eq!(votes_after_a_power_loss("ext4", true), ["new"]);
@@ -208,6 +210,7 @@ fn disk_under(harm: &str) -> Vec<(u128, Option<std::io::ErrorKind>)> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn disks_are_slow_stuck_or_full_for_as_long_as_the_fault_lasts() {
     let slow = disk_under(r#"{"slow": "300ms"}"#);
     assert!(slow.iter().filter(|(took, error)| *took >= 300 && error.is_none()).count() >= 3, "{slow:?}");
@@ -249,6 +252,7 @@ fn a_server_returns_with_another_address_and_is_found_by_its_name() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_fault_that_finds_no_primary_says_who_should_have_announced_it() {
     let drill = |role: Option<Role>| {
         let server = move |env: Env| async move {

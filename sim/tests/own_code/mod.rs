@@ -3,6 +3,8 @@
 
 mod asker;
 mod dials;
+// Its drill is long, and the manual shows the file as it is.
+#[cfg(debug_assertions)]
 mod first;
 mod machines;
 mod processes;
@@ -121,11 +123,13 @@ fn the_first_drill_of_the_docs_is_the_one_that_runs_here() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_toy_survives_the_crash_of_its_primary() {
     drill(true).hold("1..5");
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn acknowledging_before_the_backup_has_it_is_found_and_can_be_replayed() {
     let failed = std::panic::catch_unwind(|| drill(false).hold("1..5")).expect_err("the bug is found");
     let message = failed.downcast_ref::<String>().expect("a text");
@@ -233,6 +237,7 @@ fn a_pause_in_which_nothing_was_late_had_no_effect() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_fault_that_own_code_cannot_feel_makes_a_run_inert_and_the_drill_inconclusive() {
     for (fault, why) in [
         (r#"{"disk": {"target": "primary", "at": "5s", "harm": "stuck"}}"#, "own::fs"),
@@ -260,6 +265,7 @@ fn a_fault_of_a_process_that_has_ended_says_so() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_seed_is_a_run() {
     let hash = |drill: Drill| drill.run("7").scenarios[0].lines[0].trace_hash.clone();
     assert_eq!(hash(drill(true)), hash(drill(true)));
@@ -267,6 +273,7 @@ fn a_seed_is_a_run() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_shipped_scenario_can_be_a_test_of_any_crate() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/canary/early-ack.json");
     let failed = std::panic::catch_unwind(|| firedrill::testing::hold(file, "1..3")).expect_err("a canary");

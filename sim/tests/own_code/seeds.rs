@@ -14,6 +14,7 @@ const NO_FAULT: &str = "";
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu", target_arch = "x86_64"))]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_order_of_hash_maps_comes_from_the_seed() {
     #[expect(clippy::disallowed_types, reason = "this is what others use")]
     async fn serve(env: Env) -> std::io::Result<()> {
@@ -29,6 +30,7 @@ fn the_order_of_hash_maps_comes_from_the_seed() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn runs_that_differ_are_reported_with_the_first_event_that_does() {
     let starts = AtomicU64::new(0);
     let server = move |env: Env| {

@@ -75,6 +75,7 @@ impl Client for Lists {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_server_on_streams_survives_a_crash() {
     Drill::text(CRASH, "crash", serve, Lists).hold("1..3");
 }

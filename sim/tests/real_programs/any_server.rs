@@ -49,6 +49,7 @@ pub(super) fn process(fields: &Value) -> Value {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_server_with_a_log_passes_and_one_without_loses_writes() {
     folder("programs-log", &json!({})).says("run a.json --backend binary", 0, &["PASS"]);
     let forgetful = folder("programs-no-log", &json!({"settings": {"keep": "nothing"}}));
@@ -66,6 +67,7 @@ fn no_program_starts_unless_the_command_line_asks_for_it() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_seed_gives_the_same_run_with_any_number_of_jobs() {
     let folder = folder("programs-jobs", &json!({}));
     let hashes = |jobs: u8| {
@@ -79,6 +81,7 @@ fn a_seed_gives_the_same_run_with_any_number_of_jobs() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_command_runs_inside_the_world_at_its_moment() {
     let folder = folder("programs-exec", &process(&json!({"environment": {"OWN": "of {{ name }}"}})));
     folder.says(
@@ -92,6 +95,7 @@ fn a_command_runs_inside_the_world_at_its_moment() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_client_that_dies_hangs_or_prints_something_else_never_passes() {
     for (name, ending, exit, words) in [
         ("dies", "exit 3", 6, "exit code 3"),
@@ -134,6 +138,7 @@ fn mistakes_in_a_description_are_explained() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_crash_of_a_child_process_is_shown_and_is_no_pass() {
     let service = json!({"role": "service", "command": "sleep 9; sh -c 'kill -SEGV $$'; sleep 99"});
     let folder = folder("programs-crash", &json!({"machines": {"side": {"processes": {"side": service}}}}));
@@ -141,6 +146,7 @@ fn a_crash_of_a_child_process_is_shown_and_is_no_pass() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn merging_starts_no_program_unless_the_command_line_asks_for_it() {
     let folder = folder("programs-merge", &json!({}));
     folder.run("run a.json --backend binary --partition slice:1/1 --out part", 0);
@@ -148,6 +154,7 @@ fn merging_starts_no_program_unless_the_command_line_asks_for_it() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_disk_fault_excuses_the_exit_of_its_node_and_no_other_crash() {
     for (name, ending, target, exit, words) in [
         ("exits", "exit 1", "side-1", 0, "a fault made a program end"),
@@ -181,6 +188,7 @@ fn a_failed_set_up_command_is_quoted_without_its_passwords() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_client_that_cannot_start_is_called_a_client() {
     let folder = folder("programs-client-import", &json!({}));
     folder.write("client.sh", "echo no such module >&2; exit 1");
@@ -189,6 +197,7 @@ fn a_client_that_cannot_start_is_called_a_client() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_result_without_a_final_state_gives_the_reason_of_the_client() {
     let folder = folder("programs-final-state", &json!({}));
     let refusal = "  field node && { echo fail only the proxy is known; continue; }\n  field key;";
@@ -200,6 +209,7 @@ fn a_result_without_a_final_state_gives_the_reason_of_the_client() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_status_that_never_reports_a_role_makes_the_run_inconclusive() {
     let with = |name: &str, command: &str| {
         let status = json!({"command": command, "every": "2s", "events": {"primary": "leader"}});

@@ -12,6 +12,7 @@ fn with_script(name: &str, script: &str) -> Folder {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
     // Twenty sends from one place would take the fast path.
     let script = r#"[ -e began ] && echo "found $(ls step*) $(cat step*)." && exit
@@ -37,6 +38,7 @@ fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_reset_breaks_a_waiting_read_and_spares_the_next_connection() {
     let script = r#"(sleep 1; exec 3<> /dev/tcp/db-2/6379; read <&3; exec 3<> /dev/tcp/db-2/6379; printf 'PING\r\n' >&3; head -n 1 <&3) &"#;
     let folder = with_script("reset", script);
@@ -50,6 +52,7 @@ fn a_reset_breaks_a_waiting_read_and_spares_the_next_connection() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
     let script = r#"say() { echo '{"antithesis_assert": {"assert_type": "'$1'", "hit": '$2', "condition": false, "message": "'$3'"} }'; }
         exec >> $ANTITHESIS_SDK_LOCAL_OUTPUT; say always false declared; say sometimes true rare

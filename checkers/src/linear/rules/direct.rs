@@ -485,6 +485,7 @@ mod tests {
 
     /// With values that do not repeat nothing that holds is left to the long way round, and nothing else passes.
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn it_says_exactly_what_holds() {
         for (seed, flavour) in (50..).zip([Flavour::Unique, Flavour::UniqueCas, Flavour::List]) {
             let mut rng = Rng::new(seed);

@@ -108,6 +108,7 @@ mod tests {
 
     /// Every stretch of small histories, so that many begin and end in the middle of operations.
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn no_stretch_refutes_a_history_that_has_an_order() {
         let mut rng = Rng::new(41);
         let (mut orders, mut refuted) = (0, 0);

@@ -222,6 +222,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn a_thousand_failing_scenarios_still_fit_into_a_comment() {
         let mut campaign = sample::campaign(sample::Size::Small);
         let bad = campaign.scenarios[1].clone();

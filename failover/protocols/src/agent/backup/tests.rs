@@ -336,6 +336,7 @@ fn a_drill_reports_what_a_disaster_now_would_cost_with_and_without_an_archive() 
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_year_of_nightly_backups_restores_every_point_that_it_promises() {
     let year = year(11);
     assert_eq!((year.nights, year.wrong), (365, 0), "{year:?}");

@@ -56,6 +56,7 @@ mod tests {
     use std::path::Path;
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn every_known_bug_with_a_remedy_names_its_fix() {
         let load = |path: &Path| crate::scenario::load(path).expect("it is valid").scenario;
         let folder = Path::new(BUILT_IN).join("museum");

@@ -116,6 +116,7 @@ fn run(seed: u64) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn streams_deliver_exactly_the_bytes_that_were_sent_under_any_cuts_and_loss() {
     (0..300).for_each(run);
 }

@@ -239,11 +239,13 @@ fn compare_generated(shell: &str, cases: usize, seed: u64) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn generated_scripts_leave_the_files_that_dash_leaves_or_are_reported() {
     compare_generated("dash", 300, 1);
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn generated_scripts_leave_the_files_that_bash_leaves_or_are_reported() {
     compare_generated("bash", 300, 2);
 }
