@@ -103,6 +103,47 @@ services:
 
     #[test]
     #[ignore = "needs the images of .ci/images"]
+    fn no_output_shows_the_passwords_that_a_container_prints() {
+        let folder = project("compose-passwords");
+        let text = r#"x-firedrill: {drills: {recovery: 5s, rejoins: 3s}}
+services:
+  cache:
+    image: redis:7
+    restart: on-failure:1
+    environment: {DB_PW: Hush-short, ADMIN_PASSWORD_FILE: /etc/app/admin, URL: 'amqp://app:Hush%2Furl@mq', REDIS_PASSWORD: redis}
+    env_file: app.env
+    secrets: [login]
+    volumes: [./app:/etc/app:ro]
+    command:
+      - sh
+      - -c
+      - |
+        cat /run/secrets/login /etc/app/*
+        echo "with $$DB_PW $$RABBITMQ_ERLANG_COOKIE $$URL Hush/url $WORD for redis-server"
+        mkdir once && exec redis-server --requirepass $$REDIS_PASSWORD
+        PASSWORD=$WORD exit 3
+secrets: {login: {file: login}}
+"#;
+        folder.write("compose.yaml", text);
+        folder.write("app.env", "RABBITMQ_ERLANG_COOKIE=Hush-cookie\n");
+        folder.write("login", "Hush-secret\n");
+        folder.write("app/admin", "Hush-admin\n");
+        folder.write("app/client.cnf", "[client]\npassword=Hush-ini\n");
+        folder.write("app/settings.json", "{\"apiKey\": \"Hush-json\"}\n");
+        let shown = "with *** *** amqp://app:***@mq *** *** for redis-server";
+        let run = "run compose.yaml --real --drill process-killed --rto 5s --seeds 1 --out results -vv";
+        let mut printed = folder.says(run, 4, &[shown]);
+        let exec = "replay results/drills/process-killed.json --seed 1 --real --at 1s --on cache --exec env";
+        printed += &folder.says(exec, 0, &["DB_PW=***", "REDIS_PASSWORD=***", "_FILE=/etc/app/admin"]);
+        assert!(!printed.contains("Hush"), "{printed}");
+        assert!(folder.read("results/report.html").contains(shown));
+        let found =
+            std::process::Command::new("grep").arg("-rl").arg("Hush").arg(folder.0.join("results")).output();
+        assert_eq!(String::from_utf8_lossy(&found.expect("grep runs").stdout), "");
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
     fn kept_drills_follow_the_file_and_cannot_pass_with_a_part_left_out() {
         let folder = project("compose-new");
         // The drills must find the Compose file even from a folder that is a link.

@@ -167,3 +167,20 @@ fn every_command_that_writes_a_capsule_names_its_passwords_once() {
     folder.scenario("b", &json!({"expect": ["rpo.writes_max == 0"]}));
     assert!(!folder.run("run b.json --out plain", 1).contains("password"));
 }
+
+/// A warning that is often wrong gets ignored.
+#[test]
+fn no_built_in_file_is_warned_of_unless_it_speaks_of_a_password() {
+    let mut warned = Vec::new();
+    for path in firedrill::gallery::scenarios(firedrill::gallery::BUILT_IN.as_ref()) {
+        let scenario = firedrill::scenario::load(&path).expect("it is built in").scenario.to_value();
+        let fields = firedrill::campaign::fields_with_passwords(&scenario);
+        if !fields.is_empty() {
+            let text = json!([scenario["system"], scenario["faults"]]).to_string().to_lowercase();
+            warned.push((text.contains("pass"), path, fields));
+        }
+    }
+    assert!(!warned.is_empty());
+    warned.retain(|(is_right, ..)| !is_right);
+    assert_eq!(warned, []);
+}

@@ -47,6 +47,9 @@ pub struct Programs {
     /// The approximations and refusals that can affect the verdict, each with its difference from Linux.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub caveats: BTreeMap<String, String>,
+    /// The value of each metric such as `log /denied/` whose lines no longer match, because a password is masked in them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub counts_before_masking: BTreeMap<String, u64>,
 }
 
 fn is_zero(number: &u32) -> bool {

@@ -4,6 +4,7 @@
 //! programs and removes their files. No caller can therefore mistake half a run for a whole one. A caller that has
 //! something to keep calls [`unless_stopped`]. Nothing here is visible to a run, so digests do not depend on it.
 
+use firedrill_secrets::run::mask;
 use std::any::Any;
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -144,8 +145,13 @@ pub(crate) fn update(change: impl FnOnce(&mut Activity)) {
     OWN.with_borrow(|own| own.as_ref().map(|own| change(&mut locked(own))));
 }
 
-/// Announces the phase of this thread's run.
-pub fn enter(phase: Phase) {
+/// Announces the phase of this thread's run, without the run's passwords.
+pub fn enter(mut phase: Phase) {
+    match &mut phase {
+        Phase::Command(command) | Phase::SetUp { command, .. } => *command = mask(command),
+        Phase::Starting(awaited) => awaited.iter_mut().for_each(|text| *text = mask(text)),
+        Phase::Preparing | Phase::Running | Phase::Checking => {}
+    }
     update(|activity| activity.phase = phase);
 }
 

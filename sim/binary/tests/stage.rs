@@ -5,7 +5,6 @@ use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::kernel::{Latency, Settings};
 use firedrill_simulator::layout::NoModel;
-use firedrill_simulator::secrets::without_passwords;
 use firedrill_simulator::world::{Action, FaultId, Happening, Host, HostIndex, Layout, Names, Process};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -55,7 +54,7 @@ pub fn privileged(nodes: &[usize]) -> Deployment {
     deployment
 }
 
-/// The lines that a program prints when it runs natively in an empty folder, masked as notes are.
+/// The lines that a program prints when it runs natively in an empty folder.
 pub fn natively(file: &Path) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let output = std::process::Command::new(file)
@@ -64,7 +63,7 @@ pub fn natively(file: &Path) -> Vec<String> {
         .output()
         .unwrap();
     assert!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stdout));
-    String::from_utf8_lossy(&output.stdout).lines().map(|line| without_passwords(line.trim_end())).collect()
+    String::from_utf8_lossy(&output.stdout).lines().map(|line| line.trim_end().to_owned()).collect()
 }
 
 /// What `programs/NAME.sh` prints when it runs in the new namespaces that these options of `unshare` make.

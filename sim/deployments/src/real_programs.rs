@@ -18,6 +18,15 @@ pub struct Findings {
     pub(crate) survey_of_pods: Option<kubernetes::Survey>,
 }
 
+impl Findings {
+    /// Has the run of this thread mask the passwords that are known so far.
+    pub fn mask_passwords(&self) {
+        firedrill_secrets::run::with_passwords(|all| {
+            self.passwords.iter().for_each(|password| all.learn(password))
+        });
+    }
+}
+
 /// What runs on the backend `binary`.
 #[doc(hidden)]
 #[non_exhaustive]

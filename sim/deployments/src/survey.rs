@@ -4,7 +4,8 @@ use crate::{Findings, RealPrograms, RealSystem, compose, kubernetes};
 use firedrill_binary::activity::{self, Activity};
 use firedrill_binary::{KnownLoop, Report, Values};
 use firedrill_checkers::record::NodeClass;
-use firedrill_input::secrets::Secrets;
+use firedrill_secrets::Passwords;
+use firedrill_secrets::run::{self, mask};
 use firedrill_simulator::layout::{Client, SIMULATED};
 use firedrill_simulator::shared::load::Load;
 use firedrill_simulator::shared::settings::Settings;
@@ -39,20 +40,21 @@ fn survey<T>(system: &dyn RealSystem, result_in: fn(Findings) -> Option<T>) -> R
     crate::host::check_host()?;
     let _listed =
         activity::begin_run(Activity { name: format!("survey seed {SEED}"), ..Activity::default() });
+    let _masking = run::begin(Passwords::default());
     let mut loops = Vec::new();
     loop {
-        let (report, findings) = start(system, &loops)?;
+        let (report, mut findings) = start(system, &loops).map_err(|why| mask(&why))?;
         // As a run does, the survey begins again for each busy loop that counts its turns.
         if let Some(found) = report.known_loop.filter(|found| found.is_new_among(&loops)) {
             loops.push(found);
             continue;
         }
-        let secrets = Secrets::default();
-        findings.passwords.iter().for_each(|password| secrets.learn(password));
+        findings.mask_passwords();
+        let warnings = findings.survey.iter_mut().flat_map(|survey| &mut survey.warnings);
+        let of_pods = findings.survey_of_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
+        warnings.chain(of_pods).for_each(|text| *text = mask(text));
         let problems: Vec<String> = report.problems.into_iter().filter(|it| it != SURVEYED).collect();
-        return result_in(findings)
-            .filter(|_| problems.is_empty())
-            .ok_or_else(|| secrets.hide(&problems.join("\n")));
+        return result_in(findings).filter(|_| problems.is_empty()).ok_or_else(|| mask(&problems.join("\n")));
     }
 }
 
@@ -60,6 +62,7 @@ fn start(system: &dyn RealSystem, loops: &[KnownLoop]) -> Result<(Report, Findin
     // The discovery asks its questions from the machine of the first client.
     let layout = system.layout(SIMULATED, &[Client::new("client-1", NodeClass::Client)]);
     let RealPrograms { mut deployment, findings, .. } = system.programs(&layout)?;
+    findings.borrow().mask_passwords();
     deployment.values = Values { are_lists: true, bytes: Load::default().value.0 as usize };
     deployment.known_loops = loops.to_vec();
     let mut world = firedrill_binary::start(layout, &Settings::usual(SEED), None, deployment)

@@ -25,7 +25,6 @@ pub use firedrill_checkers::CompactSort;
 pub use firedrill_deployments::images;
 pub use firedrill_gallery as gallery;
 pub use firedrill_input::nearest;
-use firedrill_scenario::password_places;
 #[doc(hidden)]
 pub use firedrill_scenario::reservations;
 pub use firedrill_scenario::{self as scenario, faults, units};

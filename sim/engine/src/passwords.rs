@@ -1,33 +1,11 @@
-//! Finds the passwords in the description of a system, and hides them in what runs record and reports show.
-//!
-//! A real program can print a password anywhere, so it is recognised by its value once the description has shown it
-//! to be one.
+//! Finds the passwords in the description of a system, also those that its templates take from settings.
 
-use crate::password_places::{is_secret_name, passwords_in};
-use crate::run::Outcome;
 use crate::scenario::Scenario;
-use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact};
-use firedrill_protocols::contract::Op;
+use firedrill_secrets::{MASK, is_password, is_secret_name, places};
 use serde_json::{Map, Value};
-use std::cell::LazyCell;
-use std::collections::BTreeSet;
-use std::ops::Range;
 
-const MASK: &str = "***";
-
-/// A shorter password cannot be told from ordinary text, so it is hidden only in the place of a password.
+/// A shorter text around the expression of a template, or a shorter number, is no password.
 const LENGTH_MIN: usize = 4;
-
-/// A password of this length is hidden even inside a longer word.
-const LENGTH_DISTINCT: usize = 8;
-
-/// A line of a log that has this length may have been cut in the middle of a password.
-const CUT_LENGTH_MIN: usize = 200;
-
-/// Words that logs contain anyway. To hide one everywhere would garble the text and show which word the password is.
-const ORDINARY: &str = "admin auth default etcd false none null pass password patroni peer postgres primary redis replica \
-    replication root scram-sha-256 secret test true trust user valkey";
 
 /// The keys whose texts are patterns or names, in which a word such as `password` is followed by no secret.
 const PATTERNS: [&str; 4] = ["log", "matches", "events", "needs"];
@@ -38,7 +16,7 @@ const MARK: char = '\u{1}';
 /// The passwords of a scenario.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Passwords(BTreeSet<String>);
+pub struct Passwords(pub(crate) firedrill_secrets::Passwords);
 
 impl Passwords {
     /// Finds the passwords in the settings, variables, commands and files of a scenario's system, and in its faults.
@@ -46,16 +24,9 @@ impl Passwords {
         let whole = scenario.to_value();
         let (system, none) = (&whole["system"], Map::new());
         let settings = system["programs"]["settings"].as_object().unwrap_or(&none);
-        let mut search = Search { settings, used: Vec::new(), found: BTreeSet::new() };
+        let mut search = Search { settings, used: Vec::new(), found: Default::default() };
         search.value(system, Place::default());
         search.value(&whole["faults"], Place::default());
-        Passwords(search.found)
-    }
-
-    /// Adds passwords that the scenario does not contain.
-    pub(crate) fn with(self, more: &BTreeSet<String>) -> Passwords {
-        let mut search = Search { settings: &Map::new(), used: Vec::new(), found: self.0 };
-        more.iter().for_each(|password| search.remember(password));
         Passwords(search.found)
     }
 
@@ -68,8 +39,7 @@ impl Passwords {
     pub fn shown(&self, name: &str, value: &str) -> String {
         // Settings such as `auth` and `keys` are often switches or counts.
         let is_count = value.len() < LENGTH_MIN && value.bytes().all(|byte| byte.is_ascii_digit());
-        let is_plain = is_count && !name.to_lowercase().contains("pass")
-            || ["true", "false", "yes", "no"].contains(&value);
+        let is_plain = is_count && !name.to_lowercase().contains("pass") || !is_password(value);
         if !is_plain && (is_secret_name(name) || self.0.contains(value)) {
             MASK.to_owned()
         } else {
@@ -79,83 +49,8 @@ impl Passwords {
 
     /// Returns a text without these passwords.
     pub fn hide(&self, text: &str) -> String {
-        let mut places: Vec<Range<usize>> =
-            self.0.iter().flat_map(|password| places_of(password, text)).collect();
-        places.compact_sort_by_key(|place| place.start);
-        let (mut shown, mut end) = (String::new(), 0);
-        for place in places {
-            if place.start >= end {
-                shown = shown + &text[end..place.start] + MASK;
-            }
-            end = end.max(place.end);
-        }
-        shown + &text[end..]
+        self.0.hide(text)
     }
-
-    /// Hides the passwords in every text that a run took from its programs.
-    pub(crate) fn hide_in(&self, outcome: &mut Outcome) {
-        if self.0.is_empty() {
-            return;
-        }
-        let records = &mut outcome.records;
-        let mut texts: Vec<&mut String> = outcome.events.iter_mut().collect();
-        texts.extend(records.observations.iter_mut().filter_map(|seen| match &mut seen.fact {
-            Fact::Note(text) => Some(text),
-            _ => None,
-        }));
-        texts.extend(records.journal.faults.iter_mut().map(|fault| &mut fault.label));
-        texts.extend(records.journal.messages.iter_mut().map(|message| &mut message.label));
-        texts.extend(
-            records.journal.without_effect.values_mut().chain(records.journal.shortened.values_mut()),
-        );
-        if let Some(programs) = &mut records.programs {
-            texts.extend(
-                programs
-                    .problems
-                    .iter_mut()
-                    .chain(&mut programs.hanging_clients)
-                    .chain(&mut programs.changes),
-            );
-            texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));
-        }
-        for text in texts {
-            // A refused command and a blocked failover are recognised by the beginnings of their notes.
-            let kept = [Op::REFUSED, FAILOVER_BLOCKED]
-                .into_iter()
-                .find(|start| text.starts_with(start))
-                .unwrap_or("");
-            *text = kept.to_owned() + &self.hide(&text[kept.len()..]);
-        }
-    }
-}
-
-/// The places in a text at which a password must be hidden.
-fn places_of(password: &str, text: &str) -> Vec<Range<usize>> {
-    let is_ordinary =
-        password.len() < LENGTH_MIN || ORDINARY.split(' ').any(|word| word.eq_ignore_ascii_case(password));
-    let is_word = |place: &Range<usize>| {
-        !text[..place.start].ends_with(char::is_alphanumeric)
-            && !text[place.end..].starts_with(char::is_alphanumeric)
-    };
-    let known = LazyCell::new(|| passwords_in(text));
-    let is_hidden = |place: &Range<usize>| {
-        !is_ordinary && (password.len() >= LENGTH_DISTINCT || is_word(place))
-            || known.iter().any(|known| known.start == place.start)
-    };
-    let all = text.match_indices(password).map(|(at, _)| at..at + password.len());
-    let mut places: Vec<Range<usize>> = all.filter(is_hidden).collect();
-    let mut end = 0;
-    for line in text.split_inclusive('\n') {
-        let content = line.trim_end_matches(['\n', '`']);
-        if !is_ordinary && content.len() >= CUT_LENGTH_MIN {
-            let is_end =
-                |length: &usize| password.get(..*length).is_some_and(|start| content.ends_with(start));
-            let length = (LENGTH_MIN..password.len()).rev().find(is_end);
-            places.extend(length.map(|length| end + content.len() - length..end + content.len()));
-        }
-        end += line.len();
-    }
-    places
 }
 
 /// Where a value stands in a description.
@@ -172,7 +67,7 @@ struct Search<'a> {
     settings: &'a Map<String, Value>,
     /// The setting of each expression that was marked.
     used: Vec<&'a Value>,
-    found: BTreeSet<String>,
+    found: firedrill_secrets::Passwords,
 }
 
 impl Search<'_> {
@@ -183,7 +78,9 @@ impl Search<'_> {
                     fields.iter().filter(|(name, _)| place.is_free || !PATTERNS.contains(&name.as_str()))
                 {
                     let is_free = place.is_free || name == "settings" || name == "environment";
-                    let is_secret = place.is_secret || is_secret_name(name) && (is_free || inner.is_string());
+                    // Among the user's own names, even `key` is likely to mean a secret.
+                    let is_named = is_secret_name(name) || place.is_free && name == "key";
+                    let is_secret = place.is_secret || is_named && (is_free || inner.is_string());
                     self.value(inner, Place { is_free, is_secret });
                 }
             }
@@ -231,7 +128,7 @@ impl Search<'_> {
     }
 
     fn text(&mut self, text: &str) {
-        passwords_in(text).into_iter().for_each(|place| self.learn(&text[place]));
+        places(text).into_iter().for_each(|password| self.learn(password));
     }
 
     /// Remembers a password. A setting from which a template builds one is a password too.
@@ -240,7 +137,7 @@ impl Search<'_> {
         for (at, part) in password.split(MARK).enumerate() {
             match part.parse().ok().filter(|_| at % 2 == 1).and_then(|at: usize| self.used.get(at).copied()) {
                 Some(setting) => self.remember_all(setting),
-                None if at % 2 == 0 && (!is_built || part.len() >= LENGTH_MIN) => self.remember(part),
+                None if at % 2 == 0 && (!is_built || part.len() >= LENGTH_MIN) => self.found.learn(part),
                 None => {}
             }
         }
@@ -248,46 +145,13 @@ impl Search<'_> {
 
     fn remember_all(&mut self, setting: &Value) {
         match setting {
-            Value::String(text) => self.remember(text),
-            Value::Number(number) => self.remember(&number.to_string()),
+            Value::String(text) => self.found.learn(text),
+            Value::Number(number) => self.found.learn(&number.to_string()),
             Value::Array(items) => items.iter().for_each(|item| self.remember_all(item)),
             Value::Object(fields) => fields.values().for_each(|field| self.remember_all(field)),
             Value::Null | Value::Bool(_) => {}
         }
     }
-
-    /// Remembers each line of a password, also in the forms in which programs print it.
-    fn remember(&mut self, password: &str) {
-        // The shell replaces such a variable, and its value is found where it is set.
-        let is_variable = |text: &str| {
-            let name = text.strip_prefix('$').map(|name| name.trim_matches(['{', '}']));
-            name.is_some_and(|name| name.chars().all(|c| c.is_ascii_uppercase() || c == '_'))
-        };
-        for line in password.lines().map(str::trim).filter(|line| !line.is_empty() && !is_variable(line)) {
-            let escaped = line.replace('\\', "\\\\").replace('"', "\\\"");
-            self.found.extend([line.to_owned(), escaped, percent_decoded(line), percent_encoded(line)]);
-        }
-    }
-}
-
-fn percent_decoded(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        match part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => bytes.extend([byte].into_iter().chain(part[2..].bytes())),
-            None => bytes.extend([b'%'].into_iter().chain(part.bytes())),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
-fn percent_encoded(text: &str) -> String {
-    let encoded = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    text.bytes().map(encoded).collect()
 }
 
 #[cfg(test)]

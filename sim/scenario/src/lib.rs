@@ -15,8 +15,6 @@ mod load;
 mod locate;
 #[doc(hidden)]
 pub mod logs;
-#[doc(hidden)]
-pub mod password_places;
 mod places;
 mod plain;
 mod refine;

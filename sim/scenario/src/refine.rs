@@ -6,8 +6,8 @@
 use super::form::{Key, form_at, keys, settings_of};
 use super::load::Diagnosis;
 use super::{Scenario, locate};
-use crate::password_places::excerpt_of;
 use firedrill_input::nearest::nearest;
+use firedrill_secrets::excerpt_of;
 use serde_json::Value;
 
 /// The parser's message about a scenario, without its place.

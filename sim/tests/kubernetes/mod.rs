@@ -93,7 +93,8 @@ fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself()
         (125, "[ $(cat /config/colour /etc/colour) = bluered ]"),
     ];
     folder.write("commands.json", &commands(&steps));
-    folder.says("run commands.json --real --out results", 0, &["passed"]);
+    let said = folder.says("run commands.json --real --out results -vv", 0, &["passed", "init has ***"]);
+    assert!(!said.contains(PASSWORD));
 
     let found = std::process::Command::new("grep")
         .args(["-rl", PASSWORD, "drills", "results"])

@@ -34,7 +34,8 @@ spec:
       initContainers:
         - name: init
           image: redis:7
-          command: [sh, -c, echo init >> /data/log]
+          command: [sh, -c, echo init >> /data/log; echo init has $WORD]
+          env: [{name: WORD, valueFrom: {secretKeyRef: {name: store, key: password}}}]
           volumeMounts: [&data {name: data, mountPath: /data, subPath: redis/files}]
         - name: sidecar
           image: redis:7

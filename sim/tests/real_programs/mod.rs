@@ -5,5 +5,6 @@ mod any_server;
 mod command_line;
 mod images;
 mod interrupts;
+mod passwords;
 mod redis;
 mod search;

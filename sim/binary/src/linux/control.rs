@@ -154,6 +154,7 @@ impl Linux {
             deviations: BTreeMap::new(),
             last_refusal: None,
             accepted_refusals: Vec::new(),
+            learns_passwords: false,
             cpu: Default::default(),
             usage: Usage::default(),
             busy_loops: Vec::new(),

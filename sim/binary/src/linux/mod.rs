@@ -27,6 +27,7 @@ mod inspection;
 mod interfaces;
 mod job_control;
 mod naps;
+mod passwords;
 mod permissions;
 mod pipes;
 mod processes;
@@ -138,6 +139,8 @@ pub struct Linux {
     /// The missing calls and options that may fail without making the run inconclusive.
     pub accepted_refusals: Vec<String>,
     pub cpu: cpu::Cpu,
+    /// Whether the run learns the passwords that programs are given.
+    pub learns_passwords: bool,
     usage: crate::Usage,
     /// The busy loops that are known, and the one that has ended this run.
     pub busy_loops: Vec<crate::KnownLoop>,

@@ -4,7 +4,7 @@ use super::calls::Call;
 use super::calls::arguments::Type;
 use super::calls::table::types_of;
 use super::{Linux, ThreadId};
-use firedrill_simulator::secrets::without_passwords;
+use firedrill_secrets::{CUT, MASK};
 use firedrill_simulator::trace::StableHasher;
 use syscalls::Sysno;
 
@@ -78,20 +78,23 @@ pub(super) fn arguments_of(call: &Call, result: i64) -> String {
         Type::Size => Some((value as i64).to_string()),
         Type::Flags => Some(format!("{:#x}", value as u32)),
         Type::Path => Some(quoted(&call.memory.read_string(value, 4_096).unwrap_or_default())),
-        Type::Bytes => Some(quoted(&shown_bytes(
-            &call.memory.read(value, (result.max(0) as usize).min(SHOWN_BYTES)).unwrap_or_default(),
-        ))),
+        Type::Bytes => {
+            let start = call.memory.read(value, (result.max(0) as usize).min(SHOWN_BYTES + 1));
+            Some(format!("\"{}\"", shown_bytes(&start.unwrap_or_default())))
+        }
         Type::Address => None,
     };
     let types = Sysno::new(call.number as usize).map_or(&[][..], types_of);
     types.iter().zip(call.arguments).filter_map(show).collect::<Vec<_>>().join(", ")
 }
 
-/// The start of a buffer, or nothing if it may hold a password.
-pub fn shown_bytes(bytes: &[u8]) -> Vec<u8> {
-    let start = &bytes[..bytes.len().min(SHOWN_BYTES)];
-    let text = String::from_utf8_lossy(start).to_ascii_lowercase();
-    let is_secret =
-        ["auth", "pass", "acl"].iter().any(|word| text.contains(word)) || without_passwords(&text) != text;
-    if is_secret { b"***".to_vec() } else { start.to_vec() }
+/// The start of a buffer with its bytes escaped. A login is left out, because protocols encode its password in their own ways.
+pub fn shown_bytes(bytes: &[u8]) -> String {
+    let start = bytes[..bytes.len().min(SHOWN_BYTES)].escape_ascii().to_string();
+    let lower = start.to_ascii_lowercase();
+    match bytes.len() {
+        _ if ["auth", "pass", "acl"].iter().any(|word| lower.contains(word)) => MASK.to_owned(),
+        ..=SHOWN_BYTES => start,
+        _ => format!("{start}{CUT}"),
+    }
 }

@@ -7,7 +7,6 @@ use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_contract::{
     Failure, Key, Observation, Op, Outcome, RequestId, Role, Shard, SocketAddrV4, Value,
 };
-use firedrill_simulator::secrets::without_passwords;
 use firedrill_simulator::world::Happening;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, VecDeque};
@@ -225,7 +224,7 @@ impl BinaryWorld {
         let (values, op) = (self.values, self.open_operation(node));
         let Some((outcome, reason)) = op.as_ref().and_then(|op| values.outcome(op, line)) else {
             self.client(node).sent = None;
-            let shown = without_passwords(&line.chars().take(200).collect::<String>());
+            let shown = line.chars().take(200).collect::<String>();
             let expected = match &op {
                 None => "it was not asked anything, and its log belongs on its standard error",
                 Some(Op::Cas { .. }) => "a `cas` is answered with `ok true`, `ok false`, `fail` or `unknown`",
@@ -248,7 +247,7 @@ impl BinaryWorld {
         if reason != std::mem::replace(&mut self.client(node).last_reason, reason.to_owned())
             && !reason.is_empty()
         {
-            let fact = Observation::Note(without_passwords(&reason.chars().take(200).collect::<String>()));
+            let fact = Observation::Note(reason.chars().take(200).collect());
             // A result gives the reason why a final read failed, so that note is kept even if no others are.
             if self.shared.notes || self.shared.members[node].class == NodeClass::Service {
                 let node = NodeIndex(node as u16);
@@ -324,7 +323,7 @@ impl BinaryWorld {
             Some(Exit::Code(0)) => Outcome::Text(output),
             Some(exit) => {
                 let words = format!("{exit}: {}", output.trim_end().lines().last().unwrap_or_default());
-                let fact = Op::refused(&without_passwords(&words));
+                let fact = Op::refused(&words);
                 self.shared.happenings.push(Happening::Observed {
                     node: NodeIndex(operator as u16),
                     shard: Shard(0),

@@ -8,7 +8,6 @@ use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, JobId, Linux, NAME_SERVER, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, KnownLoop, Program, Sandbox, Start};
 use firedrill_simulator::kernel::{Latency, Settings};
-use firedrill_simulator::secrets::without_passwords;
 use firedrill_simulator::trace::StableHasher;
 use firedrill_simulator::world::{Data, Host, HostIndex};
 use std::collections::{BTreeMap, VecDeque};
@@ -126,7 +125,7 @@ pub(crate) fn output_of(program: &Program) -> Result<String, String> {
         let _listed = activity::begin(Activity::default());
         // The text after `python3 -c` names no program.
         let shown = if command.program().ends_with("sh") { command.shown() } else { command.program() };
-        activity::enter(Phase::Command(without_passwords(shown)));
+        activity::enter(Phase::Command(shown.to_owned()));
         let mut linux = alone(&files_of(program), "host", &host, StableHasher::digest(&"host"))
             .map_err(|error| format!("cannot run: {error}"))?;
         // The answer is no part of a run, and the program may refuse to start without some feature.
@@ -209,10 +208,7 @@ fn set_up(
     past_busy_loops(new, |linux| {
         (linux.cpu, linux.accepted_refusals) = (cpu.clone(), accepted.to_vec());
         for command in commands {
-            activity::enter(Phase::SetUp {
-                node: node.to_owned(),
-                command: without_passwords(command.shown()),
-            });
+            activity::enter(Phase::SetUp { node: node.to_owned(), command: command.shown().to_owned() });
             let failed = |why: String| {
                 Error::SetUp(format!("the set-up command `{}` of {node} {why}", command.shown()))
             };

@@ -1,6 +1,5 @@
 //! Keeps the lines of a program that explain why it has ended.
 
-use firedrill_simulator::secrets::without_passwords;
 use std::collections::VecDeque;
 
 const LAST_LINES: usize = 12;
@@ -56,7 +55,7 @@ impl LastLines {
 
     pub(super) fn lines(&self) -> Vec<String> {
         let gap = (self.skipped > 0).then(|| format!("... {} more lines ...", self.skipped));
-        self.first.iter().chain(&gap).chain(&self.last).map(|line| without_passwords(line)).collect()
+        self.first.iter().chain(&gap).chain(&self.last).cloned().collect()
     }
 
     /// The end of a sentence about a program that has failed, with the calls that it was refused.

@@ -370,11 +370,8 @@ impl BinaryWorld {
                 continue;
             };
             let sent = SimTime(delivery.sent.saturating_sub(self.shared.linux.origin / 1_000));
-            let label = format!(
-                "{} bytes: {}",
-                delivery.bytes.len(),
-                crate::linux::shown_bytes(&delivery.bytes).escape_ascii()
-            );
+            let label =
+                format!("{} bytes: {}", delivery.bytes.len(), crate::linux::shown_bytes(&delivery.bytes));
             self.shared.happenings.push(Happening::Message { sent, from, to, label });
         }
     }

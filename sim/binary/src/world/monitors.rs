@@ -5,7 +5,6 @@ use super::{BinaryWorld, Purpose, Task, owner};
 use crate::Query;
 use crate::linux::JobId;
 use firedrill_contract::{Mark, Observation, Role};
-use firedrill_simulator::secrets::without_passwords;
 use firedrill_simulator::shared::net::SocketId;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -242,7 +241,7 @@ impl BinaryWorld {
     /// A built-in client has got a reply, or has failed for this reason.
     pub(super) fn finish_role_query(&mut self, key: Key, reply: Result<String, String>) {
         let (Ok(text) | Err(text)) = &reply;
-        let (text, status) = (without_passwords(text), &mut self.real(key.node).status);
+        let (text, status) = (text.clone(), &mut self.real(key.node).status);
         match (key.monitor, &reply) {
             (None, Ok(_)) => status.last_check = Some(format!("got the reply `{text}`")),
             (None, Err(_)) => status.last_check = Some(format!("failed with `{text}`")),

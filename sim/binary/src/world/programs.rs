@@ -8,7 +8,6 @@ use crate::linux::fs::Tree;
 use crate::{Additions, Command, Crash, Exit, Launch, Monitor, Program, Query, Start};
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Life, NodeIndex};
 use firedrill_contract::{Ipv4Addr, Observation, Role, Shard};
-use firedrill_simulator::secrets::without_passwords;
 use firedrill_simulator::world::{Data, Happening, MEANS, Resolution};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -298,7 +297,6 @@ impl BinaryWorld {
         }
         let fact = match fact {
             Observation::Note(text) if !self.shared.notes && !text.starts_with(FAILOVER_BLOCKED) => return,
-            Observation::Note(text) => Observation::Note(without_passwords(&text)),
             Observation::Mark { mark, about } => {
                 Observation::Mark { mark, about: about.map(|it| self.shared.identity_at(it)) }
             }

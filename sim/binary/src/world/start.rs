@@ -8,7 +8,6 @@ use crate::activity::{self, Phase};
 use crate::linux::{JobId, SECOND};
 use crate::{Exit, Watcher};
 use firedrill_contract::{Random, stream};
-use firedrill_simulator::secrets::without_passwords;
 use std::time::Duration;
 
 /// Each of the three steps may take this long.
@@ -49,6 +48,7 @@ impl BinaryWorld {
 
     /// Lets the programs run until they are up. The run begins then.
     pub(super) fn boot(&mut self, seed: u64, watcher: Option<Watcher>) {
+        self.shared.linux.learns_passwords = true;
         let mut first = Vec::new();
         for (delay, node) in self.starts(seed, true) {
             self.plan(delay, Task::Start(node));
@@ -78,6 +78,7 @@ impl BinaryWorld {
         self.programs.keys().for_each(|node| self.shared.linux.write_back(*node));
         let origin = self.shared.linux.now().next_multiple_of(1_000);
         (self.shared.linux.origin, self.has_begun) = (origin, true);
+        self.shared.linux.learns_passwords = false;
         activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
     }
 
@@ -108,8 +109,7 @@ impl BinaryWorld {
         if let Some(node) = self.await_all(nodes, |real| real.once.succeeded == real.additions.once.len()) {
             let RealNode { once, additions, .. } = &self.programs[&node];
             let failure = once.failure.as_deref().unwrap_or("has not ended");
-            let (command, name) =
-                (without_passwords(additions.once[once.succeeded].shown()), &self.shared.members[node].name);
+            let (command, name) = (additions.once[once.succeeded].shown(), &self.shared.members[node].name);
             let limit = STEP_WITHIN / SECOND;
             let problem = format!(
                 "the command `{command}` in `once` of {name} did not succeed within {limit} s. It {failure}"

@@ -45,9 +45,7 @@ pub(super) fn prepare(
     watch::add_clients(&subject, clients.clone(), &mut real.deployment).map_err(hide)?;
     let (findings, config) = (real.findings.clone(), config.clone());
     // An entry point may print a password and then fail.
-    let passwords = watch::passwords_in(plan.mounted_files())
-        .chain(plan.project.passwords.iter().map(str::to_owned))
-        .collect();
+    let passwords = plan.passwords().iter().map(str::to_owned).collect();
     findings.replace(Findings { digests: plan.digests(), passwords, ..Findings::default() });
     real.deployment.watcher = Some(Box::new(move |world| {
         let Findings { software, passwords, survey, .. } = &mut *findings.borrow_mut();

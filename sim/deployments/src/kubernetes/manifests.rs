@@ -165,21 +165,6 @@ impl Manifests {
         self.objects().any(|it| it["metadata"]["annotations"]["helm.sh/hook"].is_string())
     }
 
-    /// Returns the distinctive lines of all Secrets, because messages quote single lines of what a container has printed.
-    pub(super) fn secret_lines(&self) -> impl Iterator<Item = String> {
-        const LENGTH_MIN: usize = 12;
-        let values = self
-            .objects()
-            .filter(|it| it["kind"] == "Secret")
-            .flat_map(|it| data_of(it).into_values())
-            .flat_map(String::from_utf8);
-        values.flat_map(|text| {
-            Vec::from_iter(
-                text.lines().map(str::trim).filter(|line| line.len() >= LENGTH_MIN).map(str::to_owned),
-            )
-        })
-    }
-
     /// Returns the text for `kubectl apply`. It begins with the namespaces and classes that the manifests expect in a cluster.
     pub(super) fn applied_text(&self) -> String {
         let is_defined =

@@ -52,7 +52,7 @@ pub(super) fn prepare(
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
         .map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
     let (findings, config) = (real.findings.clone(), config.clone());
-    let passwords = manifests.passwords.iter().map(str::to_owned).chain(manifests.secret_lines()).collect();
+    let passwords = manifests.passwords.iter().map(str::to_owned).collect();
     findings.replace(Findings {
         digests: programs::digests(&config, &manifests)?,
         passwords,
@@ -104,7 +104,6 @@ fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>)
     survey.warnings.extend(not_ready.and_then(|why| why.split(". Its last").next()).map(str::to_owned));
     (survey.config.digests, survey.left_out) =
         (programs::digests(&survey.config, manifests)?, manifests.left_out.clone());
-    survey.warnings.iter_mut().for_each(|text| *text = manifests.passwords.hide(text));
     Ok(())
 }
 

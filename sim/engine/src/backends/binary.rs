@@ -6,7 +6,7 @@ pub use super::keepers::drop_snapshots;
 pub use firedrill_binary::ASSERTIONS;
 
 use super::keepers::{self, Kept};
-use super::starts;
+use super::{masking, starts};
 use crate::faults::Fault;
 use crate::run::{Detail, Injected, Outcome, Setup, drive_with_plans, kernel_settings};
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
@@ -15,8 +15,8 @@ use crate::world::Layout;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::{Crash, Programs};
-use firedrill_deployments::Findings;
 use firedrill_protocols::contract::System;
+use firedrill_secrets::run::mask;
 use std::time::Duration;
 
 /// What a command that ran inside a world has printed.
@@ -69,7 +69,6 @@ struct Ran {
     outcome: Outcome,
     report: Report,
     cost: Cost,
-    findings: Findings,
     injected: Vec<Injected>,
 }
 
@@ -82,7 +81,8 @@ pub(super) fn programs_of(scenario: &Scenario) -> Result<RealPrograms, String> {
             system.programs(&layout_of(self.0, system, SIMULATED))
         }
     }
-    scenario.system.with_usual_program().visit(Find(scenario))
+    let _masking = masking::begin(scenario);
+    scenario.system.with_usual_program().visit(Find(scenario)).map_err(|why| mask(&why))
 }
 
 /// Whether real programs can run a scenario here; if not, why.
@@ -232,6 +232,7 @@ fn run_with(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras) -> 
 /// A run begins again for each busy loop that counts its turns. Later runs know that loop from the start.
 fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras, kept: &mut Kept) -> Ran {
     let _listed = super::stoppable::begin(scenario, seed);
+    let _masking = masking::begin(scenario);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone(), kept);
         let Some(found) = ran.report.known_loop.take().filter(|found| found.is_new_among(&extras.busy_loops))
@@ -241,7 +242,8 @@ fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras,
             (programs.busy_loops, programs.starts) = (places.collect(), starts::count(&scenario.system));
             programs.not_copied = ran.report.not_copied.take();
             crate::systems::servers::add_releases(&scenario.system, programs);
-            crate::passwords::Passwords::of(scenario).with(&ran.findings.passwords).hide_in(&mut ran.outcome);
+            masking::apply(scenario, &mut ran.outcome);
+            ran.report.inspections.iter_mut().for_each(|(_, output)| *output = mask(output));
             return ran;
         };
         extras.busy_loops.push(found);
@@ -270,10 +272,11 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             // The keeper was chosen by the scenario, but the files that it names may have changed since.
             branching.deployment =
                 (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));
-            let world = kept
-                .snapshots
-                .start(layout, &settings, wire, deployment, &branching)
-                .map_err(|error| error.to_string())?;
+            findings.borrow().mask_passwords();
+            let world = kept.snapshots.start(layout, &settings, wire, deployment, &branching);
+            findings.borrow().mask_passwords();
+            masking::share(&mut kept.passwords);
+            let world = world.map_err(|error| error.to_string())?;
             let mut ran = complete(world, (scenario, setup, seed), detail, &extras);
             if !ran.report.is_from_snapshot {
                 kept.findings = findings.take();
@@ -282,19 +285,13 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             (programs.software, programs.changes) = (software + &kept.findings.software, changes);
             programs.fingerprints.files.extend(kept.findings.digests.clone());
             programs.disk_mode = scenario.disk.mode.name().to_owned();
-            Ok(Ran { findings: kept.findings.clone(), ..ran })
+            Ok(ran)
         }
     }
     let system = scenario.system.with_usual_program();
     system.visit(Go(scenario, seed, detail, extras, kept)).unwrap_or_else(|problem| {
         let outcome = super::not_started(problem);
-        Ran {
-            outcome,
-            report: Report::default(),
-            cost: Cost::default(),
-            findings: Findings::default(),
-            injected: Vec::new(),
-        }
+        Ran { outcome, report: Report::default(), cost: Cost::default(), injected: Vec::new() }
     })
 }
 
@@ -346,7 +343,7 @@ fn complete(
         is_from_snapshot: report.is_from_snapshot,
         ..Cost::default()
     };
-    Ran { outcome, report, cost, findings: Findings::default(), injected }
+    Ran { outcome, report, cost, injected }
 }
 
 fn programs_in(report: &Report) -> Programs {

@@ -23,6 +23,8 @@ const IDLE_FOR: Duration = Duration::from_secs(30);
 pub(super) struct Kept {
     pub(super) snapshots: Snapshots,
     pub(super) findings: Findings,
+    /// The passwords that were known when the start was complete.
+    pub(super) passwords: firedrill_secrets::Passwords,
 }
 
 type Work = Box<dyn FnOnce(&mut Kept) + Send>;

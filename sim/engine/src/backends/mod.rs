@@ -12,6 +12,7 @@ pub mod images;
 #[doc(hidden)]
 pub mod installation;
 mod keepers;
+mod masking;
 mod starts;
 pub(crate) mod stoppable;
 pub mod tcp;

@@ -7,6 +7,16 @@ use regex_lite::Regex;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTreeMap<String, f64>) {
+    for (metric, count) in counts(scenario, records) {
+        let original =
+            records.programs.as_ref().and_then(|programs| programs.counts_before_masking.get(&metric));
+        figures.insert(metric, *original.unwrap_or(&count) as f64);
+    }
+}
+
+/// Counts the lines of these records for each metric of the scenario.
+pub(crate) fn counts(scenario: &Scenario, records: &Records) -> BTreeMap<String, u64> {
+    let mut counts = BTreeMap::new();
     for metric in metrics(scenario) {
         let Some((kind, pattern)) = kind_and_pattern(&metric) else { continue };
         let Ok(pattern) = Regex::new(pattern) else { continue };
@@ -18,9 +28,10 @@ pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTre
             let last_group = found.iter().flatten().last().map(|group| group.as_str());
             kind == "log" || !earlier.insert((seen.node, starts_before(records, seen), last_group))
         });
-        let count = counted.count() as f64;
-        figures.insert(metric, count);
+        let count = counted.count() as u64;
+        counts.insert(metric, count);
     }
+    counts
 }
 
 fn line_of<'a>(records: &Records, seen: &'a Observation) -> Option<&'a str> {

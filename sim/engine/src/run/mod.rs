@@ -7,7 +7,7 @@ mod backups;
 pub(crate) mod crashes;
 mod harness;
 mod judge;
-mod logs;
+pub(crate) mod logs;
 mod stoppable;
 
 pub(crate) use harness::drive_with_plans;

@@ -4,7 +4,7 @@ use super::{FaultKind, Plan, named};
 use crate::units::Span;
 use firedrill_protocols::contract::{Duration, Failure};
 use firedrill_protocols::redis::operator;
-use firedrill_simulator::secrets::without_passwords;
+use firedrill_secrets::without_passwords;
 use firedrill_simulator::view::View;
 use rand_chacha::ChaCha8Rng;
 use schemars::JsonSchema;

@@ -6,8 +6,8 @@
 use super::{Place, line_and_column};
 use crate::load::{Diagnosis, decode};
 use crate::locate;
-use crate::password_places::excerpt_of;
 use firedrill_gallery as gallery;
+use firedrill_secrets::excerpt_of;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 

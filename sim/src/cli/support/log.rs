@@ -1,5 +1,5 @@
 //! Logs to stderr, with the run, the simulated time and the node on each line. `-v` shows role changes and faults,
-//! `-vv` adds the nodes' own notes, and `-vvv` adds every message.
+//! `-vv` adds the nodes' own notes, and `-vvv` adds every message. Each line loses the passwords of its run here.
 
 use firedrill_reports::text::{Style, harmless, printable};
 use std::fmt::{self, Write as _};
@@ -51,7 +51,11 @@ where
         if let Some(node) = &line.node {
             write!(text, "{node:<12} ")?;
         }
-        writeln!(out, "{}", harmless(&printable(&(text + &line.text)), Style::Plain))
+        writeln!(
+            out,
+            "{}",
+            harmless(&printable(&(text + &firedrill_secrets::run::mask(&line.text))), Style::Plain)
+        )
     }
 }
 

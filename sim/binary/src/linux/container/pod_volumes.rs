@@ -42,6 +42,7 @@ impl Linux {
 
     /// Writes the files into a new folder, points `..data` to it, and links their names through `..data`.
     pub fn fill_pod_volume(&mut self, node: usize, name: &str, files: &[VolumeFile]) {
+        self.learn_passwords_in(files);
         let (root, now) = (self.volumes[&VolumeName::Named(name.to_owned())], self.wall(node));
         let (tree, folder_name) = (&mut self.stores[node].tree, format!("..{}", self.now).into_bytes());
         let (earlier, owner) = (tree.list(root), tree.inode(root).owner);

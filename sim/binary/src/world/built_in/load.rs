@@ -7,7 +7,6 @@ use crate::world::{BinaryWorld, owner};
 use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Action, Address, Cause, Failure, Operation, Reply, Request, Settings};
 use firedrill_contract::{self as contract, Key, Op, Outcome};
-use firedrill_simulator::secrets::without_passwords;
 use std::collections::BTreeMap;
 
 /// A run without a fault ends early if an operation has been denied for this long. A new user may take a moment to replicate.
@@ -88,11 +87,11 @@ impl BinaryWorld {
                 return self.accept_answer(node, outcome, "", true);
             }
             Ok(Err(text)) => {
-                let shown = without_passwords(&text.chars().take(100).collect::<String>());
+                let shown = text.chars().take(200).collect::<String>();
                 return self.fail(node, &format!("has read `{shown}`, which no client has written"));
             }
             Err(Failure { cause: Cause::Mistake, reason }) => {
-                return self.fail(node, &format!("cannot work with {}", without_passwords(&reason)));
+                return self.fail(node, &format!("cannot work with {reason}"));
             }
             Err(Failure { cause, reason }) => {
                 // An application may only answer a check. The run then lacks its final reads, and says so.
@@ -112,7 +111,7 @@ impl BinaryWorld {
         let now = self.shared.linux.now();
         if let Some((since, last)) = self.built_in.denials.0.entry(name).or_insert(Some((now, String::new())))
         {
-            *last = without_passwords(reason);
+            reason.clone_into(last);
             self.is_over |= !self.has_had_fault && now - *since >= DENIED_FOR;
         }
     }

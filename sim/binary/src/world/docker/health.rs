@@ -6,7 +6,6 @@ use crate::linux::JobId;
 use crate::world::{BinaryWorld, Purpose};
 use crate::{Exit, HealthCheck};
 use firedrill_contract::{Observation, Shard};
-use firedrill_simulator::secrets::without_passwords;
 
 const OUTPUT_MAX: usize = 4_096;
 
@@ -78,7 +77,7 @@ impl BinaryWorld {
         }
         let output =
             String::from_utf8_lossy(&std::mem::take(&mut self.managed(node).health.output)).into_owned();
-        let last_line = output.trim_end().lines().last().map(|line| format!(": {}", without_passwords(line)));
+        let last_line = output.trim_end().lines().last().map(|line| format!(": {line}"));
         let failure = match exit {
             Some(Exit::Code(0)) => None,
             Some(exit) => Some(format!("ended with {exit}{}", last_line.unwrap_or_default())),

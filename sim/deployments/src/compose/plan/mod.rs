@@ -4,6 +4,7 @@ mod addresses;
 mod containers;
 mod digests;
 mod mounts;
+mod passwords;
 mod ports;
 
 use super::{CONTAINERS_MAX, Config, Node};

@@ -7,8 +7,7 @@ use firedrill_binary::Running;
 use firedrill_clients::{self as clients, Address, Cause, Login, Reply, Request, Role, Settings};
 use firedrill_terms::CompactSort;
 use regex_lite::Regex;
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 /// A larger file is no configuration.
@@ -102,15 +101,6 @@ fn in_configuration(text: &str, origin: &str) -> Vec<Account> {
         }
     }
     accounts
-}
-
-/// The passwords in these configuration files of the host.
-pub(crate) fn passwords_in(files: BTreeSet<PathBuf>) -> impl Iterator<Item = String> {
-    let files = files.into_iter().filter(|path| path.metadata().is_ok_and(|it| it.len() <= FILE_MAX as u64));
-    files
-        .flat_map(std::fs::read_to_string)
-        .flat_map(|text| in_configuration(&text, ""))
-        .map(|account| account.password)
 }
 
 impl Watch<'_> {

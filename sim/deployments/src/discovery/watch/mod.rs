@@ -12,7 +12,6 @@ mod servers;
 mod software;
 
 pub(crate) use formation::Formation;
-pub(crate) use logins::passwords_in;
 pub(crate) use observe::follow_hints;
 pub(crate) use route::{Route, add_clients};
 pub(crate) use servers::Server;

@@ -48,7 +48,11 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail, program: &Path) -> i
                 cause: scenario.to_value(),
                 network,
             };
-            let mut world = Tcp::new(layout, &settings, wire, child)?;
+            let has_servers = layout.processes.iter().any(|process| process.server.is_some());
+            let masking = has_servers.then(|| super::masking::begin(scenario));
+            let mut world = Tcp::new(layout, &settings, wire, child).map_err(|error| {
+                io::Error::new(error.kind(), firedrill_secrets::run::mask(&error.to_string()))
+            })?;
             let mut records = drive(scenario, setup, &mut Stoppable::new(&mut world), seed);
             records.truth = None;
             let starved = Some(world.longest_stall()).filter(|stall| *stall > STALL_MAX);
@@ -58,7 +62,11 @@ pub fn run(scenario: &Scenario, seed: u64, detail: &Detail, program: &Path) -> i
                     "{name}, seed {seed}: no evidence, the machine let a process stand still for {stall:.1?} (fewer --jobs help)"
                 );
             }
-            Ok(Some(Outcome { records, trace: TraceHash::default(), events: Vec::new(), starved }))
+            let mut outcome = Outcome { records, trace: TraceHash::default(), events: Vec::new(), starved };
+            if masking.is_some() {
+                super::masking::apply(scenario, &mut outcome);
+            }
+            Ok(Some(outcome))
         }
     }
     scenario.system.accept(Go(scenario, seed, detail, program)).unwrap_or(Ok(None))

@@ -1,0 +1,58 @@
+//! Masks the passwords in the result of a run of real programs. The run itself, with its patterns, probes and clients,
+//! has read the original text.
+
+use crate::passwords::Passwords;
+use crate::run::{Outcome, logs};
+use crate::scenario::Scenario;
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, Records};
+use firedrill_protocols::contract::Op;
+use firedrill_secrets::run::{self, Masking, mask};
+
+/// The checks recognise notes by these beginnings, which must stay even if a password is one of their words.
+const BEGINNINGS: [&str; 3] = [Op::REFUSED, FAILOVER_BLOCKED, KUBERNETES_STEP];
+
+/// Begins to mask the passwords of a scenario on this thread.
+pub(super) fn begin(scenario: &Scenario) -> Masking {
+    run::begin(Passwords::of(scenario).0)
+}
+
+/// Exchanges passwords with the other runs of a start, because only the first of them sees the programs start.
+pub(super) fn share(kept: &mut firedrill_secrets::Passwords) {
+    run::with_passwords(|all| {
+        all.iter().for_each(|password| kept.insert(password));
+        kept.iter().for_each(|password| all.insert(password));
+    });
+}
+
+/// Masks the passwords of this thread's run in every text that may quote a program.
+pub(super) fn apply(scenario: &Scenario, outcome: &mut Outcome) {
+    let mut counts = logs::counts(scenario, &outcome.records);
+    for text in texts_of(&mut outcome.records).into_iter().chain(&mut outcome.events) {
+        let kept = BEGINNINGS.into_iter().find(|start| text.starts_with(start)).unwrap_or_default();
+        *text = kept.to_owned() + &mask(&text[kept.len()..]);
+    }
+    let masked = logs::counts(scenario, &outcome.records);
+    counts.retain(|metric, count| masked.get(metric) != Some(count));
+    if !counts.is_empty() {
+        outcome.records.programs.get_or_insert_default().counts_before_masking = counts;
+    }
+    // These quote lines of Redis whose passwords are gone already, and whose other words must stay.
+    for change in outcome.records.programs.iter_mut().flat_map(|programs| &mut programs.changes) {
+        run::with_passwords(|passwords| *change = passwords.hide(change));
+    }
+}
+
+fn texts_of(Records { observations, journal, programs, .. }: &mut Records) -> Vec<&mut String> {
+    let mut texts = Vec::from_iter(observations.iter_mut().filter_map(|seen| match &mut seen.fact {
+        Fact::Note(text) => Some(text),
+        _ => None,
+    }));
+    texts.extend(journal.faults.iter_mut().map(|fault| &mut fault.label));
+    texts.extend(journal.messages.iter_mut().map(|message| &mut message.label));
+    texts.extend(journal.without_effect.values_mut().chain(journal.shortened.values_mut()));
+    if let Some(programs) = programs {
+        texts.extend(programs.problems.iter_mut().chain(&mut programs.hanging_clients));
+        texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));
+    }
+    texts
+}
