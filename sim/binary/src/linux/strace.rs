@@ -67,7 +67,12 @@ impl Linux {
 
     pub(super) fn log(&self, node: usize, tid: i32, text: &str) {
         let micros = self.now.saturating_sub(self.origin) / 1_000;
-        tracing::trace!(micros, node = self.nodes[node].name, "[{tid}] {text}");
+        tracing::trace!(
+            micros,
+            node = self.nodes[node].name,
+            "[{tid}] {}",
+            firedrill_secrets::run::mask(text)
+        );
     }
 }
 

@@ -26,7 +26,12 @@ impl Runtime for BinaryWorld {
     }
 
     fn note(&mut self, node: usize, text: String) {
-        tracing::debug!("{:?} {}: {text}", Runtime::now(self), self.shared.members[node].name);
+        tracing::debug!(
+            "{:?} {}: {}",
+            Runtime::now(self),
+            self.shared.members[node].name,
+            firedrill_secrets::run::mask(&text)
+        );
         self.announce(node, Shard(0), Observation::Note(text));
     }
 

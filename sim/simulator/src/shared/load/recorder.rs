@@ -8,6 +8,7 @@ use firedrill_checkers::record::{
     Shard, SimTime,
 };
 use firedrill_contract as node;
+use firedrill_secrets::run::mask;
 
 /// The records so far.
 #[derive(Clone)]
@@ -106,7 +107,7 @@ impl Recorder {
     fn log_fact(&self, at: SimTime, node: NodeIndex, fact: &Fact) {
         let (micros, node) = (at.0, self.name(node));
         match fact {
-            Fact::Note(text) => tracing::debug!(micros, node, "{text}"),
+            Fact::Note(text) => tracing::debug!(micros, node, "{}", mask(text)),
             Fact::Mark { mark, about: Some(about) } => {
                 tracing::info!(micros, node, "{} {}", firedrill_terms::in_words(mark), self.name(*about));
             }
@@ -141,7 +142,7 @@ impl Recorder {
 
     pub fn message(&mut self, at: SimTime, sent: SimTime, from: NodeIndex, to: NodeIndex, label: String) {
         let delivered = self.stamp(at);
-        tracing::trace!(micros = at.0, node = self.name(to), "from {}: {label}", self.name(from));
+        tracing::trace!(micros = at.0, node = self.name(to), "from {}: {}", self.name(from), mask(&label));
         let sent = Instant { at: sent, seq: delivered.seq };
         let message = MessageRecord { sent, delivered: Some(delivered), from, to, label };
         self.records.journal.messages.push(message);
