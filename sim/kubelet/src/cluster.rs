@@ -8,7 +8,7 @@ use crate::node::Kubelet;
 use crate::object::{Object, has_ended};
 use crate::services::Services;
 use crate::storage::Storage;
-use crate::{ServicePort, Settings, Slot, steps};
+use crate::{ServicePort, Settings, Slot, steps, view};
 use firedrill_binary::Command;
 use firedrill_binary::orchestration::{KUBERNETES_STEP, Orchestrator, Record, Runtime};
 use serde_json::Value;
@@ -107,26 +107,17 @@ impl Cluster {
     /// Says why a pod is neither ready nor complete, with the node whose output may explain it.
     pub fn obstacle(&self, pod: &Value) -> Option<(String, Option<usize>)> {
         // A Job may form the cluster, so it must complete.
-        let owner = |pod: &Value| pod["metadata"]["ownerReferences"][0].clone();
-        let is_done = match owner(pod)["kind"] == "Job" {
-            true => {
-                has_ended(pod)
-                    && self.pods().any(|it| owner(it) == owner(pod) && it["status"]["phase"] == "Succeeded")
-            }
+        let (owner, scheduling) = (view::Pod(pod).owner(), view::Pod(pod).condition("PodScheduled"));
+        let completes_job = |it: view::Pod<'_>| it.owner().uid() == owner.uid() && it.phase() == "Succeeded";
+        let is_done = match owner.kind() == "Job" {
+            true => has_ended(pod) && self.pods().map(view::Pod).any(completes_job),
             false => pod.is_ready() && !pod.is_deleted() || has_ended(pod),
         };
         if is_done {
             return None;
         }
-        let unscheduled = || {
-            (
-                format!(
-                    "it is not scheduled: {}",
-                    pod.condition("PodScheduled")["message"].text().trim_end_matches('.')
-                ),
-                None,
-            )
-        };
+        let unscheduled =
+            || (format!("it is not scheduled: {}", scheduling.message().trim_end_matches('.')), None);
         Some(
             self.kubelets
                 .iter()

@@ -4,6 +4,7 @@
 //! - `installation` starts the control plane and applies the manifests, and `api` is the client of the API server.
 //! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`. `server` answers `exec` and `logs`, over `tls`.
 //! - `services` does the work of kube-proxy, `dns` that of CoreDNS, and `storage` that of a volume provisioner.
+//! - `view` gives the fields of a pod their types.
 //! - `steps` reports the decisions of the control plane in the timeline, and `cluster` joins all parts.
 //!
 //! Each part is a state machine that can be cloned, so that snapshots include it. Comments name the places in Kubernetes' source
@@ -26,6 +27,7 @@ mod steps;
 mod storage;
 #[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
 mod tls;
+mod view;
 
 pub use cluster::Cluster;
 pub use services::ServicePort;

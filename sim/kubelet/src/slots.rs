@@ -1,7 +1,7 @@
 //! Assigns pods to slots. Faults and checks need a fixed list of nodes, so a pod takes over the slot of the pod that it replaces.
 
-use crate::Settings;
 use crate::object::{Object, containers_of};
+use crate::{Settings, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -35,24 +35,18 @@ pub struct Slot {
 impl Slot {
     /// The StatefulSet, Deployment or DaemonSet of its pod, as `kubectl` names it.
     pub fn workload(&self) -> Option<String> {
-        let owner = &self.pod["metadata"]["ownerReferences"][0];
-        match owner["kind"].text() {
-            "ReplicaSet" if self.pod["metadata"]["labels"]["pod-template-hash"].is_string() => {
+        let (pod, owner) = (view::Pod(&self.pod), view::Pod(&self.pod).owner());
+        match owner.kind() {
+            "ReplicaSet" if pod.template_hash().is_some() => {
                 Some(format!("deployment/{}", stem(&self.pod).0))
             }
-            kind @ ("StatefulSet" | "DaemonSet") => {
-                Some(format!("{}/{}", kind.to_lowercase(), owner["name"].text()))
-            }
+            kind @ ("StatefulSet" | "DaemonSet") => Some(format!("{}/{}", kind.to_lowercase(), owner.name())),
             _ => None,
         }
     }
 
     pub fn claims(&self) -> Vec<&str> {
-        self.pod["spec"]["volumes"]
-            .items()
-            .iter()
-            .filter_map(|it| it["persistentVolumeClaim"]["claimName"].as_str())
-            .collect()
+        view::Pod(&self.pod).volumes().filter_map(view::Volume::claim).collect()
     }
 
     /// The variables by which an operator's command refers to its pod.
@@ -60,7 +54,7 @@ impl Slot {
         [
             ("POD", self.pod.name().to_owned()),
             ("NAMESPACE", self.pod.namespace().to_owned()),
-            ("NODE", self.pod["spec"]["nodeName"].text().to_owned()),
+            ("NODE", view::Pod(&self.pod).node_name().unwrap_or_default().to_owned()),
             ("WORKLOAD", self.workload().unwrap_or_default()),
             ("CLAIMS", self.claims().join(" ")),
         ]
@@ -69,9 +63,9 @@ impl Slot {
 
 /// Returns the name of a pod without its generated parts, and whether it had any.
 fn stem(pod: &Value) -> (&str, bool) {
-    let (metadata, prefix) = (&pod["metadata"], pod["metadata"]["generateName"].text().trim_end_matches('-'));
-    let hash = metadata["labels"]["pod-template-hash"].text();
-    match metadata["ownerReferences"][0]["kind"].text() {
+    let prefix = view::Pod(pod).generate_name().trim_end_matches('-');
+    let hash = view::Pod(pod).template_hash().unwrap_or_default();
+    match view::Pod(pod).owner().kind() {
         kind if kind == "StatefulSet" || prefix.is_empty() => (pod.name(), false),
         // The Jobs of a CronJob have their time in their names.
         "Job" => (
@@ -84,7 +78,7 @@ fn stem(pod: &Value) -> (&str, bool) {
 
 /// As in `kubectl`, the name of a pod alone means its first container.
 fn node_names(slot: &str, pod: &Value) -> Vec<String> {
-    let others = containers_of(pod).skip(1).map(|container| format!("{slot}.{}", container["name"].text()));
+    let others = view::Pod(pod).containers().skip(1).map(|container| format!("{slot}.{}", container.name()));
     [slot.to_owned()].into_iter().chain(others).collect()
 }
 
@@ -127,9 +121,9 @@ fn check_addition(
     pod: &Value,
     group: &str,
 ) -> Result<(), String> {
-    let owner = |pod: &Value| pod["metadata"]["ownerReferences"][0]["uid"].as_str().map(str::to_owned);
+    let owner = view::Pod(pod).owner().uid();
     let is_sibling =
-        |slot: &Slot| slot.group == group || owner(pod).is_some() && owner(pod) == owner(&slot.pod);
+        |slot: &Slot| slot.group == group || !owner.is_empty() && owner == view::Pod(&slot.pod).owner().uid();
     let why = if settings.known_omissions.is_some() && !runtime.has_begun() {
         "is not among the pods of the drills: run `firedrill new --update --real --out FOLDER` for their folder".to_owned()
     } else if slots.iter().any(|slot| slot.is_checked && is_sibling(slot)) {

@@ -3,22 +3,22 @@
 use crate::ServicePort;
 use crate::api::{Mirror, Objects};
 use crate::object::Object;
+use crate::view;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-fn facts_of_pod(pod: &Value) -> [Option<String>; 5] {
-    let (scheduled, ready) = (pod.condition("PodScheduled"), pod.condition("Ready"));
-    let containers = pod["status"]["containerStatuses"].items();
-    let all_run = !containers.is_empty() && containers.iter().all(|it| it["state"]["running"].is_object());
-    let deletion =
-        if pod.condition("DisruptionTarget")["status"] == "True" { "is evicted" } else { "is being deleted" };
+fn facts_of_pod(object: &Value) -> [Option<String>; 5] {
+    let pod = view::Pod(object);
+    let status = |condition: &str| pod.condition(condition).status();
+    let all_run = pod.main_statuses().len() > 0 && pod.main_statuses().all(|it| it.running().is_some());
+    let deletion = if status("DisruptionTarget") == "True" { "is evicted" } else { "is being deleted" };
     [
-        pod["spec"]["nodeName"].as_str().map(|node| format!("is scheduled on {node}")),
-        (scheduled["status"] == "False").then(|| "cannot be scheduled".to_owned()),
+        pod.node_name().map(|node| format!("is scheduled on {node}")),
+        (status("PodScheduled") == "False").then(|| "cannot be scheduled".to_owned()),
         all_run.then(|| "has started".to_owned()),
-        (pod["status"]["phase"] == "Running" && !ready.is_null())
-            .then(|| if pod.is_ready() { "is ready" } else { "is not ready" }.to_owned()),
-        pod.is_deleted().then(|| deletion.to_owned()),
+        (pod.phase() == "Running" && !status("Ready").is_empty())
+            .then(|| if object.is_ready() { "is ready" } else { "is not ready" }.to_owned()),
+        object.is_deleted().then(|| deletion.to_owned()),
     ]
 }
 
@@ -43,9 +43,8 @@ pub(crate) fn of_nodes(before: &Objects, now: &Objects) -> Vec<String> {
 }
 
 pub(crate) fn of_routes(changed: &[ServicePort], pods: &Mirror) -> BTreeSet<String> {
-    let name = |ip: String| {
-        pods.all().find(|pod| pod["status"]["podIP"] == *ip).map_or(ip, |pod| pod.name().to_owned())
-    };
+    let name =
+        |ip: String| pods.all().find(|pod| view::Pod(pod).ip() == ip).map_or(ip, |pod| pod.name().to_owned());
     let step = |route: &ServicePort| {
         let names = Vec::from_iter(
             route.backends.iter().map(|it| name(it.ip().to_string())).collect::<BTreeSet<_>>(),

@@ -2,7 +2,7 @@
 
 use crate::api::{CONFLICT, Client, Mirror};
 use crate::object::Object;
-use crate::{Settings, is_due};
+use crate::{Settings, is_due, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -93,8 +93,11 @@ impl Storage {
         let claim =
             self.claims.named(pod.namespace(), name).filter(|claim| claim["status"]["phase"] == "Bound");
         let claim = claim.ok_or_else(|| format!("the claim {name} is not bound"))?;
-        let (volume, node, now) =
-            (claim["spec"]["volumeName"].text().to_owned(), pod["spec"]["nodeName"].text(), runtime.now());
+        let (volume, node, now) = (
+            claim["spec"]["volumeName"].text().to_owned(),
+            view::Pod(pod).node_name().unwrap_or_default(),
+            runtime.now(),
+        );
         let Some(time) = settings.attach_time.filter(|_| !is_shared(claim)) else { return Ok(volume) };
         let new = || Attachment {
             node: node.to_owned(),

@@ -2,8 +2,8 @@
 
 use super::handlers::{Handler, Place};
 use super::probes::{LIVENESS, Probe, READINESS, STARTUP};
-use crate::object::{Object, containers_of, timestamp};
-use crate::{SECOND, is_due};
+use crate::object::{Object, timestamp};
+use crate::{SECOND, is_due, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -83,41 +83,32 @@ impl BackOff {
 impl Container {
     /// After a reboot, the pod's status tells how often the container has started before.
     pub(super) fn new(pod: &Value, index: usize, now: Duration) -> Container {
-        let spec = containers_of(pod).nth(index).expect("the pod has this container");
-        let (kind, statuses) = match index < pod["spec"]["containers"].items().len() {
-            true => (Kind::Main, "containerStatuses"),
-            false => (
-                if spec["restartPolicy"] == "Always" { Kind::Sidecar } else { Kind::Init },
-                "initContainerStatuses",
-            ),
+        let pod = view::Pod(pod);
+        let spec = pod.containers().nth(index).expect("the pod has this container");
+        let (kind, mut statuses) = match index < pod.main_containers().len() {
+            true => (Kind::Main, pod.main_statuses()),
+            false if spec.restart_policy() == "Always" => (Kind::Sidecar, pod.init_statuses()),
+            false => (Kind::Init, pod.init_statuses()),
         };
-        let earlier = pod["status"][statuses]
-            .items()
-            .iter()
-            .find(|it| it["name"] == spec["name"] && it["containerID"].is_string());
-        let code = |status: &Value| {
-            status["state"]["terminated"]["exitCode"].as_u64().map_or(UNKNOWN_EXIT, |code| code as u8)
-        };
-        let [startup, liveness, readiness] =
-            [STARTUP, LIVENESS, READINESS].map(|field| Probe::new(field, spec, now));
+        let earlier = statuses.find(|it| it.name() == spec.name() && it.id().is_some());
+        let code =
+            |status: view::ContainerStatus<'_>| status.exit_code().map_or(UNKNOWN_EXIT, |code| code as u8);
         Container {
             kind,
             index,
             node: 0,
             life: None,
-            last: earlier
-                .filter(|_| pod["spec"]["restartPolicy"] != "Always")
-                .map(|status| (code(status), now)),
-            starts: earlier.and_then(|status| status["restartCount"].as_u64()).map_or(0, |count| count + 1),
+            last: earlier.filter(|_| pod.restart_policy() != "Always").map(|status| (code(status), now)),
+            starts: earlier.and_then(view::ContainerStatus::restarts).map_or(0, |count| count + 1),
             back_off: BackOff::default(),
-            startup,
-            liveness,
-            readiness,
+            startup: Probe::new(STARTUP, spec.startup_probe(), now),
+            liveness: Probe::new(LIVENESS, spec.liveness_probe(), now),
+            readiness: Probe::new(READINESS, spec.readiness_probe(), now),
         }
     }
 
-    pub(super) fn spec<'a>(&self, pod: &'a Value) -> &'a Value {
-        containers_of(pod).nth(self.index).expect("a pod keeps its containers")
+    pub(super) fn spec<'a>(&self, pod: &'a Value) -> view::Container<'a> {
+        view::Pod(pod).containers().nth(self.index).expect("a pod keeps its containers")
     }
 
     pub(super) fn is_running(&self) -> bool {
@@ -134,7 +125,7 @@ impl Container {
 
     /// Whether it has ended, and its policy does not restart it.
     pub(super) fn has_finished(&self, pod: &Value) -> bool {
-        match (self.kind, pod["spec"]["restartPolicy"].text()) {
+        match (self.kind, view::Pod(pod).restart_policy()) {
             (Kind::Sidecar, _) | (Kind::Main, "Always") => false,
             (_, "Never") => self.has_run() && !self.is_running(),
             _ => self.has_succeeded(),
@@ -178,7 +169,7 @@ impl Container {
         }
         self.life = Some(Life {
             began: now,
-            image: self.spec(pod)["image"].text().to_owned(),
+            image: self.spec(pod).image().to_owned(),
             stage: Stage::PostStart,
             hook: None,
             end: None,
@@ -221,11 +212,7 @@ impl Container {
             .or_else(|| self.probe(place, spec, is_deleted));
         if let Some((why, grace)) = failure {
             place.runtime.note(self.node, format!("the kubelet stops it, because {why}"));
-            self.stop(
-                place.runtime,
-                grace.or(place.pod["spec"]["terminationGracePeriodSeconds"].seconds()).unwrap_or_default(),
-                false,
-            );
+            self.stop(place.runtime, grace.unwrap_or(view::Pod(place.pod).grace_period()), false);
         }
     }
 
@@ -248,25 +235,28 @@ impl Container {
     }
 
     /// Takes its hooks and its stop as far as they can go now. An error is a reason to stop it.
-    fn advance(&mut self, place: &mut Place<'_>, spec: &Value) -> Result<(), String> {
+    fn advance(&mut self, place: &mut Place<'_>, spec: view::Container<'_>) -> Result<(), String> {
         let (Some(life), node, now) = (&mut self.life, self.node, place.runtime.now()) else { return Ok(()) };
         let mut run_hook =
-            |place: &mut Place<'_>, name: &str, deadline: Duration| match &spec["lifecycle"][name] {
-                action if action.is_null() || life.hook.is_none() && deadline <= now => Some(Ok(())),
-                action => Handler::poll(&mut life.hook, place, |place| {
-                    Handler::of_hook(place, node, spec, action, deadline)
-                }),
+            |place: &mut Place<'_>, hook: Option<view::Action<'_>>, deadline: Duration| match hook {
+                Some(action) if life.hook.is_some() || deadline > now => {
+                    Handler::poll(&mut life.hook, place, |place| {
+                        Handler::of_hook(place, node, spec, action, deadline)
+                    })
+                }
+                _ => Some(Ok(())),
             };
         match life.stage {
             Stage::PostStart => {
-                let Some(result) = run_hook(place, "postStart", Duration::MAX) else { return Ok(()) };
+                let Some(result) = run_hook(place, spec.post_start(), Duration::MAX) else { return Ok(()) };
                 result.map_err(|why| format!("its postStart hook has failed: {why}"))?;
                 life.stage = Stage::Running;
             }
-            Stage::Running if spec["image"] != life.image => return Err("its image has changed".to_owned()),
+            Stage::Running if spec.image() != life.image => return Err("its image has changed".to_owned()),
             Stage::PreStop { deadline, waits, hook_has_ended } => {
                 let is_late = is_due(place.runtime, deadline);
-                let result = if hook_has_ended { Some(Ok(())) } else { run_hook(place, "preStop", deadline) };
+                let result =
+                    if hook_has_ended { Some(Ok(())) } else { run_hook(place, spec.pre_stop(), deadline) };
                 if let Some(Err(why)) = &result {
                     place.runtime.note(node, format!("its preStop hook has failed: {why}"));
                 }
@@ -291,7 +281,7 @@ impl Container {
     fn probe(
         &mut self,
         place: &mut Place<'_>,
-        spec: &Value,
+        spec: view::Container<'_>,
         is_deleted: bool,
     ) -> Option<(String, Option<Duration>)> {
         let stage = self.life.as_ref().map(|life| life.stage).filter(|stage| *stage != Stage::PostStart)?;
@@ -307,10 +297,7 @@ impl Container {
         }
         let failed =
             [&self.startup, &self.liveness].into_iter().find(|probe| may_stop && probe.has_failed())?;
-        Some((
-            format!("it {}", failed.complaint()),
-            spec[failed.field]["terminationGracePeriodSeconds"].seconds(),
-        ))
+        Some((format!("it {}", failed.complaint()), failed.spec().grace_period()))
     }
 
     /// Ends its life, with all that is still open for it.
@@ -344,9 +331,9 @@ impl Container {
             (None, None) => (waiting("ContainerCreating"), None),
         };
         json!({
-            "name": self.spec(pod)["name"],
-            "image": self.spec(pod)["image"],
-            "imageID": self.spec(pod)["image"],
+            "name": self.spec(pod).name(),
+            "image": self.spec(pod).image(),
+            "imageID": self.spec(pod).image(),
             "containerID": (self.starts > 0).then(|| format!("firedrill://{}-{}-{}", pod.uid(), self.index, self.starts)),
             "ready": self.is_ready(),
             "started": self.has_started(),

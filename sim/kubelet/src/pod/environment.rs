@@ -2,8 +2,9 @@
 
 use super::{Context, Pod};
 use crate::node::capacity;
-use crate::object::{Object, containers_of, thousandths};
+use crate::object::{Object, thousandths};
 use crate::services::address_of;
+use crate::view;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -50,25 +51,26 @@ fn links_of(service: &Value) -> Vec<(String, String)> {
         .collect()
 }
 
-fn resource(container: &Value, reference: &Value) -> String {
-    let (kind, name) = reference["resource"].text().split_once('.').unwrap_or_default();
+fn resource(container: view::Container<'_>, reference: view::ResourceField<'_>) -> String {
+    let (kind, name) = reference.resource().split_once('.').unwrap_or_default();
     let of_node = thousandths(&capacity()[name]).filter(|_| kind == "limits");
-    let divisor = thousandths(&reference["divisor"]).filter(|divisor| *divisor > 0).unwrap_or(1_000);
-    thousandths(&container["resources"][kind][name]).or(of_node).unwrap_or(0).div_ceil(divisor).to_string()
+    let divisor = thousandths(reference.divisor()).filter(|divisor| *divisor > 0).unwrap_or(1_000);
+    thousandths(&container.resources()[kind][name]).or(of_node).unwrap_or(0).div_ceil(divisor).to_string()
 }
 
 impl Pod {
     /// Returns the value of a `fieldRef` or a `resourceFieldRef`.
-    pub(super) fn downward(&self, source: &Value, container: &Value, context: &Context<'_>) -> String {
-        if let Some(reference) = source.get("resourceFieldRef") {
-            return resource(
-                containers_of(&self.object)
-                    .find(|it| it["name"] == reference["containerName"])
-                    .unwrap_or(container),
-                reference,
-            );
+    pub(super) fn downward(
+        &self,
+        source: view::ValueSource<'_>,
+        container: view::Container<'_>,
+        context: &Context<'_>,
+    ) -> String {
+        if let Some(reference) = source.resource() {
+            let named = view::Pod(&self.object).containers().find(|it| it.name() == reference.container());
+            return resource(named.unwrap_or(container), reference);
         }
-        let path = source["fieldRef"]["fieldPath"].text();
+        let path = source.field_path();
         let (path, key) = path
             .strip_suffix("']")
             .and_then(|rest| rest.split_once("['"))
@@ -88,37 +90,31 @@ impl Pod {
     /// Returns the variables that the kubelet gives a container. Those of its image are not among them.
     pub(super) fn variables(
         &mut self,
-        container: &Value,
+        container: view::Container<'_>,
         context: &Context<'_>,
     ) -> Result<Variables, String> {
         let is_linked = |service: &&Value| {
             (service.namespace(), service.name()) == ("default", "kubernetes")
                 || service.namespace() == self.object.namespace()
-                    && self.object["spec"]["enableServiceLinks"] != false
+                    && view::Pod(&self.object).enables_service_links() != Some(false)
         };
         let mut variables: Variables =
             context.common.services.services.all().filter(is_linked).flat_map(links_of).collect();
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        for source in container["envFrom"].items() {
+        for source in container.variable_sources() {
             let (kind, reference) =
-                source.get("secretRef").map_or(("ConfigMap", &source["configMapRef"]), |it| ("Secret", it));
+                source.secret().map_or(("ConfigMap", source.config_map()), |it| ("Secret", it));
             let data = self.sources.data(kind, reference)?.into_iter();
-            variables
-                .extend(data.map(|(key, value)| (format!("{}{key}", source["prefix"].text()), text(value))));
+            variables.extend(data.map(|(key, value)| (format!("{}{key}", source.prefix()), text(value))));
         }
-        for variable in container["env"].items() {
-            let source = &variable["valueFrom"];
-            let stored = [("ConfigMap", "configMapKeyRef"), ("Secret", "secretKeyRef")]
-                .into_iter()
-                .find_map(|(kind, key)| Some((kind, source.get(key)?)));
-            let value = match stored {
-                Some((kind, reference)) => {
-                    self.sources.value(kind, reference, reference["key"].text())?.map(text)
-                }
-                None if source.is_null() => Some(expand(variable["value"].text(), &variables)),
-                None => Some(self.downward(source, container, context)),
+        for variable in container.variables() {
+            let value = match variable.source().map(|it| (it, it.config_map(), it.secret())) {
+                None => Some(expand(variable.value(), &variables)),
+                Some((_, Some(map), _)) => self.sources.value("ConfigMap", map, map.key())?.map(text),
+                Some((_, _, Some(secret))) => self.sources.value("Secret", secret, secret.key())?.map(text),
+                Some((source, ..)) => Some(self.downward(source, container, context)),
             };
-            variables.extend(value.map(|value| (variable["name"].text().to_owned(), value)));
+            variables.extend(value.map(|value| (variable.name().to_owned(), value)));
         }
         Ok(variables)
     }
@@ -142,7 +138,10 @@ mod tests {
     fn a_resource_is_rounded_up_and_a_missing_limit_is_that_of_the_node() {
         let container = json!({ "resources": { "requests": { "cpu": "250m" } } });
         let read = |name: &str, divisor: &str| {
-            resource(&container, &json!({ "resource": name, "divisor": divisor }))
+            resource(
+                view::Container(&container),
+                view::ResourceField(&json!({ "resource": name, "divisor": divisor })),
+            )
         };
         assert_eq!(
             [read("requests.cpu", "0"), read("requests.cpu", "1m"), read("limits.memory", "1Gi")],

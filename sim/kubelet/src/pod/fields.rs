@@ -1,6 +1,7 @@
 //! Finds the fields of a pod that the kubelet does not honour. The lists name what is known, so a new field is reported too.
 
-use crate::object::{Object, containers_of};
+use crate::object::Object;
+use crate::view;
 use serde_json::Value;
 
 /// For each part of a pod, the fields that the kubelet or the control plane honours, or that cannot affect a failover.
@@ -48,7 +49,7 @@ const KNOWN: [(&str, &str); 12] = [
 pub(super) fn omissions(pod: &Value) -> Vec<String> {
     let mut paths = Vec::new();
     search(&pod["spec"], "pod", "spec", &mut paths);
-    let first = containers_of(pod).next().map_or("", |container| container["name"].text());
+    let first = view::Pod(pod).containers().next().map_or("", view::Container::name);
     paths.iter().map(|path| format!("`{path}` of the pods with the container {first}")).collect()
 }
 

@@ -3,9 +3,8 @@
 use super::environment::expand;
 use super::grpc;
 use crate::api::head_of;
-use crate::is_due;
-use crate::object::Object;
 use crate::tls::Tls;
+use crate::{is_due, view};
 use firedrill_binary::orchestration::{Handle, Runtime};
 use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -40,9 +39,8 @@ enum Action {
     Sleep(Duration),
 }
 
-fn http_request(get: &Value, to: SocketAddrV4) -> Vec<u8> {
-    let given =
-        get["httpHeaders"].items().iter().map(|header| (header["name"].text(), header["value"].text()));
+fn http_request(get: view::Target<'_>, to: SocketAddrV4) -> Vec<u8> {
+    let given = get.headers().map(|header| (header.name(), header.value()));
     let host = to.to_string();
     let usual =
         [("Host", &*host), ("User-Agent", "kube-probe/1.34"), ("Accept", "*/*"), ("Connection", "close")];
@@ -50,28 +48,26 @@ fn http_request(get: &Value, to: SocketAddrV4) -> Vec<u8> {
         usual.into_iter().filter(|(name, _)| given.clone().all(|(own, _)| !own.eq_ignore_ascii_case(name)));
     let headers: String =
         usual.chain(given.clone()).flat_map(|(name, value)| [name, ": ", value, "\r\n"]).collect();
-    format!("GET /{} HTTP/1.1\r\n{headers}\r\n", get["path"].text().trim_start_matches('/')).into_bytes()
+    format!("GET /{} HTTP/1.1\r\n{headers}\r\n", get.path().trim_start_matches('/')).into_bytes()
 }
 
 impl Action {
     fn begin(
         place: &mut Place<'_>,
         node: usize,
-        container: &Value,
-        action: &Value,
+        container: view::Container<'_>,
+        action: view::Action<'_>,
         words: Vec<String>,
     ) -> Action {
-        let Some(target) = ["httpGet", "tcpSocket", "grpc"].iter().find_map(|kind| action.get(kind)) else {
-            return match action["sleep"]["seconds"].seconds() {
+        let Some(target) = action.http_get().or(action.tcp_socket()).or(action.grpc()) else {
+            return match action.sleep() {
                 Some(span) => Action::Sleep(place.runtime.now() + span),
                 None => Action::Command(place.runtime.exec(node, words)),
             };
         };
-        let named = container["ports"].items().iter().find(|port| port["name"] == target["port"]);
-        let port = named.map_or(&target["port"], |port| &port["containerPort"]).as_u64().unwrap_or(0);
-        let to = SocketAddrV4::new(place.address, port as u16);
+        let to = SocketAddrV4::new(place.address, container.port_of(target));
         let mut send = |bytes| place.runtime.send(place.kubelet, to, bytes);
-        match target["scheme"].text() {
+        match target.scheme() {
             "HTTP" => Action::Request(send(http_request(target, to)), None),
             "HTTPS" => {
                 let handle = send(Vec::new());
@@ -79,8 +75,8 @@ impl Action {
                 tls.send(place.runtime, &http_request(target, to));
                 Action::Request(handle, Some((tls, Vec::new())))
             }
-            _ if action["grpc"].is_object() => {
-                Action::Grpc(send(grpc::request(&to.to_string(), target["service"].text())))
+            _ if action.grpc().is_some() => {
+                Action::Grpc(send(grpc::request(&to.to_string(), target.service())))
             }
             _ => Action::Connection(send(Vec::new())),
         }
@@ -100,27 +96,32 @@ impl Handler {
     pub(super) fn of_hook(
         place: &mut Place<'_>,
         node: usize,
-        container: &Value,
-        hook: &Value,
+        container: view::Container<'_>,
+        hook: view::Action<'_>,
         deadline: Duration,
     ) -> Handler {
         Handler {
-            action: Action::begin(place, node, container, hook, hook["exec"]["command"].texts()),
+            action: Action::begin(place, node, container, hook, hook.command().map(str::to_owned).collect()),
             deadline,
             is_hook: true,
         }
     }
 
     /// The command of a probe can use only the variables that have a plain value (`ExpandContainerCommandOnlyStatic`).
-    pub(super) fn of_probe(place: &mut Place<'_>, node: usize, container: &Value, probe: &Value) -> Handler {
-        let plain = container["env"]
-            .items()
-            .iter()
-            .map(|it| (it["name"].text().to_owned(), it["value"].text().to_owned()))
-            .collect();
-        let words = probe["exec"]["command"].items().iter().map(|word| expand(word.text(), &plain)).collect();
-        let deadline = place.runtime.now() + probe["timeoutSeconds"].seconds().unwrap_or_default();
-        Handler { action: Action::begin(place, node, container, probe, words), deadline, is_hook: false }
+    pub(super) fn of_probe(
+        place: &mut Place<'_>,
+        node: usize,
+        container: view::Container<'_>,
+        probe: view::Probe<'_>,
+    ) -> Handler {
+        let plain = container.variables().map(|it| (it.name().to_owned(), it.value().to_owned())).collect();
+        let words = probe.action().command().map(|word| expand(word, &plain)).collect();
+        let deadline = place.runtime.now() + probe.timeout();
+        Handler {
+            action: Action::begin(place, node, container, probe.action(), words),
+            deadline,
+            is_hook: false,
+        }
     }
 
     /// Begins a handler unless one is open, and returns its result once it has one. Only a hook that is late stays open then.

@@ -18,7 +18,7 @@ mod volumes;
 use crate::cluster::Common;
 use crate::node::Machine;
 use crate::object::{Object, containers_of, has_ended};
-use crate::{SECOND, is_due, slots};
+use crate::{SECOND, is_due, slots, view};
 use container::{Container, Kind};
 use firedrill_binary::orchestration::{Runtime, VolumeFile};
 use serde_json::Value;
@@ -70,7 +70,7 @@ impl Pod {
         let now = context.runtime.now();
         let mut containers: Vec<Container> =
             (0..containers_of(&object).count()).map(|at| Container::new(&object, at, now)).collect();
-        containers.rotate_left(object["spec"]["containers"].items().len());
+        containers.rotate_left(view::Pod(&object).main_containers().len());
         Pod {
             is_gone: false,
             admitted_at: now,
@@ -92,10 +92,8 @@ impl Pod {
     pub(crate) fn update(&mut self, object: Option<&Rc<Value>>, is_gone: bool) {
         self.is_gone = is_gone;
         if let Some(object) = object.filter(|object| !Rc::ptr_eq(object, &self.object)) {
-            if ["labels", "annotations"]
-                .iter()
-                .any(|key| object["metadata"][key] != self.object["metadata"][key])
-            {
+            let (new, old) = (view::Pod(object), view::Pod(&self.object));
+            if new.labels() != old.labels() || new.annotations() != old.annotations() {
                 self.sources.expire();
             }
             (self.object, self.volumes_are_stale) = (object.clone(), true);
@@ -172,11 +170,7 @@ impl Pod {
         }
         if self.address.is_none() {
             let is_used = |ip: &Ipv4Addr| {
-                context
-                    .common
-                    .slots
-                    .iter()
-                    .any(|it| it.is_taken && it.pod["status"]["podIP"] == ip.to_string())
+                context.common.slots.iter().any(|it| it.is_taken && view::Pod(&it.pod).ip() == ip.to_string())
             };
             let address =
                 std::iter::repeat_with(|| context.machine.next_pod_address()).find(|ip| !is_used(ip));
@@ -235,12 +229,9 @@ impl Pod {
 
     /// Stops all containers at once, except that sidecars get their signals last, in the reverse of their order.
     fn stop_containers(&mut self, context: &mut Context<'_>) {
-        let given = self.object["metadata"]["deletionGracePeriodSeconds"].seconds();
+        let pod = view::Pod(&self.object);
         // `calculateEffectiveGracePeriod` in `pkg/kubelet/pod_workers.go` allows at least a second.
-        let grace = given
-            .or(self.object["spec"]["terminationGracePeriodSeconds"].seconds())
-            .unwrap_or_default()
-            .max(SECOND);
+        let grace = pod.deletion_grace_period().unwrap_or(pod.grace_period()).max(SECOND);
         let mut others_run = false;
         for container in self.containers.iter_mut().rev() {
             container.stop(context.runtime, grace, container.kind == Kind::Sidecar && others_run);
@@ -293,7 +284,7 @@ impl Pod {
         let found = self
             .containers
             .iter()
-            .find(|it| is_meant && it.has_run() && it.spec(&self.object)["name"] == name);
+            .find(|it| is_meant && it.has_run() && it.spec(&self.object).name() == name);
         found.map(|container| (container.node, container.starts))
     }
 
@@ -302,7 +293,7 @@ impl Pod {
         match (&self.hindrance, self.containers.iter().find(|container| !container.is_ready())) {
             (Some(why), _) => (why.clone(), None),
             (None, Some(it)) => (
-                format!("its container {} {}", it.spec(&self.object)["name"].text(), it.trouble()),
+                format!("its container {} {}", it.spec(&self.object).name(), it.trouble()),
                 self.address.and(Some(it.node)),
             ),
             (None, None) => ("it has not finished its work, or waits for a readiness gate".to_owned(), None),

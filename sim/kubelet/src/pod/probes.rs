@@ -1,8 +1,7 @@
 //! Runs one probe of a container, as `pkg/kubelet/prober/worker.go` does.
 
 use super::handlers::{Handler, NOT_STARTED, Place};
-use crate::object::Object;
-use crate::{SECOND, is_due};
+use crate::{SECOND, is_due, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::Value;
 use std::time::Duration;
@@ -13,7 +12,8 @@ pub(super) const READINESS: &str = "readinessProbe";
 
 #[derive(Clone, Default)]
 pub(super) struct Probe {
-    pub(super) field: &'static str,
+    /// The name of its field, for messages.
+    field: &'static str,
     /// It is null if the container has no such probe, which then always passes.
     spec: Value,
     /// The ticker runs from the pod's admission on, whatever the container does.
@@ -30,12 +30,16 @@ pub(super) struct Probe {
 }
 
 impl Probe {
-    pub(super) fn new(field: &'static str, container: &Value, now: Duration) -> Probe {
-        Probe { field, spec: container[field].clone(), next_tick: now, ..Probe::default() }
+    pub(super) fn new(field: &'static str, spec: view::Probe<'_>, now: Duration) -> Probe {
+        Probe { field, spec: spec.0.clone(), next_tick: now, ..Probe::default() }
+    }
+
+    pub(super) fn spec(&self) -> view::Probe<'_> {
+        view::Probe(&self.spec)
     }
 
     pub(super) fn reset(&mut self, now: Duration) {
-        self.not_before = now + self.spec["initialDelaySeconds"].seconds().unwrap_or_default();
+        self.not_before = now + self.spec().initial_delay();
         (self.is_new, self.verdict, self.streak) = (true, None, (false, 0));
     }
 
@@ -60,10 +64,10 @@ impl Probe {
         }
     }
 
-    pub(super) fn step(&mut self, place: &mut Place<'_>, node: usize, container: &Value) {
+    pub(super) fn step(&mut self, place: &mut Place<'_>, node: usize, container: view::Container<'_>) {
         while !self.spec.is_null() && (self.open.is_some() || self.is_due(place.runtime)) {
             let Some(result) = Handler::poll(&mut self.open, place, |place| {
-                Handler::of_probe(place, node, container, &self.spec)
+                Handler::of_probe(place, node, container, view::Probe(&self.spec))
             }) else {
                 return;
             };
@@ -76,7 +80,7 @@ impl Probe {
         // Earlier ticks found no started container. But its start triggers the readiness probe at once (`UpdatePodStatus`).
         let is_triggered = if is_new { self.field == READINESS } else { self.next_tick <= now };
         while is_due(runtime, self.next_tick) {
-            self.next_tick += self.spec["periodSeconds"].seconds().unwrap_or_default().max(SECOND);
+            self.next_tick += self.spec().period().max(SECOND);
         }
         is_triggered && self.not_before <= now
     }
@@ -89,11 +93,9 @@ impl Probe {
             return;
         }
         self.streak = (is_success, if self.streak.0 == is_success { self.streak.1 + 1 } else { 1 });
-        if self.streak.1
-            >= self.spec[if is_success { "successThreshold" } else { "failureThreshold" }]
-                .as_u64()
-                .unwrap_or(1)
-        {
+        let threshold =
+            if is_success { self.spec().success_threshold() } else { self.spec().failure_threshold() };
+        if self.streak.1 >= threshold.unwrap_or(1) {
             self.verdict = Some(is_success);
         }
     }
@@ -109,8 +111,8 @@ mod tests {
 
     #[test]
     fn only_results_in_a_row_reach_a_threshold() {
-        let container = serde_json::json!({ READINESS: { "successThreshold": 2, "failureThreshold": 3 } });
-        let mut probe = Probe::new(READINESS, &container, Duration::ZERO);
+        let spec = serde_json::json!({ "successThreshold": 2, "failureThreshold": 3 });
+        let mut probe = Probe::new(READINESS, view::Probe(&spec), Duration::ZERO);
         let after = |result: char| {
             probe.count(if result == '+' { Ok(()) } else { Err(String::new()) });
             if probe.passes() { '+' } else { '-' }

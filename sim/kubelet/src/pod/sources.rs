@@ -1,8 +1,8 @@
 //! Fetches the ConfigMaps, Secrets and tokens of one pod when they are first needed, and again from time to time.
 
 use crate::api::{Client, NOT_FOUND};
-use crate::is_due;
 use crate::object::{Object, data_of};
+use crate::{is_due, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -65,10 +65,10 @@ impl Sources {
     pub(super) fn data(
         &mut self,
         kind: &str,
-        reference: &Value,
+        reference: view::Reference<'_>,
     ) -> Result<BTreeMap<String, Vec<u8>>, String> {
         let (name, is_required) =
-            (reference.get("secretName").unwrap_or(&reference["name"]).text(), reference["optional"] != true);
+            (reference.secret_name().unwrap_or(reference.name()), !reference.is_optional());
         match self.get(format!("{}s/{name}", kind.to_lowercase()), Value::Null, is_required)? {
             Value::Null if is_required => {
                 Err(format!("the {kind} {name} does not exist. Add it to the manifests"))
@@ -81,20 +81,20 @@ impl Sources {
     pub(super) fn value(
         &mut self,
         kind: &str,
-        reference: &Value,
+        reference: view::Reference<'_>,
         key: &str,
     ) -> Result<Option<Vec<u8>>, String> {
         match self.data(kind, reference)?.remove(key) {
-            None if reference["optional"] != true => Err(format!("a {kind} lacks the key {key}")),
+            None if !reference.is_optional() => Err(format!("a {kind} lacks the key {key}")),
             value => Ok(value),
         }
     }
 
-    pub(super) fn token(&mut self, pod: &Value, projection: &Value) -> Result<Vec<u8>, String> {
-        let account = pod["spec"]["serviceAccountName"].text();
+    pub(super) fn token(&mut self, pod: &Value, projection: view::Token<'_>) -> Result<Vec<u8>, String> {
+        let account = view::Pod(pod).service_account();
         let request = json!({ "spec": {
-            "audiences": Vec::from_iter(projection["audience"].as_str()),
-            "expirationSeconds": projection["expirationSeconds"],
+            "audiences": Vec::from_iter(projection.audience()),
+            "expirationSeconds": projection.expiration_seconds(),
             "boundObjectRef": { "apiVersion": "v1", "kind": "Pod", "name": pod.name(), "uid": pod.uid() },
         } });
         let token =

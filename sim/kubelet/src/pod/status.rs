@@ -4,6 +4,7 @@ use super::container::{Container, Kind};
 use super::{Context, Pod};
 use crate::api::{Client, INVALID};
 use crate::object::{Object, has_ended, timestamp};
+use crate::view;
 use serde_json::{Value, json};
 
 /// A status is also invalid for a moment when a new pod has taken the name. If it stays so, the fault is ours.
@@ -82,20 +83,18 @@ impl Pod {
     }
 
     fn summary(&self) -> Summary {
+        let pod = view::Pod(&self.object);
         let phase = match self.slot.is_none() && self.is_ending() {
             true if self.of_kind(Kind::Main).all(Container::has_succeeded) => "Succeeded",
             true => "Failed",
-            false
-                if self.of_kind(Kind::Main).all(Container::has_run)
-                    || self.object["status"]["phase"] == "Running" =>
-            {
+            false if self.of_kind(Kind::Main).all(Container::has_run) || pod.phase() == "Running" => {
                 "Running"
             }
             false => "Pending",
         };
         let are_ready = self.containers.iter().all(Container::is_ready);
-        let is_open = |gate: &Value| self.object.condition(gate["conditionType"].text())["status"] == "True";
-        let is_ready = are_ready && self.object["spec"]["readinessGates"].items().iter().all(is_open);
+        let is_ready =
+            are_ready && pod.readiness_gates().all(|gate| pod.condition(gate.condition()).status() == "True");
         Summary {
             phase,
             conditions: [is_ready, are_ready, self.is_initialized(), self.slot.and(self.address).is_some()],
@@ -108,16 +107,17 @@ impl Pod {
     }
 
     fn status(&self, summary: &Summary, context: &Context<'_>) -> Value {
-        let (pod, now) = (&self.object, json!(timestamp(context.runtime.now())));
+        let (pod, now) = (view::Pod(&self.object), timestamp(context.runtime.now()));
         let condition = |(kind, holds): (&str, bool)| {
             let (status, before) = (if holds { "True" } else { "False" }, pod.condition(kind));
-            json!({ "type": kind, "status": status, "lastTransitionTime": if before["status"] == status { &before["lastTransitionTime"] } else { &now } })
+            let since = if before.status() == status { before.last_transition() } else { Some(now.as_str()) };
+            json!({ "type": kind, "status": status, "lastTransitionTime": since })
         };
         let containers = |are_main: bool| -> Vec<Value> {
             self.containers
                 .iter()
                 .filter(|it| (it.kind == Kind::Main) == are_main)
-                .map(|it| it.status(pod, self.is_ending()))
+                .map(|it| it.status(&self.object, self.is_ending()))
                 .collect()
         };
         let mut status = json!({
@@ -125,7 +125,7 @@ impl Pod {
             "conditions": Vec::from_iter(CONDITIONS.into_iter().zip(summary.conditions).map(condition)),
             "hostIP": context.machine.address,
             "hostIPs": [{ "ip": context.machine.address }],
-            "startTime": pod["status"].get("startTime").unwrap_or(&now),
+            "startTime": pod.start_time().unwrap_or(&now),
             "initContainerStatuses": containers(false),
             "containerStatuses": containers(true),
         });

@@ -2,18 +2,12 @@
 
 use super::{Context, Pod};
 use crate::object::Object;
+use crate::view;
 use firedrill_binary::orchestration::VolumeFile;
 use serde_json::Value;
 
 /// The key of the pod's `/dev/shm` among its volumes. No volume of a manifest can have this name.
 pub(super) const SHARED_MEMORY: &str = "/dev/shm";
-/// The kinds of volumes whose files the kubelet writes. Containers can only read them.
-const PROJECTED: [&str; 4] = ["configMap", "secret", "downwardAPI", "projected"];
-
-pub(super) fn is_read_only(volume: &Value) -> bool {
-    PROJECTED.iter().any(|kind| volume.get(kind).is_some())
-        || volume["persistentVolumeClaim"]["readOnly"] == true
-}
 
 impl Pod {
     /// Succeeds once the volumes of all claims are on the pod's node.
@@ -22,13 +16,9 @@ impl Pod {
         Context { runtime, common, .. }: &mut Context<'_>,
     ) -> Result<(), String> {
         let mut result = Ok(());
-        for volume in self.object["spec"]["volumes"].items() {
-            let (name, named) = (
-                volume["name"].text(),
-                volume["persistentVolumeClaim"]["claimName"].as_str().map(str::to_owned),
-            );
-            let Some(claim) =
-                named.or(volume.get("ephemeral").map(|_| format!("{}-{name}", self.object.name())))
+        for volume in view::Pod(&self.object).volumes() {
+            let (name, named) = (volume.name(), volume.claim().map(str::to_owned));
+            let Some(claim) = named.or(volume.ephemeral().map(|_| format!("{}-{name}", self.object.name())))
             else {
                 continue;
             };
@@ -42,28 +32,23 @@ impl Pod {
 
     pub(super) fn write_volumes(&mut self, context: &mut Context<'_>) -> Result<(), String> {
         let (pod, node) = (self.object.clone(), self.containers[0].node);
-        let group = pod["spec"]["securityContext"]["fsGroup"].as_u64().map(|group| group as u32);
+        let group = view::Pod(&pod).security().volume_group().map(|group| group as u32);
         let shared_memory = serde_json::json!({ "name": SHARED_MEMORY, "emptyDir": { "medium": "Memory" } });
-        for volume in pod["spec"]["volumes"].items().iter().chain([&shared_memory]) {
-            let (name, projection) =
-                (volume["name"].text(), PROJECTED.iter().find_map(|kind| volume.get(kind)));
-            let is_in_memory = projection.is_some() || volume["emptyDir"]["medium"] == "Memory";
+        for volume in view::Pod(&pod).volumes().chain([view::Volume(&shared_memory)]) {
+            let (name, usual_mode) = (volume.name(), volume.files().and_then(|it| it.default_mode()));
+            let is_in_memory = volume.files().is_some() || volume.medium() == "Memory";
             let mut files = Vec::new();
-            for source in volume["projected"]["sources"].items().iter().chain([volume]) {
-                files.extend(self.files_of(
-                    source,
-                    projection.map_or(&Value::Null, |it| &it["defaultMode"]),
-                    context,
-                )?);
+            for source in volume.projections().chain([volume.own_projection()]) {
+                files.extend(self.files_of(source, usual_mode.unwrap_or(0o644) as u32, context)?);
             }
             // `SetVolumeOwnership` in `pkg/volume/volume_linux.go` lets the group read these files, and write to other volumes.
             files.iter_mut().filter(|_| group.is_some()).for_each(|(.., mode)| *mode |= 0o440);
-            let (own_name, mode_and_group) = match volume["hostPath"]["path"].as_str() {
+            let (own_name, mode_and_group) = match volume.host_path() {
                 Some(path) => (format!("{}:{path}", context.machine.name), (0o755, 0)),
                 None => {
                     // A folder of the node is open to all, but a new file system belongs to root.
                     let is_disk = !is_in_memory
-                        && volume.get("emptyDir").is_none()
+                        && volume.empty_dir().is_none()
                         && context.common.settings.attach_time.is_some();
                     let (mode, boot) = (
                         if is_disk { 0o755 } else { 0o777 },
@@ -88,32 +73,31 @@ impl Pod {
     /// Returns the files of a volume, or of one source of a projected volume.
     fn files_of(
         &mut self,
-        source: &Value,
-        usual_mode: &Value,
+        source: view::Projection<'_>,
+        usual_mode: u32,
         context: &Context<'_>,
     ) -> Result<Vec<VolumeFile>, String> {
-        let mode = |item: &Value| item["mode"].as_u64().or(usual_mode.as_u64()).unwrap_or(0o644) as u32;
-        let file = |item: &Value, bytes: Vec<u8>| (item["path"].text().to_owned(), bytes, mode(item));
-        let downward = source["downwardAPI"]["items"].items().iter();
-        let mut files: Vec<VolumeFile> =
-            downward.map(|item| file(item, self.downward(item, &Value::Null, context).into())).collect();
-        if let Some(token) = source.get("serviceAccountToken") {
-            files.push(file(token, self.sources.token(&self.object, token)?));
+        let file = |item: view::File<'_>, bytes: Vec<u8>| {
+            (item.path().to_owned(), bytes, item.mode().map_or(usual_mode, |mode| mode as u32))
+        };
+        let mut files = Vec::new();
+        for item in source.downward_api().into_iter().flat_map(|it| it.items()) {
+            files.push(file(
+                item,
+                self.downward(item.source(), view::Container(&Value::Null), context).into(),
+            ));
         }
-        for (kind, key) in [("ConfigMap", "configMap"), ("Secret", "secret")] {
-            let Some(reference) = source.get(key) else { continue };
-            if reference["items"].items().is_empty() {
-                files.extend(
-                    self.sources
-                        .data(kind, reference)?
-                        .into_iter()
-                        .map(|(key, bytes)| (key, bytes, mode(&Value::Null))),
-                );
+        if let Some(token) = source.token() {
+            files.push(file(token.file(), self.sources.token(&self.object, token)?));
+        }
+        for (kind, stored) in [("ConfigMap", source.config_map()), ("Secret", source.secret())] {
+            let Some((reference, items)) = stored.map(|it| (it.reference(), it.items())) else { continue };
+            if items.len() == 0 {
+                let data = self.sources.data(kind, reference)?;
+                files.extend(data.into_iter().map(|(key, bytes)| (key, bytes, usual_mode)));
             }
-            for item in reference["items"].items() {
-                files.extend(
-                    self.sources.value(kind, reference, item["key"].text())?.map(|bytes| file(item, bytes)),
-                );
+            for item in items {
+                files.extend(self.sources.value(kind, reference, item.key())?.map(|bytes| file(item, bytes)));
             }
         }
         Ok(files)
