@@ -8,6 +8,55 @@ use crate::step::{Setting, Step};
 use crate::variant::Variant;
 use serde_json::{Value, json};
 
+/// Each choice is made in one of this many cases.
+mod odds {
+    pub const OMITS_BACKGROUND_COMMAND: u64 = 4;
+    pub const STORM_FOLLOWS_PATTERN: u64 = 2;
+    pub const STORM_HAS_NO_COMMANDS: u64 = 4;
+    pub const TARGET_CHANGES: u64 = 2;
+    pub const GROUP_IS_ARBITERS: u64 = 2;
+    pub const FAULT_AWAITS_SYSTEM_CALL: u64 = 3;
+    pub const SLOW_DISK_PRECEDES_POWER_LOSS: u64 = 2;
+    pub const FINALE_IS_SWITCHOVER: u64 = 2;
+    pub const FINALE_INCLUDES_ARBITER: u64 = 2;
+    pub const SWITCHOVER_IS_INTERRUPTED: u64 = 2;
+    pub const NAME_VANISHES: u64 = 3;
+}
+
+#[derive(Clone, Copy)]
+enum Target {
+    Primary,
+    PrimaryAndNode,
+    /// All arbiters, or all data nodes.
+    Group,
+    Node,
+}
+
+/// Each entry is drawn equally often.
+const TARGETS: [Target; 10] = {
+    use Target::*;
+    [Primary, Primary, Primary, Primary, PrimaryAndNode, Group, Node, Node, Node, Node]
+};
+
+/// When a step begins, compared with the step before it.
+#[derive(Clone, Copy)]
+enum Timing {
+    SoonAfterItsStart,
+    During,
+    AfterItsEnd,
+}
+
+const TIMINGS: [Timing; 3] = [Timing::SoonAfterItsStart, Timing::During, Timing::AfterItsEnd];
+
+/// The most kinds of faults and commands that one storm uses.
+const KINDS_MAX: u64 = 5;
+const COMMANDS_MAX: u64 = 4;
+/// The range of the number of steps in a storm.
+const STEPS_MIN: u64 = 4;
+const STEPS_MAX: u64 = 16;
+/// The longest wait of a fault for its system call.
+const TRIGGER_WAIT_MS: u64 = 2_000;
+
 impl Dice {
     fn primary(&mut self, variant: &Variant) -> String {
         match self.below(variant.shards.into()) {
@@ -18,12 +67,14 @@ impl Dice {
     }
 
     fn target(&mut self, variant: &Variant) -> String {
-        match self.below(10) {
-            0..4 => self.primary(variant),
-            4 => format!("{}+{}", self.primary(variant), self.node(variant)),
-            5 if self.one_in(2) && !variant.arbiters.is_empty() => "arbiters".to_owned(),
-            5 => "data".to_owned(),
-            _ => self.node(variant),
+        match self.pick(&TARGETS) {
+            Target::Primary => self.primary(variant),
+            Target::PrimaryAndNode => format!("{}+{}", self.primary(variant), self.node(variant)),
+            Target::Group if self.one_in(odds::GROUP_IS_ARBITERS) && !variant.arbiters.is_empty() => {
+                "arbiters".to_owned()
+            }
+            Target::Group => "data".to_owned(),
+            Target::Node => self.node(variant),
         }
     }
 
@@ -55,21 +106,25 @@ impl Dice {
         let mut steps: Vec<Step> = variant
             .background
             .iter()
-            .filter(|_| !self.one_in(4))
+            .filter(|_| !self.one_in(odds::OMITS_BACKGROUND_COMMAND))
             .map(|words| Step::on_all_nodes(words))
             .collect();
-        let pattern = if self.one_in(2) { self.pattern(variant) } else { None };
+        let pattern = if self.one_in(odds::STORM_FOLLOWS_PATTERN) { self.pattern(variant) } else { None };
         steps.extend(pattern.unwrap_or_else(|| self.random_storm(variant)));
         steps
     }
 
     fn random_storm(&mut self, variant: &Variant) -> Vec<Step> {
         let weighted: Vec<Kind> = variant.kinds.iter().flat_map(|kind| vec![*kind; kind.weight()]).collect();
-        let kinds = self.some(&weighted, 5);
-        let commands = if self.one_in(4) { Vec::new() } else { self.some(&variant.commands, 4) };
+        let kinds = self.some(&weighted, KINDS_MAX);
+        let commands = if self.one_in(odds::STORM_HAS_NO_COMMANDS) {
+            Vec::new()
+        } else {
+            self.some(&variant.commands, COMMANDS_MAX)
+        };
         let (mut target, mut steps) = (self.node(variant), Vec::<Step>::new());
-        for _ in 0..self.scale(4, 16) {
-            if variant.majority_may_fail && (steps.is_empty() || self.one_in(2)) {
+        for _ in 0..self.scale(STEPS_MIN, STEPS_MAX) {
+            if variant.majority_may_fail && (steps.is_empty() || self.one_in(odds::TARGET_CHANGES)) {
                 target = self.target(variant);
             }
             let choice = self.below((kinds.len() + commands.len()) as u64) as usize;
@@ -78,20 +133,25 @@ impl Dice {
                 (_, Some(command)) => self.command(variant, command),
                 _ => break,
             };
-            step.at = match (steps.last(), self.below(3)) {
+            step.at = match (steps.last(), self.pick(&TIMINGS)) {
                 (None, _) => self.below(1_000),
-                (Some(last), 0) => last.at + self.scale(1, 2_000),
-                (Some(last), 1) => last.at + self.below(last.lasts.max(500)),
-                (Some(last), _) => last.at + last.lasts + self.scale(100, variant.rejoins / 3),
+                (Some(last), Timing::SoonAfterItsStart) => last.at + self.scale(1, 2_000),
+                (Some(last), Timing::During) => last.at + self.below(last.lasts.max(500)),
+                (Some(last), Timing::AfterItsEnd) => {
+                    last.at + last.lasts + self.scale(100, variant.rejoins / 3)
+                }
             };
             if variant.is_real
                 && matches!(step.fault.as_str(), "crash" | "host_crash" | "pause" | "reset")
-                && self.one_in(3)
+                && self.one_in(odds::FAULT_AWAITS_SYSTEM_CALL)
             {
-                step.trigger = Some((self.system_call(&target), 2_000));
+                step.trigger = Some((self.system_call(&target), TRIGGER_WAIT_MS));
             }
             // Data is unsynced for only a millisecond, unless the disk is slow before the power fails.
-            if step.fault == "host_crash" && variant.kinds.contains(&Kind::SlowDisk) && self.one_in(2) {
+            if step.fault == "host_crash"
+                && variant.kinds.contains(&Kind::SlowDisk)
+                && self.one_in(odds::SLOW_DISK_PRECEDES_POWER_LOSS)
+            {
                 let lead = self.scale(500, 4_000);
                 steps.push(Step {
                     at: step.at,
@@ -131,19 +191,23 @@ impl Dice {
         // Periodic checks begin with the servers, so the time must vary enough to meet each of their phases.
         let (at, mut target, mut steps) =
             (self.below(variant.rejoins / 2), self.primary(variant), Vec::new());
-        if !switchovers.is_empty() && self.one_in(2) {
+        if !switchovers.is_empty() && self.one_in(odds::FINALE_IS_SWITCHOVER) {
             let command = *self.pick(&switchovers);
             steps.push(Step { at, ..self.command(variant, command) });
             target = "same".to_owned();
-        } else if variant.arbiters.len() >= 3 && variant.base["machines"].is_null() && self.one_in(2) {
+        } else if variant.arbiters.len() >= 3
+            && variant.base["machines"].is_null()
+            && self.one_in(odds::FINALE_INCLUDES_ARBITER)
+        {
             // The last arbiter is the one that may lose its disk, so the others must decide with what they remember of it.
             target = format!("{target}+{}", variant.arbiters[variant.arbiters.len() - 1]);
         }
         if !kinds.is_empty()
-            && (steps.is_empty() || variant.interrupted_switchover.is_some() && self.one_in(2))
+            && (steps.is_empty()
+                || variant.interrupted_switchover.is_some() && self.one_in(odds::SWITCHOVER_IS_INTERRUPTED))
         {
             // A pod that fails takes its name along, so this is the usual failure where servers have names.
-            let kind = if kinds.contains(&Kind::NameVanishes) && self.one_in(3) {
+            let kind = if kinds.contains(&Kind::NameVanishes) && self.one_in(odds::NAME_VANISHES) {
                 Kind::NameVanishes
             } else {
                 *self.pick(&kinds)
