@@ -2,7 +2,7 @@
 
 use crate::plan::Plan;
 use crate::repairs;
-use crate::rules::{self, NO_RESTART, Proof, Rule, exited};
+use crate::rules::{self, Proof, Rule, RuleName, exited};
 use crate::subject::Subject;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_engine::backends::{Backend, activity, binary};
@@ -129,19 +129,21 @@ impl<'a> Lab<'a> {
         ran: Ran,
         wanted: &dyn Fn(&Rule) -> bool,
     ) -> Result<Option<Shown>, Stopped> {
-        let Some(rule) = ran.broken.first().cloned().filter(|rule| wanted(rule) || rule.name == NO_RESTART)
+        let Some(rule) =
+            ran.broken.first().cloned().filter(|rule| wanted(rule) || rule.name == RuleName::NoRestart)
         else {
             return Ok(None);
         };
         let mut next = Plan { is_patient: plan.is_patient || rule.proof != Proof::AnyRun, ..plan.clone() };
-        if rule.name == NO_RESTART {
+        if rule.name == RuleName::NoRestart {
             next.finale.clear();
             next.restarted
                 .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
         }
         if next != *plan {
             // The proof of a failed restart has other faults, and must not hide what this run has shown.
-            let is_certain = |it: &&Rule| rule.name == NO_RESTART && it.proof == Proof::AnyRun && wanted(it);
+            let is_certain =
+                |it: &&Rule| rule.name == RuleName::NoRestart && it.proof == Proof::AnyRun && wanted(it);
             let certain = ran.broken.iter().find(is_certain).cloned();
             return Ok(self.examine(&next, wanted)?.or(certain.map(|rule| Shown {
                 plan: plan.clone(),

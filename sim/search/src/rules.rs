@@ -11,16 +11,38 @@ use firedrill_checkers::record::{Fact, Life, Mark, Records};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::fmt;
 
-const ASSERTION: &str = "assertion";
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
-const CRASH: &str = "crash";
 const NO_TAKEOVER: &str = "a healthy majority does not take over in time";
-pub(crate) const NO_RESTART: &str = "no_restart";
 
 /// A server that exits without one of these words has given up on purpose, as it may while its peers are missing.
 const SIGNS_OF_A_BUG: [&str; 6] =
     ["panic", "assert", "crashed by signal", "fatal error", "sigsegv", "segmentation fault"];
+
+/// The kind of promise that a rule checks. Files, folders and the output have it in snake case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RuleName {
+    Assertion,
+    Crash,
+    NoRestart,
+    SplitBrain,
+    LostWrites,
+    Linearizability,
+    NoRecovery,
+    Divergence,
+    /// A rule of the system's own description.
+    Expectation,
+    Switchover,
+    Failover,
+}
+
+impl fmt::Display for RuleName {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(formatter)
+    }
+}
 
 /// The evidence that a finding needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +56,7 @@ pub(crate) enum Proof {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Rule {
-    pub name: String,
+    pub name: RuleName,
     pub symptom: String,
     pub expect: String,
     pub proof: Proof,
@@ -43,41 +65,41 @@ pub(crate) struct Rule {
 /// Returns the rules of a plan, causes before their usual consequences.
 #[rustfmt::skip]
 pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
-    use Proof::*;
+    use {Proof::*, RuleName::*};
     let mut rules = Vec::new();
-    let mut add = |applies: bool, proof, name: &str, expect: &str, symptom: &str| {
-        rules.extend(applies.then(|| Rule { name: name.into(), symptom: symptom.into(), expect: expect.into(), proof }));
+    let mut add = |applies: bool, proof, name, expect: &str, symptom: &str| {
+        rules.extend(applies.then(|| Rule { name, symptom: symptom.into(), expect: expect.into(), proof }));
     };
     let Variant { is_real, is_durable, is_linearizable, converges, has_primary, .. } = *variant;
     // Kubernetes leaves the containers of a replaced pod down.
     let keeps_nodes = !variant.has_pods();
-    add(is_real, AnyRun, ASSERTION, &format!("log /^{FAILED_ASSERTION}/ == 0"), "an assertion fails");
-    add(is_real, AnyRun, CRASH, "crashes == 0", "a server crashes");
-    add(keeps_nodes, PatientRun, NO_RESTART, "nodes_down == 0", "a server cannot start again");
-    add(is_durable, PatientRun, "split_brain", "split_brain.grade <= 3", "two primaries acknowledge different writes");
-    add(is_durable, PatientRun, "lost_writes", "rpo.writes == 0", "acknowledged writes are lost");
-    add(is_linearizable, AnyRun, "linearizability", "linearizable", "the history is not linearizable");
-    add(true, PatientRun, "no_recovery", "stuck == 0", "writes still fail long after the last fault");
-    add(converges, PatientRun, "divergence", "converged", "the copies still differ long after the last fault");
+    add(is_real, AnyRun, Assertion, &format!("log /^{FAILED_ASSERTION}/ == 0"), "an assertion fails");
+    add(is_real, AnyRun, Crash, "crashes == 0", "a server crashes");
+    add(keeps_nodes, PatientRun, NoRestart, "nodes_down == 0", "a server cannot start again");
+    add(is_durable, PatientRun, SplitBrain, "split_brain.grade <= 3", "two primaries acknowledge different writes");
+    add(is_durable, PatientRun, LostWrites, "rpo.writes == 0", "acknowledged writes are lost");
+    add(is_linearizable, AnyRun, Linearizability, "linearizable", "the history is not linearizable");
+    add(true, PatientRun, NoRecovery, "stuck == 0", "writes still fail long after the last fault");
+    add(converges, PatientRun, Divergence, "converged", "the copies still differ long after the last fault");
     if let Some(age) = variant.replicates_within.map(span) {
-        add(true, PatientRun, "lost_writes", &format!("rpo.before_faults <= {age}"), "old writes are lost");
+        add(true, PatientRun, LostWrites, &format!("rpo.before_faults <= {age}"), "old writes are lost");
     }
     for own in &variant.rules {
         let proof = if own.several_seeds { SeveralSeeds } else { PatientRun };
-        add(own.after.is_none() || own.after == plan.occasion(), proof, "expectation", &own.expect, &own.symptom);
+        add(own.after.is_none() || own.after == plan.occasion(), proof, Expectation, &own.expect, &own.symptom);
     }
     let Some(gap) = plan.allowed_gap(variant) else { return rules };
     let in_time = &format!("last_fault.write_gap <= {}", span(gap));
     match &plan.finale[..] {
         [only] if only.is_command() => {
-            add(true, SeveralSeeds, "switchover", in_time, "a switchover stops writes for too long");
-            add(has_primary, SeveralSeeds, "switchover", "last_fault.failovers >= 1", "an accepted switchover does not take place");
+            add(true, SeveralSeeds, Switchover, in_time, "a switchover stops writes for too long");
+            add(has_primary, SeveralSeeds, Switchover, "last_fault.failovers >= 1", "an accepted switchover does not take place");
         }
         [_] => {
-            add(true, SeveralSeeds, "failover", in_time, NO_TAKEOVER);
-            add(has_primary, SeveralSeeds, "failover", "last_fault.failovers <= 1", "one failure causes several failovers");
+            add(true, SeveralSeeds, Failover, in_time, NO_TAKEOVER);
+            add(has_primary, SeveralSeeds, Failover, "last_fault.failovers <= 1", "one failure causes several failovers");
         }
-        _ => add(true, SeveralSeeds, "switchover", in_time, "an interrupted switchover stops writes for too long"),
+        _ => add(true, SeveralSeeds, Switchover, in_time, "an interrupted switchover stops writes for too long"),
     }
     rules
 }
@@ -151,40 +173,42 @@ impl Rule {
     /// Returns the rule with the symptom that this run shows, if the run breaks it.
     pub fn broken_by(mut self, run: &Measurement, records: &Records) -> Option<Rule> {
         expect::parse(&self.expect).ok()?.broken_by(run)?;
-        if self.name == ASSERTION {
-            let message = records.observations.iter().find_map(|seen| match &seen.fact {
-                Fact::Note(line) => line.strip_prefix(FAILED_ASSERTION),
-                _ => None,
-            })?;
-            self.symptom += &format!(": {message}");
-        } else if self.name == CRASH {
-            let crash = crash_by_bug(run)?;
-            self.symptom += &format!(
-                ": {}",
-                telling_line(crash).map_or_else(|| crash.how.clone(), |line| message_of(line))
-            );
-        } else if self.name == NO_RESTART {
-            let line = last_refusal(run, records).and_then(last_complaint);
-            self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
-        } else if self.symptom == NO_TAKEOVER {
-            self.symptom += missing_step(records);
+        match self.name {
+            RuleName::Assertion => {
+                let message = records.observations.iter().find_map(|seen| match &seen.fact {
+                    Fact::Note(line) => line.strip_prefix(FAILED_ASSERTION),
+                    _ => None,
+                })?;
+                self.symptom += &format!(": {message}");
+            }
+            RuleName::Crash => {
+                let crash = crash_by_bug(run)?;
+                let message = telling_line(crash).map_or_else(|| crash.how.clone(), |line| message_of(line));
+                self.symptom += &format!(": {message}");
+            }
+            RuleName::NoRestart => {
+                let line = last_refusal(run, records).and_then(last_complaint);
+                self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
+            }
+            _ if self.symptom == NO_TAKEOVER => self.symptom += missing_step(records),
+            _ => {}
         }
         Some(self)
     }
 
     /// Describes the evidence. A crash takes several lines.
     pub fn evidence(&self, run: &Measurement, records: &Records) -> String {
-        let special = match (self.name.as_str(), &run.linearizable) {
-            (CRASH, _) => crash_by_bug(run).map(Crash::describe),
-            (NO_RESTART, _) => last_refusal(run, records).map(Crash::describe),
-            ("linearizability", Linearizability::Violated { key, why, .. }) => {
+        let special = match (self.name, &run.linearizable) {
+            (RuleName::Crash, _) => crash_by_bug(run).map(Crash::describe),
+            (RuleName::NoRestart, _) => last_refusal(run, records).map(Crash::describe),
+            (RuleName::Linearizability, Linearizability::Violated { key, why, .. }) => {
                 Some(format!("key {key}: {why}"))
             }
-            ("divergence", _) => run.disagreement.clone(),
-            ("no_recovery", _) => {
+            (RuleName::Divergence, _) => run.disagreement.clone(),
+            (RuleName::NoRecovery, _) => {
                 run.clients_reported.as_ref().map(|error| format!("clients reported: {error}"))
             }
-            ("lost_writes", _) => {
+            (RuleName::LostWrites, _) => {
                 let lost = run.rpo.writes.unwrap_or(0) + run.rpo.probe_writes.unwrap_or(0);
                 Some(format!("the final reads lack {} of clients and probes", plural(lost, "write")))
             }
@@ -195,5 +219,31 @@ impl Rule {
                 expect::parse(&self.expect).ok().and_then(|it| it.subject.read(run)).map(|it| it.value);
             format!("expected `{}`, measured {}", self.expect, measured(&self.expect, value))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::RuleName::{self, *};
+
+    #[test]
+    fn rules_are_printed_and_stored_under_their_released_names() {
+        let all = [
+            (Assertion, "assertion"),
+            (Crash, "crash"),
+            (NoRestart, "no_restart"),
+            (SplitBrain, "split_brain"),
+            (LostWrites, "lost_writes"),
+            (Linearizability, "linearizability"),
+            (NoRecovery, "no_recovery"),
+            (Divergence, "divergence"),
+            (Expectation, "expectation"),
+            (Switchover, "switchover"),
+            (Failover, "failover"),
+        ];
+        for (name, text) in all {
+            assert_eq!(name.to_string(), text);
+            assert_eq!(serde_json::from_value::<RuleName>(text.into()).unwrap(), name);
+        }
     }
 }

@@ -3,6 +3,7 @@
 
 use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::Plan;
+use crate::rules::RuleName;
 
 /// Leaves the smallest run so far in `best`, also when it is stopped.
 pub(crate) fn shrink(lab: &Lab<'_>, best: &mut Shown) -> Result<(), Stopped> {
@@ -48,7 +49,8 @@ fn attempt(lab: &Lab<'_>, best: &mut Shown, change: impl FnOnce(&mut Plan)) -> R
     // Most attempts fail, which a short run shows. It would move a finale that follows a storm, though.
     plan.is_patient &= !plan.finale.is_empty() && !plan.storm.is_empty();
     plan.restarted.clear();
-    let shown = lab
-        .examine(&plan, &|rule| rule.is_like(&best.rule) || !plan.is_patient && rule.name == "no_recovery")?;
+    let shown = lab.examine(&plan, &|rule| {
+        rule.is_like(&best.rule) || !plan.is_patient && rule.name == RuleName::NoRecovery
+    })?;
     Ok(shown.filter(|it| it.rule.is_like(&best.rule)).map(|shown| *best = shown).is_some())
 }
