@@ -33,34 +33,34 @@ pub struct Sessions {
 /// Counts over the workload's operations on lists; probes have several operations open and are no sessions.
 pub fn measure(history: &History) -> Sessions {
     let mut judge = Judge::new(history);
-    for (_, step) in steps(history) {
-        match step {
-            Step::Asked(operation) => judge.asked(operation),
-            Step::Answered(operation) => judge.answered(operation),
+    for (_, event) in events(history) {
+        match event {
+            Event::Asked(operation) => judge.asked(operation),
+            Event::Answered(operation) => judge.answered(operation),
         }
     }
     judge.found
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Step {
+enum Event {
     Asked(usize),
     Answered(usize),
 }
 
 /// Beginnings and acknowledged ends, in order.
-fn steps(history: &History) -> Vec<(Instant, Step)> {
-    let mut steps = Vec::new();
+fn events(history: &History) -> Vec<(Instant, Event)> {
+    let mut events = Vec::new();
     for (at, operation) in history.operations.iter().enumerate() {
         if operation.purpose == Purpose::Workload {
-            steps.push((operation.invoked, Step::Asked(at)));
+            events.push((operation.invoked, Event::Asked(at)));
             if let Some(completed) = operation.completed.filter(|_| operation.outcome.is_ok()) {
-                steps.push((completed, Step::Answered(at)));
+                events.push((completed, Event::Answered(at)));
             }
         }
     }
-    steps.sort_unstable();
-    steps
+    events.sort_unstable();
+    events
 }
 
 /// An append.

@@ -4,7 +4,7 @@ use super::lanes::outage_fault;
 use crate::result::StoredRun;
 use firedrill_checkers::record::{Fact, KUBERNETES_STEP, NodeClass, Role};
 
-pub(crate) struct Step<'a> {
+pub(crate) struct PodStep<'a> {
     pub name: &'static str,
     /// The line of the timeline that ends it.
     pub event: &'a str,
@@ -28,8 +28,8 @@ fn ended_by(event: &str, pod: &str) -> Option<usize> {
         .position(|it| fact.starts_with(it))
 }
 
-fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<Step<'a>> {
-    let (mut steps, mut next) = (Vec::<Step<'a>>::new(), DETECTION);
+fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<PodStep<'a>> {
+    let (mut steps, mut next) = (Vec::<PodStep<'a>>::new(), DETECTION);
     let deletions = ["is being deleted", "is evicted"].map(|words| format!("pod {pod} {words}"));
     for (at, event) in events {
         // Kubernetes need not detect what it was told to do.
@@ -39,7 +39,7 @@ fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<St
         if let Some(step) =
             ended_by(event, pod).filter(|it| *it >= next && (*it != ROUTING || next > READINESS))
         {
-            steps.push(Step {
+            steps.push(PodStep {
                 name: NAMES[step],
                 event,
                 span: (steps.last().map_or(0.0, |last| last.span.1), at),
@@ -51,7 +51,7 @@ fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<St
 }
 
 /// Returns the pod that the fault of the outage has struck, with the steps that Kubernetes has taken for it.
-pub(crate) fn of(run: &StoredRun) -> Option<(&str, Vec<Step<'_>>)> {
+pub(crate) fn of(run: &StoredRun) -> Option<(&str, Vec<PodStep<'_>>)> {
     let records = &run.records;
     let zero = outage_fault(records, Some(&run.measurement))?;
     let faults = records.journal.faults.iter().filter(|fault| fault.began.at == zero);

@@ -18,7 +18,7 @@ use crate::stats::{Distribution, Sample};
 pub(crate) fn measure(run: &Run) -> ReadQuality {
     let operations = &run.records.history.operations;
     let mut acks = acknowledged(run).into_iter().peekable();
-    let mut frontier: Vec<Vec<Step>> = vec![Vec::new(); run.records.history.keys.len()];
+    let mut frontier: Vec<Vec<Acknowledgement>> = vec![Vec::new(); run.records.history.keys.len()];
     let mut quality = ReadQuality::default();
     let mut ages = Vec::new();
     let mut has_lost = vec![false; frontier.len()];
@@ -62,7 +62,7 @@ struct Missed {
 
 /// An acknowledgement of a newer write to a key. Later reads must return at least this write.
 #[derive(Clone, Copy)]
-struct Step {
+struct Acknowledgement {
     acknowledged: Instant,
     /// For a list, this is the position in the spine. For a register, it is the sequence number of the
     /// write's invocation.
@@ -86,7 +86,7 @@ fn acknowledged(run: &Run) -> Vec<(Instant, u32)> {
     acks
 }
 
-fn advance(run: &Run, frontier: &mut [Vec<Step>], acknowledged: Instant, write: u32) {
+fn advance(run: &Run, frontier: &mut [Vec<Acknowledgement>], acknowledged: Instant, write: u32) {
     let operation = &run.records.history.operations[write as usize];
     let key = operation.key.0 as usize;
     let mark = match (run.finals.is_list[key], run.finals.position[write as usize]) {
@@ -94,13 +94,13 @@ fn advance(run: &Run, frontier: &mut [Vec<Step>], acknowledged: Instant, write: 
         (true, place) => u64::from(place),
         (false, _) => operation.invoked.seq,
     };
-    if frontier[key].last().is_none_or(|step| step.mark < mark) {
-        frontier[key].push(Step { acknowledged, mark });
+    if frontier[key].last().is_none_or(|ack| ack.mark < mark) {
+        frontier[key].push(Acknowledgement { acknowledged, mark });
     }
 }
 
 /// Returns the previously acknowledged writes that the read misses, or `None` if it misses none.
-fn missed(run: &Run, steps: &[Step], read: &Operation) -> Option<Missed> {
+fn missed(run: &Run, acks: &[Acknowledgement], read: &Operation) -> Option<Missed> {
     let Outcome::Ok(returned) = &read.outcome else { return None };
     let seen = match returned {
         Returned::List { shared, .. } => u64::from(*shared),
@@ -110,9 +110,9 @@ fn missed(run: &Run, steps: &[Step], read: &Operation) -> Option<Missed> {
         }
         Returned::Done | Returned::Version(_) => return None,
     };
-    // Most reads miss nothing, so check the last step before searching.
-    let last = steps.last().filter(|last| last.mark >= seen)?;
-    let missed = &steps[steps.partition_point(|step| step.mark < seen)..];
+    // Most reads miss nothing, so check the last acknowledgement before searching.
+    let last = acks.last().filter(|last| last.mark >= seen)?;
+    let missed = &acks[acks.partition_point(|ack| ack.mark < seen)..];
     let first = missed.first()?;
     // Writes to a register have a known order only if they were acknowledged one after the other, so only
     // those are counted.

@@ -3,7 +3,7 @@
 use super::parts::figure;
 use crate::formats::svg::{Drawing, Scale, round_ticks};
 use crate::result::StoredRun;
-use crate::run::pod_steps::{self, Step};
+use crate::run::pod_steps::{self, PodStep};
 use crate::text::ms;
 use maud::Markup;
 
@@ -17,7 +17,7 @@ pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
     let recovery = run.measurement.rto.first.filter(|span| span.ms > 0.0).map(|span| {
         let (name, event) =
             if span.censored { ("no recovery", "the run ends") } else { ("recovery", "a write succeeds") };
-        Step { name, event, span: (0.0, span.ms) }
+        PodStep { name, event, span: (0.0, span.ms) }
     });
     let rows: Vec<_> =
         recovery.iter().map(|it| ("bar-tail", it)).chain(steps.iter().map(|it| ("bar", it))).collect();
@@ -30,7 +30,7 @@ pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
         drawing.line("grid", (scale.at(tick), 0.0), (scale.at(tick), bottom));
         drawing.text("num mid", scale.at(tick), bottom + 16.0, &ms(tick));
     }
-    for (row, (class, Step { name, event, span: (from, to) })) in rows.into_iter().enumerate() {
+    for (row, (class, PodStep { name, event, span: (from, to) })) in rows.into_iter().enumerate() {
         let (y, left, right, length) = (ROW * row as f64, scale.at(*from), scale.at(*to), ms(to - from));
         drawing.text("label end", MARGIN - 8.0, y + 16.0, name);
         drawing.rect_titled(

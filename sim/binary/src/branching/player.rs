@@ -1,7 +1,7 @@
 //! Takes the steps of one run, from a tape while that is possible and then in a world.
 
 use super::Store;
-use super::tape::{Input, Step, Tape};
+use super::tape::{Input, Tape, TapeStep};
 use crate::activity::{self, Phase};
 use crate::world::{BinaryWorld, Clients, Progress};
 use crate::{ProgramWorld, Report, Usage};
@@ -63,7 +63,7 @@ impl<'a> Player<'a> {
         player
     }
 
-    pub(super) fn step(&mut self, input: Input) -> Rc<Step> {
+    pub(super) fn step(&mut self, input: Input) -> Rc<TapeStep> {
         let step = self.read(&input).unwrap_or_else(|| self.take(input).into());
         // Reading goes on by the length of the tape, and no tape that it reads is longer than the limit allows.
         if self.is_recording() {
@@ -78,14 +78,14 @@ impl<'a> Player<'a> {
         self.takes_snapshots && self.tape_bytes < TAPE_BYTES_MAX
     }
 
-    fn read(&mut self, input: &Input) -> Option<Rc<Step>> {
+    fn read(&mut self, input: &Input) -> Option<Rc<TapeStep>> {
         let (at, State::Reading(tapes)) = (self.tape.len(), &mut self.state) else { return None };
         let step = tapes.iter().filter_map(|tape| tape.get(at)).find(|step| step.answers(input))?.clone();
         tapes.retain(|tape| tape.get(at).is_some_and(|own| Rc::ptr_eq(own, &step)));
         Some(step)
     }
 
-    fn take(&mut self, input: Input) -> Step {
+    fn take(&mut self, input: Input) -> TapeStep {
         let repeated = self.catch_up();
         // All seeds of a start come this far, and their client programs have started by now.
         let is_common = matches!(input, Input::Branch(_)) && repeated != Some(0);
@@ -98,8 +98,8 @@ impl<'a> Player<'a> {
             let _ = self.leave_snapshot();
         }
         match &mut self.state {
-            State::Running(world) => Step::take(world, input, &self.clients),
-            _ => Step { input, now: self.now, progress: Progress::Ended, happenings: Vec::new() },
+            State::Running(world) => TapeStep::take(world, input, &self.clients),
+            _ => TapeStep { input, now: self.now, progress: Progress::Ended, happenings: Vec::new() },
         }
     }
 
@@ -110,7 +110,8 @@ impl<'a> Player<'a> {
         let copy = snapshot.copy();
         self.continue_with(copy);
         let State::Running(world) = &mut self.state else { return None };
-        let differs = |it: &&Rc<Step>| !Step::take(world, it.input.clone(), &self.clients).repeats(it);
+        let differs =
+            |it: &&Rc<TapeStep>| !TapeStep::take(world, it.input.clone(), &self.clients).repeats(it);
         if let Some(at) = self.tape[done..].iter().find(differs).map(|step| step.now.0 as f64 / 1e6) {
             world.abandon(format!(
                 "the programs did not repeat an earlier run with the same inputs, after {at:.3} s. `firedrill doctor --real` checks whether they are deterministic"

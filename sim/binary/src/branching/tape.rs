@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// The steps of a run since its servers were started.
-pub(super) type Tape = Vec<Rc<Step>>;
+pub(super) type Tape = Vec<Rc<TapeStep>>;
 
 #[derive(Clone, PartialEq)]
 pub(super) enum Input {
@@ -27,7 +27,7 @@ pub(super) enum Input {
     Advance(Option<SimTime>),
 }
 
-pub(super) struct Step {
+pub(super) struct TapeStep {
     pub(super) input: Input,
     /// The time after the step.
     pub(super) now: SimTime,
@@ -35,8 +35,8 @@ pub(super) struct Step {
     pub(super) happenings: Vec<Happening>,
 }
 
-impl Step {
-    pub(super) fn take(world: &mut BinaryWorld, input: Input, clients: &Clients) -> Step {
+impl TapeStep {
+    pub(super) fn take(world: &mut BinaryWorld, input: Input, clients: &Clients) -> TapeStep {
         let (mut progress, mut happenings) = (Progress::Happened, Vec::new());
         match &input {
             Input::Join(_) => world.join(clients),
@@ -48,7 +48,7 @@ impl Step {
             Input::Undo(fault) => world.undo(*fault),
             Input::Advance(alarm) => progress = world.advance_until(*alarm, &mut happenings),
         }
-        Step { input, now: world.now(), progress, happenings }
+        TapeStep { input, now: world.now(), progress, happenings }
     }
 
     /// Whether this input would have led to the same step.
@@ -68,12 +68,12 @@ impl Step {
             | Happening::Message { label: text, .. } => text.len(),
             _ => 0,
         };
-        size_of::<Step>()
+        size_of::<TapeStep>()
             + size_of::<Happening>() * self.happenings.capacity()
             + self.happenings.iter().map(on_heap).sum::<usize>()
     }
 
-    pub(super) fn repeats(&self, earlier: &Step) -> bool {
+    pub(super) fn repeats(&self, earlier: &TapeStep) -> bool {
         (self.now, self.progress, self.happenings.len())
             == (earlier.now, earlier.progress, earlier.happenings.len())
     }
