@@ -23,7 +23,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("simulator", "secrets terms contract driver checkers"),
     ("libc", "simulator"),
     ("binary", "secrets contract driver checkers simulator clients images"),
-    ("kubelet", "binary images"),
+    ("kubelet", "binary clients images"),
     (
         "deployments",
         "secrets terms contract checkers reports input compose images clients simulator binary kubelet",

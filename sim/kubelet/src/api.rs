@@ -4,6 +4,7 @@ use crate::control_plane::GATEWAY;
 use crate::object::Object;
 use crate::{SECOND, is_due};
 use firedrill_binary::orchestration::{Handle, Runtime};
+use firedrill_clients::http::wire::{self, HTTP_1_0, head_of};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -28,24 +29,14 @@ impl Reply {
     }
 }
 
-/// Returns the status code of an HTTP reply and the length of its head, once that is complete.
-pub(crate) fn head_of(bytes: &[u8]) -> Option<(u16, usize)> {
-    let length = memchr::memmem::find(bytes, b"\r\n\r\n")? + 4;
-    let code = String::from_utf8_lossy(&bytes[..length])
-        .split_whitespace()
-        .nth(1)
-        .and_then(|code| code.parse().ok());
-    Some((code.unwrap_or(0), length))
-}
-
 fn open(runtime: &mut dyn Runtime, from: usize, method: &str, path: &str, body: &Value) -> Handle {
     let body = if body.is_null() { String::new() } else { body.to_string() };
-    let format = if method == "PATCH" { "strategic-merge-patch+json" } else { "json" };
-    let request = format!(
-        "{method} {path} HTTP/1.0\r\nHost: {GATEWAY}\r\nUser-Agent: kubelet\r\nContent-Type: application/{format}\r\nContent-Length: {}\r\n\r\n{body}",
-        body.len()
-    );
-    runtime.send(from, GATEWAY, request.into_bytes())
+    let format =
+        if method == "PATCH" { "application/strategic-merge-patch+json" } else { "application/json" };
+    let (host, length) = (GATEWAY.to_string(), body.len().to_string());
+    let headers =
+        [("Host", &*host), ("User-Agent", "kubelet"), ("Content-Type", format), ("Content-Length", &length)];
+    runtime.send(from, GATEWAY, wire::request(method, path, HTTP_1_0, &headers, &body))
 }
 
 /// Sends one request at a time, and pauses after a failure.

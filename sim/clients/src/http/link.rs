@@ -1,5 +1,6 @@
 //! Exchanges messages of HTTP/1.1 over one connection, without TLS.
 
+use super::wire::{self, HTTP_1_1};
 use crate::Address;
 use crate::failure::{Failure, Result, text};
 use crate::io::{Connection, Io};
@@ -65,8 +66,8 @@ impl Link {
         let length = ("Content-Length".to_owned(), body.len().to_string());
         let length = (!body.is_empty() || method != "GET").then_some(length);
         let headers = host.iter().chain(headers).chain(&length);
-        let headers: String = headers.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-        self.connection.send(format!("{method} {path} HTTP/1.1\r\n{headers}\r\n{body}").into_bytes());
+        let headers = Vec::from_iter(headers.map(|(name, value)| (name.as_str(), value.as_str())));
+        self.connection.send(wire::request(method, path, HTTP_1_1, &headers, body));
         let mut response = self.head().await?;
         while response.status < 200 {
             response = self.head().await?;

@@ -2,6 +2,7 @@
 
 mod api;
 mod link;
+pub mod wire;
 
 pub use api::{Api, Endpoint, Extraction, Meaning, Pattern, Render};
 pub(crate) use link::Link;

@@ -2,10 +2,10 @@
 
 use super::environment::expand;
 use super::grpc;
-use crate::api::head_of;
 use crate::tls::Tls;
 use crate::{is_due, view};
 use firedrill_binary::orchestration::{Handle, Runtime};
+use firedrill_clients::http::wire::{self, HTTP_1_1, head_of};
 use serde_json::Value;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
@@ -46,9 +46,8 @@ fn http_request(get: view::Target<'_>, to: SocketAddrV4) -> Vec<u8> {
         [("Host", &*host), ("User-Agent", "kube-probe/1.34"), ("Accept", "*/*"), ("Connection", "close")];
     let usual =
         usual.into_iter().filter(|(name, _)| given.clone().all(|(own, _)| !own.eq_ignore_ascii_case(name)));
-    let headers: String =
-        usual.chain(given.clone()).flat_map(|(name, value)| [name, ": ", value, "\r\n"]).collect();
-    format!("GET /{} HTTP/1.1\r\n{headers}\r\n", get.path().trim_start_matches('/')).into_bytes()
+    let path = format!("/{}", get.path().trim_start_matches('/'));
+    wire::request("GET", &path, HTTP_1_1, &Vec::from_iter(usual.chain(given.clone())), "")
 }
 
 impl Action {
@@ -180,5 +179,20 @@ impl Handler {
 
     pub(super) fn close(self, runtime: &mut dyn Runtime) {
         self.action.handle().into_iter().for_each(|handle| runtime.close(handle));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_of_the_probe_replaces_the_usual_one() {
+        let get = serde_json::json!({ "path": "ready", "httpHeaders": [{ "name": "accept", "value": "text/plain" }] });
+        let request = http_request(view::Target(&get), SocketAddrV4::new([10, 244, 1, 2].into(), 80));
+        assert_eq!(
+            String::from_utf8(request).unwrap(),
+            "GET /ready HTTP/1.1\r\nHost: 10.244.1.2:80\r\nUser-Agent: kube-probe/1.34\r\nConnection: close\r\naccept: text/plain\r\n\r\n"
+        );
     }
 }

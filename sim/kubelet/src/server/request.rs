@@ -1,6 +1,6 @@
 //! Reads the head of an HTTP request. It comes from the API server, which has validated its parameters.
 
-use crate::api::head_of;
+use firedrill_clients::http::wire::head_of;
 
 pub(super) struct Request {
     pub(super) path: String,
