@@ -2,9 +2,11 @@
 //! have formed their cluster, so that no description has to say it.
 
 use crate::{Exit, Monitor, Query, Running};
+use firedrill_clients::http::wire::{self, HTTP_1_0};
 use firedrill_clients::{Failure, Reply, Request, Settings};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::Log;
+use serde_json::Value;
 use std::time::Duration;
 
 /// Returns when the run may begin. An error is a sentence without its full stop, and makes the run inconclusive.
@@ -32,6 +34,14 @@ pub trait Startup {
 
     /// Asks a running node once, and returns whether the query succeeded and its reply, unless it timed out.
     fn ask(&mut self, node: usize, query: Query) -> Option<(bool, String)>;
+
+    /// Gets a path over HTTP from a port of a running node. Returns null if no reply comes, or if its body is no JSON.
+    fn get_json(&mut self, node: usize, port: u16, path: &str) -> Value {
+        let request = wire::request("GET", path, HTTP_1_0, &[], "");
+        let reply = self.ask(node, Query::Exchange { port, request, is_complete: |_| false });
+        let body = |reply: &[u8]| serde_json::from_slice(&reply[wire::head_of(reply)?.1..]).ok();
+        reply.and_then(|(_, reply)| body(reply.as_bytes())).unwrap_or_default()
+    }
 
     /// Lets a new built-in client on this node's machine carry out one request.
     ///

@@ -8,8 +8,8 @@ use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{self, Watch};
 use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject};
 use crate::survey::SURVEYED;
+use firedrill_binary::Startup;
 use firedrill_binary::activity::{self, Phase};
-use firedrill_binary::{Query, Startup};
 use firedrill_kubelet::control_plane::{API_SERVER, GATEWAY, KUBECTL};
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
 use firedrill_kubelet::{Cluster, Slot};
@@ -109,12 +109,8 @@ fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>)
 
 /// Returns null if the API server gives no answer.
 fn get(world: &mut dyn Startup, path: &str) -> Value {
-    let (node, request) =
-        (cluster_of(world).settings().process(KUBECTL), format!("GET {path} HTTP/1.0\r\n\r\n").into_bytes());
-    let reply = world.ask(node, Query::Exchange { port: GATEWAY.port(), request, is_complete: |_| false });
-    reply
-        .and_then(|(_, reply)| serde_json::from_str(reply.split_once("\r\n\r\n")?.1).ok())
-        .unwrap_or_default()
+    let node = cluster_of(world).settings().process(KUBECTL);
+    world.get_json(node, GATEWAY.port(), path)
 }
 
 fn is_only_unready(why: &str) -> bool {

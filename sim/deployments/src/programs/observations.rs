@@ -5,6 +5,7 @@ use super::description::{Event, ProcessRole, Question, Ready, Status};
 use super::mistake::Mistake;
 use crate::log_notes::{failover_blocked, with_every_line};
 use firedrill_binary::{Command, Monitor, Query};
+use firedrill_clients::http::wire::{self, HTTP_1_0};
 use firedrill_contract::{Mark, Observation, Role, Shard, SocketAddrV4};
 use firedrill_simulator::world::Log;
 use regex_lite::Regex;
@@ -161,7 +162,7 @@ impl Question {
                 Query::Command(make(command).map_err(|it| it.below(&["command"]))?)
             }
             (None, Some(path), None) => {
-                let request = format!("GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").into_bytes();
+                let request = wire::request("GET", path, HTTP_1_0, &[("Host", "localhost")], "");
                 Query::Exchange { port: port()?, request, is_complete: |_| false }
             }
             (None, None, Some(text)) if text.is_empty() => {

@@ -83,13 +83,7 @@ fn is_init((node, port): (usize, u16), managers: &[(usize, u16)]) -> bool {
 impl Watch<'_> {
     /// Returns null if the reply is no JSON.
     fn get_json(&mut self, server: &Server, path: &str) -> Value {
-        let request = format!("GET {path} HTTP/1.0\r\n\r\n").into_bytes();
-        let reply = self
-            .world
-            .ask(server.node, Query::Exchange { port: server.port, request, is_complete: |_| false });
-        reply
-            .and_then(|(_, reply)| serde_json::from_str(reply.split_once("\r\n\r\n")?.1).ok())
-            .unwrap_or_default()
+        self.world.get_json(server.node, server.port, path)
     }
 
     pub(super) fn timing(&mut self, servers: &[Server]) -> Timing {
