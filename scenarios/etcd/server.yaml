@@ -1,9 +1,5 @@
 about: etcd with 3 members, election timeout 1 s
-# A follower stands for election after one to two election timeouts, and a split vote costs another round.
-detection: 900ms
-recovery: 6s
 pause: 3s
-rejoins: 10s
 without:
   volume-lost: a member without its data cannot return, so an operator must replace it with `etcdctl member remove` and `add`
 unsafe_settings:

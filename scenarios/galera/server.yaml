@@ -1,6 +1,4 @@
 about: MariaDB with Galera, 3 nodes that all accept writes
-# The others evict a node that has been silent for evs.suspect_timeout, and commit nothing until then.
-detection: 4s
 recovery: 15s
 rejoins: 25s
 unsafe_settings:

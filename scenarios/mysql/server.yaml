@@ -4,6 +4,8 @@ about: MySQL with group replication, 3 members and a single primary
 detection: 5s
 recovery: 30s
 rejoins: 30s
+# Unlike a plain MySQL, a group acknowledges a write only when a majority has it.
+asynchronous: false
 switchover: ./group.sh switch
 repairs:
   volume-lost: ./group.sh join

@@ -21,7 +21,7 @@ fn gallery(folder: &Path) -> String {
     let mut source = String::from("&[\n");
     for file in files {
         // `firedrill new` reads a server's folder from the program, also in a development build.
-        if file.with_file_name("server.yaml").is_file() {
+        if file.with_file_name("server.yaml").is_file() || file.ends_with("product.yaml") {
             println!("cargo::rerun-if-changed={}", file.display());
         }
         let name = file.strip_prefix(folder).expect("it is below").to_string_lossy().replace('\\', "/");

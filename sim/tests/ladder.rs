@@ -17,6 +17,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("gallery", "terms"),
     ("secrets", "terms"),
     ("input", "secrets terms"),
+    ("servers", "contract gallery input"),
     ("compose", "terms input"),
     ("images", ""),
     ("clients", ""),
@@ -26,21 +27,24 @@ const ALLOWED: &[(&str, &str)] = &[
     ("kubelet", "binary clients images"),
     (
         "deployments",
-        "secrets terms contract checkers reports input compose images clients simulator binary kubelet",
+        "secrets terms contract checkers reports input servers compose images clients simulator binary kubelet",
     ),
     ("worlds", "simulator protocols"),
-    ("systems", "protocols node checkers reports gallery simulator worlds binary deployments"),
+    ("systems", "protocols node checkers reports gallery servers simulator worlds binary deployments"),
     ("scenario", "secrets protocols checkers reports gallery input simulator systems"),
-    ("drills", "terms reports gallery input compose deployments scenario"),
-    ("import", "terms protocols reports gallery input compose systems scenario drills"),
+    ("drills", "terms reports gallery input servers compose deployments scenario"),
+    ("import", "terms protocols reports gallery input servers compose systems scenario drills"),
     (
         "engine",
         "secrets protocols node checkers reports gallery input images worlds libc binary deployments systems scenario",
     ),
     ("calibration", "protocols checkers engine"),
-    ("search", "protocols checkers reports input engine"),
+    ("search", "protocols checkers reports input servers engine"),
     ("bench", "protocols node checkers reports engine search"),
-    ("firedrill", "secrets protocols node checkers reports compose import engine calibration search bench"),
+    (
+        "firedrill",
+        "secrets protocols node checkers reports servers compose import engine calibration search bench",
+    ),
 ];
 
 fn metadata() -> Value {

@@ -63,6 +63,9 @@ pub struct Advice {
     /// The scenarios that were left out, because they are inconclusive on the model.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub inconclusive: Vec<String>,
+    /// For a system without a model, the changes that the folders of its servers suggest. They have no figures.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untested: Vec<Step>,
 }
 
 /// One change and the figures with it.

@@ -3,7 +3,7 @@
 use crate::Request;
 use crate::draft::{Docker, Draft};
 use crate::folder::record::seen_from;
-use crate::profile::{Profile, millis};
+use crate::profile::{Profile, checked_catalog, millis};
 use firedrill_compose::{Omission, Project};
 use firedrill_deployments::compose::{Config, Survey};
 use firedrill_input::Error;
@@ -31,6 +31,7 @@ pub fn draft(
     };
     let project = firedrill_compose::load(&request)?;
     project.passwords.iter().for_each(|password| ledger.secrets().learn(password));
+    request.files.first().map(|first| checked_catalog(first)).transpose()?;
     let set_paths = |config: &mut Config, change: &dyn Fn(&Path) -> PathBuf| {
         [config.files, config.env_files, config.images] =
             [&request.files, &request.env_files, &inputs.images]

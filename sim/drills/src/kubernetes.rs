@@ -5,13 +5,14 @@ use crate::compose::{profile, without_links};
 use crate::draft::{Docker, Draft};
 use crate::folder::COPIES;
 use crate::folder::record::seen_from;
-use crate::profile::millis;
+use crate::profile::{checked_catalog, millis};
 use crate::request::is_pipe;
 use firedrill_deployments::kubernetes::{Config, Survey, separate_secrets};
 use firedrill_input::Error;
 use firedrill_input::{Ledger, Place};
 use firedrill_reports::text::plural;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The files below the folder of the copies that keep what came through a pipe.
@@ -37,6 +38,7 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
         .iter()
         .try_for_each(|(name, text)| crate::folder::write_privately(&staging.path().join(name), text))
         .map_err(unwritable)?;
+    let folders = folders_for_pipe(files, staging.path())?;
     let set_paths = |config: &mut Config, folder: &Path, change: &dyn Fn(&Path) -> PathBuf| {
         let own = files.iter().filter(|(path, _)| !is_pipe(path)).map(|(path, _)| change(path));
         config.files = own
@@ -56,8 +58,25 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
         deployment.notes.push(format!("git ignores {COPIES}/{}, which has the Secrets. Every run needs it, and `--update` writes it again", STORED[1]));
     }
     deployment.notes.extend(betrays_password.then(|| format!("{COPIES}/{} may have a password outside a Secret, or the checksum of one. Read it before you commit it", STORED[0])));
+    deployment.piped.extend(folders.into_iter().map(|(name, text)| (format!("{COPIES}/{name}"), text)));
     deployment.piped.extend(stored.into_iter().map(|(name, text)| (format!("{COPIES}/{name}"), text)));
     Ok(deployment)
+}
+
+/// Checks the user's folders of servers. Manifests from a pipe get those of the working directory, which are returned, because
+/// they must be stored beside the manifests.
+fn folders_for_pipe(files: &[(PathBuf, String)], staging: &Path) -> Result<BTreeMap<String, String>, Error> {
+    if let Some((first, _)) = files.iter().find(|(path, _)| !is_pipe(path)) {
+        return checked_catalog(first).map(|_| BTreeMap::new());
+    }
+    let folders = checked_catalog(Path::new(STORED[0]))?.own_files().clone();
+    for (name, text) in &folders {
+        let path = staging.join(name);
+        let written = std::fs::create_dir_all(path.parent().unwrap_or(staging))
+            .and_then(|()| std::fs::write(&path, text));
+        written.map_err(|source| Error::Unwritable { path, source })?;
+    }
+    Ok(folders)
 }
 
 fn check_inputs(files: &[(PathBuf, String)], inputs: &Request) -> Result<(), Error> {

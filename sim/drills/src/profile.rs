@@ -5,12 +5,14 @@ use firedrill_input::Error;
 use firedrill_input::yaml;
 use firedrill_input::{Ledger, Place};
 use firedrill_scenario::Span;
+use firedrill_servers::{Catalog, Product};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
-pub(crate) const HELP: &str = "`firedrill manual servers` lists the fields";
+pub(crate) const HELP: &str = firedrill_servers::HELP;
 
 /// A drill lasts longer than each time, and a real run takes about as long as the time that it simulates.
 const TIME_MAX: Duration = Duration::from_secs(3_600);
@@ -102,7 +104,8 @@ impl Profile {
         self.unsafe_settings = None;
     }
 
-    pub fn parse(text: &str, place: &Place) -> Result<Profile, Error> {
+    /// Reads a `server.yaml`, whose fields replace those in `usual`.
+    pub(crate) fn parse(text: &str, place: &Place, mut usual: Map<String, Value>) -> Result<Profile, Error> {
         // Serde refuses unknown keys, so they need no entries in the ledger of the import.
         let documents = yaml::documents(&Ledger::default(), text, place)?;
         let [document] = &documents[..] else {
@@ -113,8 +116,24 @@ impl Profile {
             Profile::of_value(serde_json::json!({ key: value.peek_json() }))
                 .map_err(|why| value.error(&why, HELP))?;
         }
-        serde_json::from_value(document.cursor().peek_json())
-            .map_err(|error| place.error(&error.to_string(), HELP))
+        let Value::Object(own) = document.cursor().peek_json() else {
+            return Err(place.error("expected fields, as in `recovery: 30s`", HELP));
+        };
+        usual.extend(own);
+        Profile::of_value(usual.into()).map_err(|why| place.error(&why, HELP))
+    }
+
+    /// Checks the fields that follow from a `product.yaml`.
+    ///
+    /// # Errors
+    /// A field has the wrong form, or names a drill that is not a standard one.
+    pub fn of_product(product: &Product, fields: Map<String, Value>) -> Result<Profile, Error> {
+        for (name, part) in &product.drills {
+            Profile::of_value(serde_json::json!({ *name: part.value }))
+                .map_err(|why| Error::BadInput(format!("{}: {name}: {why}\n  help: {HELP}", part.place)))?;
+        }
+        Profile::of_value(fields.into())
+            .map_err(|why| Place::of(&product.folder.join(firedrill_gallery::PRODUCT)).error(&why, HELP))
     }
 
     pub fn of_value(value: Value) -> Result<Profile, String> {
@@ -164,6 +183,13 @@ impl Profile {
             None => Ok(()),
         }
     }
+}
+
+/// Reads the user's folders of servers beside a file, and finds their mistakes before any container starts.
+pub(crate) fn checked_catalog(beside: &Path) -> Result<Catalog, Error> {
+    let catalog = Catalog::beside(beside)?;
+    catalog.own().try_for_each(|product| Profile::of_product(product, product.usual_drills()?).map(drop))?;
+    Ok(catalog)
 }
 
 /// The name of a scenario becomes that of a file, which must stay in its folder.

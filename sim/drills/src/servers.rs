@@ -1,5 +1,5 @@
 //! Reads what is known about one server. All of it is data, in a folder of the gallery: the description `deployment.json`, the files
-//! that it includes, and `server.yaml`. A folder of the user's can take that place.
+//! that it includes, `product.yaml` and `server.yaml`. A folder of the user's can take that place.
 
 use crate::Draft;
 use crate::description::{self, read};
@@ -9,7 +9,8 @@ use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, SERVER};
 use firedrill_input::Error;
 use firedrill_input::Place;
 use firedrill_reports::text::plural;
-use serde_json::Value;
+use firedrill_servers::Product;
+use serde_json::{Map, Value};
 use std::path::Path;
 
 /// The folder of one server.
@@ -46,8 +47,14 @@ impl Server {
     fn at(path: &Path) -> Result<Server, Error> {
         let file = if gallery::is_folder(path) { path.join(DEPLOYMENT) } else { path.to_owned() };
         let (system, beside) = (description::load(&file)?, file.with_file_name(SERVER));
-        let profile = gallery::is_file(&beside).then(|| Profile::parse(&read(&beside)?, &Place::of(&beside)));
-        let mut profile = profile.transpose()?;
+        let (mut profile, mut usual) = (None, Map::new());
+        if let Some(product) = Product::of_description(&file)? {
+            usual = product.drills_with(&system["programs"]["settings"])?;
+            profile = Some(Profile::of_product(&product, usual.clone())?);
+        }
+        if gallery::is_file(&beside) {
+            profile = Some(Profile::parse(&read(&beside)?, &Place::of(&beside), usual)?);
+        }
         for patch in profile.iter_mut().flat_map(Profile::patches) {
             description::locate_files(patch, file.parent().unwrap_or(Path::new("")));
         }
@@ -78,7 +85,7 @@ impl Server {
             ),
             None => format!(
                 "failures are detected after {} or more, and the client can append (a {SERVER} beside the description sets yours: \
-                 `firedrill manual servers`)",
+                 `firedrill manual folders`)",
                 profile.detection
             ),
         };

@@ -14,6 +14,12 @@ pub const DEPLOYMENT: &str = "deployment.json";
 /// What the standard drills must know about the server that the deployment in the same folder describes.
 pub const SERVER: &str = "server.yaml";
 
+/// What holds for a server in every deployment.
+pub const PRODUCT: &str = "product.yaml";
+
+/// What a system promises, and what the search for bugs may do to it.
+pub const SEARCH: &str = "search.yaml";
+
 /// The runs of a campaign, in the folder of its results.
 pub const RUNS: &str = "runs.jsonl";
 
@@ -63,8 +69,13 @@ pub fn is_folder(path: &Path) -> bool {
 
 /// The names of the built-in folders that describe a server, in order.
 pub fn servers() -> Vec<&'static str> {
+    folders_with(SERVER)
+}
+
+/// The paths of the built-in folders that have a file of this name, in order.
+pub fn folders_with(file: &str) -> Vec<&'static str> {
     let mut names: Vec<&str> =
-        FILES.iter().filter_map(|(name, _)| name.strip_suffix(SERVER)?.strip_suffix('/')).collect();
+        FILES.iter().filter_map(|(name, _)| name.strip_suffix(file)?.strip_suffix('/')).collect();
     names.compact_sort();
     names
 }

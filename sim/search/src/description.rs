@@ -1,23 +1,21 @@
 //! Reads `search.yaml`, which says what a system promises and what may be done to it.
 
 use crate::Error;
-use crate::formula::Formula;
 use crate::kinds::Kind;
-use crate::repairs::{self, Repair};
-use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, SERVER};
+use crate::repairs::Repair;
+use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, PRODUCT, SERVER};
 use firedrill_engine::scenario::{Loaded, decode};
-use firedrill_engine::systems::SystemConfig;
+use firedrill_engine::systems::{SystemConfig, servers};
 use firedrill_input::{Ledger, Place, yaml};
+use firedrill_servers::Product;
+use firedrill_servers::formula::{Formula, seconds_in};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-pub(crate) const FILE: &str = "search.yaml";
+pub(crate) const FILE: &str = gallery::SEARCH;
 pub(crate) const HELP: &str = "`firedrill manual search` lists the fields of search.yaml";
-
-/// The folders of the gallery that describe a server, but have no standard drills.
-const WITHOUT_DRILLS: [&str; 2] = ["museum/redis", "museum/postgresql"];
 
 /// The manual's page on the search explains the fields. A formula that is left out promises nothing.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -79,20 +77,30 @@ impl Description {
     /// Returns the description, and the files that it comes from. The user's fields replace those of the gallery.
     pub fn find(loaded: &Loaded, gallery: &Path) -> Result<(Description, Vec<String>), Error> {
         let system = &loaded.scenario.system;
+        let catalog = servers::catalog(system).map_err(Error::BadInput)?;
+        // Containers and descriptions can have any of the servers.
+        let needs_operator: Vec<&Value> =
+            catalog.products().iter().flat_map(|it| &it.needs_operator).collect();
         let mut all = fields(json!({
             "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
             "durable": system.needs_real_programs(), "converges": true, "majority_may_fail": true,
-            "needs_operator": repairs::known(),
+            "needs_operator": needs_operator,
         }));
         all.extend(of_containers(system).map_err(Error::BadInput)?);
         let own = Path::new(&loaded.path).parent().map(Path::to_owned);
-        let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
-        folders.dedup();
-        let mut files: Vec<PathBuf> =
-            folders.iter().flat_map(|it| [it.join(SERVER), it.join(FILE)]).collect();
-        files.retain(|file| gallery::is_file(file));
+        // A file beside a description or a model names their settings and paths, which containers do not have.
+        let of_user = servers::products(system, &catalog)
+            .into_iter()
+            .filter(|it| it.is_own && !it.folder.join(DEPLOYMENT).exists())
+            .map(|it| it.folder.join(FILE));
+        let mut files: Vec<PathBuf> = of_user.filter(|file| file.is_file()).collect();
         for file in &files {
             all.extend(read(file)?);
+        }
+        let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
+        folders.dedup();
+        for folder in folders {
+            add_folder(&folder, system, &mut all, &mut files)?;
         }
         let wrong = |error| Error::BadInput(format!("{}: {error}\n  help: {HELP}", loaded.path));
         let description = serde_json::from_value(all.into()).map_err(wrong)?;
@@ -110,7 +118,7 @@ fn shipped(system: &SystemConfig, gallery: &Path) -> Option<PathBuf> {
     let SystemConfig::Programs(programs) = system else {
         return roots.iter().map(|root| root.join(system.name())).find(|it| gallery::is_file(&it.join(FILE)));
     };
-    let names = [&gallery::servers()[..], &WITHOUT_DRILLS].concat();
+    let names = [gallery::servers(), gallery::folders_with(FILE)].concat();
     roots.iter().flat_map(|root| names.iter().map(|name| root.join(name))).find(|folder| {
         let bytes = gallery::read(&folder.join(DEPLOYMENT)).unwrap_or_default();
         let described: Value = serde_json::from_slice(&bytes).unwrap_or_default();
@@ -118,6 +126,38 @@ fn shipped(system: &SystemConfig, gallery: &Path) -> Option<PathBuf> {
             .as_str()
             .is_some_and(|name| name.eq_ignore_ascii_case(&programs.software))
     })
+}
+
+/// Lets the fields of a folder replace the present ones, and adds the files that they come from.
+fn add_folder(
+    folder: &Path,
+    system: &SystemConfig,
+    all: &mut Fields,
+    files: &mut Vec<PathBuf>,
+) -> Result<(), Error> {
+    let present = |name: &str| Some(folder.join(name)).filter(|file| gallery::is_file(file));
+    let (server, search) = (present(SERVER), present(FILE));
+    let mut profile = server.as_deref().map(read).transpose()?;
+    let mut formulas = Fields::new();
+    if let SystemConfig::Programs(config) = system
+        && (server.is_some() || present(PRODUCT).is_some())
+        && let Some(product) = Product::of_description(&folder.join(DEPLOYMENT))?
+    {
+        let own = profile.take().unwrap_or_default();
+        // These times must follow the settings that the search varies.
+        let open = ["detection", "rejoins"].into_iter().filter(|name| !own.contains_key(*name));
+        formulas.extend(open.filter_map(|name| Some((name.to_owned(), product.formula_of(name)?.into()))));
+        profile = Some(product.drills_with(&json!(config.settings))?.into_iter().chain(own).collect());
+        if let Some(Value::Array(states)) = all.get_mut("needs_operator") {
+            states.retain(|state| !product.needs_operator.contains(state));
+            states.extend(product.needs_operator);
+        }
+        files.push(product.folder.join(PRODUCT));
+    }
+    all.extend(profile.into_iter().flat_map(|profile| of_profile(&profile.into())).chain(formulas));
+    all.extend(search.as_deref().map(read).transpose()?.unwrap_or_default());
+    files.extend(server.into_iter().chain(search));
+    Ok(())
 }
 
 fn read(file: &Path) -> Result<Fields, Error> {
@@ -131,7 +171,7 @@ fn read(file: &Path) -> Result<Fields, Error> {
         _ => return Err(place.error("it needs exactly one document with fields", HELP)),
     };
     if file.ends_with(SERVER) {
-        return Ok(of_profile(&top.peek_json()));
+        return Ok(fields(top.peek_json()));
     }
     // Each key is read alone, so that an error has its line.
     for (key, value) in top.fields() {
@@ -143,7 +183,7 @@ fn read(file: &Path) -> Result<Fields, Error> {
 
 /// Translates the fields of a `server.yaml`. Its times are objectives for the usual case, so a promise needs a wide margin.
 fn of_profile(profile: &Value) -> Fields {
-    let seconds = |name: &str, usual| crate::formula::seconds_in(&profile[name]).unwrap_or(usual);
+    let seconds = |name: &str, usual| seconds_in(&profile[name]).unwrap_or(usual);
     let (failover, rejoins) = (seconds("recovery", 30.0), seconds("rejoins", 20.0));
     let mut all = fields(json!({
         "failover": format!("{} if data_nodes > 2 or data_nodes > 1 and arbiters > 0", 3.0 * failover),

@@ -33,7 +33,7 @@ pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
     let rollout = pods.count as f64 * (pods.grace_period.0.as_secs_f64().min(GRACE_MAX) + ready);
     for (name, more) in [("rejoins", ready), ("recovery", BACK_OFF_MAX + rollout)] {
         description[name] =
-            (crate::formula::seconds_in(&description[name]).unwrap_or_default() + more).into();
+            (firedrill_servers::formula::seconds_in(&description[name]).unwrap_or_default() + more).into();
     }
 }
 

@@ -13,7 +13,7 @@ mod dice;
 mod draw;
 mod faults;
 mod folder;
-mod formula;
+
 mod kinds;
 mod kubernetes;
 mod lab;

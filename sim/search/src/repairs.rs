@@ -3,7 +3,6 @@
 use crate::plan::Plan;
 use firedrill_checkers::record::{Fact, Records};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 const RESHARDER: &str = "resharder";
 
@@ -16,28 +15,6 @@ pub(crate) struct Repair {
     #[serde(default)]
     after_power_loss: bool,
     reason: String,
-}
-
-/// These are the default of every description, because containers can have any of the servers.
-pub(crate) fn known() -> Value {
-    json!([
-        {
-            "log": "Bad file format reading the append only file", "after_power_loss": true,
-            "reason": "a power loss tore an append-only file, which needs `redis-check-aof --fix`",
-        },
-        {
-            "log": "the lock file is the remnant of a previous server startup crash",
-            "reason": "a crash during PostgreSQL's start left an empty lock file, which must be deleted",
-        },
-        {
-            "log": "The member configuration is not compatible with the group configuration",
-            "reason": "MySQL refused a member that joined during a switchover, which needs `START GROUP_REPLICATION`",
-        },
-        {
-            "log": "Timeout on wait for view after joining group",
-            "reason": "a restarted MySQL gave up joining its group after 60 s, which needs `START GROUP_REPLICATION`",
-        },
-    ])
 }
 
 /// Returns the reason for which the system of this run needs an operator, if it does.

@@ -1,11 +1,11 @@
 //! Applies the settings of one run to a system, and evaluates the description for them.
 
 use crate::description::{Command, Description, OwnRule};
-use crate::formula::{Formula, Scope};
 use crate::kinds::Kind;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, load_begins, load_text, merge, view_of};
 use firedrill_reports::text::{ms, plural};
+use firedrill_servers::formula::{Formula, Scope};
 use serde_json::{Value, json};
 
 /// A system with certain settings. Times count in milliseconds.

@@ -2,33 +2,92 @@
 
 use super::SystemConfig;
 use firedrill_checkers::record::programs::Programs;
+use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::installed::{Installed, release_in};
+use firedrill_deployments::programs::description::{Command, ProcessRole};
+use firedrill_servers::{Advice, Catalog, Product, Purpose};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The programs of well-known servers, each with its product and the flag that prints its release. Other programs are
-/// never asked, because one that ignores the flag would start to serve.
-const KNOWN: [(&str, &str, &str); 12] = [
-    ("patroni", "Patroni", "--version"),
-    ("postgres", "PostgreSQL", "--version"),
-    ("pgbouncer", "PgBouncer", "--version"),
-    ("mysqld", "MySQL", "--version"),
-    ("mariadbd", "MariaDB", "--version"),
-    ("mongod", "MongoDB", "--version"),
-    ("redis-server", "Redis", "--version"),
-    ("valkey-server", "Valkey", "--version"),
-    ("nats-server", "NATS", "--version"),
-    ("etcd", "etcd", "--version"),
-    ("consul", "Consul", "--version"),
-    ("haproxy", "HAProxy", "-v"),
-];
+/// The servers that can print their release, each with its usual program and the flag for that. Other programs are never asked,
+/// because one that ignores the flag would start to serve. A sentinel is the same file as its server.
+fn known() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
+    let products = Catalog::built_in().products().iter().filter(|it| it.argument.is_none());
+    products
+        .filter_map(|it| Some((it.programs.first()?.as_str(), it.name.as_str(), it.release.flag.as_deref()?)))
+}
+
+fn words_of(command: &str) -> impl Iterator<Item = &str> + Clone {
+    command.split(|c: char| c.is_whitespace() || ";&|\"'".contains(c))
+}
 
 /// The product of the first well-known server that a command line names.
 pub fn product_in(command: &str) -> Option<&'static str> {
-    let words = command.split(|c: char| c.is_whitespace() || ";&|\"'".contains(c));
-    // `postgres` is also the usual name of a user and of a folder, so Patroni comes first.
-    let named = |program: &str| words.clone().any(|word| word.rsplit('/').next() == Some(program));
-    KNOWN.iter().find(|(program, ..)| named(program)).map(|(_, product, _)| *product)
+    let named = |program: &str| words_of(command).any(|word| word.rsplit('/').next() == Some(program));
+    known().find(|(program, ..)| named(program)).map(|(_, product, _)| product)
+}
+
+/// Returns the built-in servers, and for containers also those in the user's folders.
+///
+/// # Errors
+/// One of the user's folders is invalid.
+pub fn catalog(system: &SystemConfig) -> Result<Catalog, String> {
+    let first = match system {
+        SystemConfig::Compose(config) => config.files.first(),
+        SystemConfig::Kubernetes(config) => config.files.first(),
+        _ => None,
+    };
+    first.map_or_else(
+        || Ok(Catalog::built_in().clone()),
+        |file| Catalog::beside(Path::new(file)).map_err(|it| it.to_string()),
+    )
+}
+
+/// Returns the servers of a system without a model that hold its data or decide on its failovers.
+pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Product> {
+    let all = catalog.products();
+    let of_container = |role, name: &str| catalog.by_name(name).filter(|_| role <= NodeRole::Arbiter);
+    let cluster = |shards: usize| catalog.with_purpose(Purpose::Cluster).take(shards.min(1));
+    let of_command = |command: &Command| {
+        let line = match command {
+            Command::Shell(line) => line.clone(),
+            Command::Words(words) => words.join(" "),
+            _ => String::new(),
+        };
+        let by_argument =
+            all.iter().find(|it| words_of(&line).any(|word| it.argument.as_deref() == Some(word)));
+        by_argument.or_else(|| all.iter().find(|it| words_of(&line).any(|word| it.has_program(word))))
+    };
+    let found: Vec<_> = match system {
+        SystemConfig::Compose(config) => config
+            .containers
+            .iter()
+            .filter_map(|it| of_container(it.role, &it.product))
+            .chain(cluster(config.shards.len()))
+            .collect(),
+        SystemConfig::Kubernetes(config) => config
+            .containers
+            .iter()
+            .filter_map(|it| of_container(it.role, &it.product))
+            .chain(cluster(config.shards.len()))
+            .collect(),
+        SystemConfig::Programs(config) => {
+            let processes = config.machines.values().flat_map(|machines| machines.processes.values());
+            processes
+                .filter(|it| it.role != ProcessRole::Service)
+                .filter_map(|it| of_command(&it.command))
+                .collect()
+        }
+        _ => Vec::new(),
+    };
+    all.iter().filter(|it| found.iter().any(|own| own.id() == it.id())).map(|it| &**it).collect()
+}
+
+/// Returns the changes that the folders of those servers suggest.
+pub fn advice(system: &SystemConfig) -> Vec<Advice> {
+    // A run reports a folder that cannot be read.
+    let catalog = catalog(system).unwrap_or_default();
+    products(system, &catalog).into_iter().flat_map(|it| catalog.advice_for(it)).cloned().collect()
 }
 
 /// The programs that the system names, and then the well-known servers in the search path.
@@ -40,7 +99,7 @@ fn candidates(system: &SystemConfig) -> Vec<Installed> {
             names.filter_map(|name| Installed::find(&name)).collect()
         }
     };
-    named.into_iter().chain(KNOWN.iter().filter_map(|(program, ..)| Installed::find(program))).collect()
+    named.into_iter().chain(known().filter_map(|(program, ..)| Installed::find(program))).collect()
 }
 
 /// The file that a run loads for a program. It has another name if the program is a link.
@@ -71,10 +130,12 @@ pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
         false => config.needs.contains_key(program.name()),
     };
     let mut others = Vec::new();
-    for (name, product, flag) in KNOWN {
+    for (name, product, flag) in known() {
         let Some(program) = candidates.iter().find(|it| it.name() == name && has_run(it)) else { continue };
-        // MariaDB installs `mysqld` as a link to its own server.
-        if name == "mysqld" && file_of(program).is_some_and(|file| file.ends_with("/mariadbd")) {
+        // A server may install its program under the name of another one too, as MariaDB does with `mysqld`.
+        let mut posing =
+            Catalog::built_in().products().iter().filter(|it| it.poses_as.iter().any(|other| other == name));
+        if posing.any(|it| file_of(program).is_some_and(|file| it.has_program(&file))) {
             continue;
         }
         let is_main = [name, product].iter().any(|name| {

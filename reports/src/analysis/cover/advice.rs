@@ -123,6 +123,11 @@ impl Advice {
     pub fn method(&self) -> String {
         let (tried, runs) = (plural(self.tried, "change"), plural(self.runs, "run"));
         let method = match (self.tried, self.steps.len()) {
+            (0, _) if !self.untested.is_empty() => format!(
+                "Firedrill cannot measure changes on this system. It lists {} as untested, without knowing which of them you have made already. \
+                 `firedrill sweep` measures a change.",
+                plural(self.untested.len() as u64, "change")
+            ),
             (0, _) if !self.inconclusive.is_empty() => "No change was tried.".to_owned(),
             (0, _) => {
                 "Firedrill knows no change to try for this system. `firedrill sweep` measures your own."
@@ -142,6 +147,11 @@ impl Advice {
                 if count == 1 { "is" } else { "are" }
             ),
         }
+    }
+
+    /// The changes that reports list. Only a campaign without measured changes has untested ones.
+    pub(crate) fn changes(&self) -> impl Iterator<Item = &Step> {
+        self.steps.iter().chain(&self.untested)
     }
 
     /// The figures that the changes move, or `None` if no change is recommended.
@@ -201,7 +211,7 @@ impl Advice {
             lines.map(|(at, line)| format!("{:<9}{line}\n", if at == 0 { label } else { "" })).collect()
         };
         let mut out = paragraph("advice", &self.method());
-        for (step, number) in self.steps.iter().zip(1..) {
+        for (step, number) in self.changes().zip(1..) {
             out += &paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost));
         }
         let Some(Effects { headings, rows, note }) = self.effects() else { return out };

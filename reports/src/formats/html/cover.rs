@@ -79,7 +79,7 @@ fn advice(campaign: &Campaign) -> Markup {
             (note(with_code(&advice.method())))
             ol {
                 "\n"
-                @for step in &advice.steps {
+                @for step in advice.changes() {
                     li { b { (with_code(&step.change)) } " " (with_code(&step.cost)) } "\n"
                 }
             }

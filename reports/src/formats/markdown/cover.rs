@@ -74,7 +74,7 @@ fn advice(campaign: &Campaign) -> String {
     format!(
         "{heading}{}\n\n{}\n{}",
         with_code(&advice.method()),
-        advice.steps.iter().zip(1..).map(item).collect::<String>(),
+        advice.changes().zip(1..).map(item).collect::<String>(),
         advice.effects().map_or(String::new(), |found| effects(&found)),
     )
 }

@@ -25,6 +25,7 @@ fn subject_of(plan: &Plan, config: &Config) -> Subject {
         instances: plan.instances.iter().enumerate().map(instance).collect(),
         nodes: config.containers.clone(),
         hints: plan.hints.clone(),
+        catalog: plan.catalog.clone(),
         hints_place: plan.project.hints_place.to_string(),
         shards: config.shards.clone(),
         starts_degraded: config.starts_degraded,

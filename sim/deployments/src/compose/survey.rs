@@ -59,8 +59,9 @@ impl Survey {
         };
         let mut survey = Survey {
             software: software.to_owned(),
-            choices: summary::choices(&config.containers, formation),
-            warnings: [summary::warnings(&config.containers, formation), plan.port_conflicts()].concat(),
+            choices: summary::choices(subject, &config.containers, formation),
+            warnings: [summary::warnings(subject, &config.containers, formation), plan.port_conflicts()]
+                .concat(),
             assumed: [assumed(plan), summary::assumed(formation)].concat(),
             left_out: Vec::new(),
             not_simulated: Vec::new(),

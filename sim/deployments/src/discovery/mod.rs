@@ -1,16 +1,18 @@
 //! Finds out what runs in a set of containers, so that no description has to say it. Compose projects and Kubernetes share this.
 //!
-//! While the containers start, `watch` sees which of the `known` servers they run, finds the logins, and waits for the cluster.
+//! While the containers start, `watch` sees which of the known `products` they run, finds the logins, and waits for the cluster.
 //! `hints` override its choices. `summary` puts them into words, and into the `nodes` that a scenario stores.
 
 pub(crate) mod hints;
-mod known;
+
 pub(crate) mod nodes;
+pub(super) mod products;
 pub(crate) mod summary;
 pub(crate) mod watch;
 
 use firedrill_binary::Command;
 use firedrill_contract::Ipv4Addr;
+use firedrill_servers::Catalog;
 use hints::{ProjectHints, ServiceHints};
 use nodes::{Node, NodeRole, Shards};
 use std::collections::BTreeMap;
@@ -28,6 +30,7 @@ pub(crate) struct Subject {
     pub(crate) instances: Vec<Instance>,
     pub(crate) nodes: Vec<Node>,
     pub(crate) hints: ProjectHints,
+    pub(super) catalog: Catalog,
     pub(crate) hints_place: String,
     pub(crate) shards: Shards,
     pub(crate) starts_degraded: bool,
@@ -74,6 +77,11 @@ impl Subject {
             }
             false => "",
         }
+    }
+
+    /// Names the place that describes the client, if the client is not one that Firedrill has chosen.
+    fn origin_of_client(&self) -> &'static str {
+        if self.hints.client.is_some() { "`x-firedrill`" } else { "the server's folder" }
     }
 
     fn watched(&self) -> impl Iterator<Item = usize> + Clone {

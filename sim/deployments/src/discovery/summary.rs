@@ -1,18 +1,19 @@
 //! Puts what a first start has shown into the roles of the nodes, the times of the drills, and words for the user.
 
-use super::known::Purpose;
 use super::watch::{Formation, Route};
 use super::{Node, NodeRole, Subject};
-use crate::programs::description::{ClientOperation, Protocol};
-use firedrill_contract::units::Span;
+use crate::programs::description::ClientOperation;
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
+use firedrill_servers::{OWN_FOLDERS, Product, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// Whether the data nodes tell which of them is the primary.
 pub(crate) fn has_primary(subject: &Subject, formation: &Formation) -> bool {
-    matches!(formation.with_role(NodeRole::Data)[0].kind.purpose, Purpose::Store(_))
+    let first = &formation.with_role(NodeRole::Data)[0];
+    first.protocol().is_some() && first.product.purpose != Purpose::Sentinel
+        || first.product.status.is_some()
         || subject.instances[formation.first_target()].hints.tell_primary()
 }
 
@@ -26,8 +27,10 @@ pub(crate) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
     for (at, node) in nodes.iter_mut().enumerate() {
         let own = || formation.servers.iter().filter(|server| server.node == at);
         if let Some(main) = own().min_by_key(|server| server.role) {
-            let manager = own().find(|server| server.kind.purpose == Purpose::Manager);
-            (node.role, node.product) = (main.role, manager.unwrap_or(main).kind.product.to_owned());
+            // A run finds the client of a server's folder by this name.
+            let manager =
+                own().find(|it| it.product.purpose == Purpose::Manager && main.product.client.is_none());
+            (node.role, node.product) = (main.role, manager.unwrap_or(main).product.name.clone());
             node.port = (main.role < NodeRole::Service).then_some(main.port);
         }
         node.role = subject.instances[at]
@@ -40,7 +43,7 @@ pub(crate) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
     nodes
 }
 
-pub(crate) fn choices(nodes: &[Node], formation: &Formation) -> Vec<String> {
+pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
     let mut groups = BTreeMap::<(NodeRole, &str), Vec<String>>::new();
     nodes
         .iter()
@@ -85,13 +88,22 @@ pub(crate) fn choices(nodes: &[Node], formation: &Formation) -> Vec<String> {
             formation.group.as_deref().unwrap_or_default()
         ),
         Route::Proxies => format!("clients connect through {}", listed(&proxies)),
-        Route::Hinted | Route::Application => "clients work as `x-firedrill` says".to_owned(),
+        Route::Hinted | Route::Application => format!("clients work as {} says", subject.origin_of_client()),
     });
     choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
+    let used = subject.catalog.own().filter(|product| is_used(product, formation));
+    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
     choices
 }
 
-pub(crate) fn warnings(nodes: &[Node], formation: &Formation) -> Vec<String> {
+fn is_used(product: &Product, formation: &Formation) -> bool {
+    // Such a program is no server of the formation, because it listens on no port.
+    product.purpose == Purpose::FloatingAddress
+        || formation.timing.folders.iter().any(|id| id == product.id())
+        || formation.servers.iter().any(|server| server.product.id() == product.id())
+}
+
+pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
     let mut flaws = BTreeMap::<&String, Vec<String>>::new();
     formation
         .flaws
@@ -108,10 +120,19 @@ pub(crate) fn warnings(nodes: &[Node], formation: &Formation) -> Vec<String> {
         let name = &nodes[*node].name;
         format!("{name} listens on no port that others can reach (`x-firedrill: {{role: service}}` says that it need not)")
     });
+    let unused = subject.catalog.own().filter(|product| !is_used(product, formation));
+    let unused = unused.map(|it| {
+        format!(
+            "your folder {OWN_FOLDERS}/{} was not used, because no container was recognised as {}",
+            it.id(),
+            it.name
+        )
+    });
     let alone = formation.with_role(NodeRole::Data).len() == 1;
     flaws
         .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
+        .chain(unused)
         .chain(formation.bypassed.clone())
         .chain(alone.then(|| "there is only one data node, so nothing can take over".to_owned()))
         .collect()
@@ -126,7 +147,7 @@ pub(crate) fn assumed(formation: &Formation) -> Vec<String> {
         );
     }
     if formation.timing.setting.is_none() {
-        let detection = Span(formation.timing.detection);
+        let detection = formation.timing.fields["detection"].as_str().unwrap_or_default();
         assumed.push(format!("failures are detected after {detection} or more (`x-firedrill: {{drills: {{detection: TIME}}}}` sets yours)"));
     }
     assumed
@@ -137,14 +158,8 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
     let about = [software.to_owned(), plural(data.len() as u64, "data node")]
         .into_iter()
         .chain(timing.setting.clone());
-    let mut profile = json!({
-        "about": about.collect::<Vec<_>>().join(", "),
-        "detection": Span(timing.detection),
-        "recovery": Span(timing.recovery),
-        "round": Span(timing.round),
-        "rejoins": Span(timing.rejoins),
-        "asynchronous": timing.is_asynchronous,
-    });
+    let mut profile = Value::from(timing.fields.clone());
+    profile["about"] = json!(about.collect::<Vec<_>>().join(", "));
     let requests = subject
         .hints
         .built_in_client()
@@ -155,9 +170,6 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
     }
     if let Some(proxy) = formation.with_role(NodeRole::Proxy).first() {
         profile["proxy"] = json!(subject.nodes[proxy.node].name);
-    }
-    if data[0].kind.purpose == Purpose::Store(Protocol::Etcd) || !formation.shards.is_empty() {
-        profile["without"] = json!({ "volume-lost": "a node without its data is no member, so an operator must add it again" });
     }
     if formation.never_syncs {
         profile["without"]["slow-disk"] =

@@ -2,10 +2,12 @@
 
 use super::Config;
 use super::hints::{self, Hints};
+use crate::discovery::products::catalog_beside;
 use firedrill_input::secrets::Passwords;
 use firedrill_input::{Ledger, Place, text, yaml};
 use firedrill_kubelet::object::{Object, data_of};
 use firedrill_kubelet::storage_class;
+use firedrill_servers::Catalog;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -22,6 +24,7 @@ pub(super) struct Manifests {
     /// The documents that are applied.
     documents: Vec<Document>,
     pub(super) hints: Hints,
+    pub(super) catalog: Catalog,
     pub(super) passwords: Passwords,
     /// A sentence for each object that is left out or has no effect.
     pub(super) left_out: Vec<String>,
@@ -112,6 +115,7 @@ impl Manifests {
         let result = config.files.iter().try_for_each(|file| manifests.add_file(&ledger, Path::new(file)));
         manifests.passwords = ledger.secrets().passwords();
         result.map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
+        manifests.catalog = catalog_beside(&config.files)?;
         Ok(manifests)
     }
 

@@ -47,7 +47,10 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
     let of_images = all
         .into_iter()
         .map(|name| Ok((format!("image {}", replaced(config, name)), find(name)?.digest.clone())));
-    of_images.chain([Ok(("a manifest".to_owned(), manifests.digest()))]).collect()
+    of_images
+        .chain([Ok(("a manifest".to_owned(), manifests.digest()))])
+        .chain(manifests.catalog.digests().map(Ok))
+        .collect()
 }
 
 fn settings(config: &Config) -> Settings {

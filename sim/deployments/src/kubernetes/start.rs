@@ -44,6 +44,7 @@ pub(super) fn prepare(
         instances: Vec::new(),
         nodes: config.containers.iter().map(Container::as_node).collect(),
         hints: manifests.hints.project.clone(),
+        catalog: manifests.catalog.clone(),
         hints_place: manifests.hints.place.to_string(),
         shards: config.shards.clone(),
         starts_degraded: config.starts_degraded,

@@ -116,8 +116,8 @@ impl Survey {
         let for_manifests = |texts: Vec<String>| texts.iter().map(|text| reworded(text)).collect();
         Survey {
             software: software.to_owned(),
-            choices: for_manifests(summary::choices(&nodes, formation)),
-            warnings: for_manifests(summary::warnings(&nodes, formation)),
+            choices: for_manifests(summary::choices(subject, &nodes, formation)),
+            warnings: for_manifests(summary::warnings(subject, &nodes, formation)),
             assumed: for_manifests([assumed(&config), summary::assumed(formation)].concat()),
             left_out: Vec::new(),
             profile: summary::profile(subject, formation, software),

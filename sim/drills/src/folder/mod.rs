@@ -170,8 +170,8 @@ impl Changes {
             move |source| Error::Unwritable { path, source }
         };
         std::fs::create_dir_all(folder).map_err(unwritable(folder))?;
-        if !self.copies.is_empty() {
-            std::fs::create_dir_all(folder.join(COPIES)).map_err(unwritable(&folder.join(COPIES)))?;
+        for parent in self.copies.iter().filter_map(|name| Path::new(name).parent()) {
+            std::fs::create_dir_all(folder.join(parent)).map_err(unwritable(&folder.join(parent)))?;
         }
         let record = (RECORD.to_owned(), record.into_text());
         let all = || self.write.iter().chain([&record]);

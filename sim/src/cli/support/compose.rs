@@ -209,8 +209,15 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
         _ => return None,
     };
     // An image that `compare` or `sweep` has exchanged is no change.
-    let changed =
+    let mut changed: Vec<String> =
         now.differences(&earlier).into_iter().filter(|text| text.ends_with("has changed")).collect();
+    for (one, other, verb) in [(&now.files, &earlier.files, "added"), (&earlier.files, &now.files, "removed")]
+    {
+        let only = one
+            .keys()
+            .filter(|path| path.starts_with(firedrill_servers::OWN_FOLDERS) && !other.contains_key(*path));
+        changed.extend(only.map(|path| format!("{path} has been {verb}")));
+    }
     Some((now.files, changed))
 }
 

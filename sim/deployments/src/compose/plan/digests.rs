@@ -48,7 +48,11 @@ impl Plan {
         let shell = ("a variable of the shell".to_owned(), digest_of(&serde_json::json!(variables)));
         let images =
             self.instances.iter().map(|it| (format!("image {}", it.service.image), it.image.digest.clone()));
-        images.chain(project.files.iter().chain(&mounted).filter_map(file)).chain([shell]).collect()
+        images
+            .chain(project.files.iter().chain(&mounted).filter_map(file))
+            .chain([shell])
+            .chain(self.catalog.digests())
+            .collect()
     }
 
     /// A digest of the parts that only take effect when the drills are written, including those that forbid a pass.
@@ -58,12 +62,19 @@ impl Plan {
             (it.stop_grace_period, it.networks.iter().filter(|own| own.address.is_some()).count())
         };
         let services: Vec<_> = self.project.services.iter().map(part).collect();
-        digest_of(&serde_json::json!([
+        let mut parts = serde_json::json!([
             omitted,
             services,
             self.hints.drills,
             self.hints.check.is_some(),
             self.hints.client.is_some()
-        ]))
+        ]);
+        // Nothing is added without such folders, so that the digests in stored drills stay valid.
+        let of_folders = self
+            .catalog
+            .own()
+            .map(|it| serde_json::json!([it.name, it.usual_drills().ok(), it.client.is_some()]));
+        parts.as_array_mut().expect("it is a list").extend(of_folders);
+        digest_of(&parts)
     }
 }

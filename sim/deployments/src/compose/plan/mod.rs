@@ -9,10 +9,12 @@ mod ports;
 
 use super::{CONTAINERS_MAX, Config, Node};
 use crate::discovery::hints::{ProjectHints, ServiceHints};
+use crate::discovery::products::catalog_beside;
 use crate::discovery::{HOW_TO_IGNORE, HOW_TO_UPDATE};
 use firedrill_compose::{Project, Request, Service};
 use firedrill_contract::Ipv4Addr;
 use firedrill_images::{Image, Store};
+use firedrill_servers::Catalog;
 use firedrill_simulator::view::WORDS;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -21,6 +23,7 @@ use std::sync::Arc;
 pub(super) struct Plan {
     pub(super) project: Project,
     pub(super) hints: ProjectHints,
+    pub(super) catalog: Catalog,
     /// In the order of the nodes.
     pub(super) instances: Vec<Instance>,
     /// The address of the Docker host in its LAN.
@@ -115,6 +118,7 @@ impl Plan {
         replace_images(&mut project, &config.replace_images)?;
         let hide = |message: String| project.passwords.hide(&message);
         let hints = ProjectHints::read(&project.hints, &project.hints_place).map_err(hide)?;
+        let catalog = catalog_beside(&config.files).map_err(hide)?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
         let mut instances = Vec::new();
         for service in &project.services {
@@ -140,7 +144,7 @@ impl Plan {
                 });
             }
         }
-        let mut plan = Plan { project, hints, instances, host_address: None };
+        let mut plan = Plan { project, hints, catalog, instances, host_address: None };
         plan.host_address = plan.hints.host_address.or_else(|| plan.guess_host_address());
         plan.assign_addresses()?;
         Ok(plan)
@@ -175,7 +179,7 @@ impl Plan {
     pub(super) fn check_against(&self, config: &Config) -> Result<(), String> {
         if config.is_surveyed() && config.basis != self.basis() {
             return Err(format!(
-                "a `stop_grace_period`, a hint or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
+                "a `stop_grace_period`, a hint, the folder of a server or a key that is not simulated has changed since the drills were written: {HOW_TO_UPDATE}"
             ));
         }
         let is_same = |(instance, node): (&Instance, &Node)| {

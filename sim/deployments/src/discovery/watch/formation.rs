@@ -2,12 +2,12 @@
 
 use super::redis::Member;
 use super::servers::with_role;
-use super::software::Timing;
 use super::{Obstacle, Route, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::discovery::nodes::Shards;
 use firedrill_clients::{Action, Operation, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
+use firedrill_servers::Timing;
 use std::collections::BTreeMap;
 
 /// A cluster that takes writes.
@@ -64,7 +64,7 @@ impl Watch<'_> {
         let servers = self.servers()?;
         let (jobs, silent) = self.jobs_and_silent(&servers);
         let mut formation =
-            Formation { timing: self.timing(&servers), servers, jobs, silent, ..Formation::default() };
+            Formation { timing: self.timing(&servers)?, servers, jobs, silent, ..Formation::default() };
         let (data, mut primaries) = (formation.with_role(NodeRole::Data), Vec::new());
         for server in &data {
             match self.log_in(server, &formation.servers)? {
@@ -77,7 +77,9 @@ impl Watch<'_> {
         }
         self.examine_redis(&mut formation)?;
         let is_asked = |server: &Server| {
-            server.protocol().is_some() && !self.subject.instances[server.node].hints.tell_primary()
+            server.protocol().is_some()
+                && server.product.status.is_none()
+                && !self.subject.instances[server.node].hints.tell_primary()
         };
         // Sentinels that disagree explain any later obstacle, and its own advice would mislead.
         let discord = formation.discord.clone();

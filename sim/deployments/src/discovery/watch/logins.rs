@@ -1,10 +1,9 @@
 //! Finds the login of a server by trying the passwords that the project gives to its own containers.
 
 use super::{Obstacle, Server, Watch};
-use crate::discovery::known::Purpose;
-use crate::programs::description::Protocol;
 use firedrill_binary::Running;
 use firedrill_clients::{self as clients, Address, Cause, Login, Reply, Request, Role, Settings};
+use firedrill_servers::{Logins, Protocol, Purpose};
 use firedrill_terms::CompactSort;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
@@ -46,8 +45,8 @@ impl Account {
 }
 
 impl Server {
-    pub(super) fn protocol(&self) -> Option<clients::Protocol> {
-        match self.kind.purpose {
+    pub(in crate::discovery) fn protocol(&self) -> Option<clients::Protocol> {
+        match self.product.purpose {
             Purpose::Store(Protocol::Redis) | Purpose::Sentinel => Some(clients::Protocol::Redis),
             Purpose::Store(Protocol::Postgresql) => Some(clients::Protocol::Postgresql),
             Purpose::Store(Protocol::Mysql) => Some(clients::Protocol::Mysql),
@@ -58,29 +57,41 @@ impl Server {
 }
 
 /// Pairs `X_PASSWORD` with `X_USER` and `X_DATABASE`, as the official images and those of Bitnami name them.
-fn in_variables(variables: &BTreeMap<String, String>) -> Vec<Account> {
+fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logins]) -> Vec<Account> {
     let account = |(name, value): (&String, &String)| {
         let ends = ["PASSWORD", "PASSWD", "PASS", "_AUTH"];
         let prefix = ends
             .iter()
             .find_map(|end| name.strip_suffix(end))
             .filter(|it| !it.contains("EMPTY") && !it.contains("RANDOM"));
-        // With `POSTGRES_HOST_AUTH_METHOD=trust`, a user has no password.
-        let (prefix, password) = prefix
-            .map(|it| (it, value.clone()))
-            .or((name == "POSTGRES_USER").then(|| ("POSTGRES_", String::new())))?;
+        let stem = &name[..name.rfind('_').map_or(0, |at| at + 1)];
+        let prefix = prefix.or(places.iter().any(|it| it.password_variables.contains(name)).then_some(stem));
+        let is_user = places.iter().any(|it| it.user_variables.contains(name));
+        let (prefix, password) =
+            prefix.map(|it| (it, value.clone())).or(is_user.then(|| (stem, String::new())))?;
         let beside = |ends: [&str; 2]| {
             ends.iter().find_map(|end| variables.get(&format!("{prefix}{end}"))).cloned().unwrap_or_default()
         };
         let origin = format!("the variable {name}");
         Some(Account {
-            user: beside(["USER", "USERNAME"]),
+            user: if is_user { value.clone() } else { beside(["USER", "USERNAME"]) },
             password,
             database: beside(["DB", "DATABASE"]),
             origin,
         })
     };
     variables.iter().filter_map(account).collect()
+}
+
+/// Reads the options that the folders of servers name, in the forms `option value`, `option: value` and `option=value`.
+fn in_options(text: &str, origin: &str, places: &[&Logins]) -> Vec<Account> {
+    let account = |line: &str| {
+        let (option, value) = line.trim().split_once([' ', '\t', ':', '='])?;
+        let password = value.trim_start_matches([' ', '\t', ':', '=']).trim_matches(['"', '\'']).to_owned();
+        let is_named = places.iter().flat_map(|it| &it.password_options).any(|own| own == option);
+        is_named.then(|| Account { password, origin: origin.to_owned(), ..Account::default() })
+    };
+    text.lines().filter_map(account).collect()
 }
 
 /// Reads `requirepass` and the users of Redis, and `username` and `password` of Patroni.
@@ -125,9 +136,13 @@ impl Watch<'_> {
                 variables.insert(name.to_owned(), text.trim_end_matches('\n').to_owned());
             }
         }
-        let mut accounts = in_variables(&variables);
-        accounts
-            .extend(in_configuration(&process.arguments.join(" ").replace(" --", "\n"), "the command line"));
+        // A proxy gets the variables of its database, so the places of all servers count in each container.
+        let places: Vec<&Logins> = self.subject.catalog.products().iter().map(|it| &it.logins).collect();
+        let in_text = |text: &str, origin: &str| {
+            [in_configuration(text, origin), in_options(text, origin, &places)].concat()
+        };
+        let mut accounts = in_variables(&variables, &places);
+        accounts.extend(in_text(&process.arguments.join(" ").replace(" --", "\n"), "the command line"));
         let is_configuration =
             |word: &&str| [".conf", ".acl", ".yml", ".yaml"].iter().any(|end| word.ends_with(end));
         let named_in = |text: &str| {
@@ -137,7 +152,7 @@ impl Watch<'_> {
         for at in 0..FILES_MAX {
             let Some(path) = paths.get(at).cloned() else { break };
             let text = self.text_of(*node, process, &path).unwrap_or_default();
-            accounts.extend(in_configuration(&text, &path));
+            accounts.extend(in_text(&text, &path));
             paths.extend(
                 text.lines()
                     .filter(|line| line.starts_with("include ") || line.starts_with("aclfile "))
@@ -167,8 +182,11 @@ impl Watch<'_> {
             if let Some(password) = &hints.password {
                 (account.password, account.origin) = (password.clone(), "`x-firedrill`".to_owned());
             }
-            account.user = hints.user.clone().unwrap_or(account.user);
-            account.database = hints.database.clone().unwrap_or(account.database);
+            let or_usual =
+                |found: String, usual: &String| if found.is_empty() { usual.clone() } else { found };
+            account.user = hints.user.clone().unwrap_or(or_usual(account.user, &server.product.logins.user));
+            account.database =
+                hints.database.clone().unwrap_or(or_usual(account.database, &server.product.logins.database));
             if !accounts.iter().any(|it| (&it.user, &it.password) == (&account.user, &account.password)) {
                 accounts.push(account);
             }
@@ -228,7 +246,21 @@ mod tests {
             .split(' ')
             .filter_map(|pair| pair.split_once('='))
             .map(|(name, value)| (name.into(), value.into()));
-        assert_eq!(logins(in_variables(&variables.collect())), ["app:a/shop", ":b/"]);
+        assert_eq!(logins(in_variables(&variables.collect(), &[])), ["app:a/shop", ":b/"]);
+    }
+
+    #[test]
+    fn a_folder_names_further_variables_and_options() {
+        let mut places = Logins::default();
+        (places.user_variables, places.password_variables) =
+            (vec!["PG_USER".into()], vec!["KV_TOKEN".into()]);
+        places.password_options = vec!["token".into()];
+        let variables = [("KV_TOKEN", "a"), ("KV_USER", "app"), ("PG_DB", "shop"), ("PG_USER", "boss")];
+        let variables = variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
+        assert_eq!(logins(in_variables(&variables, &[&places])), ["app:a/", "boss:/shop"]);
+        assert!(in_variables(&variables, &[]).is_empty());
+        let text = "token b\n  token: \"c\"\ntoken=d\ntokens e\n# token f";
+        assert_eq!(logins(in_options(text, "", &[&places])), [":b/", ":c/", ":d/"]);
     }
 
     #[test]

@@ -43,6 +43,11 @@ impl Obstacle {
     fn new(what: String) -> Obstacle {
         Obstacle { node: None, what, is_final: false }
     }
+
+    /// A mistake in a server's folder does not go away by waiting.
+    fn in_folder(mistake: impl ToString) -> Obstacle {
+        Obstacle { is_final: true, ..Obstacle::new(mistake.to_string()) }
+    }
 }
 
 pub(crate) struct Watch<'a> {
@@ -107,7 +112,7 @@ impl Watch<'_> {
                     let since =
                         stable.take().filter(|(before, _)| *before == state).map_or(now, |(_, since)| since);
                     let is_complete = formation.flaws.is_empty() && formation.silent.is_empty();
-                    if now - since >= if is_complete { formation.timing.settles } else { FLAWED_FOR } {
+                    if now - since >= if is_complete { formation.timing.stable } else { FLAWED_FOR } {
                         return Ok(formation);
                     }
                     stable = Some((state, since));

@@ -4,14 +4,15 @@
 use super::redis::{CLUSTER_STATE, Followed, Member, sentinels_in};
 use super::{Formation, Server, Watch};
 use crate::discovery::NodeRole;
-use crate::discovery::known::Purpose;
+use crate::discovery::products;
 use crate::discovery::{Instance, Subject};
-use crate::programs::description::{Command, ProcessRole, Protocol};
+use crate::programs::description::{Command, ProcessRole, Status};
 use crate::programs::{Mistake, Patterns, Variables, facts_of_role};
 use crate::redis_text::{quoted, sentinel_log, with_notes};
 use firedrill_binary::{Deployment, Monitor, Program, Query};
 use firedrill_clients::Role;
 use firedrill_contract::{Mark, Observation, Shard, SocketAddrV4};
+use firedrill_servers::{Protocol, Purpose};
 use firedrill_simulator::world::Log;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,17 +31,29 @@ fn process_role(role: Option<NodeRole>) -> ProcessRole {
     }
 }
 
+fn monitor_of_status(
+    instance: &Instance,
+    status: &Status,
+    port: Option<u16>,
+    role: Option<NodeRole>,
+) -> Result<Monitor<Facts>, Mistake> {
+    let (me, environment) = (
+        SocketAddrV4::new(instance.address, port.unwrap_or_default()),
+        instance.command(Vec::new()).environment,
+    );
+    let make = |command: &Command| Variables::default().command(command, &environment);
+    status.monitor((port, me, process_role(role)), (&make, &|text| Ok(text.to_owned())))
+}
+
 /// Applies `log` and `status` from the first line on, because a server may state its role only once.
 pub(crate) fn follow_hints(subject: &Subject, deployment: &mut Deployment) -> Result<(), String> {
     let follow = |instance: &Instance, program: &mut Program| -> Result<(), Mistake> {
-        let (hints, environment) = (&instance.hints, instance.command(Vec::new()).environment);
+        let hints = &instance.hints;
         let me = SocketAddrV4::new(instance.address, hints.port.unwrap_or_default());
         let patterns = Patterns::new(&hints.log, me)?;
         program.log = Box::new(move || patterns.log());
-        let make = |command: &Command| Variables::default().command(command, &environment);
         if let Some(status) = &hints.status {
-            let place = (hints.port, me, process_role(hints.role));
-            program.monitors.push(status.monitor(place, (&make, &|text| Ok(text.to_owned())))?);
+            program.monitors.push(monitor_of_status(instance, status, hints.port, hints.role)?);
         }
         Ok(())
     };
@@ -79,16 +92,20 @@ impl Watch<'_> {
                 .servers
                 .iter()
                 .find(|it| it.node == node && it.role == role && role <= NodeRole::Arbiter);
-            let Some(server) = main.filter(|it| it.protocol().is_some() && !instance.hints.tell_primary())
-            else {
+            let is_known =
+                |server: &Server| matches!(server.product.purpose, Purpose::Store(_) | Purpose::Sentinel);
+            let Some(server) = main.filter(|it| is_known(it) && !instance.hints.tell_primary()) else {
                 continue;
             };
             if role == NodeRole::Arbiter {
                 _ = self.log_in(server, &formation.servers);
             }
             let me = SocketAddrV4::new(instance.address, server.port);
-            let (log, monitor) =
-                (self.log_of(server, me, formation)?, self.monitor_of(server, me, formation));
+            let log = self.log_of(server, me, formation)?;
+            let monitor = match products::status(&server.product)? {
+                Some(status) => Some(monitor_of_status(instance, &status, Some(server.port), Some(role))?),
+                None => self.monitor_of(server, me, formation),
+            };
             let monitors = monitor.into_iter().chain(self.monitor_of_sentinel(node, formation)).collect();
             self.world.observe(node, log, monitors);
         }
@@ -102,7 +119,7 @@ impl Watch<'_> {
         server: &Server,
         me: SocketAddrV4,
         formation: &Formation,
-    ) -> Result<Box<dyn Fn() -> Log>, Mistake> {
+    ) -> Result<Box<dyn Fn() -> Log>, String> {
         let hinted = &self.subject.instances[server.node].hints.log;
         if hinted.is_empty()
             && server.role == NodeRole::Arbiter
@@ -117,19 +134,21 @@ impl Watch<'_> {
             let address_of = move |name: &str| hosts.iter().find(|(_, own)| *own == name).map(|(ip, _)| *ip);
             return Ok(Box::new(move || with_notes(sentinel_log(Vec::new(), address_of.clone()))));
         }
-        if hinted.is_empty() && server.kind.purpose == Purpose::Store(Protocol::Redis) {
+        let has_own_steps = server.product.log.is_some() && formation.shards.is_empty();
+        if hinted.is_empty() && server.product.purpose == Purpose::Store(Protocol::Redis) && !has_own_steps {
             let log = cluster_log(formation, server.node, me);
             return Ok(Box::new(move || with_notes(Box::new(log.clone()))));
         }
         // An election among the arbiters is no step of the database's failover.
         let is_part = |it: &&Server| {
-            it.node == server.node && (it.role == NodeRole::Data || it.kind.purpose == Purpose::Manager)
+            it.node == server.node && (it.role == NodeRole::Data || it.product.purpose == Purpose::Manager)
         };
-        let steps = formation.servers.iter().filter(is_part).flat_map(|it| it.kind.steps);
-        let patterns = Patterns::new(
-            &steps.map(|(event, text)| (*event, (*text).to_owned())).chain(hinted.clone()).collect(),
-            me,
-        )?;
+        let mut steps = BTreeMap::new();
+        for part in formation.servers.iter().filter(is_part) {
+            steps.extend(products::steps(&part.product)?);
+        }
+        steps.extend(hinted.clone());
+        let patterns = Patterns::new(&steps, me)?;
         Ok(Box::new(move || patterns.log()))
     }
 
@@ -165,7 +184,7 @@ impl Watch<'_> {
                 read: Box::new(move |_, reply| read(reply).unwrap_or_default()),
             });
         }
-        let protocol = server.protocol().filter(|_| server.kind.purpose != Purpose::Sentinel)?;
+        let protocol = server.protocol().filter(|_| server.product.purpose != Purpose::Sentinel)?;
         let (role, settings) = (process_role(Some(server.role)), self.account(server).settings(protocol));
         let every = if role == ProcessRole::Data { DATA_EVERY } else { ARBITER_EVERY };
         let read =

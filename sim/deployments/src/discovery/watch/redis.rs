@@ -3,15 +3,14 @@
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::NodeRole;
-use crate::discovery::known::Purpose;
 use crate::discovery::nodes::{Shards, shard_with};
-use crate::programs::description::Protocol;
 use crate::redis_text::quoted;
 use firedrill_binary::Query;
 use firedrill_checkers::meter::FOLLOWED_PRIMARY;
 use firedrill_contract::{Observation, Shard, SocketAddrV4};
+use firedrill_servers::{Product, Protocol, Purpose};
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
 pub(super) const CLUSTER_STATE: &str = "CLUSTER INFO\r\nCLUSTER NODES";
@@ -62,6 +61,15 @@ fn values<'a>(reply: &'a str, name: &str) -> Vec<&'a str> {
 
 fn number(reply: &str, name: &str) -> Option<u64> {
     values(reply, name).first()?.parse().ok()
+}
+
+/// Adds the times that follow from a server's timeout, which the reply gives in milliseconds.
+fn add_timeout(formation: &mut Formation, product: &Product, reply: &str) -> Result<(), Obstacle> {
+    let told = product
+        .timeout
+        .as_ref()
+        .and_then(|name| Some(json!({ name: format!("{}ms", number(reply, name)?) })));
+    formation.timing.add(product, &told.unwrap_or(Value::Null)).map_err(Obstacle::in_folder)
 }
 
 /// The server that a sentinel takes for the primary.
@@ -121,7 +129,7 @@ impl Watch<'_> {
 
     pub(super) fn examine_redis(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let data = formation.with_role(NodeRole::Data);
-        if data[0].kind.purpose != Purpose::Store(Protocol::Redis) {
+        if data[0].product.purpose != Purpose::Store(Protocol::Redis) {
             return Ok(());
         }
         let never_syncs = |info: String| info.contains("role:master") && info.contains("aof_enabled:0");
@@ -206,9 +214,7 @@ impl Watch<'_> {
             .extend(flaws.into_iter().filter(|(applies, _)| *applies).map(|(_, flaw)| (sentinel.node, flaw)));
         formation.logs_votes &=
             self.subject.is_surveyed() || self.world.explanation(sentinel.node).contains(":X ");
-        if let Some(millis) = number(&primary, "down-after-milliseconds") {
-            formation.timing.follow_redis("down-after-milliseconds", Duration::from_millis(millis));
-        }
+        add_timeout(formation, &sentinel.product, &primary)?;
         formation.group = Some(group);
         Ok(Followed::of(&primary))
     }
@@ -239,12 +245,10 @@ impl Watch<'_> {
                 "the shards have other slots than when the drills were written: {HOW_TO_UPDATE}"
             )));
         }
-        if let Some(millis) =
-            number(&self.ask_redis(&data[0], "CONFIG GET cluster-node-timeout"), "cluster-node-timeout")
-        {
-            formation.timing.follow_redis("cluster-node-timeout", Duration::from_millis(millis));
-        }
-        Ok(())
+        let Some(product) = self.subject.catalog.with_purpose(Purpose::Cluster).next() else { return Ok(()) };
+        let reply =
+            product.timeout.as_ref().map(|name| self.ask_redis(&data[0], &format!("CONFIG GET {name}")));
+        add_timeout(formation, product, &reply.unwrap_or_default())
     }
 }
 
@@ -252,7 +256,7 @@ pub(super) fn sentinels_in(formation: &Formation) -> Vec<Server> {
     formation
         .with_role(NodeRole::Arbiter)
         .into_iter()
-        .filter(|it| it.kind.purpose == Purpose::Sentinel)
+        .filter(|it| it.product.purpose == Purpose::Sentinel)
         .collect()
 }
 

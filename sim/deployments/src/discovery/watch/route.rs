@@ -4,12 +4,13 @@ use super::formation::trial;
 use super::logins::Account;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
-use crate::discovery::known::{KINDS, Purpose, moves_addresses};
+use crate::discovery::products;
 use crate::discovery::{HOW_TO_NAME_HOST, NodeRole, Subject};
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
-use firedrill_binary::{Command, Deployment, Program};
+use firedrill_binary::{Command, Deployment, Program, Running};
 use firedrill_clients::{Action, Address, Cause, Failure, Protocol, Request, Settings};
+use firedrill_servers::{Product, Purpose};
 use std::ops::Range;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,23 +20,32 @@ pub(crate) enum Route {
     Direct,
     Sentinels,
     Proxies,
-    /// The project's hints describe the client.
+    /// The project's hints or the server's folder describe the client.
     Hinted,
     /// The hinted client speaks with an application, and so cannot read the data nodes themselves.
     Application,
 }
 
-/// Adds the client program of the hints, or clients whose settings follow when the cluster has formed.
+/// Returns the client of the hints, or else that of the server's folder.
+fn described_client(subject: &Subject, product: Option<&Product>) -> Result<Option<ClientProgram>, String> {
+    match (&subject.hints.client, product) {
+        (None, Some(product)) => products::client(product),
+        (hinted, _) => Ok(hinted.clone()),
+    }
+}
+
+/// Adds the client program of the hints or of the server's folder, or clients whose settings follow when the cluster has formed.
 pub(crate) fn add_clients(
     subject: &Subject,
     nodes: Range<usize>,
     deployment: &mut Deployment,
 ) -> Result<(), String> {
     let data = subject.nodes.iter().filter(|node| node.role == NodeRole::Data);
+    let product = data.clone().find_map(|node| subject.catalog.by_name(&node.product));
     let servers = data.filter_map(|node| Some(format!("{}:{}", node.name, node.port?))).collect();
     let setting = ClientSetting { servers, ..ClientSetting::default() };
     let placed = |mistake| format!("{}: x-firedrill.client: {mistake}", subject.hints_place);
-    match &subject.hints.client {
+    match &described_client(subject, product.map(|it| &**it))? {
         Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
         Some(program) => {
             program.check(&setting).map_err(placed)?;
@@ -82,6 +92,8 @@ impl Watch<'_> {
 
     /// Without this warning, a floating address that never moves would pass every drill unnoticed.
     fn bypassed_address(&mut self) -> Option<String> {
+        let movers = self.subject.catalog.with_purpose(Purpose::FloatingAddress).collect::<Vec<_>>();
+        let moves_addresses = |process: &Running| movers.iter().any(|it| it.has_program(&process.program));
         let holders: Vec<String> = (0..self.subject.instances.len())
             .filter(|node| self.world.running(*node).iter().any(moves_addresses))
             .map(|node| self.subject.instances[node].name.clone())
@@ -110,7 +122,7 @@ impl Watch<'_> {
             formation.client = Some(Settings { servers: servers.clone(), ..client(&account) });
             formation.login = Some(account.in_words());
         }
-        match &self.subject.hints.client {
+        match &described_client(self.subject, Some(&first.product)).map_err(Obstacle::in_folder)? {
             Some(ClientProgram::BuiltIn(client)) => return self.follow_hint(client, formation),
             Some(_) => (formation.route, formation.client, formation.login) = (Route::Hinted, None, None),
             None if formation.client.is_none() => {
@@ -162,9 +174,13 @@ impl Watch<'_> {
         let written =
             self.world.request(self.clients.start, settings.clone(), Request::Perform(trial(action)));
         formation.client = Some(settings);
-        written
-            .map(drop)
-            .map_err(|it| Obstacle::new(format!("the client of `x-firedrill` cannot write: {}", it.reason)))
+        written.map(drop).map_err(|it| {
+            Obstacle::new(format!(
+                "the client of {} cannot write: {}",
+                self.subject.origin_of_client(),
+                it.reason
+            ))
+        })
     }
 
     /// Finds the port of a proxy that leads to the primary. A port that also leads to replicas fails within one write for each node.
@@ -198,10 +214,7 @@ impl Watch<'_> {
 
     fn prefer_proxies(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
         let rank = |it: &Server| {
-            KINDS
-                .iter()
-                .position(|kind| kind == it.kind)
-                .filter(|_| self.given_role(it.node) != Some(NodeRole::Proxy))
+            Some(it.product.proxy_rank).filter(|_| self.given_role(it.node) != Some(NodeRole::Proxy))
         };
         let best = formation.with_role(NodeRole::Proxy).iter().map(rank).min();
         for proxy in
@@ -219,7 +232,8 @@ impl Watch<'_> {
                     formation.servers[at] = proxy;
                 }
                 Err(_)
-                    if proxy.kind.purpose == Purpose::WebProxy && self.given_role(proxy.node).is_none() =>
+                    if proxy.product.purpose == Purpose::WebProxy
+                        && self.given_role(proxy.node).is_none() =>
                 {
                     formation.servers[at].role = NodeRole::Service;
                     formation.bypassed.push(format!("clients bypass {}, because none of its ports passes every write on (`x-firedrill` settles this with `role: proxy` or `role: service`)", self.name(proxy.node)));

@@ -2,18 +2,18 @@
 
 use super::{Obstacle, Watch};
 use crate::discovery::HOW_TO_UPDATE;
-use crate::discovery::known::{self, DESCRIBED, GALERA_TRANSFER, GROUP_PORTS, Kind, PATRONI, Purpose};
+use crate::discovery::products::purpose_of;
 use crate::discovery::{NodeRole, Presence};
-use crate::programs::description::Protocol;
 use firedrill_binary::{Exit, Running};
+use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
+use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;
-
-const ETCD: Purpose = Purpose::Store(Protocol::Etcd);
+use std::sync::Arc;
 
 #[derive(Clone)]
 pub(crate) struct Server {
     pub(crate) node: usize,
-    pub(in crate::discovery) kind: &'static Kind,
+    pub(in crate::discovery) product: Arc<Product>,
     pub(crate) role: NodeRole,
     /// The port for clients. It is 0 for a manager that does not listen.
     pub(crate) port: u16,
@@ -31,30 +31,43 @@ pub(super) fn with_role(servers: &[Server], role: NodeRole) -> Vec<Server> {
     servers.iter().filter(|server| server.role == role).cloned().collect()
 }
 
+/// Servers with the same built-in protocol can replicate from each other, as Redis and Valkey do.
+fn is_same_database(one: &Product, other: &Product) -> bool {
+    one.purpose == other.purpose && (one.purpose != Purpose::Store(Protocol::Own) || one.name == other.name)
+}
+
 impl Watch<'_> {
+    fn recognise(&self, node: usize, process: &Running, ports: &[u16]) -> Arc<Product> {
+        let (hints, catalog) = (&self.subject.instances[node].hints, &self.subject.catalog);
+        let protocol = hints.protocol.filter(|_| hints.port.is_none_or(|port| ports.contains(&port)));
+        let hinted = protocol.and_then(purpose_of).and_then(|purpose| catalog.imitation_of(purpose));
+        match (catalog.by_process(&process.program, &process.arguments), hinted) {
+            (Some(own), Some(hinted)) if [hinted.purpose, Purpose::Manager].contains(&own.purpose) => own,
+            (own, hinted) => hinted.or(own).or_else(|| catalog.by_port(ports)).unwrap_or_default(),
+        }
+    }
+
     fn servers_in(&mut self, node: usize) -> Vec<Server> {
         let (hints, mut servers) = (&self.subject.instances[node].hints, Vec::<Server>::new());
+        let products = self.subject.catalog.products();
+        let is_for_clients = |port: &u16| products.iter().all(|it| !it.group_ports.contains(port));
         for process in self.world.running(node) {
             let ports = open_ports(&process);
-            let is_meant = hints.port.is_none_or(|port| ports.contains(&port));
-            let kind = match (
-                known::by_program(&process),
-                hints.protocol.and_then(known::by_protocol).filter(|_| is_meant),
-            ) {
-                (Some(own), Some(hinted)) if [hinted.purpose, Purpose::Manager].contains(&own.purpose) => own,
-                (own, hinted) => hinted.or(own).or(known::by_port(&ports)).unwrap_or(&DESCRIBED),
-            };
+            let product = self.recognise(node, &process, &ports);
             let preferred = self.subject.nodes[node].port.filter(|_| hints.port.is_none()).or(hints.port);
-            let usual = preferred.into_iter().chain([kind.port]).find(|port| ports.contains(port));
+            let usual = preferred.into_iter().chain([product.port]).find(|port| ports.contains(port));
             let Some(port) = usual
-                .or(ports.iter().copied().find(|port| !GROUP_PORTS.contains(port)))
-                .or((kind.purpose == Purpose::Manager).then_some(0))
+                .or(ports.iter().copied().find(is_for_clients))
+                .or((product.purpose == Purpose::Manager).then_some(0))
             else {
                 continue;
             };
             // Children inherit the sockets of their parent.
-            if !servers.iter().any(|other| other.kind == kind && (port == 0 || other.ports.contains(&port))) {
-                servers.push(Server { node, kind, role: NodeRole::Service, port, ports, process });
+            if !servers
+                .iter()
+                .any(|other| other.product.name == product.name && (port == 0 || other.ports.contains(&port)))
+            {
+                servers.push(Server { node, product, role: NodeRole::Service, port, ports, process });
             }
         }
         servers
@@ -64,41 +77,47 @@ impl Watch<'_> {
     pub(super) fn servers(&mut self) -> Result<Vec<Server>, Obstacle> {
         let nodes = self.subject.watched();
         let mut servers: Vec<Server> = nodes.clone().flat_map(|node| self.servers_in(node)).collect();
-        for server in servers.iter().filter(|server| *server.kind != DESCRIBED) {
+        for server in servers.iter().filter(|server| server.product.purpose != Purpose::Unknown) {
             if self.given_role(server.node).is_none_or(|role| role < NodeRole::Service) {
                 self.have_served.insert(server.node);
             }
         }
-        let has_patroni = servers.iter().any(|server| *server.kind == PATRONI);
-        let tested = self.tested_store(&servers, has_patroni)?;
-        servers.iter_mut().for_each(|server| server.role = self.role_of(server, tested, has_patroni));
+        let needs_coordinator = servers.iter().any(|server| server.product.needs_coordinator);
+        let tested = self.tested_store(&servers, needs_coordinator)?;
+        servers.iter_mut().for_each(|server| server.role = self.role_of(server, &tested, needs_coordinator));
         for node in nodes {
             self.check_role(node, &servers)?;
         }
         Ok(servers)
     }
 
-    fn role_of(&self, server: &Server, tested: Purpose, has_patroni: bool) -> NodeRole {
-        let (hints, purpose) = (&self.subject.instances[server.node].hints, server.kind.purpose);
+    fn role_of(&self, server: &Server, tested: &Product, needs_coordinator: bool) -> NodeRole {
+        let (hints, purpose) = (&self.subject.instances[server.node].hints, server.product.purpose);
         let is_meant = hints.port.is_none_or(|port| server.port == port);
         match (self.given_role(server.node), purpose) {
             (Some(NodeRole::Service | NodeRole::Job), _) | (_, Purpose::Manager) => NodeRole::Service,
-            (None, Purpose::Described) => NodeRole::Service,
-            (None | Some(NodeRole::Data), _) if purpose == tested && is_meant => NodeRole::Data,
-            (_, Purpose::Sentinel) if tested == Purpose::Store(Protocol::Redis) => NodeRole::Arbiter,
-            (_, ETCD | Purpose::Coordinator) if has_patroni => NodeRole::Arbiter,
+            (None, Purpose::Unknown) => NodeRole::Service,
+            (None | Some(NodeRole::Data), _) if is_same_database(&server.product, tested) && is_meant => {
+                NodeRole::Data
+            }
+            (_, Purpose::Sentinel) if tested.purpose == Purpose::Store(Protocol::Redis) => NodeRole::Arbiter,
+            _ if needs_coordinator && (purpose == Purpose::Coordinator || server.product.can_coordinate) => {
+                NodeRole::Arbiter
+            }
             (_, Purpose::Proxy | Purpose::WebProxy) => NodeRole::Proxy,
             _ => hints.role.filter(|role| is_meant && *role != NodeRole::Data).unwrap_or(NodeRole::Service),
         }
     }
 
     /// Chooses the kind of server that is tested: the one that hints name, the only one, or the only one with several nodes.
-    fn tested_store(&self, servers: &[Server], has_patroni: bool) -> Result<Purpose, Obstacle> {
+    fn tested_store(&self, servers: &[Server], needs_coordinator: bool) -> Result<Arc<Product>, Obstacle> {
         let is_named = self.subject.watched().any(|node| self.given_role(node) == Some(NodeRole::Data));
         let is_candidate = |server: &&Server| {
             let hints = &self.subject.instances[server.node].hints;
-            let can_hold_data = match server.kind.purpose {
-                ETCD => !has_patroni || hints.role == Some(NodeRole::Data),
+            let can_hold_data = match server.product.purpose {
+                Purpose::Store(_) if server.product.can_coordinate => {
+                    !needs_coordinator || hints.role == Some(NodeRole::Data)
+                }
                 Purpose::Store(_) => true,
                 _ => is_named && hints.port == Some(server.port),
             };
@@ -106,14 +125,14 @@ impl Watch<'_> {
         };
         let mut stores: Vec<&Server> = servers.iter().filter(is_candidate).collect();
         let is_replicated = |server: &&Server| {
-            stores.iter().any(|it| it.kind.purpose == server.kind.purpose && it.node != server.node)
+            stores.iter().any(|it| is_same_database(&it.product, &server.product) && it.node != server.node)
         };
         if stores.iter().any(is_replicated) {
             stores = stores.iter().copied().filter(is_replicated).collect();
         }
         let Some(first) = stores.first() else { return Err(self.no_store(servers)) };
-        match stores.iter().find(|other| other.kind.purpose != first.kind.purpose) {
-            None => Ok(first.kind.purpose),
+        match stores.iter().find(|other| !is_same_database(&other.product, &first.product)) {
+            None => Ok(first.product.clone()),
             Some(other) => Err(Obstacle::new(format!(
                 "{} are different databases, and a drill tests one. Give only the services of that one `x-firedrill: {{role: data}}`",
                 self.names([*first, *other])
@@ -122,16 +141,29 @@ impl Watch<'_> {
     }
 
     fn no_store(&self, servers: &[Server]) -> Obstacle {
-        let what = "no Redis, Valkey, Pika, PostgreSQL, MySQL, MariaDB or etcd listens where other containers can reach it. For \
-            another server, give its services `x-firedrill: {role: data, port: PORT}` (`firedrill manual compose`)";
-        let is_idle =
-            |node: &usize| servers.iter().all(|it| it.node != *node || it.kind.purpose == Purpose::Manager);
+        let store = |product: &Arc<Product>| match product.purpose {
+            Purpose::Store(protocol) => Some((protocol, product.name.clone())),
+            _ => None,
+        };
+        let mut stores: Vec<(Protocol, String)> =
+            self.subject.catalog.products().iter().filter_map(store).collect();
+        stores.compact_sort_by_key(|(protocol, _)| *protocol);
+        let mut names: Vec<String> = stores.into_iter().map(|(_, name)| name).collect();
+        let last = names.pop().unwrap_or_default();
+        let what = format!(
+            "no {} or {last} listens where other containers can reach it. For another server, give its services \
+             `x-firedrill: {{role: data, port: PORT}}` (`firedrill manual compose`), or describe it in {OWN_FOLDERS} (`firedrill manual folders`)",
+            names.join(", ")
+        );
+        let is_idle = |node: &usize| {
+            servers.iter().all(|it| it.node != *node || it.product.purpose == Purpose::Manager)
+        };
         match self.subject.watched().find(is_idle) {
             Some(node) => Obstacle {
                 node: Some(node),
                 ..Obstacle::new(format!("{what}. {} runs no server", self.name(node)))
             },
-            None => Obstacle::new(what.to_owned()),
+            None => Obstacle::new(what),
         }
     }
 
@@ -143,9 +175,11 @@ impl Watch<'_> {
                 "runs several data nodes, which faults cannot tell apart. Give each a service of its own";
             return Err(Obstacle { node: None, ..self.obstacle(node, what) });
         }
-        // Patroni and Galera open the port for clients only when they have a copy of the data.
-        let is_joining = own(NodeRole::Service).any(|server| *server.kind == PATRONI)
-            || self.world.running(node).iter().flat_map(open_ports).any(|port| port == GALERA_TRANSFER);
+        // Some servers open the port for clients only when they have a copy of the data.
+        let is_for_transfers =
+            |port| self.subject.catalog.products().iter().any(|it| it.transfer_port == Some(port));
+        let is_joining = own(NodeRole::Service).any(|server| server.product.starts_database)
+            || self.world.running(node).iter().flat_map(open_ports).any(is_for_transfers);
         let role = self.given_role(node).or(is_joining.then_some(NodeRole::Data));
         let Some(role) = role.filter(|role| *role < NodeRole::Service) else { return Ok(()) };
         match (self.subject.nodes[node].port, own(role).next()) {

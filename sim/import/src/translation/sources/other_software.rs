@@ -6,195 +6,65 @@ use crate::translation::input::AS_PROGRAMS;
 use crate::translation::input::Place;
 use crate::translation::input::rules::is_listed;
 use firedrill_gallery as gallery;
+use firedrill_servers::Catalog;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::LazyLock;
 
-/// A server or a tool. Its lists hold patterns for [`is_listed`].
-#[derive(Debug, PartialEq, Eq)]
+/// A server or a tool. The fields are those of [`firedrill_servers::Files`], and its lists hold patterns for [`is_listed`].
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Software {
     pub name: &'static str,
-    /// Words in the names of its images, variables, charts and custom resources, in lower case.
-    words: &'static str,
-    /// The names of its configuration files.
-    files: &'static str,
-    /// Keys that begin a line of its configuration, and that no server or chart that we read has. A dot separates the keys of a path.
-    keys: &'static str,
-    step: Step,
-}
-
-#[derive(Debug, PartialEq, Eq)]
-enum Step {
-    /// Its programs can be described by hand.
-    Describe,
-    /// Scenarios of this name come with Firedrill.
-    BuiltIn(&'static str),
-    /// It often runs beside Patroni, whose files are read.
-    BesidePatroni,
-    Other(&'static str),
-}
-
-const SHOW_CONFIG: &str = "give its patroni.yml, or save what `patronictl show-config` prints in one of the containers and give that";
-
-const fn software(
-    name: &'static str,
     words: &'static str,
     files: &'static str,
     keys: &'static str,
-    step: Step,
-) -> Software {
-    Software { name, words, files, keys, step }
+    help: &'static str,
+    is_imported: bool,
 }
 
-/// The first match counts, so a server comes before the stores and proxies that run beside it.
-static ALL: [Software; 27] = [
-    software(
-        "Patroni",
-        "patroni spilo zalan crunchydata stackgres pgv2",
-        "",
-        "PATRONI_* patroni",
-        Step::Other(SHOW_CONFIG),
-    ),
-    software(
-        "PostgreSQL",
-        "postgres postgresql postgis timescaledb cnpg repmgr pgpool",
-        "postgresql*.conf pg_hba.conf pg_ident.conf recovery.conf repmgr.conf pgpool.conf",
-        "listen_addresses wal_level shared_buffers max_wal_senders hot_standby primary_conninfo synchronous_commit \
-         synchronous_standby_names conninfo backend_hostname0 POSTGRES_* POSTGRESQL_* readReplicas auth.postgresPassword \
-         auth.enablePostgresUser auth.replicationUsername",
-        Step::BesidePatroni,
-    ),
-    software(
-        "PgBouncer",
-        "pgbouncer",
-        "pgbouncer*.ini",
-        "[pgbouncer] [databases] pool_mode",
-        Step::BesidePatroni,
-    ),
-    software(
-        "MySQL or MariaDB",
-        "mysql mysqld mariadb galera xtradb pxc proxysql innodbcluster",
-        "*.cnf my.ini",
-        "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary",
-        Step::Describe,
-    ),
-    software(
-        "MongoDB",
-        "mongo mongod mongodb psmdb",
-        "mongod*.conf mongod.y*",
-        "replSet replSetName systemLog replication.replSetName storage.dbPath replicaSetName auth.replicaSetKey arbiter \
-         architecture=replicaset MONGO_* MONGODB_*",
-        Step::Describe,
-    ),
-    software(
-        "RabbitMQ",
-        "rabbitmq",
-        "rabbitmq*.conf rabbitmq.config advanced.config",
-        "cluster_formation.* cluster_partition_handling listeners.tcp.* loopback_users* vm_memory_high_watermark* auth.erlangCookie \
-         clustering RABBITMQ_*",
-        Step::Describe,
-    ),
-    software(
-        "NATS",
-        "nats",
-        "nats*.conf",
-        "jetstream server_name leafnodes http_port routes config.jetstream natsBox",
-        Step::Describe,
-    ),
-    software(
-        "Kafka",
-        "kafka strimzi redpanda",
-        "server.properties kraft*.properties",
-        "broker.id process.roles controller.quorum.* log.dirs zookeeper.connect kraft KAFKA_*",
-        Step::Describe,
-    ),
-    software(
-        "Cassandra or ScyllaDB",
-        "cassandra scylla scylladb k8ssandra",
-        "cassandra.y* scylla.y*",
-        "seed_provider endpoint_snitch",
-        Step::Describe,
-    ),
-    software(
-        "Elasticsearch or OpenSearch",
-        "elasticsearch opensearch",
-        "elasticsearch.y* opensearch.y*",
-        "discovery.seed_hosts cluster.initial_*",
-        Step::Describe,
-    ),
-    software("ClickHouse", "clickhouse", "", "<clickhouse>", Step::Describe),
-    software("CockroachDB", "cockroach cockroachdb", "", "", Step::Describe),
-    software("Neo4j", "neo4j", "neo4j.conf", "dbms.*", Step::Describe),
-    software("Memcached", "memcached", "memcached.conf", "MEMCACHED_*", Step::Describe),
-    software("MinIO", "minio", "", "MINIO_*", Step::Describe),
-    software(
-        "ZooKeeper",
-        "zookeeper",
-        "zoo*.cfg zookeeper.properties",
-        "tickTime initLimit syncLimit ZOO_*",
-        Step::BuiltIn("zookeeper"),
-    ),
-    software(
-        "etcd",
-        "etcd",
-        "etcd*.conf etcd.conf.y* etcd.y* etcd.env",
-        "initial-cluster* listen-peer-urls listen-client-urls advertise-client-urls --initial-cluster* --listen-peer-urls ETCD_* auth.rbac",
-        Step::BuiltIn("etcd"),
-    ),
-    software("Vault", "vault openbao", "vault*.hcl", "api_addr cluster_addr disable_mlock", Step::Describe),
-    software("Nomad", "nomad", "*.nomad nomad*.hcl *.nomad.hcl", "datacenters", Step::Describe),
-    software(
-        "Consul",
-        "consul",
-        "consul*.hcl consul*.json",
-        "bootstrap_expect retry_join datacenter server.bootstrapExpect connectInject CONSUL_*",
-        Step::BesidePatroni,
-    ),
-    software("Corosync", "corosync pacemaker", "corosync.conf", "totem nodelist", Step::Describe),
-    software(
-        "keepalived",
-        "keepalived",
-        "keepalived*.conf",
-        "vrrp_* global_defs virtual_server",
-        Step::BesidePatroni,
-    ),
-    software(
-        "nginx",
-        "nginx",
-        "nginx*.conf",
-        "worker_processes worker_connections upstream proxy_pass http events location",
-        Step::Describe,
-    ),
-    software(
+/// The part of a `help` that stands for the advice to describe the programs.
+const DESCRIBE: &str = "{describe}";
+
+const fn tool(name: &'static str, files: &'static str, keys: &'static str, help: &'static str) -> Software {
+    Software { name, words: "", files, keys, help, is_imported: false }
+}
+
+/// The first match counts, so the ranks put a server before the stores and proxies that run beside it.
+static ALL: LazyLock<Vec<Software>> = LazyLock::new(|| {
+    let files = Catalog::built_in().products().iter().filter_map(|product| product.files.as_ref());
+    let servers = files.map(|it| Software {
+        name: &it.of,
+        words: &it.words,
+        files: &it.names,
+        keys: &it.keys,
+        help: &it.help,
+        is_imported: it.is_imported,
+    });
+    servers.chain(TOOLS).collect()
+});
+
+/// The tools that deploy servers.
+const TOOLS: [Software; 4] = [
+    tool(
         "Terraform",
-        "",
         "*.tf *.tfvars *.tf.json *.tfstate terragrunt.hcl",
         "terraform terraform_version resource provider module variable",
-        Step::Other(
-            "give what it deploys: the output of `helm get manifest`, the servers' configuration files, or what `redis-cli info` and \
+        "give what it deploys: the output of `helm get manifest`, the servers' configuration files, or what `redis-cli info` and \
              `redis-cli config get '*'` print. The failover of a managed service cannot be simulated",
-        ),
     ),
-    software(
+    tool(
         "systemd",
-        "",
         "*.service",
         "[Unit] [Service]",
-        Step::Other("give the configuration file that its `ExecStart` names"),
+        "give the configuration file that its `ExecStart` names",
     ),
-    software(
-        "Helmfile",
-        "",
-        "helmfile.y*",
-        "releases helmDefaults",
-        Step::Other("give the output of `helmfile template`"),
-    ),
-    software(
+    tool("Helmfile", "helmfile.y*", "releases helmDefaults", "give the output of `helmfile template`"),
+    tool(
         "Kustomize",
-        "",
         "kustomization.y*",
         "bases patchesStrategicMerge configMapGenerator",
-        Step::Other("give the output of `kubectl kustomize`"),
+        "give the output of `kubectl kustomize`",
     ),
 ];
 
@@ -220,9 +90,9 @@ impl Software {
     }
 
     fn refusal_of_deployment(&self, place: &Place) -> Error {
-        let what = match self.name {
-            "Patroni" => "this deploys Patroni, of which `new` reads only the configuration".to_owned(),
-            name => format!("this deploys {name}, for which `new` writes no drills"),
+        let what = match self.is_imported {
+            true => format!("this deploys {}, of which `new` reads only the configuration", self.name),
+            false => format!("this deploys {}, for which `new` writes no drills", self.name),
         };
         place.error(&what, &self.help())
     }
@@ -230,7 +100,7 @@ impl Software {
     fn help(&self) -> String {
         let described: Vec<String> = gallery::servers()
             .into_iter()
-            .filter(|name| matches!(self.step, Step::Describe | Step::BuiltIn(_)) && self.is_named_in(name))
+            .filter(|name| !self.is_imported && self.is_named_in(name))
             .map(|name| format!("`firedrill new --system {name} --out drills`"))
             .collect();
         match described.join(" or ") {
@@ -243,18 +113,7 @@ impl Software {
     }
 
     fn step_in_words(&self) -> String {
-        let patroni = "if it is part of a cluster of Patroni, give the patroni.yml";
-        match self.step {
-            Step::Describe => format!("to test it, {AS_PROGRAMS}"),
-            Step::BesidePatroni => format!("{patroni}. Otherwise {AS_PROGRAMS}"),
-            Step::BuiltIn(name) => {
-                format!(
-                    "`firedrill run {name} --real` runs drills on the installed {}. To test your own settings, {AS_PROGRAMS}",
-                    self.name
-                )
-            }
-            Step::Other(step) => step.to_owned(),
-        }
+        self.help.replace(DESCRIBE, AS_PROGRAMS)
     }
 
     fn is_named_in(&self, text: &str) -> bool {
@@ -342,7 +201,7 @@ pub(crate) fn check_values(root: Cursor<'_>) -> Result<(), Error> {
         .or_else(|| by_keys(&paths))
         .or_else(|| by_name_of_values(file))
     {
-        Some(software) if software.name == "Patroni" => Err(software.refusal_of_deployment(&place)),
+        Some(software) if software.is_imported => Err(software.refusal_of_deployment(&place)),
         Some(software) => Err(software.refusal_of_file(&place)),
         None => Ok(()),
     }

@@ -20,6 +20,7 @@ const PAGES: &[(&str, &str)] = &[
     ("real-programs", include_str!("../../../../manual/real-programs.md")),
     ("servers", include_str!("../../../../manual/servers.md")),
     ("any-server", include_str!("../../../../manual/any-server.md")),
+    ("folders", include_str!("../../../../manual/folders.md")),
     ("compose", include_str!("../../../../manual/compose.md")),
     ("kubernetes", include_str!("../../../../manual/kubernetes.md")),
     ("images", include_str!("../../../../manual/images.md")),

@@ -9,7 +9,8 @@ mod changes;
 use super::progress::ProgressBar;
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
-use changes::{CHANGES, Change};
+use crate::systems::servers;
+use changes::Change;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::parse;
 use firedrill_reports::cover::advice::{harm, helps};
@@ -38,19 +39,34 @@ pub(crate) fn announce(jobs: &[Job]) {
 }
 
 /// Returns the jobs that the model can decide, the changes that apply to them, and advice that names the other jobs.
-fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<&'static Change>, Advice) {
+fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<Change>, Advice) {
     let is_decidable = |job: &Job| {
         job.loaded.scenario.not_simulated.is_empty() && job.loaded.scenario.system.stand_in().is_none()
     };
+    let untested = untested(jobs);
     let (jobs, others): (Vec<Job>, Vec<Job>) = jobs.iter().filter_map(on_the_model).partition(is_decidable);
     let mut advice = Advice::default();
     advice.inconclusive = others.into_iter().map(|job| job.loaded.scenario.name).collect();
     let changes = applicable(&jobs);
+    if changes.is_empty() {
+        advice.untested = untested;
+    }
     (jobs, changes, advice)
 }
 
-fn applicable(jobs: &[Job]) -> Vec<&'static Change> {
-    CHANGES.iter().filter(|change| applied(change, jobs).is_some()).collect()
+/// Returns the changes that the folders suggest for the servers which have no model.
+fn untested(jobs: &[Job]) -> Vec<Step> {
+    let mut all: Vec<firedrill_servers::Advice> = Vec::new();
+    for advice in jobs.iter().flat_map(|job| servers::advice(&job.loaded.scenario.system)) {
+        // Without figures, alternative values of one setting would only contradict each other.
+        let is_listed = all.iter().any(|it| it.change == advice.change || it.is_alternative_to(&advice));
+        all.extend((!is_listed).then_some(advice));
+    }
+    all.iter().map(|it| Step::new(&it.change, &it.cost, Vec::new())).collect()
+}
+
+fn applicable(jobs: &[Job]) -> Vec<Change> {
+    Change::all().filter(|change| applied(change, jobs).is_some()).collect()
 }
 
 /// Returns `None` if the user interrupted the search.
@@ -83,8 +99,8 @@ pub(crate) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Opt
             }
         }
         let Some((change, changed, figures)) = best else { break };
-        advice.steps.push(Step::new(change.words, change.cost, figures));
-        left.retain(|other| other.values[0].0 != change.values[0].0);
+        advice.steps.push(Step::new(&change.advice.change, &change.advice.cost, figures));
+        left.retain(|other| !other.advice.is_alternative_to(change.advice));
         jobs = changed;
     }
     Some(advice)
@@ -126,7 +142,7 @@ struct Search<'a> {
 
 impl Search<'_> {
     /// The changes that help on a few seeds, the best first, each with its jobs.
-    fn ranked<'c>(&self, changes: &[&'c Change], jobs: &[Job]) -> Option<Vec<(&'c Change, Vec<Job>)>> {
+    fn ranked(&self, changes: &[Change], jobs: &[Job]) -> Option<Vec<(Change, Vec<Job>)>> {
         let before = self.measure(jobs, SEEDS_TO_RANK)?;
         let mut ranked = Vec::new();
         for (change, changed) in changes.iter().filter_map(|change| Some((*change, applied(change, jobs)?))) {

@@ -1,24 +1,26 @@
-//! Evaluates the times and conditions of a description, which may depend on the settings of a run.
+//! Evaluates the times and conditions in a server's folder, which may depend on the server's settings.
 
-use firedrill_engine::scenario::Span;
+use firedrill_contract::units::Span;
 use minijinja::{Environment, UndefinedBehavior};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::time::Duration;
 
 /// A longer promise would make a single run take hours.
 const SECONDS_MAX: f64 = 86_400.0;
 
 /// A constant, or a Jinja expression such as `2 * ttl + 10`. Times count in seconds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Formula(Value);
+pub struct Formula(pub(crate) Value);
 
 /// The variables that formulas can name.
-pub(crate) struct Scope {
+pub struct Scope {
     environment: Environment<'static>,
     variables: minijinja::Value,
 }
 
-pub(crate) fn seconds_in(value: &Value) -> Option<f64> {
+/// Reads a number of seconds, or a time such as `2m`.
+pub fn seconds_in(value: &Value) -> Option<f64> {
     value.as_f64().or_else(|| Some(value.as_str()?.parse::<Span>().ok()?.0.as_secs_f64()))
 }
 
@@ -61,6 +63,16 @@ impl Scope {
             "true" => Ok(true),
             "false" | "" => Ok(false),
             _ => Err(format!("{} is neither true nor false", formula.0)),
+        }
+    }
+
+    /// Unlike a promise, a time of the drills must have a value, and may be zero.
+    pub(crate) fn time(&self, formula: &Formula) -> Result<Span, String> {
+        match self.text(formula)?.parse::<f64>() {
+            Ok(seconds @ 0.0..=SECONDS_MAX) => {
+                Ok(Span(Duration::from_micros((seconds * 1e6).round() as u64)))
+            }
+            _ => Err(format!("{} is not a time of at most 24h", formula.0)),
         }
     }
 

@@ -1,0 +1,5 @@
+name: ClickHouse
+rank: 170
+files:
+  words: clickhouse
+  keys: "<clickhouse>"

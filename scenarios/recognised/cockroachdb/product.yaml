@@ -1,0 +1,4 @@
+name: CockroachDB
+rank: 180
+files:
+  words: cockroach cockroachdb

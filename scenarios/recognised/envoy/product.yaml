@@ -1,0 +1,4 @@
+name: Envoy
+role: web-proxy
+proxy_rank: 80
+programs: [envoy]

@@ -1,0 +1,10 @@
+name: MySQL group replication
+role: group
+group_ports: [33061]
+detection: 4s
+asynchronous: false
+needs_operator:
+  - log: The member configuration is not compatible with the group configuration
+    reason: MySQL refused a member that joined during a switchover, which needs `START GROUP_REPLICATION`
+  - log: Timeout on wait for view after joining group
+    reason: a restarted MySQL gave up joining its group after 60 s, which needs `START GROUP_REPLICATION`

@@ -1,0 +1,5 @@
+name: MinIO
+rank: 210
+files:
+  words: minio
+  keys: MINIO_*

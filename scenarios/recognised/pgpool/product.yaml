@@ -1,0 +1,5 @@
+name: Pgpool-II
+role: proxy
+proxy_rank: 30
+programs: [pgpool]
+port: 9999

@@ -1,0 +1,25 @@
+name: PostgreSQL
+rank: 20
+protocol: postgresql
+programs: [postgres, postmaster]
+port: 5432
+typical: true
+release: {flag: --version}
+# With `POSTGRES_HOST_AUTH_METHOD=trust`, the official image has a user without a password.
+logins: {user_variables: [POSTGRES_USER]}
+log: {promoting: received promote request}
+recovery: 60s
+rejoins: 40s
+stable: 10s
+asynchronous: true
+needs_operator:
+  - log: the lock file is the remnant of a previous server startup crash
+    reason: a crash during PostgreSQL's start left an empty lock file, which must be deleted
+files:
+  words: postgres postgresql postgis timescaledb cnpg repmgr pgpool
+  names: postgresql*.conf pg_hba.conf pg_ident.conf recovery.conf repmgr.conf pgpool.conf
+  keys: >-
+    listen_addresses wal_level shared_buffers max_wal_senders hot_standby primary_conninfo synchronous_commit
+    synchronous_standby_names conninfo backend_hostname0 POSTGRES_* POSTGRESQL_* readReplicas auth.postgresPassword
+    auth.enablePostgresUser auth.replicationUsername
+  help: if it is part of a cluster of Patroni, give the patroni.yml. Otherwise {describe}

@@ -1,0 +1,4 @@
+name: Traefik
+role: web-proxy
+proxy_rank: 90
+programs: [traefik]

@@ -1,0 +1,3 @@
+name: ucarp
+role: floating-address
+programs: [ucarp]

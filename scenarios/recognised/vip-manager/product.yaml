@@ -1,0 +1,3 @@
+name: vip-manager
+role: floating-address
+programs: [vip-manager]

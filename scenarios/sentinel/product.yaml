@@ -1,0 +1,28 @@
+name: Sentinel
+rank: 70
+role: sentinel
+programs: [redis-sentinel, valkey-sentinel]
+argument: --sentinel
+port: 26379
+typical: true
+release: {flag: --version}
+timeout: down-after-milliseconds
+detection: down_after_milliseconds
+# The sentinels must then agree, and elect a leader.
+recovery: 1.5 * down_after_milliseconds + 5
+advice:
+  - change: Set `down-after-milliseconds 5000` on the sentinels.
+    cost: A stall of about 5 s then causes a failover.
+    models: [sentinel]
+    set: {down-after-milliseconds: 5s}
+    when: sentinels != 0
+  - change: Set `down-after-milliseconds 3000` on the sentinels.
+    cost: A stall of about 3 s then causes a failover.
+    models: [sentinel]
+    set: {down-after-milliseconds: 3s}
+    when: sentinels != 0
+  - change: Set `failover-timeout 10000` on the sentinels.
+    cost: A promotion that takes longer than 10 s is then given up and repeated.
+    models: [sentinel]
+    set: {failover-timeout: 10s}
+    when: sentinels != 0

@@ -1,0 +1,23 @@
+//! Reads what Firedrill knows about each server. All of it is data, in one folder for each server.
+//!
+//! A folder's `product.yaml` holds wherever the server runs, and becomes a [`Product`]. The [`Catalog`] has those of the gallery, and
+//! those beside a user's deployment. The folder's other files are optional: `deployment.json` describes one deployment of the server,
+//! `server.yaml` fits the drills to that deployment, and `search.yaml` guides the search for bugs.
+//!
+//! To add a field, give it to `Product`, read it in `read.rs`, and describe it in the manual's page `folders`.
+//!
+//! This crate is a part of Firedrill, and has no stable interface of its own.
+
+mod catalog;
+mod fields;
+pub mod formula;
+mod product;
+mod read;
+#[cfg(test)]
+mod tests;
+mod timing;
+
+pub use catalog::{Catalog, OWN_FOLDERS};
+pub use fields::HELP;
+pub use product::{Advice, Files, Logins, Part, Product, Protocol, Purpose, Release};
+pub use timing::Timing;

@@ -1,0 +1,189 @@
+//! Defines the content of a `product.yaml`. The manual's page `folders` explains each field.
+
+use crate::formula::Formula;
+use serde_json::{Map, Value};
+use std::path::PathBuf;
+
+/// The protocol in which a built-in client uses a database and asks for its role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Protocol {
+    Redis,
+    Postgresql,
+    Mysql,
+    Etcd,
+    /// The folder's `client` and `status` take the place of a built-in protocol.
+    Own,
+}
+
+/// The part that a server has in a deployment of containers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Purpose {
+    /// The server holds data.
+    Store(Protocol),
+    /// The server speaks the protocol of Redis Sentinel.
+    Sentinel,
+    /// The folder describes stores that speak the protocol of Redis Cluster.
+    Cluster,
+    /// The folder describes stores that listen at one of its `group_ports`.
+    Group,
+    /// The program runs beside a database, and fails it over.
+    Manager,
+    /// A manager can keep its state in this server.
+    Coordinator,
+    /// Clients use the server unless a hint says otherwise.
+    Proxy,
+    /// The server may stand in front of the database, but more often in front of something else.
+    WebProxy,
+    /// The program moves an address between machines, and listens on no port.
+    FloatingAddress,
+    /// Only hints can describe the server.
+    #[default]
+    Unknown,
+}
+
+/// The facts about a server that hold in every deployment. The default is a server of which nothing is known.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Product {
+    pub folder: PathBuf,
+    /// Whether the folder is the user's.
+    pub is_own: bool,
+    pub name: String,
+    pub(crate) rank: u16,
+    pub purpose: Purpose,
+    /// The names of its programs, with the usual one first.
+    pub programs: Vec<String>,
+    /// The argument that turns another known program into this server.
+    pub argument: Option<String>,
+    /// The programs of other servers under whose names it is also installed.
+    pub poses_as: Vec<String>,
+    /// Its usual port for clients, or 0.
+    pub port: u16,
+    pub(crate) is_typical: bool,
+    /// The ports at which the members speak with each other, and the one that is open while a member gets its first copy.
+    pub group_ports: Vec<u16>,
+    pub transfer_port: Option<u16>,
+    /// Whether a store can also keep the state of a manager.
+    pub can_coordinate: bool,
+    /// Whether a manager keeps its state in another server, and whether it starts the database itself.
+    pub needs_coordinator: bool,
+    pub starts_database: bool,
+    /// Of several proxies in a row, clients use the one with the lowest number.
+    pub proxy_rank: u16,
+    pub release: Release,
+    pub logins: Logins,
+    pub client: Option<Part>,
+    pub status: Option<Part>,
+    /// For each step of a failover, the pattern of the log line that shows it.
+    pub log: Option<Part>,
+    /// The defaults of the settings that its formulas name, and the HTTP path at which the server tells its own.
+    pub settings: Map<String, Value>,
+    pub settings_at: Option<String>,
+    /// The setting from which its times mainly follow.
+    pub timeout: Option<String>,
+    /// The times and conditions of the drills, each with its name and place.
+    pub(crate) formulas: Vec<(&'static str, Formula, String)>,
+    /// Its other fields of a `server.yaml`.
+    pub drills: Vec<(&'static str, Part)>,
+    /// The states from which it recovers only with an operator, as in a `search.yaml`.
+    pub needs_operator: Vec<Value>,
+    pub advice: Vec<Advice>,
+    pub(crate) advice_from: Option<Part>,
+    pub files: Option<Files>,
+}
+
+/// A field whose format belongs to another crate, which also checks it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Part {
+    pub value: Value,
+    /// Its file and line.
+    pub place: String,
+}
+
+/// The ways to ask a server for its release.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Release {
+    pub flag: Option<String>,
+    /// An HTTP path, and a JSON pointer into its reply.
+    pub http: Option<(String, String)>,
+}
+
+/// The places of a server's logins, beyond those that all servers share.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Logins {
+    /// Empty texts select the protocol's administrator and its default database.
+    pub user: String,
+    pub database: String,
+    /// The variables that name a user who may have no password.
+    pub user_variables: Vec<String>,
+    pub password_variables: Vec<String>,
+    /// The options of its command line and configuration files whose values are passwords.
+    pub password_options: Vec<String>,
+}
+
+/// A change that an operator can make to the server.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Advice {
+    pub change: String,
+    /// What the change costs outside of the drills.
+    pub cost: String,
+    /// The systems on whose models it can be measured.
+    pub models: Vec<String>,
+    /// Names as `sweep --vary` takes them, with their new values.
+    pub set: Vec<(String, String)>,
+    /// The condition on the model's settings and on `release`.
+    pub when: Option<Formula>,
+}
+
+/// The ways in which `new` recognises files of a server that it does not read. Each list has patterns between white space.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Files {
+    /// The name in errors.
+    pub of: String,
+    /// Words in the names of its images, variables, charts and custom resources, in lower case.
+    pub words: String,
+    /// The names of its configuration files.
+    pub names: String,
+    /// Keys that begin a line of its configuration. A dot separates the keys of a path.
+    pub keys: String,
+    /// The next step, in which `{describe}` stands for the advice to describe its programs.
+    pub help: String,
+    /// Whether `new` reads the server's own configuration, although not the files that deploy it.
+    pub is_imported: bool,
+}
+
+impl Advice {
+    /// Whether both changes give a value to the same setting.
+    pub fn is_alternative_to(&self, other: &Advice) -> bool {
+        self.set.iter().any(|(name, _)| other.set.iter().any(|(other, _)| other == name))
+    }
+}
+
+impl Product {
+    /// The name of its folder.
+    pub fn id(&self) -> &str {
+        self.folder.file_name().and_then(|name| name.to_str()).unwrap_or_default()
+    }
+
+    pub fn has_program(&self, path: &str) -> bool {
+        self.programs.iter().any(|own| Some(own.as_str()) == path.rsplit('/').next())
+    }
+
+    /// Returns a server of which only the protocol is known. It is never asked for a release, because it might ignore the flag.
+    pub(crate) fn imitation(&self) -> Product {
+        Product {
+            name: format!("a server like {}", self.name),
+            programs: Vec::new(),
+            release: Release::default(),
+            log: None,
+            ..self.clone()
+        }
+    }
+}

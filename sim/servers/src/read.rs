@@ -1,0 +1,299 @@
+//! Reads a `product.yaml`.
+
+use crate::fields::{self, Fields, HELP, part};
+use crate::formula::Formula;
+use crate::product::{Advice, Files, Logins, Part, Product, Protocol, Purpose, Release};
+use crate::timing::{CONDITIONS, TIMES};
+use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, PRODUCT};
+use firedrill_input::yaml::{self, Cursor, Node};
+use firedrill_input::{Error, Ledger, Place, text};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+const ROLES: [(&str, Purpose); 9] = [
+    ("data", Purpose::Store(Protocol::Own)),
+    ("sentinel", Purpose::Sentinel),
+    ("cluster", Purpose::Cluster),
+    ("group", Purpose::Group),
+    ("manager", Purpose::Manager),
+    ("coordinator", Purpose::Coordinator),
+    ("proxy", Purpose::Proxy),
+    ("web-proxy", Purpose::WebProxy),
+    ("floating-address", Purpose::FloatingAddress),
+];
+
+const PROTOCOLS: [(&str, Protocol); 4] = [
+    ("redis", Protocol::Redis),
+    ("postgresql", Protocol::Postgresql),
+    ("mysql", Protocol::Mysql),
+    ("etcd", Protocol::Etcd),
+];
+
+/// A log is followed only after the cluster has formed, so it cannot tell the first roles.
+const STEPS: [&str; 6] = ["suspected", "declared", "elected", "promoting", "aborted", "blocked"];
+
+/// The fields of a `server.yaml` that are no formulas, and do not name the nodes of one deployment.
+const OF_DRILLS: [&str; 6] = ["workload", "switchover", "repairs", "without", "drills", "warnings"];
+
+/// It puts a folder without a rank after all that have one.
+const LAST: u16 = u16::MAX;
+
+/// Remembers the texts of the user's files, by their paths.
+#[derive(Default)]
+pub(crate) struct Reader {
+    pub texts: BTreeMap<PathBuf, String>,
+}
+
+impl Reader {
+    pub fn text(&mut self, path: &Path) -> Result<String, Error> {
+        if path.starts_with(BUILT_IN) {
+            let missing = |error| Error::Missing(format!("cannot read {}: {error}", path.display()));
+            return Ok(String::from_utf8_lossy(&gallery::read(path).map_err(missing)?).into_owned());
+        }
+        let text = text::read(&Ledger::default(), path)?;
+        self.texts.insert(path.to_owned(), text.clone());
+        Ok(text)
+    }
+
+    fn document(&mut self, path: &Path) -> Result<Node, Error> {
+        let place = Place::of(path);
+        let mut documents = yaml::documents(&Ledger::default(), &self.text(path)?, &place)?;
+        let only = documents.pop().filter(|_| documents.is_empty());
+        only.ok_or_else(|| place.error("it needs exactly one document with fields", HELP))
+    }
+
+    /// Reads the product in a folder. Its fields replace those in `base`.
+    pub fn product(&mut self, folder: &Path, base: Option<&Path>) -> Result<Product, Error> {
+        let documents = base.into_iter().chain([folder]).map(|it| self.document(&it.join(PRODUCT)));
+        let (documents, mut fields) = (documents.collect::<Result<Vec<Node>, Error>>()?, Fields::of(None)?);
+        documents.iter().try_for_each(|document| fields.replace(document.cursor()))?;
+        let product = Product {
+            folder: folder.to_owned(),
+            release: release(fields.get("release"))?,
+            logins: logins(fields.get("logins"))?,
+            client: fields.get("client").map(|client| self.client(client)).transpose()?,
+            status: fields.get("status").map(part),
+            log: self.log(&mut fields)?,
+            settings: fields.get("settings").map(mapping).transpose()?.unwrap_or_default(),
+            settings_at: fields.text("settings_at")?,
+            timeout: fields.text("timeout")?,
+            formulas: formulas(&mut fields),
+            drills: OF_DRILLS.into_iter().filter_map(|key| Some((key, part(fields.get(key)?)))).collect(),
+            needs_operator: fields
+                .items("needs_operator")?
+                .into_iter()
+                .map(state)
+                .collect::<Result<_, _>>()?,
+            advice: fields.items("advice")?.into_iter().map(advice).collect::<Result<_, _>>()?,
+            advice_from: fields.get("advice_from").map(part),
+            ..recognition(&mut fields)?
+        };
+        fields.finish()?;
+        check(&product, &fields)?;
+        Ok(product)
+    }
+
+    /// Puts the content of each `{from: FILE}` in its place, as the loader of scenarios does.
+    fn client(&mut self, client: Cursor<'_>) -> Result<Part, Error> {
+        let mut part = part(client);
+        for (name, file) in client.get("files").fields().filter(|(_, file)| file.get("from").exists()) {
+            let from = fields::text(file.get("from"))?;
+            if from.contains(['/', '\\']) {
+                return Err(file.error("`from` must name a file in this folder", "copy the file here"));
+            }
+            part.value["files"][name] = self.text(&beside(file, &from))?.into();
+        }
+        Ok(part)
+    }
+
+    /// The patterns of `log` replace those of the process that `log_from` names.
+    fn log(&mut self, fields: &mut Fields<'_>) -> Result<Option<Part>, Error> {
+        let (from, own) = (fields.get("log_from"), fields.get("log"));
+        let mut patterns = from.map(|process| self.steps_of(process)).transpose()?.unwrap_or_default();
+        let mut steps = Fields::of(own)?;
+        for step in STEPS {
+            patterns.extend(steps.text(step)?.map(|pattern| (step.to_owned(), pattern.into())));
+        }
+        steps.finish()?;
+        Ok(own.or(from).map(|field| Part { value: patterns.into(), place: field.place().to_string() }))
+    }
+
+    fn steps_of(&mut self, process: Cursor<'_>) -> Result<Map<String, Value>, Error> {
+        let (name, described) = (fields::text(process)?, self.json(&beside(process, DEPLOYMENT))?);
+        let mut machines = described["programs"]["machines"].as_object().into_iter().flat_map(Map::values);
+        let log = machines.find_map(|machine| machine["processes"][&name]["log"].as_object());
+        let mut log = log.cloned().ok_or_else(|| {
+            process.error(&format!("{DEPLOYMENT} has no process `{name}` with a `log`"), HELP)
+        })?;
+        log.retain(|event, _| STEPS.contains(&event.as_str()));
+        Ok(log)
+    }
+
+    pub fn json(&mut self, path: &Path) -> Result<Value, Error> {
+        serde_json::from_str(&self.text(path)?)
+            .map_err(|error| Place::of(path).at(error.line()).error(&error.to_string(), "correct this JSON"))
+    }
+}
+
+/// Returns the path of a file in the folder that has this field.
+fn beside(field: Cursor<'_>, name: &str) -> PathBuf {
+    Path::new(&*field.place().file).with_file_name(name)
+}
+
+fn recognition(fields: &mut Fields<'_>) -> Result<Product, Error> {
+    let (name, role) = (fields.required("name")?, fields.choice("role", &ROLES.map(|(word, _)| word))?);
+    let protocol = fields.choice("protocol", &PROTOCOLS.map(|(word, _)| word))?.map(|at| PROTOCOLS[at].1);
+    let purpose = match (role.map(|at| ROLES[at].1), protocol) {
+        (None | Some(Purpose::Store(_)), Some(protocol)) => Purpose::Store(protocol),
+        (_, Some(_)) => return Err(fields.error("protocol", "only the role `data` has a protocol")),
+        (purpose, None) => purpose.unwrap_or_default(),
+    };
+    Ok(Product {
+        rank: fields.number("rank")?.unwrap_or(LAST),
+        purpose,
+        programs: fields.texts("programs")?,
+        argument: fields.text("argument")?,
+        poses_as: fields.texts("poses_as")?,
+        port: fields.number("port")?.unwrap_or(0),
+        is_typical: fields.switch("typical")?,
+        group_ports: fields
+            .items("group_ports")?
+            .into_iter()
+            .map(fields::number)
+            .collect::<Result<_, _>>()?,
+        transfer_port: fields.number("transfer_port")?,
+        can_coordinate: fields.switch("can_coordinate")?,
+        needs_coordinator: fields.switch("needs_coordinator")?,
+        starts_database: fields.switch("starts_database")?,
+        proxy_rank: fields.number("proxy_rank")?.unwrap_or(LAST),
+        files: fields.get("files").map(|mapping| files(mapping, &name)).transpose()?,
+        name,
+        ..Product::default()
+    })
+}
+
+/// Refuses the fields that could have no effect, and the formulas that cannot be evaluated.
+fn check(product: &Product, fields: &Fields<'_>) -> Result<(), Error> {
+    let is_found = match product.purpose {
+        Purpose::Unknown | Purpose::Cluster => true,
+        Purpose::Group => !product.group_ports.is_empty(),
+        _ => !product.programs.is_empty() || product.port != 0,
+    };
+    let is_store = matches!(product.purpose, Purpose::Store(_));
+    let is_manager = product.purpose == Purpose::Manager;
+    let is_beside = matches!(
+        product.purpose,
+        Purpose::Coordinator | Purpose::Proxy | Purpose::WebProxy | Purpose::FloatingAddress
+    );
+    let first_of_drills =
+        product.formulas.iter().map(|it| it.0).chain(product.drills.iter().map(|it| it.0)).next();
+    let mistakes = [
+        (
+            !is_found,
+            "role",
+            "nothing would be recognised: give `programs` or a `port`, or for a group `group_ports`",
+        ),
+        (
+            product.programs.iter().any(|name| name.contains('/')),
+            "programs",
+            "give the names without their folders",
+        ),
+        (
+            product.purpose == Purpose::Store(Protocol::Own) && product.client.is_none(),
+            "role",
+            "a server with data needs a `protocol` or a `client`",
+        ),
+        (!is_store && product.client.is_some(), "client", "only the role `data` has a client"),
+        (!is_store && product.status.is_some(), "status", "only the role `data` has a status"),
+        (
+            !is_store && !is_manager && product.log.is_some(),
+            "log",
+            "only the roles `data` and `manager` have a log",
+        ),
+        (
+            is_beside && first_of_drills.is_some(),
+            first_of_drills.unwrap_or_default(),
+            "a server with this role cannot change the drills",
+        ),
+    ];
+    if let Some((_, key, what)) = mistakes.into_iter().find(|(applies, ..)| *applies) {
+        return Err(fields.error(key, what));
+    }
+    // A test evaluates the built-in formulas, so commands need not spend time on that.
+    if !product.folder.starts_with(BUILT_IN) {
+        product.usual_drills()?;
+    }
+    Ok(())
+}
+
+fn mapping(value: Cursor<'_>) -> Result<Map<String, Value>, Error> {
+    Fields::of(Some(value))?;
+    Ok(value.fields().map(|(key, value)| (key.to_owned(), value.peek_json())).collect())
+}
+
+fn formulas(fields: &mut Fields<'_>) -> Vec<(&'static str, Formula, String)> {
+    let formula = |key| fields.get(key).map(part).map(|it| (key, Formula(it.value), it.place));
+    TIMES.into_iter().chain(CONDITIONS).filter_map(formula).collect()
+}
+
+fn release(mapping: Option<Cursor<'_>>) -> Result<Release, Error> {
+    let mut fields = Fields::of(mapping)?;
+    let (flag, http) = (fields.text("flag")?, fields.text("http")?);
+    let http = http.map(|path| fields.required("at").map(|at| (path, at))).transpose()?;
+    fields.finish().map(|()| Release { flag, http })
+}
+
+fn logins(mapping: Option<Cursor<'_>>) -> Result<Logins, Error> {
+    let mut fields = Fields::of(mapping)?;
+    let logins = Logins {
+        user: fields.text("user")?.unwrap_or_default(),
+        database: fields.text("database")?.unwrap_or_default(),
+        user_variables: fields.texts("user_variables")?,
+        password_variables: fields.texts("password_variables")?,
+        password_options: fields.texts("password_options")?,
+    };
+    fields.finish().map(|()| logins)
+}
+
+fn state(mapping: Cursor<'_>) -> Result<Value, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let (log, reason) = (fields.required("log")?, fields.required("reason")?);
+    let state =
+        json!({ "log": log, "reason": reason, "after_power_loss": fields.switch("after_power_loss")? });
+    fields.finish().map(|()| state)
+}
+
+fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let set = fields.get("set");
+    Fields::of(set)?;
+    let setting = |(name, value): (&str, Cursor<'_>)| Ok((name.to_owned(), fields::text(value)?));
+    let advice = Advice {
+        change: fields.required("change")?,
+        cost: fields.required("cost")?,
+        models: fields.texts("models")?,
+        set: set.into_iter().flat_map(Cursor::fields).map(setting).collect::<Result<_, Error>>()?,
+        when: fields.get("when").map(|condition| Formula(condition.peek_json())),
+    };
+    fields.finish()?;
+    match advice.models.is_empty() == advice.set.is_empty()
+        && (advice.when.is_none() || !advice.set.is_empty())
+    {
+        true => Ok(advice),
+        false => Err(fields.error("", "a change that is measured needs both `models` and `set`")),
+    }
+}
+
+fn files(mapping: Cursor<'_>, name: &str) -> Result<Files, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let files = Files {
+        of: fields.text("of")?.unwrap_or_else(|| name.to_owned()),
+        words: fields.text("words")?.unwrap_or_default(),
+        names: fields.text("names")?.unwrap_or_default(),
+        keys: fields.text("keys")?.unwrap_or_default(),
+        help: fields.text("help")?.unwrap_or_else(|| "to test it, {describe}".to_owned()),
+        is_imported: fields.switch("imported")?,
+    };
+    fields.finish().map(|()| files)
+}

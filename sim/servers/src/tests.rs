@@ -1,0 +1,168 @@
+use crate::formula::{Formula, Scope};
+use crate::{Catalog, OWN_FOLDERS, Product, Timing};
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+/// Reads a catalog with these files in the user's folders.
+fn with_files(files: &[(&str, &str)]) -> Result<Catalog, String> {
+    let project = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let path = project.path().join(OWN_FOLDERS).join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
+    }
+    Catalog::beside(&project.path().join("compose.yaml")).map_err(|error| error.to_string())
+}
+
+fn name(product: Option<Arc<Product>>) -> String {
+    product.map_or_else(String::new, |it| it.name.clone())
+}
+
+fn running(catalog: &Catalog, program: &str, command: &str) -> String {
+    name(catalog.by_process(program, &Vec::from_iter(command.split(' ').map(str::to_owned))))
+}
+
+fn timing(layers: &[(&str, Value)]) -> Timing {
+    let mut timing = Timing::default();
+    layers.iter().for_each(|(id, told)| timing.add(Catalog::built_in().by_id(id).unwrap(), told).unwrap());
+    timing
+}
+
+#[test]
+fn every_built_in_folder_has_a_name_of_its_own_and_formulas_that_work() {
+    let catalog = with_files(&[]).unwrap();
+    assert_eq!(catalog.products().len(), firedrill_gallery::folders_with("product.yaml").len());
+    for product in catalog.products() {
+        product.usual_drills().unwrap();
+        let clashes = |other: &&Arc<Product>| {
+            other.id() == product.id()
+                || other.name == product.name
+                || other.programs.iter().any(|it| product.has_program(it))
+        };
+        assert_eq!(catalog.products().iter().filter(clashes).count(), 1, "{}", product.name);
+    }
+}
+
+#[test]
+fn a_process_is_recognised_by_its_file_its_name_or_its_script() {
+    for (program, command, product) in [
+        ("/usr/bin/redis-server", "redis-server a.conf", "Redis"),
+        ("/usr/bin/redis-check-rdb", "/usr/bin/redis-server", "Redis"),
+        ("/usr/bin/redis-server", "redis-sentinel a.conf", "Sentinel"),
+        ("/bin/valkey-server", "valkey-server a.conf --sentinel", "Sentinel"),
+        ("/usr/bin/python3.11", "python3 -u /usr/bin/patroni a.yml", "Patroni"),
+        ("/bin/sh", "sh patroni", ""),
+        ("/bin/other", "other --sentinel", ""),
+        ("/usr/sbin/keepalived", "keepalived", ""),
+        ("/usr/bin/mongod", "mongod", ""),
+    ] {
+        assert_eq!(running(Catalog::built_in(), program, command), product, "{command}");
+    }
+}
+
+#[test]
+fn an_unknown_program_is_recognised_by_its_port_and_never_asked_for_a_release() {
+    let at = |ports: &[u16]| Catalog::built_in().by_port(ports);
+    assert_eq!(name(at(&[2181, 2379, 3306, 5432, 6379, 26379])), "a server like Redis");
+    assert_eq!(name(at(&[2181, 2379, 3306, 5432, 26379])), "a server like Sentinel");
+    assert_eq!(name(at(&[2181, 2379, 3306])), "a server like MySQL");
+    assert_eq!([name(at(&[2181])), name(at(&[8008, 9221]))], ["ZooKeeper", ""]);
+    assert_eq!(at(&[6379]).unwrap().release.flag, None);
+}
+
+#[test]
+fn the_times_follow_the_timeouts_that_the_servers_tell() {
+    let patroni = timing(&[
+        ("postgresql", Value::Null),
+        ("patroni", json!({"ttl": 20, "loop_wait": 2, "synchronous_mode": "quorum"})),
+    ]);
+    assert_eq!([&patroni.fields["detection"], &patroni.fields["rejoins"]], ["18s", "16s"]);
+    assert_eq!(patroni.fields["asynchronous"], false);
+    assert_eq!((patroni.setting.as_deref(), patroni.stable.as_secs()), (Some("ttl 20s"), 5));
+    let silent = timing(&[("patroni", Value::Null)]);
+    assert_eq!((&silent.fields["detection"], silent.setting), (&json!("20s"), None));
+    let sentinel =
+        timing(&[("redis", Value::Null), ("sentinel", json!({"down-after-milliseconds": "1002ms"}))]);
+    assert_eq!([&sentinel.fields["detection"], &sentinel.fields["recovery"]], ["1002ms", "6503ms"]);
+    assert_eq!(sentinel.fields["asynchronous"], true);
+    let hidden = timing(&[("redis", Value::Null), ("cluster", Value::Null)]);
+    assert!(hidden.fields["recovery"] == "30s" && hidden.fields["without"]["volume-lost"].is_string());
+}
+
+#[test]
+fn a_formula_for_the_search_brings_its_defaults() {
+    let formula =
+        Formula(Catalog::built_in().by_id("patroni").unwrap().formula_of("detection").unwrap().into());
+    assert_eq!(Scope::new(&json!({})).millis(&formula), Ok(Some(20_000)));
+    assert_eq!(Scope::new(&json!({"ttl": 60})).millis(&formula), Ok(Some(50_000)));
+    assert_eq!(Catalog::built_in().by_id("etcd").unwrap().formula_of("detection"), None);
+}
+
+#[test]
+fn a_users_folder_adds_a_server_and_comes_first() {
+    let text = "name: Fork\nprotocol: redis\nprograms: [fork, redis-server]\nadvice_from: redis\n";
+    let catalog = with_files(&[("fork/product.yaml", text), ("README.md", "")]).unwrap();
+    assert_eq!([running(&catalog, "/fork", ""), running(&catalog, "/redis-server", "")], ["Fork", "Fork"]);
+    assert!(catalog.advice_for(catalog.by_name("Fork").unwrap()).any(|it| it.change.contains("appendonly")));
+    let digests = Vec::from_iter(catalog.digests());
+    assert_eq!(Vec::from_iter(digests.iter().map(|it| &it.0)), ["firedrill-servers/fork/product.yaml"]);
+    let changed = with_files(&[("fork/product.yaml", &format!("{text}port: 1"))]).unwrap();
+    assert_ne!(Vec::from_iter(changed.digests()), digests);
+}
+
+#[test]
+fn a_folder_with_a_built_in_name_replaces_single_fields() {
+    let catalog = with_files(&[("etcd/product.yaml", "recovery: 9s\nwithout: null\n")]).unwrap();
+    let etcd = catalog.by_id("etcd").unwrap();
+    assert!(etcd.is_own && etcd.log.as_ref().unwrap().value["elected"] == "became leader at term");
+    assert_eq!(
+        Value::from(etcd.usual_drills().unwrap()),
+        json!({"detection": "900ms", "recovery": "9s", "rejoins": "10s"})
+    );
+    assert_eq!(catalog.products().len(), Catalog::built_in().products().len());
+}
+
+#[test]
+fn the_files_of_a_client_are_read_and_have_digests() {
+    let text = "name: A\nrole: data\nport: 1\nclient: {command: ./run, files: {run: {from: client.sh}}}";
+    let catalog = with_files(&[("a/product.yaml", text), ("a/client.sh", "#!/bin/sh\n")]).unwrap();
+    assert_eq!(catalog.by_port(&[1]).unwrap().client.as_ref().unwrap().value["files"]["run"], "#!/bin/sh\n");
+    assert!(catalog.own_files().contains_key("firedrill-servers/a/client.sh"));
+}
+
+#[test]
+fn a_mistake_is_named_with_its_line_and_the_next_step() {
+    for (text, error) in [
+        ("name: A\nprogams: [a]", "product.yaml:2: progams: unknown field\n  help: did you mean `programs`?"),
+        ("nme: A", "did you mean `name`?"),
+        ("port: 1", "the field `name` is missing"),
+        ("name: A\nprotocol: reddis", "did you mean `redis`?"),
+        ("name: A\nprograms: a", ":2: programs: expected a list"),
+        ("name: A\nport: 70000", ":2: port: expected a number from 1 to 65535"),
+        ("name: A\nlog:\n  primary: leads", ":3: log.primary: unknown field"),
+        ("name: A\nlog_from: db", "cannot read"),
+        ("name: A\nrole: data\nport: 1", ":2: role: a server with data needs a `protocol` or a `client`"),
+        ("name: A\nprotocol: redis", "nothing would be recognised"),
+        (
+            "name: A\nrole: proxy\nport: 1\nrecovery: 5s",
+            ":4: recovery: a server with this role cannot change",
+        ),
+        ("name: A\nrecovery: 2 * tll", ":2: recovery: cannot evaluate `2 * tll`"),
+        ("name: A\nrelease: {http: /}", "the field `at` is missing"),
+        ("name: A\nadvice: [{change: a}]", "the field `cost` is missing"),
+        ("name: A\nadvice_from: rediss", "did you mean `redis`?"),
+        ("[a]", "expected fields"),
+        ("", "it needs exactly one document"),
+    ] {
+        let found = with_files(&[("a/product.yaml", text)]).unwrap_err();
+        assert!(found.contains(error), "{text}: {found}");
+    }
+}
+
+#[test]
+fn a_file_that_would_have_no_effect_is_refused() {
+    let error = |files: &[(&str, &str)]| with_files(files).unwrap_err();
+    assert!(error(&[("a.yaml", "")]).contains("move it to firedrill-servers/NAME/product.yaml"));
+    assert!(error(&[("a/product.yml", "")]).contains("this folder has no product.yaml"));
+    assert!(error(&[("a/product.yaml", "name: A"), ("a/server.yaml", "")]).contains("move its fields"));
+}
