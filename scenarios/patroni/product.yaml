@@ -7,9 +7,7 @@ port: 8008
 needs_coordinator: true
 starts_database: true
 release: {flag: --version, http: /patroni, at: /patroni/version}
-log:
-  elected: promoted self to leader by acquiring session lock
-  blocked: My wal position exceeds|My timeline \d+ is behind|[Ii] am not (the healthiest node|allowed to promote)
+log_from: db
 settings: {ttl: 30, loop_wait: 10, synchronous_mode: false}
 settings_at: /config
 timeout: ttl
