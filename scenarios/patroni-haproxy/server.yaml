@@ -1,12 +1,7 @@
 about: PostgreSQL with Patroni in the synchronous mode, 2 nodes and etcd, behind 2 machines with HAProxy and keepalived
-# The leader key lives for `ttl`, and the primary renews it every `loop_wait`. HAProxy then needs two good checks, 2 s apart.
-detection: 20s
+# After Patroni's failover or switchover, HAProxy needs two good checks, 2 s apart.
 recovery: 44s
 pause: 14s
-round: 10s
-# The primary chooses its synchronous replica in its next round.
-settles: 13s
-rejoins: 40s
 proxy: proxy-1
 switchover: patronictl -c patroni.yml switchover --force
 warnings:

@@ -8,17 +8,19 @@ needs_coordinator: true
 starts_database: true
 release: {flag: --version, http: /patroni, at: /patroni/version}
 log_from: db
-settings: {ttl: 30, loop_wait: 10, synchronous_mode: false}
+settings: {ttl: 30, loop_wait: 10, retry_timeout: 10, synchronous_mode: false}
 settings_at: /config
 timeout: ttl
 # The leader key lives for `ttl`, and the primary renews it every `loop_wait`.
 detection: "[ttl - loop_wait, 1] | max"
-recovery: ttl + loop_wait + 10
+# A proxy in front of the nodes gets one more round for its checks.
+recovery: ttl + 10 + (loop_wait if proxies else 0)
 round: loop_wait
 # An old primary needs some rounds to stop, rewind and follow.
 rejoins: 3 * loop_wait + 10
 # The primary chooses its synchronous replica in its next round.
 stable: loop_wait + 3
+settles: loop_wait + 3 if synchronous_mode in [true, 'on', 'true', 'quorum'] else 3
 asynchronous: synchronous_mode not in [true, 'on', 'true', 'quorum']
 advice:
   - change: "Set `synchronous_mode: true`, so that only a replica with all acknowledged writes is promoted."

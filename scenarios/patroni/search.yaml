@@ -1,7 +1,5 @@
 # Even `synchronous_mode` lets a primary without a replica acknowledge writes, but no other node may then be promoted.
 durable: synchronous_mode | default(false)
-detection: 2 * (ttl | default(30)) / 3
-rejoins: 3 * (loop_wait | default(10)) + 10
 settles: 2 * (loop_wait | default(10))
 settings:
   synchronous_mode: [true]

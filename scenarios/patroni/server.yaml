@@ -1,11 +1,4 @@
 about: PostgreSQL with Patroni, 2 nodes and etcd, ttl 30 s
-# The leader key lives for `ttl`, and the primary renews it every `loop_wait`.
-detection: 20s
-recovery: 40s
-round: 10s
-# An old primary needs some rounds to stop, rewind and follow.
-rejoins: 40s
-asynchronous: true
 switchover: patronictl -c patroni.yml switchover --force
 warnings:
   - "synchronous_mode is off by default: a failover loses the writes that the new primary has not received"

@@ -17,7 +17,7 @@ use crate::translation::input::Ledger;
 use firedrill_drills::Profile;
 use firedrill_drills::Server;
 use firedrill_reports::text::plural;
-use firedrill_scenario::Span;
+use firedrill_servers::{Catalog, Product};
 use firedrill_terms::CompactSort;
 use options::{Member, Options};
 use proxy::{Nodes, Proxy};
@@ -74,7 +74,7 @@ pub(super) fn deployment(
     let nodes = count_nodes(files.len(), proxy.as_ref().map(|_| addresses.behind_proxy()), &mut found);
     found.assumed.push("every node reaches the others and the store, and accepts their logins: addresses, paths, passwords, TLS and pg_hba are replaced".to_owned());
     let [ttl, loop_wait, retry_timeout] =
-        options::TIMES.map(|(name, _)| dynamic[name].as_u64().unwrap_or_default());
+        options::TIMES.map(|name| dynamic[name].as_u64().unwrap_or_default());
     if loop_wait + 2 * retry_timeout > ttl {
         found.warnings.push("loop_wait + 2 * retry_timeout exceeds ttl, so the leader key can expire before the primary demotes itself".to_owned());
     }
@@ -87,7 +87,7 @@ pub(super) fn deployment(
         initdb.find(|option| option.peek() == Some("data-checksums")).and_then(Cursor::text).is_some();
     found.used.extend(has_checksums.then(|| "data-checksums".to_owned()));
     let server = Server::find("patroni")?;
-    found.profile = server.profile.map(|usual| profile(usual, &dynamic, &store));
+    found.profile = server.profile.map(|usual| profile(usual, &dynamic, &store)).transpose()?;
     found.notes.push(NOTE.to_owned());
     system::describe(&mut found, &server.system, dynamic, &members, &store, has_checksums);
     proxy.map(|proxy| proxy.add_to(&mut found)).transpose()?;
@@ -110,18 +110,19 @@ fn count_nodes(files: usize, behind_proxy: Option<usize>, found: &mut Deployment
     nodes
 }
 
+fn product() -> &'static Product {
+    Catalog::built_in().by_id("patroni").expect("the gallery has this folder")
+}
+
 /// Fits the drills to the user's timeouts.
-fn profile(mut profile: Profile, dynamic: &Options, store: &Store) -> Profile {
-    let [ttl, round] = ["ttl", "loop_wait"].map(|name| dynamic[name].as_u64().unwrap_or_default());
-    let is_synchronous = dynamic.get("synchronous_mode").is_some_and(|mode| *mode != false);
-    profile.recovery = Span::secs(ttl + 10);
-    // The primary chooses its synchronous replica in its next round.
-    profile.settles = Span::secs(if is_synchronous { round + 3 } else { 3 });
-    (profile.round, profile.rejoins) = (Span::secs(round), Span::secs(3 * round + 10));
-    (profile.coordinator, profile.asynchronous) = (Some(store.target()), !is_synchronous);
+fn profile(mut profile: Profile, dynamic: &Options, store: &Store) -> Result<Profile, Error> {
+    let fitted = Profile::of_product(product(), product().drills_with(&dynamic.clone().into())?)?;
+    (profile.detection, profile.recovery) = (fitted.detection, fitted.recovery);
+    (profile.settles, profile.round, profile.rejoins) = (fitted.settles, fitted.round, fitted.rejoins);
+    (profile.coordinator, profile.asynchronous) = (Some(store.target()), fitted.asynchronous);
     // The drills are about the user's own settings.
     profile.keep_settings();
-    profile
+    Ok(profile)
 }
 
 fn check(files: &[Cursor<'_>]) -> Result<(), Error> {

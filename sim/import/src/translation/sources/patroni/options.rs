@@ -9,8 +9,8 @@ use serde_json::{Map, Value};
 
 pub(super) type Options = Map<String, Value>;
 
-/// The times that the drills depend on, with Patroni's defaults in seconds.
-pub(super) const TIMES: [(&str, u32); 3] = [("ttl", 30), ("loop_wait", 10), ("retry_timeout", 10)];
+/// The times that the drills depend on, in seconds.
+pub(super) const TIMES: [&str; 3] = ["ttl", "loop_wait", "retry_timeout"];
 
 /// A real run takes about as long as the time that it simulates, and a drill waits for the leader key to expire.
 const TIME_MAX_S: u32 = 3_600;
@@ -74,7 +74,7 @@ impl Member {
 /// Reads `bootstrap.dcs`, or what `patronictl show-config` prints. The result has all [`TIMES`].
 pub(super) fn dynamic(section: Cursor<'_>, found: &mut Deployment) -> Result<Options, Error> {
     let mut options = Options::new();
-    for (name, usual) in TIMES {
+    for name in TIMES {
         let given = section.get(name).number()?;
         if given.is_some_and(|seconds| !(1..=TIME_MAX_S).contains(&seconds)) {
             return Err(section
@@ -82,7 +82,10 @@ pub(super) fn dynamic(section: Cursor<'_>, found: &mut Deployment) -> Result<Opt
                 .error("this time is not simulated", &format!("write 1 to {TIME_MAX_S} seconds")));
         }
         found.used.extend(given.map(|seconds| format!("{name} {seconds}")));
-        options.insert(name.to_owned(), given.unwrap_or(usual).into());
+        options.insert(
+            name.to_owned(),
+            given.map_or_else(|| super::product().settings[name].clone(), Value::from),
+        );
     }
     for (name, value) in listed(section, DYNAMIC, found) {
         let value = typed(&name, value, section.get(&name));
