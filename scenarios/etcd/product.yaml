@@ -12,7 +12,7 @@ detection: 900ms
 recovery: 6s
 rejoins: 10s
 without:
-  volume-lost: a node without its data is no member, so an operator must add it again
+  volume-lost: a member without its data cannot return, so an operator must replace it with `etcdctl member remove` and `add`
 files:
   words: etcd
   names: etcd*.conf etcd.conf.y* etcd.y* etcd.env

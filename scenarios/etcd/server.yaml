@@ -1,7 +1,5 @@
 about: etcd with 3 members, election timeout 1 s
 pause: 3s
-without:
-  volume-lost: a member without its data cannot return, so an operator must replace it with `etcdctl member remove` and `add`
 unsafe_settings:
   drill: all-restart
   changes:

@@ -1,7 +1,8 @@
 name: MySQL group replication
 role: group
 group_ports: [33061]
-detection: 4s
+# A member is suspected after 5 s.
+detection: 5s
 asynchronous: false
 needs_operator:
   - log: The member configuration is not compatible with the group configuration
