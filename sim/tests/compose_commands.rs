@@ -48,6 +48,20 @@ fn validate_reads_a_compose_file_without_its_images() {
     folder.says("validate compose.yaml more.yaml", 65, &["more.yaml:3", "x-firedrill.rol"]);
 }
 
+#[test]
+fn a_mistake_in_the_folder_of_a_server_is_found_before_the_images_are_needed() {
+    let folder = Folder::new("compose-folder-mistakes");
+    folder.write("compose.yaml", POSTGRES);
+    let (file, new) =
+        ("firedrill-servers/postgresql/product.yaml", "new --from compose.yaml --real --out drills");
+    folder.write(file, "recovery: 9s\nswichover: promote\n");
+    for line in ["validate compose.yaml", new] {
+        folder.says(line, 65, &["postgresql/product.yaml:2", "did you mean `switchover`"]);
+    }
+    folder.write(file, "recovery: 9s\nwithout: {frozn: never}\n");
+    folder.says(new, 65, &["postgresql/product.yaml:2", "`frozn` is not a standard drill"]);
+}
+
 /// These take the images of `.ci/images` from `FIREDRILL_IMAGES`.
 mod containers {
     use super::Folder;
@@ -163,6 +177,56 @@ secrets: {login: {file: login}}
         folder.says("new --update --real --out ci/drills", 0, &["cured.yaml:8"]);
         folder.run(run, 6);
         assert!(folder.read("results/report.md").contains("hooks of Compose are not run"));
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
+    fn a_folder_beside_the_compose_file_adds_a_server() {
+        let folder = project("compose-folder");
+        let command = r#"[sh, -c, 'cp /usr/bin/redis-server fork && exec ./fork --requirepass "$$FORK_KEY" --appendonly yes --port 7000']"#;
+        let service = format!(
+            "{{image: redis:7, restart: always, environment: {{FORK_KEY: $WORD}}, command: {command}}}"
+        );
+        folder.write("compose.yaml", &format!("services:\n  db: {service}\n"));
+        let file = "firedrill-servers/fork/product.yaml";
+        let product = "name: Fork\nprotocol: redis\nprograms: [fork]\nrelease: {flag: --version}\nrecovery: 4s\nrejoins: 2s\n\
+            logins: {password_variables: [FORK_KEY]}\nadvice: [{change: Add a replica., cost: It needs a machine.}]\n";
+        folder.write(file, product);
+        folder.write("firedrill-servers/idle/product.yaml", "name: Idle\nrole: proxy\nprograms: [idle]\n");
+        let words = [
+            "Fork 7.",
+            "firedrill-servers/fork describes Fork",
+            "variable FORK_KEY",
+            "firedrill-servers/idle was not used",
+        ];
+        folder.says("new --from compose.yaml --real --out drills", 0, &words);
+        assert!(folder.read("drills/process-killed.json").contains("<= 4s"));
+
+        let run = "run drills/process-killed.json --real --seeds 1 --advise";
+        folder.write(file, &format!("{product}# A comment changes no drill.\n"));
+        let printed = folder.says(run, 0, &["fork/product.yaml has changed", "untested", "Add a replica."]);
+        assert!(!printed.contains(PASSWORD));
+        folder.write(file, &product.replace("4s", "8s"));
+        folder.says(run, 2, &["the folder of a server", "new --update"]);
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
+    fn a_folder_gives_the_client_and_the_role_query_of_a_server_without_a_built_in_protocol() {
+        let folder = project("compose-folder-client");
+        let service =
+            "{image: redis:7, restart: always, command: redis-server --protected-mode no --appendonly yes}";
+        folder.write("compose.yaml", &format!("services:\n  db: {service}\n"));
+        let product = "name: Own\nrole: data\nprograms: [redis-server]\nrecovery: 4s\nrejoins: 2s\nclient: {protocol: redis}\n\
+            status: {command: redis-cli role, events: {primary: master}}\n";
+        folder.write("firedrill-servers/own/product.yaml", product);
+        folder.says(
+            "new --from compose.yaml --real --out drills",
+            0,
+            &["db (Own)", "as the server's folder says"],
+        );
+        assert!(folder.read("drills/process-killed.json").contains(r#""target":"primary""#));
+        folder.run("run drills/process-killed.json --real --seeds 1", 0);
     }
 
     #[test]

@@ -104,3 +104,17 @@ fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself()
     assert_eq!(String::from_utf8_lossy(&found.stdout), "drills/real/secrets.yaml\n");
     assert_eq!(std::fs::read_to_string(folder.0.join("drills/real/.gitignore")).unwrap(), "secrets.yaml*\n");
 }
+
+#[test]
+#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+fn piped_manifests_get_the_folders_of_the_working_directory() {
+    let folder = Folder::new("kubernetes-folder");
+    folder.write("store.yaml", STORE);
+    folder.write("firedrill-servers/redis/product.yaml", "name: Renamed\n");
+    let mut new = folder.command("new --from - --real --out drills");
+    let output = new.stdin(std::fs::File::open(folder.0.join("store.yaml")).unwrap()).output().unwrap();
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(said.contains("firedrill-servers/redis describes Renamed"), "{said}");
+    assert_eq!(folder.read("drills/real/firedrill-servers/redis/product.yaml"), "name: Renamed\n");
+    assert!(folder.read("drills/deployment.json").contains("firedrill-servers/redis/product.yaml"));
+}

@@ -1,6 +1,7 @@
 //! Reads `x-firedrill`, with which a Compose file overrides what Firedrill would find by itself.
 
 use super::NodeRole;
+use super::products::catalog_beside;
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status};
 use firedrill_compose::{Place, Project};
 use serde::Deserialize;
@@ -53,11 +54,12 @@ fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place) -> Result<T
     })
 }
 
-/// Checks the hints of a project without its images.
+/// Checks the hints of a project and its folders of servers, without its images.
 ///
 /// # Errors
 /// A hint is invalid. The message gives its file and line.
 pub fn check_hints(project: &Project) -> Result<(), String> {
+    let files = Vec::from_iter(project.files.iter().map(|path| path.display().to_string()));
     let of_services = |_| {
         project
             .services
@@ -66,6 +68,7 @@ pub fn check_hints(project: &Project) -> Result<(), String> {
     };
     ProjectHints::read(&project.hints, &project.hints_place)
         .and_then(of_services)
+        .and_then(|()| catalog_beside(&files).map(drop))
         .map_err(|why| project.passwords.hide(&why))
 }
 
