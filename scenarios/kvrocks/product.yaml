@@ -1,0 +1,16 @@
+name: Kvrocks
+protocol: redis
+programs: [kvrocks]
+port: 6666
+release: {flag: --version}
+asynchronous: true
+without:
+  slow-disk: unless `rocksdb.write_options.sync` is on, the primary does not wait for its disk
+advice:
+  - change: Set `use-rsid-psync yes`, so that an old primary with writes of its own gets a full copy.
+    cost: A full copy takes longer than catching up.
+  - change: Set `rocksdb.write_options.sync yes`, so that acknowledged writes survive a power loss of all machines.
+    cost: Each write then waits for the disk.
+files:
+  words: kvrocks
+  names: kvrocks*.conf
