@@ -9,6 +9,7 @@ fn main() {
     if std::env::var("PROFILE").is_ok_and(|profile| profile == "release") {
         println!("cargo::rerun-if-changed=scenarios");
     }
+    println!("cargo::rerun-if-changed=scenarios/recognised");
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
     std::fs::write(out.join("gallery.rs"), gallery(&here.join("scenarios"))).expect("OUT_DIR can be written");
 }

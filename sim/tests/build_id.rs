@@ -34,7 +34,11 @@ fn the_build_id_has_the_sources_of_every_crate_below_the_engine() {
     for data in ["clients/redis_py.py", "scripts/start.sh", "patroni/server.yaml", "Cargo.lock"] {
         assert!(files.iter().any(|file| file.ends_with(data)), "{data}");
     }
-    assert_eq!(format!("{:016x}", digest(&files)), firedrill::campaign::ENGINE);
+    assert_eq!(
+        format!("{:016x}", digest(&files)),
+        firedrill::campaign::ENGINE,
+        "after adding a server's folder, touch sim/gallery/build.rs"
+    );
 }
 
 #[test]
