@@ -1,7 +1,7 @@
 //! Finds the passwords in the description of a system, also those that its templates take from settings.
 
 use crate::scenario::Scenario;
-use firedrill_secrets::{MASK, is_password, is_secret_name, places};
+use firedrill_secrets::{MASK, is_secret_name, places};
 use serde_json::{Map, Value};
 
 /// A shorter text around the expression of a template, or a shorter number, is no password.
@@ -39,7 +39,8 @@ impl Passwords {
     pub fn shown(&self, name: &str, value: &str) -> String {
         // Settings such as `auth` and `keys` are often switches or counts.
         let is_count = value.len() < LENGTH_MIN && value.bytes().all(|byte| byte.is_ascii_digit());
-        let is_plain = is_count && !name.to_lowercase().contains("pass") || !is_password(value);
+        let is_plain = is_count && !name.to_lowercase().contains("pass")
+            || ["true", "false", "yes", "no"].contains(&value);
         if !is_plain && (is_secret_name(name) || self.0.contains(value)) {
             MASK.to_owned()
         } else {

@@ -4,7 +4,7 @@ use crate::MASK;
 use crate::matcher::{Matcher, State};
 use crate::names::is_secret_name;
 use crate::places::{offset_in, places, places_in_command};
-use crate::values::{LENGTH_MIN, is_password};
+use crate::values::{LENGTH_MIN, is_doubtful, is_password};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -57,7 +57,11 @@ impl Passwords {
 
     /// Learns each line of a secret, because output is quoted line by line.
     pub fn learn(&mut self, secret: &str) {
-        secret.lines().map(str::trim).filter(|line| is_password(line)).for_each(|line| self.insert(line));
+        secret
+            .lines()
+            .map(str::trim)
+            .filter(|line| is_password(line) || is_doubtful(line))
+            .for_each(|line| self.insert(line));
     }
 
     /// Learns the passwords in a script, a configuration file or a connection string.
@@ -175,6 +179,18 @@ fn is_cut(text: &str, end: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_secret_that_begins_with_a_dollar_sign_is_masked_unless_it_is_plainly_a_variable() {
+        let mut passwords = Passwords::default();
+        for value in ["$uperman", "$$money99", "$FROM_SHELL", "${from_shell}"] {
+            passwords.learn_pair("DB_PASSWORD", value);
+        }
+        assert_eq!(
+            passwords.hide("$uperman $$money99 $FROM_SHELL ${from_shell}"),
+            "*** *** $FROM_SHELL ${from_shell}"
+        );
+    }
 
     fn known(values: &[&str]) -> Passwords {
         let mut passwords = Passwords::default();

@@ -27,6 +27,11 @@ pub fn is_password(value: &str) -> bool {
         && !is_path(value)
 }
 
+/// Whether the value of a secret could be a variable, as `$uperman` could, but is better masked.
+pub(crate) fn is_doubtful(value: &str) -> bool {
+    value.starts_with('$') && !value.contains(['{', '(']) && value.contains(char::is_lowercase)
+}
+
 /// Whether a password can be masked wherever it stands. The others are masked only in the position of a password.
 pub fn is_distinctive(password: &str) -> bool {
     password.len() >= LENGTH_MIN && !is_listed(ORDINARY, password) && !is_listed(NO_VALUES, password)
@@ -36,11 +41,12 @@ fn is_listed(list: &str, value: &str) -> bool {
     list.split_ascii_whitespace().any(|word| word.eq_ignore_ascii_case(value))
 }
 
-/// `$WORD` and `$word` are variables, but `$2b$12$Zk` and `$eCret` are passwords.
+/// `$WORD` and `$word` are variables, but `$2b$12$Zk`, `$eCret` and `$word!42` are passwords.
 fn is_variable(value: &str) -> bool {
     let Some(rest) = value.strip_prefix('$') else { return false };
     let name = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next().unwrap_or_default();
     !name.is_empty()
+        && !rest[name.len()..].starts_with(['!', '#', '%', '*', '+', '?', '^', '~'])
         && (!name.contains(char::is_lowercase) || name.chars().all(|c| c.is_lowercase() || c == '_'))
 }
 
@@ -62,7 +68,7 @@ mod tests {
         {
             assert!(!is_password(value), "{value}");
         }
-        for value in ["a", "redis", "$2b$12$Zk", "$eCret", "/k9+Zq/A==", "!!!!"] {
+        for value in ["a", "redis", "$2b$12$Zk", "$eCret", "$word!42", "/k9+Zq/A==", "!!!!"] {
             assert!(is_password(value), "{value}");
         }
     }
