@@ -188,7 +188,13 @@ fn check(product: &Product, fields: &Fields<'_>) -> Result<(), Error> {
     );
     let first_of_drills =
         product.formulas.iter().map(|it| it.0).chain(product.drills.iter().map(|it| it.0)).next();
+    let is_asked = matches!(product.purpose, Purpose::Sentinel | Purpose::Cluster);
     let mistakes = [
+        (
+            !is_asked && product.timeout.as_ref().is_some_and(|name| !product.settings.contains_key(name)),
+            "timeout",
+            "this names none of the `settings`: add it there, with its default",
+        ),
         (
             !is_found,
             "role",

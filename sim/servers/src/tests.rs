@@ -137,6 +137,7 @@ fn a_mistake_is_named_with_its_line_and_the_next_step() {
         ("nme: A", "did you mean `name`?"),
         ("port: 1", "the field `name` is missing"),
         ("name: A\nprotocol: reddis", "did you mean `redis`?"),
+        ("name: A\ntimeout: tll\nsettings: {ttl: 30}", ":2: timeout: this names none of the `settings`"),
         ("name: A\nprograms: a", ":2: programs: expected a list"),
         ("name: A\nport: 70000", ":2: port: expected a number from 1 to 65535"),
         ("name: A\nlog:\n  primary: leads", ":3: log.primary: unknown field"),

@@ -122,7 +122,7 @@ impl Product {
         all
     }
 
-    /// The times are left out if the timeout from which they follow is unknown.
+    /// Times that are no constants are left out if the timeout from which they follow is unknown.
     fn evaluate(&self, settings: Map<String, Value>) -> Result<Map<String, Value>, Error> {
         let has_times = self.timeout.as_ref().is_none_or(|name| settings.contains_key(name));
         let scope = Scope::new(&settings.into());
@@ -131,7 +131,9 @@ impl Product {
         for (name, formula, place) in &self.formulas {
             let value = match CONDITIONS.contains(name) {
                 true => scope.holds(formula).map(Value::from),
-                false if has_times => scope.time(formula).map(|time| json!(time)),
+                false if has_times || seconds_in(&formula.0).is_some() => {
+                    scope.time(formula).map(|time| json!(time))
+                }
                 false => continue,
             };
             let wrong = |why| Error::BadInput(format!("{place}: {name}: {why}\n  help: {HELP}"));
