@@ -17,7 +17,7 @@ pub(crate) const HELP: &str = firedrill_servers::HELP;
 /// A drill lasts longer than each time, and a real run takes about as long as the time that it simulates.
 const TIME_MAX: Duration = Duration::from_secs(3_600);
 
-/// The content of a `server.yaml`. Drills are named as in [`crate::scenarios`].
+/// The content of a `server.yaml`. Drills are named as in [`crate::standard`].
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
