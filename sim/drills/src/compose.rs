@@ -1,7 +1,8 @@
 //! Drafts the deployment that runs the containers of a Compose project as they are. It starts them once to find their roles.
 
 use crate::Request;
-use crate::draft::{Docker, Draft};
+use crate::containers::Docker;
+use crate::draft::Draft;
 use crate::folder::record::seen_from;
 use crate::profile::{Profile, checked_catalog, millis};
 use firedrill_compose::{Omission, Project};

@@ -1,9 +1,6 @@
 //! What the generated scenarios expect: the user's objectives, or assumed targets where there are none.
 
-use crate::Draft;
-use crate::profile::millis;
 use crate::standard::ms;
-use firedrill_reports::text;
 
 /// The metrics that `--rto` limits.
 pub(crate) const RTO_METRICS: [&str; 2] = ["rto.max", "write_gap.max"];
@@ -77,59 +74,6 @@ impl Objectives {
             (Expect::OnePrimary, _) => "split_brain.grade == 0".to_owned(),
             (Expect::Converged, _) => "converged".to_owned(),
             (Expect::SentinelsAgree, _) => "sentinels.primaries <= 1".to_owned(),
-        }
-    }
-
-    /// Adds the objectives to the report, or the targets that stand in for them.
-    pub(crate) fn report(self, deployment: &mut Draft) {
-        let time = |ms: u64| text::ms(ms as f64);
-        let (usual, detection) = (deployment.usual_recovery_ms(), deployment.detection_ms);
-        match self.rto_ms {
-            Some(rto) => deployment.used.push(format!("RTO {}", time(rto))),
-            None => {
-                let origin = match self.assumed_recovery_ms == usual {
-                    true => "which is what these settings need",
-                    false => "as before this update",
-                };
-                let planned = match deployment.model {
-                    None => {
-                        format!(
-                            "{} for a switchover or a short fault",
-                            time(millis(deployment.profile.pause))
-                        )
-                    }
-                    Some(_) => "5 to 20 s for a planned restart".to_owned(),
-                };
-                deployment.assumed.push(format!(
-                    "a recovery target (RTO) of {} for a failover, {origin}, and of {planned} (`--rto` sets yours)",
-                    time(self.assumed_recovery_ms)
-                ));
-            }
-        }
-        match self.rpo_ms {
-            given if deployment.docker.as_ref().is_some_and(|docker| !docker.measures_loss) => {
-                if given.is_some() {
-                    deployment.breaks_unseen("the loss of data that --rpo limits, because the workload only checks for answers".to_owned());
-                }
-            }
-            Some(0) => deployment.used.push("RPO 0".to_owned()),
-            Some(rpo) => deployment.used.push(format!("RPO {}", time(rpo))),
-            None if deployment.model.is_none() && !deployment.profile.asynchronous => {
-                deployment.assumed.push("a loss target (RPO) of no write at all (`--rpo` sets yours)".to_owned())
-            }
-            None => deployment.assumed.push(
-                "a loss target (RPO) of 5 writes for a failover, 200 for a long network cut, and none otherwise (`--rpo` sets yours)"
-                    .to_owned(),
-            ),
-        }
-        if detection >= self.recovery_ms()
-            && deployment.model.as_ref().is_none_or(|model| !model.is_unwatched)
-        {
-            deployment.warnings.push(format!(
-                "a failure is detected after {}, so no failover can meet the recovery target of {}",
-                time(detection),
-                time(self.recovery_ms())
-            ));
         }
     }
 }

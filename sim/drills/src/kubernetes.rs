@@ -2,7 +2,8 @@
 
 use crate::Request;
 use crate::compose::{profile, without_links};
-use crate::draft::{Docker, Draft};
+use crate::containers::Docker;
+use crate::draft::Draft;
 use crate::folder::COPIES;
 use crate::folder::record::seen_from;
 use crate::profile::{checked_catalog, millis};
@@ -98,7 +99,7 @@ fn check_inputs(files: &[(PathBuf, String)], inputs: &Request) -> Result<(), Err
 
 fn of_survey(ledger: &Ledger, survey: Survey) -> Result<Draft, Error> {
     let mut profile = profile(ledger, &survey.profile, "firedrill/hints")?;
-    for (name, why) in crate::cluster::without(&survey.pods) {
+    for (name, why) in crate::programs::cluster::without(&survey.pods) {
         profile.without.entry(name.to_owned()).or_insert_with(|| why.to_owned());
     }
     let pods = survey.config.containers.iter().filter(|container| container.name == container.pod).count();

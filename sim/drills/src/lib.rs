@@ -2,31 +2,34 @@
 //!
 //! 1. A [`Draft`] holds what is known about the deployment. [`compose`] and [`kubernetes`] draft one by starting the containers
 //!    once, and a [`Server`] by reading its folder. The translation in `firedrill-import` drafts one for a [`Model`].
-//! 2. [`standard`] lists the drills. `programs` fits them to the draft's [`Profile`], `cluster` adds those of Kubernetes, and
+//! 2. [`standard`] lists the drills. `programs` fits them to the draft's [`Profile`], with those of Kubernetes, and
 //!    [`expect`] gives them the user's objectives.
 //! 3. `folder` writes or updates the files, and a [`Report`] says what happened.
 
-mod cluster;
 pub mod compose;
+mod containers;
 mod description;
 mod draft;
 pub mod expect;
 mod folder;
 pub mod kubernetes;
 mod model;
+mod objectives;
 mod profile;
 mod programs;
 mod report;
 mod request;
+mod reservations;
 mod servers;
 pub mod standard;
 
-#[doc(hidden)]
-pub use cluster::DELETE;
-pub use draft::{Draft, Experiment};
+pub use containers::Experiment;
+pub use draft::Draft;
 pub use folder::{COPIES, Files};
 pub use model::{Model, NodeConfig};
 pub use profile::Profile;
+#[doc(hidden)]
+pub use programs::cluster::DELETE;
 pub use report::{Report, entry_for};
 pub use request::Request;
 pub use servers::Server;
@@ -86,7 +89,7 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     let mut files = deployment.files(objectives, &record.prefix);
     // Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.
     files.iter_mut().filter(|_| !runs_containers).for_each(|(_, file)| ledger.secrets().hide_in_file(file));
-    folder::reservations::add(&mut files, &deployment, &unread, ledger.secrets());
+    reservations::add(&mut files, &deployment, &unread, ledger.secrets());
 
     let mut changes = if options.update {
         // An objective that is given now replaces the user's edits. One that is only remembered does not.

@@ -3,7 +3,6 @@
 mod copies;
 mod merge;
 pub(crate) mod record;
-pub(crate) mod reservations;
 
 pub(crate) use copies::write_privately;
 

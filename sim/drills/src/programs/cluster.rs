@@ -1,9 +1,9 @@
 //! Generates the drills for manifests that run on the real control plane. Kubernetes changes some standard drills, and adds others.
 
-use crate::draft::Experiment;
+use super::{Drills, Outline};
+use crate::containers::Experiment;
 use crate::expect::Expect::{self, NoFailover, Recovery, WriteGap, WriteGapWithin};
 use crate::profile::millis;
-use crate::programs::{Drills, Outline};
 use crate::standard::{OF_KUBERNETES, Standard};
 use crate::standard::{RESTART_MS, in_words, ms};
 use firedrill_deployments::kubernetes::PodFacts;

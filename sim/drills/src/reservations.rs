@@ -1,7 +1,7 @@
 //! Writes down beside the system how the scenarios differ from the deployment, so that their reports can say it.
 
-use super::Files;
 use crate::draft::Draft;
+use crate::folder::Files;
 use firedrill_input::secrets::Secrets;
 use firedrill_scenario::reservations::{RESERVATIONS, Reservations};
 use std::collections::BTreeSet;

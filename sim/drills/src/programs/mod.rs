@@ -1,7 +1,9 @@
 //! Generates the standard drills for any description of real programs. They are shorter and have fewer seeds than those of the models.
 
+pub(crate) mod cluster;
+
+use crate::containers::{Docker, Experiment};
 use crate::description::{has_primary, nodes_with_role};
-use crate::draft::{Docker, Experiment};
 use crate::expect::Expect::{
     self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin,
 };
@@ -64,7 +66,7 @@ impl Drills<'_> {
     /// Returns the scenarios by the names of their files.
     pub fn files(&self, prefix: &str) -> Vec<(String, Value)> {
         let outlines = match self.pods() {
-            Some(pods) => crate::cluster::InCluster { drills: self, pods }.outlines(),
+            Some(pods) => cluster::InCluster { drills: self, pods }.outlines(),
             None => Standard::ALL.into_iter().filter_map(|drill| self.outline(drill)).collect(),
         };
         let wanted = outlines.iter().filter(|outline| !self.profile.without.contains_key(outline.name));
@@ -84,11 +86,7 @@ impl Drills<'_> {
     }
 
     pub fn of_experiment(&self, experiment: &Experiment) -> Option<Value> {
-        Some(
-            self.scenario(
-                &crate::cluster::InCluster { drills: self, pods: self.pods()? }.experiment(experiment),
-            ),
-        )
+        Some(self.scenario(&cluster::InCluster { drills: self, pods: self.pods()? }.experiment(experiment)))
     }
 
     fn with_unsafe_settings(&self, outlines: &[Outline]) -> Option<Value> {
