@@ -90,6 +90,10 @@ class Release:
                 if use["is_glob"] and item.crate:
                     globbed |= {} if item in seen else self.exports(item, seen | {item})
                     continue
+            elif self.kind(item) == "extern_crate":
+                # Which of the two fields has the crate's own name depends on the compiler.
+                own = [it for it in self.inner(item).values() if it in self.crates]
+                item = Item(own[0], str(self.crates[own[0]]["root"])) if own else item
             kind = self.kind(item)
             named[name, "value" if kind in VALUES else "macro" if kind in MACROS else "type"] = item
         return globbed | named
