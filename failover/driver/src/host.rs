@@ -10,7 +10,7 @@ use tokio::task::LocalSet;
 /// one a system.
 ///
 /// # Errors
-/// What the life ends with, or there is no runtime to be had.
+/// Returns the error of the future, or that of a runtime that cannot be built.
 pub fn live(life: Pin<Box<dyn Future<Output = io::Result<()>> + '_>>) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(LocalSet::new().run_until(life))

@@ -49,7 +49,7 @@ pub fn sentinel_log(
     groups: Vec<String>,
     address_of: impl Fn(&str) -> Option<Ipv4Addr> + Send + 'static,
 ) -> Log {
-    // What this sentinel promotes, while it leads a failover.
+    // The replica that this sentinel promotes, while it leads a failover.
     let mut promoted = None;
     Box::new(move |line| {
         let Some(('X', words)) = parse(line) else { return Vec::new() };

@@ -1,4 +1,4 @@
-//! What the generated scenarios expect: the user's objectives, or assumed targets where there are none.
+//! Defines the expectations of the drills: the user's objectives, or assumed targets where there are none.
 
 use crate::standard::ms;
 

@@ -14,10 +14,10 @@ pub const DEPLOYMENT: &str = "deployment.json";
 /// What the standard drills must know about the server that the deployment in the same folder describes.
 pub const SERVER: &str = "server.yaml";
 
-/// What holds for a server in every deployment.
+/// The file with the facts that hold for a server in every deployment.
 pub const PRODUCT: &str = "product.yaml";
 
-/// What a system promises, and what the search for bugs may do to it.
+/// The file that says what a system promises, and what the search for bugs may do to it.
 pub const SEARCH: &str = "search.yaml";
 
 /// The runs of a campaign, in the folder of its results.

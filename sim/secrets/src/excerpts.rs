@@ -73,7 +73,7 @@ pub fn message_without_passwords(message: &str, text: &str) -> String {
         let letters: Vec<(char, bool)> = line.chars().zip(shown).collect();
         for run in letters.chunk_by(|a, b| a.1 == b.1).filter(|run| !run[0].1) {
             let secret: String = run.iter().map(|(letter, _)| letter).collect();
-            // What stands without quotes is hidden with the brackets that follow it.
+            // A value without quotes is hidden with the brackets that follow it.
             let bare = secret.split([',', '}', ']', ' ']).next().unwrap_or_default();
             for quoted in quotations(&secret).into_iter().chain(quotations(bare)) {
                 message = message.replace(&quoted, "`***`");

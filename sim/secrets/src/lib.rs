@@ -20,5 +20,5 @@ pub use passwords::{CUT, Passwords};
 pub use places::{places, places_in_setting};
 pub use values::{is_distinctive, is_password};
 
-/// What output shows in the place of a password.
+/// The text that output shows in the place of a password.
 pub const MASK: &str = "***";

@@ -18,7 +18,7 @@ pub trait Simulation: World {
 
 /// A simulation that can go on in more than one way from the same moment.
 pub trait Branching: Simulation {
-    /// Nobody will read the digest of this run.
+    /// Skips the digest of this run, for a caller that will not read it.
     fn skip_digest(&mut self);
 
     fn copy(&self) -> Box<dyn Branching>;
