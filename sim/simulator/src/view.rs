@@ -240,6 +240,17 @@ impl View {
         found
     }
 
+    /// Some servers log only that they lead. Beside the primary of the only shard, data nodes that never named a role count then.
+    fn replicas(&self, shard: Shard) -> Vec<NodeIndex> {
+        let announced = self.with_role(shard, Role::Replica);
+        if announced.is_empty() && self.shards == 1 && self.primary(shard).is_some() {
+            let is_silent = |member: &Member| member.up && member.shard.is_none();
+            let data = self.of_class(NodeClass::Data).into_iter();
+            return data.filter(|node| is_silent(&self.members[usize::from(node.0)])).collect();
+        }
+        announced.into_iter().map(|(_, node)| node).collect()
+    }
+
     fn leader(&self) -> Option<NodeIndex> {
         let leads = |member: &Member| {
             member.roles.iter().filter(|(_, role, _)| *role == Role::Leader).map(|(.., epoch)| *epoch).max()
@@ -276,8 +287,7 @@ impl View {
             _ => (word, Shard(0)),
         };
         let primary = self.primary(shard);
-        let replicas =
-            || self.with_role(shard, Role::Replica).into_iter().map(|(_, node)| node).collect::<Vec<_>>();
+        let replicas = || self.replicas(shard);
         match word {
             "primary" => primary.into_iter().collect(),
             "primaries" => (0..self.shards).filter_map(|shard| self.primary(Shard(shard))).collect(),
