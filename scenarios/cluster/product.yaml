@@ -13,12 +13,28 @@ whole:
     counts: '(?m)^\w{40} \S+ (?:myself,)?(?:master|slave)(?:,nofailover)? .* connected'
     at_least: members
     flaw: sees too few working nodes
+signs:
+  - kind: no-cluster-file
+    log: [No cluster configuration found]
+    means: started without its file of the cluster's nodes, and so with a new identity
+    explains: [redundancy, outage]
 advice:
   - change: Set `cluster-node-timeout 5000`.
     cost: A stall of about 5 s then causes a failover.
     models: [cluster]
     set: {cluster-node-timeout: 5s}
+    helps: [slow-detection, slow-failover]
+    edits: [{option: cluster-node-timeout, to: 5000, above: 5000, default: 15000, beside: [cluster-enabled]}]
   - change: Set `cluster-node-timeout 3000`.
     cost: A stall of about 3 s then causes a failover.
     models: [cluster]
     set: {cluster-node-timeout: 3s}
+    helps: [slow-detection, slow-failover]
+    edits: [{option: cluster-node-timeout, to: 3000, above: 3000, default: 15000, beside: [cluster-enabled]}]
+  - change: Set `cluster-replica-no-failover no`.
+    cost: That replica must be able to carry its primary's load.
+    helps: [no-failover]
+    edits: [{option: cluster-replica-no-failover, to: "no"}]
+  - change: Let `cluster-config-file` name a file on a volume.
+    cost: A node that should join anew must then be reset first.
+    helps: [no-cluster-file]

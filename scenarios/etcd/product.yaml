@@ -17,6 +17,29 @@ without:
 fills_disk: true
 whole:
   - {http: /health, lacks: '"health": ?"false".*', flaw: has no healthy cluster}
+signs:
+  - kind: forced-new-cluster
+    log: [forcing restart of member, forcing restart member]
+    means: dropped the other members and formed a cluster of its own
+    explains: [loss, redundancy, outage]
+  - {kind: data-not-kept, log: [has already been bootstrapped], means: "started with an empty data folder, although the cluster knows it", explains: [redundancy]}
+  - {kind: member-removed, log: [permanently removed from the cluster], means: "is no member any more, and may not return", explains: [redundancy]}
+advice:
+  - change: Remove the option `force-new-cluster`, which is meant for one start after a disaster.
+    cost: The next recovery must add it again.
+    helps: [forced-new-cluster]
+    edits: [{find: '(?:,\s*|\s+|^\s*- )"?--force-new-cluster(?:=true)?"?|^.*ETCD_FORCE_NEW_CLUSTER[:=].*'}]
+  - change: Remove the option `unsafe-no-fsync`.
+    cost: Each write then waits for the disk.
+    helps: [not-stored, crash-loop]
+    edits: [{find: '(?:,\s*|\s+|^\s*- )"?--unsafe-no-fsync(?:=true)?"?|^.*ETCD_UNSAFE_NO_FSYNC[:=].*'}]
+  - change: Keep the folder `data-dir` on a volume that outlives the container.
+    cost: A member that should join anew must then be emptied first.
+    helps: [data-not-kept]
+  - change: Set `election-timeout` to 1000 and `heartbeat-interval` to 100, which are the defaults.
+    cost: A stall of about a second then causes an election.
+    helps: [slow-detection, slow-failover]
+    edits: [{option: election-timeout, to: 1000, above: 1000}, {option: heartbeat-interval, to: 100, above: 100}]
 files:
   words: etcd
   names: etcd*.conf etcd.conf.y* etcd.y* etcd.env

@@ -33,13 +33,37 @@ whole:
   - {http: /patroni, lacks: '"pause": true', flaw: has paused its failovers}
   - {http: /cluster, counts: '"state": "(?:running|streaming)"', at_least: members, flaw: sees too few running members}
   - {http: /cluster, counts: '"role": "(?:sync|quorum)_standby"', flaw: sees too few synchronous replicas}
+signs:
+  - {kind: store-unreachable, log: [self because DCS is not accessible], means: "could not reach the store, and gave up the primary's role", explains: [outage]}
 advice:
   - change: "Set `synchronous_mode: true`, so that only a replica with all acknowledged writes is promoted."
     cost: Each commit then waits for a replica.
+    helps: [stale-primary, not-replicated]
+    edits: [{option: synchronous_mode, to: "true", default: "false", beside: &of_cluster [ttl, loop_wait, retry_timeout]}]
+  - change: Set `synchronous_commit` to `on`, so that a commit waits for the disk and for the synchronous replica.
+    cost: Each commit then takes longer.
+    helps: [not-stored, stale-primary, not-replicated]
+    edits: [{find: '(synchronous_commit\W+)(?:off|local|false)\b', to: "${1}on"}]
   - change: "Set `failsafe_mode: true`, so that the primary stays while the store is down."
     cost: The primary must then reach all other members during such an outage.
+    helps: [store-unreachable]
+    edits: [{option: failsafe_mode, to: "true", default: "false", beside: *of_cluster}]
   - change: "Set `ttl: 20`, `loop_wait: 2` and `retry_timeout: 3`, which shortens a failover."
     cost: A store that is silent for a few seconds then demotes the primary.
+    helps: [slow-detection, slow-failover]
+    edits:
+      - {option: ttl, to: 20, above: 20, default: 30, beside: *of_cluster}
+      - {option: loop_wait, to: 2, above: 2, default: 10, beside: *of_cluster}
+      - {option: retry_timeout, to: 3, above: 3, default: 10, beside: *of_cluster}
+  - change: "Set `use_pg_rewind: true`, so that an old primary can follow its successor."
+    cost: The writes that only the old primary has are then discarded.
+    helps: [diverged]
+    edits: [{option: use_pg_rewind, to: "true", default: "false", beside: [use_slots]}]
+  - change: "Set `primary_start_timeout: 0`, so that a primary that has crashed is replaced at once."
+    cost: With asynchronous replication, such a failover can lose commits that a restart would have kept.
+    helps: [disk-full]
+    edits: [{option: primary_start_timeout, to: 0, above: 0, default: 300, beside: *of_cluster}]
+advice_from: postgresql
 files:
   words: patroni spilo zalan crunchydata stackgres pgv2
   keys: PATRONI_* patroni

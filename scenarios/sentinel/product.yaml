@@ -29,19 +29,44 @@ whole:
   # Sentinels that were replaced still count towards the majority.
   - {redis: 'SENTINEL CKQUORUM {group}', lacks: 'NOQUORUM.*', flaw: could not start a failover}
   - {redis: INFO sentinel, lacks: 'sentinel_tilt:1', flaw: is in the mode TILT}
+signs:
+  - {kind: no-good-replica, log: [-failover-abort-no-good-slave], means: found no replica that it may promote, explains: [outage]}
+  - {kind: promotion-refused, log: [-failover-abort-slave-timeout], means: "told a replica to take over, but that replica did not obey", explains: [outage]}
+  - {kind: tilt, log: [+tilt], means: "stood still or saw its clock jump, and does not act for 30 s", explains: [outage]}
 advice:
   - change: Set `down-after-milliseconds 5000` on the sentinels.
     cost: A stall of about 5 s then causes a failover.
     models: [sentinel]
     set: {down-after-milliseconds: 5s}
+    helps: [slow-detection]
+    edits: [{option: down-after-milliseconds *, to: 5000, above: 5000, default: 30000, beside: [monitor]}]
     when: sentinels != 0
   - change: Set `down-after-milliseconds 3000` on the sentinels.
     cost: A stall of about 3 s then causes a failover.
     models: [sentinel]
     set: {down-after-milliseconds: 3s}
+    helps: [slow-detection]
+    edits: [{option: down-after-milliseconds *, to: 3000, above: 3000, default: 30000, beside: [monitor]}]
     when: sentinels != 0
   - change: Set `failover-timeout 10000` on the sentinels.
     cost: A promotion that takes longer than 10 s is then given up and repeated.
     models: [sentinel]
     set: {failover-timeout: 10s}
     when: sentinels != 0
+    helps: [slow-failover]
+    edits: [{option: failover-timeout *, to: 10000, above: 10000, default: 180000, beside: [monitor]}]
+  - change: Set the quorum in `sentinel monitor` to 2, so that it can be reached while a sentinel is down.
+    cost: Two sentinels then suffice to declare the primary down.
+    helps: [no-agreement]
+    edits: [{find: '(sentinel monitor \S+ \S+ \S+) [3-9]\b', to: $1 2}]
+  - change: Set `replica-priority 100` on the nodes that may become the primary.
+    cost: Each of them must be able to carry the primary's load.
+    helps: [no-good-replica]
+    edits: [{option: replica-priority, to: 100, below: 1}]
+  - change: Do not rename `CONFIG`, `REPLICAOF` or `SLAVEOF`, with which the sentinels promote a replica.
+    cost: Clients can then use these commands too, unless an ACL forbids that.
+    helps: [promotion-refused]
+    edits: [{find: '(?i)^\s*rename-command (?:config|replicaof|slaveof) .*'}]
+  - change: Keep each sentinel's file on a volume, and write it only at the first start, because it records the failovers.
+    cost: Later changes must then be made with `SENTINEL SET`.
+    helps: [takes a replica for the primary]

@@ -21,6 +21,14 @@ burst: >-
 needs_operator:
   - log: the lock file is the remnant of a previous server startup crash
     reason: a crash during PostgreSQL's start left an empty lock file, which must be deleted
+signs:
+  - {kind: not-admitted, log: [no pg_hba.conf entry for replication], means: shows that pg_hba.conf does not admit a node for replication, explains: [redundancy, outage]}
+  - {kind: diverged, log: [forked off current database system timeline], means: "has WAL that its new primary lacks, and was not rewound", explains: [redundancy]}
+  - {kind: wal-removed, log: [has already been removed], means: needs WAL that the primary has removed, explains: [redundancy]}
+advice:
+  - change: Admit every node for replication in pg_hba.conf, also the one that begins as the primary.
+    cost: Each of these addresses may then copy all data.
+    helps: [not-admitted]
 files:
   words: postgres postgresql postgis timescaledb cnpg repmgr pgpool
   names: postgresql*.conf pg_hba.conf pg_ident.conf recovery.conf repmgr.conf pgpool.conf

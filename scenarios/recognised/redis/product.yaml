@@ -14,6 +14,13 @@ needs_operator:
   - log: Bad file format reading the append only file
     after_power_loss: true
     reason: a power loss tore an append-only file, which needs `redis-check-aof --fix`
+signs:
+  - kind: no-login
+    log: ["replication with an error: NOAUTH", Unable to AUTH to]
+    means: has no working password for its primary, so it cannot replicate
+    explains: [redundancy, outage]
+  - {kind: folder-not-kept, log: [Creating AOF base file], means: found no append-only file in its data folder when it started, explains: [loss]}
+  - {kind: torn-file, log: [Bad file format reading the append only file], means: cannot read its append-only file, explains: [redundancy, outage]}
 # The models also stand for Pika, which has none of these options and commands.
 advice:
   - change: Set `min-replicas-to-write 1` and `min-replicas-max-lag 2`.
@@ -21,13 +28,37 @@ advice:
     models: [sentinel, cluster]
     set: {min-replicas-to-write: 1, min-replicas-max-lag: 2s}
     when: "'pika' not in version and release >= [5]"
-  - change: Set `appendonly yes` with `appendfsync everysec`.
+    helps: [stale-primary]
+    edits:
+      - {option: min-replicas-to-write, to: 1, below: 1, default: 0, beside: &usual [appendonly, save, masterauth, protected-mode, maxmemory]}
+      - {option: min-replicas-max-lag, to: 2, above: 2, default: 10, beside: *usual}
+  - change: Set `appendonly yes`, which by default syncs every second.
     cost: The servers then write to disk constantly, and a disk that hangs blocks them.
     models: [sentinel, cluster]
     set: {persistence: log_every_second}
     when: "'pika' not in version and release >= [2]"
+    helps: [not-stored]
+    edits: [{option: appendonly, to: "yes", default: "no", beside: *usual}]
+  - change: Set `appendfsync always`.
+    cost: Each write then waits for the disk.
+    helps: [before they were safe on a disk]
+    edits: [{option: appendfsync, to: always, default: everysec, beside: [appendonly]}]
   - change: Make the application send `WAIT 1 100` after each write, and treat a reply of 0 as an error.
     cost: Each write then waits for a replica.
     models: [sentinel]
     set: {wait_replicas: 1}
     when: "'pika' not in version and release >= [3]"
+    helps: [not-replicated]
+  - change: Set `min-replicas-to-write 1`, so that the primary takes writes while one replica is away.
+    cost: A write may then exist on only two nodes.
+    helps: [NOREPLICAS]
+    edits: [{option: min-replicas-to-write, to: 1, above: 1}]
+  - change: Give every node `masterauth`, also the one that begins as the primary.
+    cost: Every node then holds that password.
+    helps: [no-login]
+  - change: Let `dir` name a folder on a volume.
+    cost: The volume needs room for the data and its rewrites.
+    helps: [folder-not-kept]
+  - change: Let a node without data wait for the failover, and then start as a replica.
+    cost: Its start script must ask the sentinels for the primary.
+    helps: [empty-volume]

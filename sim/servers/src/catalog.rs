@@ -146,6 +146,12 @@ impl Catalog {
         self.with_purpose(purpose).find(|it| it.is_typical).map(|it| Arc::new(it.imitation()))
     }
 
+    /// Returns the advice that applies to every deployment, after that for all deployments of this system, such as `compose`.
+    pub fn general_advice(&self, system: &str) -> impl Iterator<Item = &Advice> {
+        let own = self.by_id(system).filter(|it| it.purpose == Purpose::Unknown);
+        own.into_iter().chain(self.by_id("machines")).flat_map(|it| &it.advice)
+    }
+
     /// Returns the server's own advice, and then that of the folder which it names.
     pub fn advice_for<'a>(&'a self, product: &'a Product) -> impl Iterator<Item = &'a Advice> {
         let other = product.advice_from.as_ref().and_then(|from| self.by_id(from.value.as_str()?));

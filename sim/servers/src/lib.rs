@@ -9,6 +9,7 @@
 //! This crate is a part of Firedrill, and has no stable interface of its own.
 
 mod catalog;
+pub mod edit;
 mod fields;
 pub mod formula;
 mod product;
@@ -19,5 +20,5 @@ mod timing;
 
 pub use catalog::{Catalog, OWN_FOLDERS};
 pub use fields::HELP;
-pub use product::{Advice, Files, Logins, Part, Product, Protocol, Purpose, Release};
+pub use product::{Advice, Files, Logins, Part, Product, Protocol, Purpose, Release, Sign};
 pub use timing::Timing;

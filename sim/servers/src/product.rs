@@ -1,5 +1,6 @@
 //! Defines the content of a `product.yaml`. The manual's page `folders` explains each field.
 
+use crate::edit::Edit;
 use crate::formula::Formula;
 use serde_json::{Map, Value};
 use std::path::PathBuf;
@@ -93,6 +94,7 @@ pub struct Product {
     pub drills: Vec<(&'static str, Part)>,
     /// The states from which it recovers only with an operator, as in a `search.yaml`.
     pub needs_operator: Vec<Value>,
+    pub signs: Vec<Sign>,
     pub advice: Vec<Advice>,
     pub(crate) advice_from: Option<Part>,
     pub files: Option<Files>,
@@ -143,6 +145,23 @@ pub struct Advice {
     pub set: Vec<(String, String)>,
     /// The condition on the model's settings and on `release`.
     pub when: Option<Formula>,
+    /// The kinds of the clues that it helps with, or words in those clues. Without any, it may help with every failure.
+    pub helps: Vec<String>,
+    /// The steps that make the change in the user's files.
+    pub edits: Vec<Edit>,
+}
+
+/// A line of the server's log whose meaning is known.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Sign {
+    pub kind: String,
+    /// The line contains one of these texts.
+    pub log: Vec<String>,
+    /// The meaning, in words that follow the name of the member.
+    pub means: String,
+    /// Some of `loss`, `outage` and `redundancy`.
+    pub explains: Vec<String>,
 }
 
 /// The ways in which `new` recognises files of a server that it does not read. Each list has patterns between white space.

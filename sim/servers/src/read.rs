@@ -1,8 +1,9 @@
 //! Reads a `product.yaml`.
 
+use crate::edit::Edit;
 use crate::fields::{self, Fields, HELP, part};
 use crate::formula::Formula;
-use crate::product::{Advice, Files, Logins, Part, Product, Protocol, Purpose, Release};
+use crate::product::{Advice, Files, Logins, Part, Product, Protocol, Purpose, Release, Sign};
 use crate::timing::{CONDITIONS, TIMES};
 use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, PRODUCT};
 use firedrill_input::yaml::{self, Cursor, Node};
@@ -87,6 +88,7 @@ impl Reader {
                 .into_iter()
                 .map(state)
                 .collect::<Result<_, _>>()?,
+            signs: fields.items("signs")?.into_iter().map(sign).collect::<Result<_, _>>()?,
             advice: fields.items("advice")?.into_iter().map(advice).collect::<Result<_, _>>()?,
             advice_from: fields.get("advice_from").map(part),
             ..recognition(&mut fields)?
@@ -284,6 +286,8 @@ fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {
         models: fields.texts("models")?,
         set: set.into_iter().flat_map(Cursor::fields).map(setting).collect::<Result<_, Error>>()?,
         when: fields.get("when").map(|condition| Formula(condition.peek_json())),
+        helps: fields.texts("helps")?,
+        edits: fields.items("edits")?.into_iter().map(edit).collect::<Result<_, _>>()?,
     };
     fields.finish()?;
     match advice.models.is_empty() == advice.set.is_empty()
@@ -291,6 +295,56 @@ fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {
     {
         true => Ok(advice),
         false => Err(fields.error("", "a change that is measured needs both `models` and `set`")),
+    }
+}
+
+fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let mut limit = |key| {
+        let number = |value: Cursor<'_>| {
+            value
+                .peek()
+                .and_then(|text| text.parse().ok())
+                .ok_or_else(|| value.error("expected a number", HELP))
+        };
+        fields.get(key).map(number).transpose()
+    };
+    let (above, below, find) = (limit("above")?, limit("below")?, fields.text("find")?);
+    let edit = match find {
+        Some(_) => Edit { to: fields.text("to")?.unwrap_or_default(), find, ..Edit::default() },
+        None => Edit {
+            option: fields.required("option")?,
+            to: fields.required("to")?,
+            default: fields.text("default")?,
+            beside: fields.texts("beside")?,
+            within: fields.text("within")?,
+            above,
+            below,
+            find,
+        },
+    };
+    fields.finish()?;
+    match edit.mistake() {
+        Some(why) => Err(fields.error("find", &why)),
+        None if edit.find.is_some() && above.or(below).is_some() => {
+            Err(fields.error("find", "`above` and `below` need an `option`"))
+        }
+        None => Ok(edit),
+    }
+}
+
+fn sign(mapping: Cursor<'_>) -> Result<Sign, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let (kind, means) = (fields.required("kind")?, fields.required("means")?);
+    let sign = Sign { kind, means, log: fields.texts("log")?, explains: fields.texts("explains")? };
+    fields.finish()?;
+    let is_known = |word: &String| ["loss", "outage", "redundancy"].contains(&word.as_str());
+    match () {
+        () if sign.log.is_empty() => Err(fields.error("log", "`log` needs a text that the line contains")),
+        () if sign.explains.is_empty() || !sign.explains.iter().all(is_known) => {
+            Err(fields.error("explains", "`explains` needs some of loss, outage and redundancy"))
+        }
+        () => Ok(sign),
     }
 }
 

@@ -5,6 +5,7 @@ use firedrill_checkers::record::programs::Programs;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::installed::{Installed, release_in};
 use firedrill_deployments::programs::description::{Command, ProcessRole};
+use firedrill_reports::clues::{Knowledge, Sign};
 use firedrill_servers::{Advice, Catalog, Product, Purpose};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -87,7 +88,29 @@ pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Prod
 pub fn advice(system: &SystemConfig) -> Vec<Advice> {
     // A run reports a folder that cannot be read.
     let catalog = catalog(system).unwrap_or_default();
-    products(system, &catalog).into_iter().flat_map(|it| catalog.advice_for(it)).cloned().collect()
+    let own = products(system, &catalog).into_iter().flat_map(|it| catalog.advice_for(it));
+    own.chain(catalog.general_advice(system.name()).filter(|_| system.needs_real_programs()))
+        .cloned()
+        .collect()
+}
+
+/// Returns what the folders of the servers know about the clues of a run.
+#[doc(hidden)]
+pub fn knowledge(system: &SystemConfig) -> Knowledge {
+    let (catalog, mut known) = (catalog(system).unwrap_or_default(), Knowledge::default());
+    known.needs_majority = products(system, &catalog).iter().any(|it| it.needs_majority);
+    // A container may run several servers, so the signs of all folders apply.
+    for own in catalog.products().iter().flat_map(|it| &it.signs) {
+        let mut sign = Sign::default();
+        (sign.kind, sign.texts, sign.means) = (own.kind.clone(), own.log.clone(), own.means.clone());
+        sign.explains = own
+            .explains
+            .iter()
+            .filter_map(|word| serde_json::from_value(word.as_str().into()).ok())
+            .collect();
+        known.signs.push(sign);
+    }
+    known
 }
 
 /// The programs that the system names, and then the well-known servers in the search path.

@@ -1,0 +1,392 @@
+//! Makes the change that an advice describes in the texts of a user's files.
+//!
+//! Options are found line by line, so that one description serves configuration files, YAML, command lines and variables. A new option
+//! is written in the same way as the neighbour beside which it is put.
+
+use regex_lite::{Captures, Regex};
+use std::collections::BTreeMap;
+
+/// Stands for the name of the member that shows the cause.
+const MEMBER: &str = "{member}";
+
+/// One step of a change. The manual's page `folders` explains the fields.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Edit {
+    /// The name of an option. An ending ` *` stands for one more word before the value, such as the name of a group.
+    pub(crate) option: String,
+    pub(crate) to: String,
+    /// Only a larger number, or only a smaller one, is changed.
+    pub(crate) above: Option<f64>,
+    pub(crate) below: Option<f64>,
+    /// The value of an option that no file sets. Without it, the option is never added.
+    pub(crate) default: Option<String>,
+    /// The options beside which it is added, in the order of preference.
+    pub(crate) beside: Vec<String>,
+    /// The key of the YAML mapping to which the step is limited, and to which the option is added.
+    pub(crate) within: Option<String>,
+    /// In the place of an option, a pattern whose matches are replaced by `to`.
+    pub(crate) find: Option<String>,
+}
+
+/// One changed line. A new line has no text before, and stands below the line with this index.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Changed {
+    pub file: usize,
+    pub index: usize,
+    pub before: String,
+    pub after: String,
+}
+
+/// The result of all steps of a change.
+#[derive(Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Located {
+    Lines(Vec<Changed>),
+    /// The files have these values already, or lack what the change would remove.
+    Needless,
+    /// The files set the option in a way that cannot be read, or have no place for it.
+    Nowhere,
+}
+
+/// The values that the steps need from outside the files.
+pub struct Context<'a> {
+    pub member: &'a str,
+    /// The variables of the shell, for values such as `${NAME:-no}`.
+    pub variables: &'a BTreeMap<String, String>,
+}
+
+/// Finds the lines that the steps change in these texts.
+pub fn locate(edits: &[Edit], texts: &[&str], context: &Context<'_>) -> Located {
+    let mut all: Vec<Changed> = Vec::new();
+    for edit in edits {
+        // A later step sees the lines as the earlier ones have left them.
+        let line = |file: usize, (index, text): (usize, &str)| {
+            let changed =
+                all.iter().rfind(|it| (it.file, it.index) == (file, index) && !it.before.is_empty());
+            Line { file, index, text: changed.map_or(text, |it| &it.after).to_owned() }
+        };
+        let lines = texts
+            .iter()
+            .enumerate()
+            .flat_map(|(file, text)| text.lines().enumerate().map(move |it| (file, it)));
+        let mut lines: Vec<Line> = lines.map(|(file, it)| line(file, it)).collect();
+        lines.retain(|line| !line.text.trim_start().starts_with('#') && !line.text.trim().is_empty());
+        let Some(found) = edit.apply(&lines, context) else { return Located::Nowhere };
+        for changed in found {
+            let is_same = |it: &&mut Changed| {
+                (it.file, it.index) == (changed.file, changed.index) && !it.before.is_empty()
+            };
+            match all.iter_mut().find(is_same).filter(|_| !changed.before.is_empty()) {
+                Some(earlier) => earlier.after = changed.after,
+                None => all.push(changed),
+            }
+        }
+    }
+    match all.is_empty() {
+        true if edits.is_empty() => Located::Nowhere,
+        true => Located::Needless,
+        false => Located::Lines(all),
+    }
+}
+
+/// Returns the text of one file with the changes that concern it. Its line endings stay.
+pub fn changed_text(text: &str, file: usize, changes: &[Changed]) -> String {
+    let mut out = String::new();
+    for (index, line) in text.split_inclusive('\n').enumerate() {
+        let own = || changes.iter().filter(move |it| (it.file, it.index) == (file, index));
+        let ending = if line.ends_with("\r\n") { "\r\n" } else { "\n" };
+        match own().find(|it| !it.before.is_empty()) {
+            Some(changed) if changed.after.trim().is_empty() => {}
+            Some(changed) => out += &format!("{}{ending}", changed.after),
+            None if own().next().is_some() => {
+                out += &format!("{}{ending}", line.trim_end_matches(['\r', '\n']))
+            }
+            None => out += line,
+        }
+        out.extend(own().filter(|it| it.before.is_empty()).map(|it| format!("{}{ending}", it.after)));
+    }
+    out
+}
+
+struct Line {
+    file: usize,
+    index: usize,
+    text: String,
+}
+
+impl Line {
+    fn becomes(&self, after: String) -> Changed {
+        Changed { file: self.file, index: self.index, before: self.text.clone(), after }
+    }
+
+    fn followed_by(&self, after: String) -> Changed {
+        Changed { before: String::new(), ..self.becomes(after) }
+    }
+
+    fn depth(&self) -> usize {
+        self.text.len() - self.text.trim_start().len()
+    }
+}
+
+/// Matches an option and its value as in `name value`, `name: value`, `--name=value`, `"--name", "value"` and `PREFIX_NAME=value`.
+fn pattern(option: &str) -> Regex {
+    let (name, word) = option.strip_suffix(" *").map_or((option, ""), |name| (name, r"\S+\s+"));
+    let name = regex_lite::escape(&name.replace('_', "-")).replace(r"\-", "[-_]");
+    let value = r#"\$\{[^}]*\}|[^\s"',\]}#\\]*"#;
+    let text = format!(
+        r#"(?:^|[^\w.-]|--|\b[A-Z]+_)(?<name>(?i:{name}))(?<between>["']?(?:\s*[:=]\s*|,\s*|\s+){word}["']?)(?<value>{value})"#
+    );
+    Regex::new(&text).expect("the name is escaped")
+}
+
+/// Returns `None` for a value that only the container or a template knows.
+fn value_of<'a>(written: &'a str, context: &'a Context<'_>) -> Option<&'a str> {
+    let Some(inner) = written.strip_prefix("${").and_then(|rest| rest.strip_suffix('}')) else {
+        return (!written.starts_with(['$', '{']) && !written.ends_with(':')).then_some(written);
+    };
+    let (name, default) =
+        inner.split_once(":-").map_or((inner, None), |(name, default)| (name, Some(default)));
+    context.variables.get(name).map(String::as_str).or(default)
+}
+
+impl Edit {
+    /// Returns the mistake in its pattern, if it has one.
+    pub(crate) fn mistake(&self) -> Option<String> {
+        Regex::new(self.find.as_ref()?).err().map(|error| error.to_string())
+    }
+
+    /// Returns `None` if the step is needed but cannot be made.
+    fn apply(&self, lines: &[Line], context: &Context<'_>) -> Option<Vec<Changed>> {
+        if let Some(find) = &self.find {
+            let find = Regex::new(find).ok()?;
+            let matching = lines.iter().filter(|line| find.is_match(&line.text));
+            return Some(
+                matching
+                    .map(|line| line.becomes(find.replace_all(&line.text, &self.to).into_owned()))
+                    .collect(),
+            );
+        }
+        let Some(key) = &self.within else {
+            let is_set = lines.iter().any(|line| pattern_matches(&self.option, line));
+            return if is_set { self.replace(lines, context) } else { self.add_beside(lines) };
+        };
+        let key = regex_lite::escape(&key.replace(MEMBER, context.member));
+        let head = Regex::new(&format!(r#"^[\s-]*["']?{key}["']?:\s*(?:&\S+\s*)?(?:\{{|$)"#)).ok()?;
+        let mut changes = None;
+        for (at, line) in lines.iter().enumerate() {
+            let Some(found) = head.find(&line.text) else { continue };
+            let inner = lines[at + 1..]
+                .iter()
+                .take_while(|it| it.file == line.file && it.depth() > line.depth())
+                .count();
+            // A name also stands in `depends_on` and `volumes`, where it has no image.
+            let block = &lines[at..=at + inner];
+            let is_service = block.iter().any(|it| {
+                it.text.contains("image:") || it.text.contains("build:") || it.text.contains("<<:")
+            });
+            if self.within.as_deref() != Some(MEMBER) || is_service {
+                changes.get_or_insert_with(Vec::new).extend(self.in_mapping(block, found.end(), context)?);
+            }
+        }
+        changes
+    }
+
+    /// `block` has the line of the mapping's key and the lines below it, and `key_end` is the end of the key in the first line.
+    fn in_mapping(&self, block: &[Line], key_end: usize, context: &Context<'_>) -> Option<Vec<Changed>> {
+        if block.iter().any(|line| pattern_matches(&self.option, line)) {
+            return self.replace(block, context);
+        }
+        let (head, entry) = (&block[0], format!("{}: {}", self.option, self.to));
+        Some(match self.default.as_ref().filter(|default| self.is_needed(default)) {
+            None => Vec::new(),
+            Some(_) if head.text[..key_end].ends_with('{') => {
+                vec![head.becomes(format!("{}{entry}, {}", &head.text[..key_end], &head.text[key_end..]))]
+            }
+            Some(_) => vec![head.followed_by(" ".repeat(block.get(1)?.depth()) + &entry)],
+        })
+    }
+
+    fn is_needed(&self, value: &str) -> bool {
+        let number = |text: &str| text.trim_end_matches('s').parse::<f64>().ok();
+        let is_on = |text: &str| ["on", "true", "yes"].iter().any(|word| text.eq_ignore_ascii_case(word));
+        match (self.above, self.below) {
+            (None, None) => !(value.eq_ignore_ascii_case(&self.to) || is_on(value) && is_on(&self.to)),
+            (above, below) => number(value).is_some_and(|it| {
+                above.is_none_or(|limit| it > limit) && below.is_none_or(|limit| it < limit)
+            }),
+        }
+    }
+
+    fn replace(&self, lines: &[Line], context: &Context<'_>) -> Option<Vec<Changed>> {
+        let (pattern, mut changes) = (pattern(&self.option), Vec::new());
+        for line in lines {
+            let Some(value) = pattern
+                .captures(&line.text)
+                .and_then(|found| found.name("value"))
+                .filter(|it| !it.is_empty())
+            else {
+                continue;
+            };
+            if self.is_needed(value_of(value.as_str(), context)?) {
+                changes.push(
+                    line.becomes([&line.text[..value.start()], &self.to, &line.text[value.end()..]].concat()),
+                );
+            }
+        }
+        Some(changes)
+    }
+
+    fn add_beside(&self, lines: &[Line]) -> Option<Vec<Changed>> {
+        if !self.default.as_ref().is_some_and(|default| self.is_needed(default)) {
+            return Some(Vec::new());
+        }
+        let group = if self.option.ends_with(" *") { " *" } else { "" };
+        self.beside.iter().find_map(|neighbour| {
+            let pattern = pattern(&format!("{neighbour}{group}"));
+            let mut changes: Vec<Changed> = lines
+                .iter()
+                .filter_map(|line| self.imitating(line, &pattern.captures(&line.text)?))
+                .collect();
+            // Some options, such as `save`, stand in several lines in a row.
+            changes.dedup_by(|later, earlier| later.file == earlier.file && later.index <= earlier.index + 3);
+            (!changes.is_empty()).then_some(changes)
+        })
+    }
+
+    /// Writes the option as its neighbour is written: in a line of its own, or as a further flag.
+    fn imitating(&self, line: &Line, found: &Captures<'_>) -> Option<Changed> {
+        let (neighbour, between, value) = (found.name("name")?, &found["between"], found.name("value")?);
+        let (start, rest) = (&line.text[..neighbour.start()], &line.text[value.end()..]);
+        let mut name = self.option.trim_end_matches(" *").to_owned();
+        if !neighbour.as_str().contains(|c: char| c.is_lowercase()) {
+            name = name.to_uppercase().replace('-', "_");
+        }
+        let opening = start.trim_end_matches("--").chars().last().into_iter().chain(between.chars());
+        let quote: String = opening
+            .filter(|c| matches!(c, '"' | '\''))
+            .fold(None, |open: Option<char>, c| open.xor(Some(c)))
+            .into_iter()
+            .collect();
+        let (option, is_flag) = (format!("{name}{between}{}{quote}", self.to), start.ends_with("--"));
+        let is_alone = Regex::new(r#"^\s*(?:- ["']?(?:--)?)?(?:sentinel |[A-Z]+_)?$"#)
+            .expect("it is valid")
+            .is_match(start);
+        if is_alone {
+            return Some(line.followed_by(format!("{start}{option}")));
+        }
+        let end = line.text.len() - rest.strip_prefix(quote.as_str())?.len();
+        let own_quote =
+            &start.trim_end_matches("--")[start.trim_end_matches("--").trim_end_matches(['"', '\'']).len()..];
+        let glue =
+            if between.contains(',') || line.text[end..].starts_with([',', ']']) && between.contains('=') {
+                ", "
+            } else {
+                " "
+            };
+        is_flag.then(|| {
+            line.becomes(format!("{}{glue}{own_quote}--{option}{}", &line.text[..end], &line.text[end..]))
+        })
+    }
+}
+
+fn pattern_matches(option: &str, line: &Line) -> bool {
+    // Compiling a pattern for each line of a large manifest would take seconds.
+    let first_word = option.split(['-', '_', ' ']).next().unwrap_or_default().to_lowercase();
+    line.text.to_lowercase().contains(&first_word)
+        && pattern(option).captures(&line.text).is_some_and(|it| !it["value"].is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Catalog;
+
+    /// Returns the text after the built-in advice whose sentence has these words, or why it is unchanged.
+    fn after(words: &str, text: &str) -> String {
+        let mut all = Catalog::built_in().products().iter().flat_map(|product| &product.advice);
+        let advice = all.find(|it| it.change.contains(words)).expect(words);
+        let variables = BTreeMap::from([("SET".to_owned(), "yes".to_owned())]);
+        match locate(&advice.edits, &[text], &Context { member: "app", variables: &variables }) {
+            Located::Lines(changes) => changed_text(text, 0, &changes),
+            other => format!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn an_option_is_changed_however_it_is_written() {
+        for (before, expected) in [
+            ("# appendonly no\r\nappendonly no\r\n", "# appendonly no\r\nappendonly yes\r\n"),
+            ("redis-server --appendonly ${UNSET:-no} --port 1\n", "redis-server --appendonly yes --port 1\n"),
+            ("[redis-server, --appendonly, 'no']\n", "[redis-server, --appendonly, 'yes']\n"),
+            ("- REDIS_APPENDONLY=no\n", "- REDIS_APPENDONLY=yes\n"),
+            ("--appendonly ${SET:-no}\n", "Needless"),
+            ("--appendonly $$OF_THE_CONTAINER\n", "Nowhere"),
+            ("image: redis\n", "Nowhere"),
+        ] {
+            assert_eq!(after("appendonly yes", before), expected);
+        }
+    }
+
+    #[test]
+    fn a_new_option_is_written_as_its_neighbour_is() {
+        for (words, before, expected) in [
+            ("appendonly yes", "  save 60 1\n  save 9 9", "  save 60 1\n  appendonly yes\n  save 9 9"),
+            (
+                "appendonly yes",
+                "server --save \"\" --port 1\n",
+                "server --save \"\" --appendonly \"yes\" --port 1\n",
+            ),
+            (
+                "appendonly yes",
+                "[\"server\", \"--save\", \"1\"]\n",
+                "[\"server\", \"--save\", \"1\", \"--appendonly\", \"yes\"]\n",
+            ),
+            (
+                "milliseconds 3000",
+                "sentinel monitor shop a 1 2\n",
+                "sentinel monitor shop a 1 2\nsentinel down-after-milliseconds shop 3000\n",
+            ),
+            (
+                "use_pg_rewind",
+                "postgresql:\n  use_slots: true\n",
+                "postgresql:\n  use_slots: true\n  use_pg_rewind: true\n",
+            ),
+            ("election-timeout", "  ETCD_NAME: a\n", "Needless"),
+        ] {
+            assert_eq!(after(words, before), expected);
+        }
+    }
+
+    #[test]
+    fn a_timeout_is_never_made_longer() {
+        assert_eq!(after("milliseconds 5000", "sentinel down-after-milliseconds a 3000\n"), "Needless");
+        assert_eq!(
+            after("milliseconds 5000", "sentinel down-after-milliseconds a 30000\n"),
+            "sentinel down-after-milliseconds a 5000\n"
+        );
+    }
+
+    #[test]
+    fn a_step_within_a_mapping_leaves_the_others_alone() {
+        let services = "db:\n  image: a\n  restart: \"no\"\n  depends_on:\n    app:\n      condition: b\napp:\n  image: a\n";
+        assert_eq!(
+            after("restart: unless", services),
+            services.replace("\napp:\n", "\napp:\n  restart: unless-stopped\n")
+        );
+        assert_eq!(
+            after("restart: unless", "app: {image: a}\n"),
+            "app: {restart: unless-stopped, image: a}\n"
+        );
+        let probes = "readinessProbe:\n  failureThreshold: 1\nlivenessProbe:\n  failureThreshold: 1\n";
+        assert_eq!(after("liveness probe", probes), format!("{}2\n", probes.trim_end()));
+    }
+
+    #[test]
+    fn a_flag_is_removed_from_a_list_and_a_variable_with_its_line() {
+        assert_eq!(after("unsafe-no-fsync", "command: [etcd, --unsafe-no-fsync]\n"), "command: [etcd]\n");
+        assert_eq!(after("unsafe-no-fsync", "a: b\n  ETCD_UNSAFE_NO_FSYNC: \"true\"\n"), "a: b\n");
+        assert_eq!(after("unsafe-no-fsync", "command: [etcd]\n"), "Needless");
+    }
+}
