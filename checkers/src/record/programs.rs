@@ -5,6 +5,9 @@ use super::SimTime;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The beginning of the note about a program that starts with another address than before.
+pub const NEW_ADDRESS: &str = "returned with the new address ";
+
 /// The real programs of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

@@ -186,6 +186,8 @@ pub struct Report {
     pub not_copied: Option<String>,
     /// The host's error while it copied the world. The run has no result, and must be repeated without snapshots.
     pub failed_copy: Option<String>,
+    /// The name and the log of each program, if the world ended before its run began. Passwords are not masked yet.
+    pub start_logs: Vec<(String, String)>,
 }
 
 /// A system call, an option or a situation that a run has met, and in which the simulation differs from Linux.

@@ -88,6 +88,8 @@ pub struct ContainerState {
     pub is_running: bool,
     /// How it last ended by itself.
     pub exit: Option<Exit>,
+    /// The first and the last time at which it ended by itself.
+    pub ended_at: Option<(Duration, Duration)>,
     /// It has ended, and no policy restarts it.
     pub is_finished: bool,
     /// It has a health check, which has not succeeded yet or has failed too often.

@@ -54,8 +54,18 @@ fn survey<T>(system: &dyn RealSystem, result_in: fn(Findings) -> Option<T>) -> R
         let of_pods = findings.survey_of_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
         warnings.chain(of_pods).for_each(|text| *text = mask(text));
         let problems: Vec<String> = report.problems.into_iter().filter(|it| it != SURVEYED).collect();
-        return result_in(findings).filter(|_| problems.is_empty()).ok_or_else(|| mask(&problems.join("\n")));
+        let failure = || mask(&problems.join("\n")) + &keep_logs(&report.start_logs).unwrap_or_default();
+        return result_in(findings).filter(|_| problems.is_empty()).ok_or_else(failure);
     }
+}
+
+/// Writes the logs of a failed start into a new folder, and returns the line that names it. The folder of the drills must stay unchanged.
+fn keep_logs(logs: &[(String, String)]) -> Option<String> {
+    let folder = logs.first().and_then(|_| tempfile::TempDir::with_prefix("firedrill-logs-").ok())?;
+    for (name, log) in logs {
+        std::fs::write(folder.path().join(format!("{}.log", name.replace('/', "-"))), mask(log)).ok()?;
+    }
+    Some(format!("\n  help: the log of each container is in {}/NAME.log", folder.keep().display()))
 }
 
 fn start(system: &dyn RealSystem, loops: &[KnownLoop]) -> Result<(Report, Findings), String> {

@@ -6,16 +6,19 @@ use super::{BinaryWorld, Purpose, Task, images};
 use crate::linux::JobId;
 use crate::linux::fs::Tree;
 use crate::{Additions, Command, Crash, Exit, Launch, Monitor, Program, Query, Start};
+use firedrill_checkers::record::programs::NEW_ADDRESS;
 use firedrill_checkers::record::{FAILOVER_BLOCKED, KUBERNETES_STEP, Life, NodeIndex};
 use firedrill_contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_simulator::world::{Data, Happening, MEANS, Resolution};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A longer line is cut here.
 const LINE_MAX: usize = 64 << 20;
+/// Of the lines that a program prints before the run begins, the last ones of this number are kept.
+const START_LOG_MAX: usize = 5_000;
 const SIGTERM: u8 = 15;
 
 #[derive(Clone)]
@@ -43,6 +46,9 @@ pub(super) struct RealNode {
     /// The incomplete last line of its standard output, and of its standard error.
     partial: [Vec<u8>; 2],
     pub(super) last_lines: LastLines,
+    /// The lines of all its starts before the run, and the first and the last time at which it ended by itself.
+    pub(super) start_log: VecDeque<String>,
+    pub(super) ended_at: Option<(Duration, Duration)>,
     /// How its last start has ended, if it has ended by itself.
     pub(super) exit: Option<Exit>,
     /// What each monitor has found last.
@@ -69,6 +75,8 @@ impl RealNode {
             ),
             partial: Default::default(),
             last_lines: LastLines::default(),
+            start_log: VecDeque::new(),
+            ended_at: None,
             exit: None,
             seen: Vec::new(),
             status: Default::default(),
@@ -110,7 +118,8 @@ impl BinaryWorld {
         }
         let (ip, in_pod) = (self.shared.ip_of(node), self.shared.command_in_pod(node));
         let real = self.real(node);
-        let is_replaced = real.last_ip.replace(ip).is_some_and(|last| last != ip);
+        let former = real.last_ip.replace(ip).filter(|last| *last != ip);
+        let is_replaced = former.is_some();
         let mut launch = (real.program.launch)(&Start { ip, is_first: real.starts == 0, is_replaced, data });
         launch.command = in_pod.unwrap_or(launch.command);
         (real.is_ending, real.exit, real.partial) = (false, None, Default::default());
@@ -119,6 +128,13 @@ impl BinaryWorld {
         real.last_lines = LastLines::default();
         real.environment.clone_from(&launch.command.environment);
         real.starts += 1;
+        if let Some(former) = former {
+            self.announce(
+                node,
+                Shard(0),
+                Observation::Note(format!("{NEW_ADDRESS}{ip} in the place of {former}")),
+            );
+        }
         match self.launch(node, &launch) {
             Ok(job) => {
                 self.real(node).job = Some(job);
@@ -230,7 +246,9 @@ impl BinaryWorld {
             self.announce(node, Shard(0), Observation::Note(format!("ends with {exit}")));
         }
         self.shared.note_exit(node, exit);
-        self.real(node).exit = Some(exit);
+        let (now, real) = (Duration::from_nanos(self.shared.linux.now()), self.real(node));
+        (real.exit, real.ended_at) = (Some(exit), Some((real.ended_at.map_or(now, |(first, _)| first), now)));
+        self.keep_start_line(node, &format!("[ended with {exit}]"));
         self.end(node, Life::Exited);
         if is_container {
             self.container_ended(node, exit);
@@ -292,6 +310,15 @@ impl BinaryWorld {
         let now = self.shared.linux.now();
         self.real(node).last_lines.push(&line, now);
         self.shared.keep_pod_output(node, &line);
+        self.keep_start_line(node, &line);
+    }
+
+    fn keep_start_line(&mut self, node: usize, line: &str) {
+        if !self.has_begun {
+            let (seconds, log) = (self.shared.linux.now() as f64 / 1e9, &mut self.real(node).start_log);
+            log.push_back(format!("{seconds:9.3} s  {}\n", line.chars().take(2_000).collect::<String>()));
+            log.drain(..log.len().saturating_sub(START_LOG_MAX));
+        }
     }
 
     pub(super) fn announce(&mut self, node: usize, shard: Shard, fact: Observation) {

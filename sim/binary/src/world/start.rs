@@ -76,6 +76,14 @@ impl BinaryWorld {
         {}
         // A scenario describes a deployment that has been running, so a power loss does not take back its first start.
         self.programs.keys().for_each(|node| self.shared.linux.write_back(*node));
+        for (node, real) in &mut self.programs {
+            let log = std::mem::take(&mut real.start_log);
+            if self.is_over && real.starts > 0 {
+                self.report
+                    .start_logs
+                    .push((self.shared.members[*node].name.clone(), log.into_iter().collect()));
+            }
+        }
         let origin = self.shared.linux.now().next_multiple_of(1_000);
         (self.shared.linux.origin, self.has_begun) = (origin, true);
         self.shared.linux.learns_passwords = false;

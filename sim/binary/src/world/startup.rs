@@ -53,6 +53,7 @@ impl Startup for BinaryWorld {
             starts: real.starts,
             is_running: real.job.is_some(),
             exit,
+            ended_at: real.ended_at,
             ..ContainerState::default()
         }
     }

@@ -37,12 +37,18 @@ settings! {
         /// Whether the arbiters are sentinels whose output shows the steps of a failover.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         logs_votes: bool = false,
+        /// The addresses of the user's application, if the clients use that in the place of the database.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        application: Option<String> = None,
         /// Whether a run may begin although the cluster is incomplete, for example because a replica does not replicate.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         starts_degraded: bool = false,
         /// The digests that the files and images had when the drills were written.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         digests: BTreeMap<String, String> = BTreeMap::new(),
+        /// The variables that the files took from the shell at that time, without passwords. They are only shown and compared.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        shell: BTreeMap<String, String> = BTreeMap::new(),
         /// A digest of the parts of the files from which the drills follow. If it changes, the drills must be updated.
         basis: String = String::new(),
         /// The time from the moment at which the cluster has formed to the first operation.

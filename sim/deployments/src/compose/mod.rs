@@ -26,6 +26,10 @@ use firedrill_simulator::world::{Layout, Resolution};
 use plan::Plan;
 use std::collections::BTreeMap;
 
+/// The key of the digest that covers the variables of the shell.
+#[doc(hidden)]
+pub const SHELL: &str = "a variable of the shell";
+
 /// Each is at least one real process of this machine.
 const CONTAINERS_MAX: usize = 100;
 
@@ -45,6 +49,18 @@ impl Config {
     /// A file or an image is missing or invalid.
     pub fn current_digests(&self) -> Result<BTreeMap<String, String>, String> {
         Ok(Plan::read(self)?.digests())
+    }
+
+    /// The variables that the project takes from the shell now, in the form of `shell`.
+    #[doc(hidden)]
+    pub fn current_shell(&self) -> BTreeMap<String, String> {
+        Plan::read(self).map(|plan| plan.shell()).unwrap_or_default()
+    }
+
+    /// The files and folders of the host that the project reads or mounts. There are none if it cannot be read.
+    #[doc(hidden)]
+    pub fn host_paths(&self) -> Vec<std::path::PathBuf> {
+        Plan::read(self).map(|plan| plan.host_paths()).unwrap_or_default()
     }
 
     /// The names of the containers on each machine that hints have defined.

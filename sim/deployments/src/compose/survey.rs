@@ -62,6 +62,8 @@ impl Survey {
             shards: formation.shards.clone(),
             has_primary: summary::has_primary(subject, formation),
             logs_votes: formation.logs_votes,
+            application: summary::application(formation),
+            shell: plan.shell(),
             starts_degraded: !formation.flaws.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),

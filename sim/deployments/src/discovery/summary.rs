@@ -22,6 +22,12 @@ pub(crate) fn asks_sentinels(subject: &Subject, formation: &Formation) -> bool {
     formation.group.is_some() && subject.instances.iter().all(|it| !it.hints.tell_primary())
 }
 
+/// The addresses of the user's application, if the clients use that in the place of the database.
+pub(crate) fn application(formation: &Formation) -> Option<String> {
+    let client = formation.client.as_ref().filter(|_| formation.route == Route::Application)?;
+    Some(listed(&Vec::from_iter(client.servers.iter().map(ToString::to_string))))
+}
+
 pub(crate) fn nodes(subject: &Subject, formation: &Formation) -> Vec<Node> {
     let mut nodes = subject.nodes.clone();
     for (at, node) in nodes.iter_mut().enumerate() {
@@ -69,6 +75,7 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
             NodeRole::Data => "data nodes",
             NodeRole::Arbiter => "arbiters",
             NodeRole::Proxy => "proxies",
+            NodeRole::Service if formation.route == Route::Application => "other containers",
             NodeRole::Service => "other containers, which run but get no workload",
             NodeRole::Job => "jobs, which end before a drill begins",
         };
@@ -103,7 +110,14 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
             formation.group.as_deref().unwrap_or_default()
         ),
         Route::Proxies => format!("clients connect through {}", listed(&proxies)),
-        Route::Hinted | Route::Application => format!("clients work as {} says", subject.origin_of_client()),
+        Route::Hinted => format!("clients work as {} says", subject.origin_of_client()),
+        Route::Application => {
+            format!(
+                "clients use your application at {}, as {} says",
+                application(formation).unwrap_or_default(),
+                subject.origin_of_client()
+            )
+        }
     });
     choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
     let used = subject.catalog.own().filter(|product| is_used(product, formation));

@@ -43,6 +43,9 @@ settings! {
         /// Whether the arbiters are sentinels whose output shows the steps of a failover.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         logs_votes: bool = false,
+        /// The addresses of the user's application, if the clients use that in the place of the database.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        application: Option<String> = None,
         /// Whether a run may begin although the cluster is incomplete, for example because a pod is not ready.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         starts_degraded: bool = false,

@@ -115,6 +115,7 @@ impl Survey {
             shards: formation.shards.clone(),
             service: formation.service.clone(),
             logs_votes: formation.logs_votes,
+            application: summary::application(formation),
             starts_degraded: !formation.flaws.is_empty(),
             omissions: cluster.omissions().iter().cloned().collect(),
             ..before.clone()

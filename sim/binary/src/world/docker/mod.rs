@@ -122,6 +122,7 @@ impl BinaryWorld {
             starts: real.starts,
             is_running: real.job.is_some(),
             exit: managed.exit,
+            ended_at: real.ended_at,
             is_finished: managed.is_finished,
             awaits_health: real.job.is_some()
                 && managed.spec.health_check.is_some()

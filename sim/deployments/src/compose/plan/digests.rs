@@ -1,8 +1,10 @@
 //! Computes the digests by which drills and stored runs notice that a project has changed.
 
 use super::Plan;
+use crate::compose::SHELL;
 use firedrill_binary::file_fingerprint;
 use firedrill_compose::{Service, Source};
+use firedrill_secrets::{MASK, is_secret_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
@@ -32,6 +34,25 @@ impl Plan {
         files
     }
 
+    /// The variables that the project takes from the shell, as a report may show them.
+    pub(in crate::compose) fn shell(&self) -> BTreeMap<String, String> {
+        let shown = |name: &String| {
+            let value = std::env::var(name).ok()?;
+            let hidden = self.project.passwords.hide(&format!("{name}={value}"));
+            let plain = hidden.strip_prefix(&format!("{name}=")).filter(|_| !is_secret_name(name));
+            Some((name.clone(), plain.unwrap_or(MASK).to_owned()))
+        };
+        self.project.shell_variables.iter().filter(|name| *name != "PWD").filter_map(shown).collect()
+    }
+
+    /// The files and folders of the host that the project reads or mounts.
+    pub(in crate::compose) fn host_paths(&self) -> Vec<PathBuf> {
+        let mounts = self.instances.iter().flat_map(|instance| &instance.service.mounts);
+        let bound = mounts
+            .filter_map(|mount| if let Source::Bind { path } = &mount.source { Some(path) } else { None });
+        self.project.files.iter().chain(bound).cloned().collect()
+    }
+
     /// The digests of the images, of the shell's variables, and of the files by their paths from the project's folder.
     pub(in crate::compose) fn digests(&self) -> BTreeMap<String, String> {
         let (project, mounted) = (&self.project, self.mounted_files());
@@ -45,7 +66,7 @@ impl Plan {
         };
         let variables: Vec<_> =
             project.shell_variables.iter().filter(|name| *name != "PWD").filter_map(variable).collect();
-        let shell = ("a variable of the shell".to_owned(), digest_of(&serde_json::json!(variables)));
+        let shell = (SHELL.to_owned(), digest_of(&serde_json::json!(variables)));
         let images =
             self.instances.iter().map(|it| (format!("image {}", it.service.image), it.image.digest.clone()));
         images

@@ -20,7 +20,8 @@ pub(crate) use servers::Server;
 
 use super::{HOW_TO_IGNORE, NodeRole, Subject};
 use firedrill_binary::activity::{self, Phase};
-use firedrill_binary::{Exit, Startup};
+use firedrill_binary::{ContainerState, Exit, Startup};
+use firedrill_terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -133,8 +134,10 @@ impl Watch<'_> {
                             .filter(|_| !is_final)
                             .unwrap_or(Obstacle { node, what, is_final });
                         let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
+                        let (first, rest) = what.split_at(what.find(". ").unwrap_or(what.len()));
+                        let others = self.also_failing(node);
                         return Err(format!(
-                            "{} s after the start of the containers, {what}{log}",
+                            "{first}, {} s after the start of the containers{others}{rest}{log}",
                             now.as_secs()
                         ));
                     }
@@ -144,32 +147,52 @@ impl Watch<'_> {
         Err(format!("the cluster kept restarting or changing its primary for {} s", START_WITHIN.as_secs()))
     }
 
+    /// Returns the containers that have failed and not recovered, with the likeliest cause first. That is the one that failed first,
+    /// unless it is only restarting until a server is there.
+    fn failing(&self) -> Vec<(usize, ContainerState, Exit)> {
+        // Docker pauses for up to a minute before a restart.
+        const RECOVERED_AFTER: Duration = Duration::from_secs(70);
+        let failure = |node: usize| {
+            let state = self.world.state(node);
+            let exit =
+                state.exit.filter(|exit| *exit != Exit::Code(0) || self.have_served.contains(&node))?;
+            let is_recent = state.ended_at.is_some_and(|(_, last)| self.world.now() < last + RECOVERED_AFTER);
+            (!state.is_running || is_recent).then_some((node, state, exit))
+        };
+        let mut all: Vec<_> = self.subject.watched().filter_map(failure).collect();
+        all.compact_sort_by_key(|(node, it, _)| {
+            (!it.is_finished && !self.have_served.contains(node), it.ended_at)
+        });
+        all
+    }
+
+    /// Names the other failing containers in a sentence that follows a full stop.
+    fn also_failing(&self, except: Option<usize>) -> String {
+        let others = self.failing().into_iter().filter(|(node, ..)| Some(*node) != except);
+        match Vec::from_iter(others.map(|(node, _, exit)| format!("{} ({exit})", self.name(node)))) {
+            none if none.is_empty() => String::new(),
+            others => format!(". Also failing: {}", others.join(", ")),
+        }
+    }
+
     /// A container that keeps failing explains a failed start best, even if it happens to run at the moment.
     fn crash_loop(&self) -> Option<Obstacle> {
         const STARTS_MIN: u32 = 6;
-        let states = self.subject.watched().map(|node| (node, self.world.state(node)));
-        let failing = states.filter(|(_, it)| it.starts >= STARTS_MIN && it.exit != Some(Exit::Code(0)));
-        let (node, state) = failing.max_by_key(|(_, it)| (!it.is_running, it.starts))?;
+        let (node, state, exit) = self.failing().into_iter().find(|(_, it, _)| it.starts >= STARTS_MIN)?;
         Some(self.obstacle(
             node,
-            &format!(
-                "has started {} times, and last ended with {}. {HOW_TO_IGNORE}",
-                state.starts, state.exit?
-            ),
+            &format!("has started {} times, and last ended with {exit}. {HOW_TO_IGNORE}", state.starts),
         ))
     }
 
     /// Fails while a container is broken, has not been started, or has not done its work.
     fn check_containers(&self) -> Result<(), Obstacle> {
         let states = || self.subject.watched().map(|node| (node, self.world.state(node)));
-        for (node, state) in states().filter(|(_, state)| !state.is_running) {
-            if let Some(exit) =
-                state.exit.filter(|exit| *exit != Exit::Code(0) || self.have_served.contains(&node))
-            {
-                let how = if state.is_finished { "has ended" } else { "keeps ending" };
-                let obstacle = self.obstacle(node, &format!("{how} with {exit}. {HOW_TO_IGNORE}"));
-                return Err(Obstacle { is_final: state.is_finished, ..obstacle });
-            }
+        if let Some((node, state, exit)) = self.failing().into_iter().find(|(_, state, _)| !state.is_running)
+        {
+            let how = if state.is_finished { "has ended" } else { "keeps ending" };
+            let obstacle = self.obstacle(node, &format!("{how} with {exit}. {HOW_TO_IGNORE}"));
+            return Err(Obstacle { is_final: state.is_finished, ..obstacle });
         }
         for (node, state) in states() {
             if state.starts == 0 {
