@@ -43,7 +43,7 @@ pub use analysis::{clients, cover, damage, headline, side_by_side, summarise, ta
 pub use experiments::{compare, confirmation, hunt, shrink, sweep, why};
 pub use formats::{annotations, hgrm, html, human, json, junit, markdown, screen, svg, trace, watch};
 use result::Campaign;
-pub use run::{lanes, timeline};
+pub use run::{clues, lanes, timeline};
 use std::io;
 
 /// The name of [`timeline`] in earlier releases.

@@ -195,7 +195,8 @@ pub fn answered_earlier(s: &ScenarioSummary) -> Option<&Figure> {
 
 /// The longest time without an answer, if it has ended and is clearly shorter than this recovery time or write gap.
 pub(crate) fn answered_before(s: &ScenarioSummary, recovery: f64) -> Option<&Figure> {
-    let no_answer = s.clients.no_answer_ms.as_ref().filter(|longest| longest.censored == 0)?;
+    let no_answer =
+        s.clients.no_answer_ms.as_ref().filter(|longest| longest.censored == 0 && s.rto_ms.censored == 0)?;
     (recovery - no_answer.max > WORTH_SAYING_MS.max(recovery / 10.0)).then_some(no_answer)
 }
 

@@ -4,7 +4,9 @@
 
 pub use crate::text::Mood;
 
+use super::account::Account;
 use super::clients::{answered_before, answered_earlier, hung, largest, waited};
+use super::cover::objectives::Row;
 use super::damage;
 use crate::result::comparison::Change;
 use crate::result::{
@@ -97,7 +99,21 @@ pub(crate) fn keeps_loss_target(s: &ScenarioSummary) -> bool {
 /// The four answers.
 pub fn answers(campaign: &Campaign) -> [Answer; 4] {
     let scenarios: Vec<&ScenarioSummary> = campaign.scenarios.iter().map(|s| &s.summary).collect();
-    [held(campaign, &scenarios), outage(campaign, &scenarios), lost(&scenarios), sure(&scenarios)]
+    let account = Account::of(campaign);
+    let counted: Vec<&ScenarioSummary> = account.summaries().collect();
+    let mut all = [held(campaign, &scenarios), outage(&account, &counted), lost(&counted), sure(&scenarios)];
+    // A limit that Firedrill chose is no reason for a green answer.
+    let is_unjudged =
+        |row: Row<'_>| row.mood == Mood::Plain && (row.recovery.is_default || row.loss.is_default);
+    for (answer, is_plain) in all
+        .iter_mut()
+        .zip([account.rows().any(is_unjudged), account.rows().any(|row| row.recovery.is_default)])
+    {
+        if is_plain && answer.mood == Mood::Good {
+            answer.mood = Mood::Plain;
+        }
+    }
+    all
 }
 
 /// Number of scenarios per verdict, worst first, leaving out what did not occur.
@@ -177,7 +193,7 @@ fn names(scenarios: &[&ScenarioSummary], verdict: Verdict) -> String {
 /// Missed expectations that the answer names.
 const OUTAGES_NAMED_MAX: usize = 3;
 
-fn outage(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
+fn outage(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> Answer {
     let question = "How long was the outage?";
     let hung = all_clients_hung(scenarios);
     let with_hung = |short: String| match &hung {
@@ -185,7 +201,7 @@ fn outage(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         None => short,
     };
     let Some(worst) = slowest(scenarios) else {
-        let (short, mut lines, mood) = match longest_gap(campaign) {
+        let (short, mut lines, mood) = match longest_gap(account) {
             Some((short, line)) => (with_hung(short), vec![line], Mood::Plain),
             None => ("Not measured".to_owned(), vec![], Mood::Unsure),
         };
@@ -314,15 +330,15 @@ fn answers_that_did_not_last(scenarios: &[&ScenarioSummary]) -> Option<String> {
 
 /// The answer where no fault strikes from which a recovery could be counted, as in a rolling restart: the longest time between
 /// two writes that were kept, and in which scenario.
-fn longest_gap(campaign: &Campaign) -> Option<(String, String)> {
+fn longest_gap(account: &Account<'_>) -> Option<(String, String)> {
     let longest = |scenario: &ScenarioResult| scenario.gathered().longest_gap;
-    let gaps = campaign.scenarios.iter().filter_map(|s| Some((longest(s)?, &s.summary)));
+    let gaps = account.results().iter().filter_map(|s| Some((longest(s)?, &s.summary)));
     let order = |(a, _): &(Span, _), (b, _): &(Span, _)| (a.censored, a.ms).partial_cmp(&(b.censored, b.ms));
     let (gap, s) = gaps.max_by(|a, b| order(a, b).unwrap_or(Ordering::Equal))?;
     if gap.ms == 0.0 {
         return Some(("Not at all".to_owned(), "Every write probe was acknowledged.".to_owned()));
     }
-    let scenarios: Vec<&ScenarioSummary> = campaign.scenarios.iter().map(|s| &s.summary).collect();
+    let scenarios: Vec<&ScenarioSummary> = account.summaries().collect();
     let no_answer = answered_before(s, gap.ms).and_then(|_| longest_no_answer(&scenarios));
     let why = "no fault struck from which to count a recovery";
     Some((
@@ -342,7 +358,8 @@ fn slowest<'a>(scenarios: &[&'a ScenarioSummary]) -> Option<&'a ScenarioSummary>
     })
 }
 
-/// The phase with the largest share of the recovery time; `None` if more time belongs to no phase.
+/// The phase with the largest share of the recovery time; `None` if more time belongs to no phase, or if the
+/// beginning of that phase was not observed. It then includes the phases before it.
 pub fn longest_phase(scenario: &ScenarioSummary) -> Option<(&'static str, PhaseSummary)> {
     let named = scenario.phases_ms.named();
     let known = || named.iter().filter_map(|(name, _, phase)| Some((*name, (*phase)?)));
@@ -352,7 +369,10 @@ pub fn longest_phase(scenario: &ScenarioSummary) -> Option<(&'static str, PhaseS
         _ => Some(next),
     });
     let unknown = 1.0 - known().filter_map(|(_, phase)| phase.share).sum::<f64>();
-    longest.filter(|(_, phase)| phase.share.is_none_or(|share| share > unknown))
+    let phases = &scenario.phases_ms;
+    let has_beginning =
+        |name: &str| if name == "redirect" { phases.promote.is_some() } else { phases.detect.is_some() };
+    longest.filter(|(name, phase)| has_beginning(name) && phase.share.is_none_or(|share| share > unknown))
 }
 
 /// Whether the 99th percentile is known to be above the scenario's target.

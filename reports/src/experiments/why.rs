@@ -134,7 +134,12 @@ impl Why {
 
     /// The result in a sentence: the cause if it is known, and else the deciding event.
     pub fn headline(&self) -> String {
-        self.cause.as_deref().map_or_else(|| self.decided(), capitalised)
+        match &self.cause {
+            // A clue begins with the name of a member, which must stay as it is.
+            Some(cause) if cause.ends_with(['.', '\u{201d}']) => cause.clone(),
+            Some(cause) => capitalised(cause),
+            None => self.decided(),
+        }
     }
 
     /// When the failure was decided, in a sentence.
@@ -154,6 +159,7 @@ impl Why {
                 format!("Decided {at} {:.3} s: {what}", point.ms / 1_000.0)
             }
             (None, _) if self.partial => "Interrupted before the deciding event was found".to_owned(),
+            (None, None) => "The deciding event was not sought".to_owned(),
             (None, Some(first)) if first.part() > 0.8 => {
                 "It was decided from the beginning: neither chance nor an earlier end of the faults averts it"
                     .to_owned()
@@ -164,6 +170,9 @@ impl Why {
 
     /// What the curve means.
     pub fn meaning(&self) -> String {
+        if self.curve.is_empty() && !self.partial {
+            return "Add `--runs 2` to search for that event, with about 80 further runs.".to_owned();
+        }
         let (how, at) = match self.differs {
             BranchVariation::Chance => ("the run goes on with other random delays", "from"),
             BranchVariation::FaultsEnd => ("all faults end", "at"),
@@ -228,11 +237,11 @@ impl Why {
             h1 { (headline) } "\n"
             p { ((decided + &self.meaning()).replace('`', "")) } "\n"
             p.soft { (self.scenario) ", seed " (self.seed.0) "; " (self.runs) " runs." } "\n"
-            figure { div.chart.insight tabindex="0" { (PreEscaped(self.drawing())) } } "\n"
+            @if !self.curve.is_empty() { figure { div.chart.insight tabindex="0" { (PreEscaped(self.drawing())) } } "\n" }
             @if self.partial && self.turning_point.is_some() {
                 p.unsure { "The search was interrupted: the moment may be less exact." } "\n"
             }
-            h2 { "What happened around it" } "\n"
+            @if !self.around.is_empty() { h2 { "What happened around it" } "\n" }
             ol.moments {
                 @for point in &self.around {
                     @let here = self.turning_point.as_ref() == Some(point);

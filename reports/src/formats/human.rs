@@ -56,7 +56,9 @@ impl Human {
             let whole = crate::analysis::whole::again(s).map(|when| format!("whole again: {when}"));
             let figures =
                 s.expected_damage().map(damage::as_expected).into_iter().chain(lost).chain(call).chain(whole);
-            for note in figures.chain(backup).chain(clients::remarks(s)).chain(complaints(s)) {
+            let cause = s.cause.iter().map(|cause| format!("cause: {}", cause.sentences().join(" ")));
+            let clues = s.further_trouble().map(crate::result::cause::Clue::sentence).chain(cause);
+            for note in figures.chain(backup).chain(clients::remarks(s)).chain(complaints(s)).chain(clues) {
                 table.note(note);
             }
         }

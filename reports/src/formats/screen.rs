@@ -3,11 +3,14 @@
 
 use super::human::{begun, complaints, paint, verdict};
 use crate::Report;
+use crate::analysis::account::Account;
 use crate::analysis::clients::{
     WORTH_SAYING_MS, answers_did_not_last, given_up, largest, lost_by_failover, not_promoted, nothing_left,
     remarks, reported,
 };
-use crate::analysis::cover::objectives::longest_gap;
+use crate::analysis::cover::advice::{paragraph, steps};
+use crate::analysis::cover::objectives::{Row, longest_gap, unnoticed_ms};
+use crate::analysis::cover::sentences::no_advice;
 use crate::analysis::damage;
 use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
@@ -55,8 +58,11 @@ impl Screen {
             writeln!(out, "{}", self.style.dim(&line))?;
         }
         let begun = begun(campaign);
+        let account = Account::of(campaign);
         if begun.len() <= HANDFUL {
-            begun.iter().try_for_each(|scenario| self.describe(&scenario.summary, out))?;
+            for row in account.rows().filter(|row| row.summary.runs > 0 || !campaign.partial) {
+                self.describe(&campaign.scenarios[row.index], &row, out)?;
+            }
         } else {
             self.failures(&begun, out)?;
             let table = if begun.len() <= LINES { by_scenario(&begun) } else { by_system(&begun) };
@@ -65,6 +71,7 @@ impl Screen {
         }
         self.tables_of_all(campaign, begun.len(), out)?;
         self.baseline(campaign, out)?;
+        self.conclusion(campaign, &account, (HANDFUL + 1..=LINES).contains(&begun.len()), out)?;
         let waiting = campaign.scenarios.len() - begun.len();
         if waiting > 0 {
             writeln!(out, "without a finished run: {}", plural(waiting as u64, "scenario"))?;
@@ -100,7 +107,9 @@ fn looks_at_losses(s: &ScenarioSummary) -> bool {
 
 impl Screen {
     /// Everything that clients noticed in one scenario.
-    fn describe(&self, s: &ScenarioSummary, out: &mut dyn io::Write) -> io::Result<()> {
+    fn describe(&self, result: &ScenarioResult, row: &Row<'_>, out: &mut dyn io::Write) -> io::Result<()> {
+        let s = &result.summary;
+        let mut table = figures(result, row);
         let (outcome, mood) = s.outcome();
         let result = match s.verdict {
             Verdict::Ok if s.only_measured() => format!("measured, {}", plural(s.runs, "run")),
@@ -111,40 +120,6 @@ impl Screen {
             }
         };
         writeln!(out, "{}  {}", self.style.bold(&printable(&s.name)), self.style.of(mood, &result))?;
-        let mut table = Table::new(&["", ""]);
-        if let Some(programs) = s.programs.as_ref().filter(|programs| !programs.software.is_empty()) {
-            table.row(["real programs", &format!("{}, in virtual time", programs.software)]);
-            if !programs.disk_mode.is_empty() {
-                table.row(["disk mode", &programs.disk_mode]);
-            }
-            for (name, how) in &programs.caveats {
-                table.row(["unlike Linux", &printable(&format!("{name}: {how}"))]);
-            }
-        }
-        table.row(["recovery", &recovery(s)]);
-        // Time before the first answer is part of the recovery only.
-        let is_known =
-            |longest: &&Figure| longest.max > 0.0 || s.rto_ms.max.is_none_or(|slowest| slowest == 0.0);
-        if let Some(longest) = s.clients.no_answer_ms.as_ref().filter(is_known) {
-            table.row(["no answer", &no_answer(longest, answers_did_not_last(s))]);
-        }
-        if let Some(call) = &s.clients.longest_call_ms {
-            table.row(["longest call", &format!("{} until it succeeded or failed", largest(call))]);
-        }
-        table.row(["lost writes", &loss(s)]);
-        if let Some(twice) = applied_twice(&s.rpo) {
-            table.row(["applied twice", &twice]);
-        }
-        table.row(["two primaries", &two_primaries(s)]);
-        if let Some(shared) = damage::longest_shared_address(s) {
-            table.row(["split-brain", &printable(&shared)]);
-        }
-        if let Some(when) = crate::analysis::whole::again(s) {
-            table.row(["whole again", &when]);
-        }
-        if let Some(backup) = &s.backup {
-            table.row(["backups", &backup.words()]);
-        }
         for remark in remarks(s) {
             table.row(["note", &remark]);
         }
@@ -160,6 +135,12 @@ impl Screen {
         }
         for complaint in complaints(s) {
             table.row(["", &complaint]);
+        }
+        s.further_trouble()
+            .filter(|_| !s.is_control())
+            .for_each(|clue| table.row(["note", &clue.sentence()]));
+        if s.cause.is_some() {
+            table.row(["cause", &s.why().join(" ")]);
         }
         write!(out, "{}", table.text(self.width, self.style))
     }
@@ -179,7 +160,10 @@ impl Screen {
             let not_promoted = not_promoted(s).filter(|_| !only_lost || nothing_left(s).is_none());
             let lost = nothing_left(s).or_else(|| lost_by_failover(s).filter(|_| are_losses.contains(&true)));
             let why = lost.into_iter().chain(not_promoted).chain(reported(s)).chain(given_up(s));
-            why.for_each(|why| table.note(why));
+            match s.cause.as_ref().filter(|cause| !cause.clues.is_empty() && s.programs.is_some()) {
+                Some(cause) => table.note(format!("cause: {}", cause.sentences().join(" "))),
+                None => why.for_each(|why| table.note(why)),
+            }
             write!(out, "{}", table.text(self.width, self.style))?;
             if let Some(first) = s.failures.first() {
                 // Not wrapped: it could not be pasted.
@@ -191,6 +175,38 @@ impl Screen {
             writeln!(out, "{more} did not pass; --full shows all")?;
         }
         if bad.is_empty() { Ok(()) } else { writeln!(out) }
+    }
+
+    /// Repeats the claims of the report's summary below a table, and names the untested changes.
+    fn conclusion(
+        &self,
+        campaign: &Campaign,
+        account: &Account<'_>,
+        has_table: bool,
+        out: &mut dyn io::Write,
+    ) -> io::Result<()> {
+        for trouble in account.trouble().iter().filter(|_| has_table).take(COMPLAINTS) {
+            write!(
+                out,
+                "{}",
+                paragraph("note", &format!("{}: {}", trouble.summary.name, trouble.text()), self.width)
+            )?;
+        }
+        let results = if has_table { account.results_in_words() } else { Vec::new() };
+        let sentences: Vec<String> = results.into_iter().chain(account.without_objectives()).collect();
+        if !sentences.is_empty() {
+            write!(out, "{}", paragraph("summary", &sentences.join(" "), self.width))?;
+        }
+        let cover = &campaign.cover;
+        if cover.advice.is_none() && cover.candidates.iter().any(|step| !step.lines.is_empty()) {
+            write!(
+                out,
+                "{}{}",
+                paragraph("advice", no_advice(campaign), self.width),
+                steps(&cover.candidates, self.width)
+            )?;
+        }
+        Ok(())
     }
 
     /// Names the scenarios with a fault that was cut short, for which a table has no room.
@@ -246,6 +262,53 @@ impl Screen {
     }
 }
 
+/// The figures of one scenario, each beside its label.
+fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
+    let (s, mut table) = (&result.summary, Table::new(&["", ""]));
+    if let Some(programs) = s.programs.as_ref().filter(|programs| !programs.software.is_empty()) {
+        table.row(["real programs", &format!("{}, in virtual time", programs.software)]);
+        if !programs.disk_mode.is_empty() {
+            table.row(["disk mode", &programs.disk_mode]);
+        }
+        for (name, how) in &programs.caveats {
+            table.row(["unlike Linux", &printable(&format!("{name}: {how}"))]);
+        }
+    }
+    table.row(["recovery", &recovery(result, row)]);
+    if let Some(gap) = longest_gap(result).filter(|gap| gap.ms > 0.0 && s.rto_ms.samples > 0) {
+        table.row([
+            "write gap",
+            &format!("{} between two writes that were kept", crate::analysis::clients::waited(&gap)),
+        ]);
+    }
+    let has_waited = s.clients.longest_wait_ms.is_some_and(|wait| wait.max >= WORTH_SAYING_MS);
+    // Time before the first answer is part of the recovery only.
+    let is_known = |longest: &&Figure| {
+        longest.max > 0.0 || s.rto_ms.max.is_none_or(|slowest| slowest == 0.0) && !has_waited
+    };
+    if let Some(longest) = s.clients.no_answer_ms.as_ref().filter(is_known) {
+        table.row(["no answer", &no_answer(longest, answers_did_not_last(s))]);
+    }
+    if let Some(call) = &s.clients.longest_call_ms {
+        table.row(["longest call", &format!("{} until it succeeded or failed", largest(call))]);
+    }
+    table.row(["lost writes", &loss(s)]);
+    if let Some(twice) = applied_twice(&s.rpo) {
+        table.row(["applied twice", &twice]);
+    }
+    table.row(["two primaries", &two_primaries(s)]);
+    if let Some(shared) = damage::longest_shared_address(s) {
+        table.row(["split-brain", &printable(&shared)]);
+    }
+    if let Some(when) = crate::analysis::whole::again(s) {
+        table.row(["whole again", &when]);
+    }
+    if let Some(backup) = &s.backup {
+        table.row(["backups", &backup.words()]);
+    }
+    table
+}
+
 /// The scenarios that did not pass.
 fn worst_first<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioResult>) -> Vec<&'a ScenarioSummary> {
     let summaries = scenarios.into_iter().map(|s| &s.summary);
@@ -255,20 +318,30 @@ fn worst_first<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioResult>) -> V
 }
 
 /// `median 6.26 s, slowest 6.34 s, target 9.00 s; detect takes 79 % of it`
-fn recovery(s: &ScenarioSummary) -> String {
-    let rto = &s.rto_ms;
+fn recovery(result: &ScenarioResult, row: &Row<'_>) -> String {
+    let (s, rto) = (&result.summary, &result.summary.rto_ms);
     if rto.samples == 0 {
         return if s.faults.injected == 0 { "no fault" } else { "not measured" }.to_owned();
     }
-    let mut text = format!("median {}, slowest {}", percentile(rto, "p50"), percentile(rto, "max"));
+    let mut text = match unnoticed(result) {
+        Some(gap) => format!("no probe failed, and writes were at most {} apart", ms(gap)),
+        None => format!("median {}, slowest {}", percentile(rto, "p50"), percentile(rto, "max")),
+    };
     if let Some(target) = rto.target {
         let missed = if over_target(rto) { " MISSED" } else { "" };
-        text += &format!(", target {}{missed}", ms(target));
+        let word = if row.recovery.is_default { "default limit" } else { "target" };
+        text += &format!(", {word} {}{missed}", ms(target));
     }
     if let Some((name, share)) = longest_phase(s).and_then(|(name, phase)| Some((name, phase.share?))) {
         text += &format!("; {name} takes {} of it", percent(share));
     }
     text
+}
+
+/// Returns the limit of an outage that was too short for any probe to fail.
+fn unnoticed(result: &ScenarioResult) -> Option<f64> {
+    let rto = &result.summary.rto_ms;
+    unnoticed_ms(result).filter(|_| rto.max == Some(0.0) && rto.censored == 0)
 }
 
 fn loss(s: &ScenarioSummary) -> String {
@@ -309,7 +382,10 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
             Some(gap) => {
                 ["write gap".to_owned(), format!("{}{}", if gap.censored { "> " } else { "" }, ms(gap.ms))]
             }
-            None => ["p50", "max"].map(|name| known(s.rto_ms.samples, percentile(&s.rto_ms, name))),
+            None => ["p50", "max"].map(|name| match unnoticed(scenario) {
+                Some(gap) => format!("< {}", ms(gap)),
+                None => known(s.rto_ms.samples, percentile(&s.rto_ms, name)),
+            }),
         };
         let all_lost = if s.rpo.runs_with_nothing_left > 0 { "> " } else { "" };
         let brain = match s.split_brain.runs {

@@ -42,6 +42,18 @@ pub struct Cover {
     /// The scenarios in which a failover would go unnoticed, because no process says that it is the primary.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_roles: Vec<String>,
+    /// The variables of the shell and the overrides that define the tested configuration, without passwords.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub configuration: Vec<String>,
+    /// For each scenario, the expectations whose limits Firedrill chose, because the user gave no objective.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub proposed: BTreeMap<String, Vec<String>>,
+    /// For each scenario, the kinds of its faults. Earlier releases stored a sentence in `untested` instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub faults: Option<BTreeMap<String, Vec<String>>>,
+    /// The changes that fit the causes of the failures, and were not measured.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub candidates: Vec<Step>,
     /// The changes that help most, if they were measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advice: Option<Advice>,
@@ -63,9 +75,15 @@ pub struct Advice {
     /// The scenarios that were left out, because they are inconclusive on the model.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub inconclusive: Vec<String>,
-    /// For a system without a model, the changes that the folders of its servers suggest. They have no figures.
+    /// The changes that the folders of the servers suggest, and that could not be made. They have no figures.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested: Vec<Step>,
+    /// Whether the changes were measured on the real programs, and not on a model.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub on_real_programs: bool,
+    /// A sentence for each change that was tried on the real programs and is not recommended.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rejected: Vec<String>,
 }
 
 /// One change and the figures with it.
@@ -79,6 +97,24 @@ pub struct Step {
     pub cost: String,
     /// The figures of each scenario, in the order of [`Advice::today`].
     pub scenarios: Vec<Figures>,
+    /// The lines to change in the user's files, if they were found.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub lines: Vec<ChangedLine>,
+}
+
+/// One line of a user's file, before and after a change. Passwords are masked.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ChangedLine {
+    /// The path of the file, from the folder of the deployment's first file.
+    pub file: String,
+    /// The number of the line, starting at 1.
+    pub line: u64,
+    /// The present text. It is empty if `after` is a new line below this one.
+    pub before: String,
+    /// The new text. It is empty if the line is removed.
+    pub after: String,
 }
 
 /// The worst run of one scenario.

@@ -5,6 +5,7 @@
 //! Times are numbers of milliseconds. `null` means *not measured* or *does not exist*, and never stands
 //! for 0. Seeds are strings in JSON, because JavaScript cannot represent all integers above 2^53.
 
+pub mod cause;
 pub mod comparison;
 pub mod cover;
 pub mod gathered;
@@ -79,6 +80,9 @@ pub struct RunLine {
     /// The verdicts of the expectations that a single run can meet or break.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expectations: Vec<RunExpectation>,
+    /// The observations that can explain the run's failure. A run of a model has them only if it failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clues: Vec<cause::Clue>,
     /// The length of the run in simulated seconds, or in real seconds on `tcp`.
     pub sim_seconds: f64,
     /// The CPU time of the run in seconds. It is left out of all output that must be byte-identical between
@@ -326,6 +330,12 @@ pub struct ScenarioSummary {
     /// The notes that make the result inconclusive, such as a fault without effect.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unproven: Vec<String>,
+    /// The reason why a run failed, or `null` if none did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<cause::Cause>,
+    /// The first clue of each kind that deserves a note in any run, such as a failed hook or a loss that the scenario allows.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub trouble: Vec<cause::Clue>,
     /// How faults were cut short, whether the scenario allows it or not; empty if none was.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub shortened: String,
@@ -821,7 +831,8 @@ impl FailureLine {
     /// Only kernel runs can be shrunk.
     pub fn shrink(&self) -> Option<String> {
         let on_kernel = !self.replay.contains(" --backend ");
-        on_kernel.then(|| self.replay.replacen("firedrill replay", "firedrill shrink", 1))
+        let replay = self.replay.rsplit_once(" --setup ").map_or(self.replay.as_str(), |(start, _)| start);
+        on_kernel.then(|| replay.replacen("firedrill replay", "firedrill shrink", 1))
     }
 }
 

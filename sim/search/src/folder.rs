@@ -7,7 +7,7 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Capsule, Job, line_from};
 use firedrill_engine::explore::terse;
 use firedrill_engine::scenario::{Loaded, Scenario};
-use firedrill_reports::text::{printable, shell_word};
+use firedrill_reports::text::{escape, printable, shell_word};
 use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -26,6 +26,10 @@ pub struct Folder {
 /// The file of the finding with this index.
 pub(crate) fn file(folder: &Path, at: usize, ending: &str) -> PathBuf {
     folder.join(format!("{}.{ending}", at + 1))
+}
+
+fn timeline(at: usize) -> String {
+    format!("{}.timeline.html", at + 1)
 }
 
 pub(crate) fn replay(folder: &Path, at: usize, finding: &Finding) -> String {
@@ -58,7 +62,7 @@ fn stored(folder: &Path) -> Result<Search, Error> {
 
 fn has_numbered_files(folder: &Path) -> bool {
     let is_numbered = |(stem, ending): (&str, &str)| {
-        stem.parse::<u32>().is_ok() && ["capsule", "json", "html"].contains(&ending)
+        stem.parse::<u32>().is_ok() && ["capsule", "json", "html", "timeline.html"].contains(&ending)
     };
     folder
         .read_dir()
@@ -128,10 +132,10 @@ impl Folder {
         let capsule = Capsule::of(&scenario, plan.seed, &ran.outcome, &line).to_json_with(&ran.outcome);
         write(file(&self.path, at, "capsule"), &capsule)?;
         write(file(&self.path, at, "json"), &terse(&scenario))?;
-        write(
-            file(&self.path, at, "html"),
-            &page::of(finding, &scenario, ran, &replay(&self.path, at, finding)),
-        )?;
+        let [page, watched] =
+            page::of(finding, &scenario, ran, &replay(&self.path, at, finding), &timeline(at));
+        write(file(&self.path, at, "html"), &page)?;
+        write(self.path.join(timeline(at)), &watched)?;
         self.save(search).map(|()| capsule)
     }
 
@@ -161,10 +165,13 @@ impl Folder {
                 for ending in ["capsule", "json"] {
                     write(file(out, to, ending), &read(&file(path, from, ending))?)?;
                 }
-                write(
-                    file(out, to, "html"),
-                    &page::with_replay(&read(&file(path, from, "html"))?, &replay(out, to, finding)),
-                )?;
+                let (old, new) = (replay(path, from, finding), replay(out, to, finding));
+                let page = page::with_replay(&read(&file(path, from, "html"))?, &new);
+                write(file(out, to, "html"), &page::with_timeline(&page, &timeline(from), &timeline(to)))?;
+                // Earlier releases wrote no timeline.
+                if let Ok(watched) = read(&path.join(timeline(from))) {
+                    write(out.join(timeline(to)), &watched.replace(&escape(&old), &escape(&new)))?;
+                }
                 whole.findings.push(finding.clone());
             }
         }

@@ -4,20 +4,28 @@ use crate::lab::Ran;
 use crate::search::Finding;
 use crate::template::template;
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, Records, SimTime};
-use firedrill_engine::campaign::violations;
+use firedrill_engine::campaign::{cause_of, violations};
 use firedrill_engine::scenario::Scenario;
 use firedrill_reports::html::frame;
 use firedrill_reports::lanes::node_name;
 use firedrill_reports::result::{Seed, StoredRun};
 use firedrill_reports::text::{count, plural, printable};
 use firedrill_reports::timeline::story_within;
+use firedrill_reports::watch;
 use maud::{Markup, html};
 use std::collections::BTreeSet;
 
 const TIMELINE_MAX: usize = 30;
 const LOG_MAX: usize = 400;
 
-pub(crate) fn of(finding: &Finding, scenario: &Scenario, ran: &Ran, replay: &str) -> String {
+/// Returns the page, and the interactive timeline to which it links by the name `timeline`.
+pub(crate) fn of(
+    finding: &Finding,
+    scenario: &Scenario,
+    ran: &Ran,
+    replay: &str,
+    timeline: &str,
+) -> [String; 2] {
     let (records, measurement) = (&ran.outcome.records, &ran.measurement);
     let run = StoredRun {
         seed: Seed(finding.plan.seed),
@@ -30,12 +38,15 @@ pub(crate) fn of(finding: &Finding, scenario: &Scenario, ran: &Ran, replay: &str
     let story = story_within(TIMELINE_MAX, records, Some(measurement), &run.violations);
     let software = measurement.programs.as_ref().map_or("a model", |programs| &programs.software);
     let (load, log) = (&measurement.load, log(records));
+    let cause = cause_of(scenario, finding.plan.seed, records, measurement, &finding.rule.expect).sentences();
     let content = html! {
         p.product { "Firedrill finding" }
         h1.wrap { "Finding: " (printable(&finding.rule.symptom)) }
         p.soft { (scenario.name) ", seed " (finding.plan.seed) @if !software.is_empty() { ", on " (software) } ". It breaks " code { (finding.rule.expect) } "." }
         @if let Some(caveat) = finding.caveat() { p.unsure { "This finding is " (caveat) "." } }
         pre { @for line in finding.evidence.lines() { (printable(line)) "\n" } }
+        p.wrap { b { "Cause: " } (cause.join(" ")) }
+        (link(timeline))
         h2 { "Faults and settings" }
         @if finding.faults.is_empty() { p { "No fault is needed." } }
         ul.wrap {
@@ -55,7 +66,18 @@ pub(crate) fn of(finding: &Finding, scenario: &Scenario, ran: &Ran, replay: &str
         }
         (moments(log[log.len().saturating_sub(LOG_MAX)..].iter().cloned()))
     };
-    frame::page(&format!("Firedrill: {}", scenario.name), content)
+    let broken = [format!("not met: {}", finding.rule.expect)];
+    let watched = watch::page_with_cause(&scenario.name, &scenario.story, &run, (&broken, &[]), &cause);
+    [frame::page(&format!("Firedrill: {}", scenario.name), content), watched]
+}
+
+fn link(timeline: &str) -> Markup {
+    html! { p { a href=(timeline) { "Open the interactive timeline, with the servers' logs" } } }
+}
+
+/// Corrects the link on a page whose timeline has got another number.
+pub(crate) fn with_timeline(page: &str, old: &str, new: &str) -> String {
+    page.replace(&link(old).0, &link(new).0)
 }
 
 fn command(replay: &str) -> Markup {

@@ -2,6 +2,7 @@
 
 use crate::folder::{file, replay};
 use crate::search::{Finding, Search};
+use crate::variant::{NO_LOSS, NO_OLD_LOSS};
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::{count, plural, printable};
 use serde_json::{Value, json};
@@ -58,6 +59,9 @@ impl Search {
             .collect();
         let commands = plural(coverage.commands.values().sum(), "command");
         lines.push(format!("Checked: {}.", self.promises.join(", ")));
+        if !self.promises.iter().any(|promise| promise == NO_LOSS || promise.starts_with(NO_OLD_LOSS)) {
+            lines.push("Not checked: lost writes, because these settings do not promise to keep them. `firedrill run` measures the loss.".to_owned());
+        }
         lines.push(format!("Injected: {}.", [faults, vec![commands]].concat().join(", ")));
         let refused = coverage.commands.iter().filter(|(_, times)| **times == 0);
         lines.extend(refused.map(|(words, _)| {

@@ -44,6 +44,10 @@ pub(crate) fn checked(scenario: &Value) -> Result<Scenario, String> {
     })
 }
 
+/// The promises about lost writes, in words.
+pub(crate) const NO_LOSS: &str = "no lost write";
+pub(crate) const NO_OLD_LOSS: &str = "no loss of writes older than";
+
 impl Variant {
     pub fn new(mut base: Value, backend: Backend, description: &Description) -> Result<Variant, String> {
         base["duration"] = json!("10m");
@@ -138,8 +142,8 @@ impl Variant {
         let time = |time: Option<u64>, words: &str| time.map(|time| format!("{words} {}", ms(time as f64)));
         let usual = [
             flag(self.is_real, "no crash or failed assertion"),
-            flag(self.is_durable, "no lost write"),
-            time(self.replicates_within, "no loss of writes older than"),
+            flag(self.is_durable, NO_LOSS),
+            time(self.replicates_within, NO_OLD_LOSS),
             flag(self.is_linearizable, "linearizability"),
             flag(self.converges, "equal copies"),
             time(Some(self.recovery), "recovery within"),

@@ -2,7 +2,7 @@
 
 use super::objectives::{longest_outage, outage_in_words};
 use super::{listed, seconds};
-use crate::result::cover::{Advice, Figures, Step};
+use crate::result::cover::{Advice, ChangedLine, Figures, Step};
 use crate::result::{ScenarioResult, Verdict};
 use crate::table::{Table, wrap};
 use crate::text::{NOT_MEASURED, Style, plural, printable};
@@ -13,6 +13,9 @@ const GAIN_MIN: f64 = 0.25;
 
 /// The table of effects has at most this many figures that only improve.
 const GAINS_MAX: usize = 6;
+
+/// A change shows this many of its lines.
+const LINES_MAX: usize = 4;
 
 /// Up to this many scenarios are named in a sentence.
 const NAMED_MAX: usize = 4;
@@ -70,7 +73,21 @@ fn met(scenarios: &[Figures]) -> usize {
 impl Step {
     /// A change with its cost and the figures that were measured with it.
     pub fn new(change: &str, cost: &str, scenarios: Vec<Figures>) -> Step {
-        Step { change: change.to_owned(), cost: cost.to_owned(), scenarios }
+        Step { change: change.to_owned(), cost: cost.to_owned(), scenarios, lines: Vec::new() }
+    }
+
+    /// The first lines to change, each with its place.
+    pub(crate) fn lines_in_words(&self) -> Vec<String> {
+        let words =
+            |ChangedLine { file, line, before, after }: &ChangedLine| match (before.as_str(), after.as_str())
+            {
+                ("", _) => format!("{file}:{line}: add `{after}` below this line"),
+                (_, "") => format!("{file}:{line}: remove `{before}`"),
+                _ => format!("{file}:{line}: change `{before}` to `{after}`"),
+            };
+        let more = self.lines.len().saturating_sub(LINES_MAX) as u64;
+        let rest = (more > 0).then(|| format!("cover.json has {}", plural(more, "more line")));
+        self.lines.iter().take(LINES_MAX).map(words).chain(rest).collect()
     }
 }
 
@@ -111,10 +128,17 @@ impl Series {
         }
         series
     }
+
+    /// A scenario can pass or fail without a change of its times, for example if a member stays away.
+    fn of_verdicts(name: &str, passes: impl Iterator<Item = bool>) -> Series {
+        let as_time =
+            |passes: bool| Some(if passes { (0.0, "passes".to_owned()) } else { (1e3, "fails".to_owned()) });
+        Series::new(format!("Verdict of {name}"), passes.map(as_time).collect())
+    }
 }
 
 /// A few names, or their number.
-pub(super) fn some_scenarios(names: &[impl AsRef<str>]) -> String {
+pub(crate) fn some_scenarios(names: &[impl AsRef<str>]) -> String {
     if names.len() > NAMED_MAX { plural(names.len() as u64, "scenario") } else { listed(names) }
 }
 
@@ -122,36 +146,37 @@ impl Advice {
     /// How the changes were found, or why there are none.
     pub fn method(&self) -> String {
         let (tried, runs) = (plural(self.tried, "change"), plural(self.runs, "run"));
+        let subject = if self.on_real_programs { "the real programs" } else { "the model" };
         let method = match (self.tried, self.steps.len()) {
-            (0, _) if !self.untested.is_empty() => format!(
-                "Firedrill cannot measure changes on this system. It lists {} as untested, without knowing which of them you have made already. \
-                 `firedrill sweep` measures a change.",
-                plural(self.untested.len() as u64, "change")
-            ),
+            (0, _) if !self.untested.is_empty() => "Firedrill measured no change.".to_owned(),
+            (0, _) if self.on_real_programs => {
+                "Firedrill knows no setting that fits what happened, so it tried no change.".to_owned()
+            }
             (0, _) if !self.inconclusive.is_empty() => "No change was tried.".to_owned(),
             (0, _) => {
                 "Firedrill knows no change to try for this system. `firedrill sweep` measures your own."
                     .to_owned()
             }
-            (_, 0) => format!("Firedrill tried {tried} of settings on the model, and none helped clearly."),
+            (_, 0) => format!("Firedrill tried {tried} of settings on {subject}, and none helped clearly."),
             _ => format!(
-                "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on the model, together \
+                "Firedrill tried {tried} of settings, and lists those that helped most. It measured each one on {subject}, together \
                  with the ones above it, in {runs} of each scenario."
             ),
         };
         match self.inconclusive.len() {
             0 => method,
             count => format!(
-                "{method} The advice leaves out {}, which {} inconclusive on the model.",
+                "{method} The advice leaves out {}, which {} inconclusive on {subject}.",
                 some_scenarios(&self.inconclusive),
                 if count == 1 { "is" } else { "are" }
             ),
         }
     }
 
-    /// The changes that reports list. Only a campaign without measured changes has untested ones.
-    pub(crate) fn changes(&self) -> impl Iterator<Item = &Step> {
-        self.steps.iter().chain(&self.untested)
+    /// The sentence above the untested changes.
+    pub(crate) fn about_untested(&self) -> Option<&'static str> {
+        let why = "These changes are untested, because Firedrill did not find their place in your files. You may have made them already.";
+        (!self.untested.is_empty()).then_some(why)
     }
 
     /// The figures that the changes move, or `None` if no change is recommended.
@@ -171,6 +196,12 @@ impl Advice {
             ));
             all.push(Series::new(format!("Data loss in {name}"), figures().map(|s| loss(s?)).collect()));
         }
+        for (at, Figures { name, .. }) in self.today.iter().enumerate().filter(|_| self.on_real_programs) {
+            all.push(Series::of_verdicts(
+                name,
+                states().map(|scenarios| scenarios.get(at).is_some_and(|s| s.met)),
+            ));
+        }
         all.retain(|series| series.moves);
         all.compact_sort_by(|a, b| b.gain.total_cmp(&a.gain));
         // Every cost is shown, because a reader would act on the advice without looking for more.
@@ -181,7 +212,7 @@ impl Advice {
         let note = [
             (more > 0).then(|| format!("The changes also improve {}.", plural(more, "other figure"))),
             (!missed.is_empty())
-                .then(|| format!("Objectives are still missed in {}.", some_scenarios(&missed))),
+                .then(|| format!("With these changes, {} would still fail.", some_scenarios(&missed))),
         ];
         let heading = |count: usize| match count {
             0 => "Today".to_owned(),
@@ -190,7 +221,7 @@ impl Advice {
             _ => format!("With 1 to {count}"),
         };
         let passed = states().map(|scenarios| format!("{} of {}", met(scenarios), scenarios.len()));
-        let passed = ["Scenarios that meet their objectives".to_owned()].into_iter().chain(passed).collect();
+        let passed = ["Scenarios that pass".to_owned()].into_iter().chain(passed).collect();
         Some(Effects {
             headings: ["Worst run".to_owned()]
                 .into_iter()
@@ -206,23 +237,44 @@ impl Advice {
 
     /// The advice for a terminal, in lines of at most `width` characters.
     pub fn text(&self, width: usize) -> String {
-        let paragraph = |label: &str, text: &str| -> String {
-            let lines = wrap(&printable(text), width.saturating_sub(9)).into_iter().enumerate();
-            lines.map(|(at, line)| format!("{:<9}{line}\n", if at == 0 { label } else { "" })).collect()
-        };
-        let mut out = paragraph("advice", &self.method());
-        for (step, number) in self.changes().zip(1..) {
-            out += &paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost));
+        let mut out = paragraph("advice", &self.method(), width) + &steps(&self.steps, width);
+        if let Some(Effects { headings, rows, note }) = self.effects() {
+            let columns: Vec<usize> = (1..headings.len()).collect();
+            let mut table =
+                Table::new(&headings.iter().map(String::as_str).collect::<Vec<_>>()).right(&columns);
+            rows.iter().for_each(|row| table.row(row.iter().map(|cell| printable(cell))));
+            out.extend(
+                table
+                    .text(width.saturating_sub(7), Style::Plain)
+                    .lines()
+                    .map(|line| format!("       {line}\n")),
+            );
+            out.extend((!note.is_empty()).then(|| paragraph("", &note, width)));
         }
-        let Some(Effects { headings, rows, note }) = self.effects() else { return out };
-        let columns: Vec<usize> = (1..headings.len()).collect();
-        let mut table = Table::new(&headings.iter().map(String::as_str).collect::<Vec<_>>()).right(&columns);
-        rows.iter().for_each(|row| table.row(row.iter().map(|cell| printable(cell))));
         out.extend(
-            table.text(width.saturating_sub(7), Style::Plain).lines().map(|line| format!("       {line}\n")),
+            self.rejected
+                .iter()
+                .map(String::as_str)
+                .chain(self.about_untested())
+                .map(|note| paragraph("", note, width)),
         );
-        if note.is_empty() { out } else { out + &paragraph("", &note) }
+        out + &steps(&self.untested, width)
     }
+}
+
+/// Wraps a text for a terminal, beside its label.
+pub(crate) fn paragraph(label: &str, text: &str, width: usize) -> String {
+    let lines = wrap(&printable(text), width.saturating_sub(9)).into_iter().enumerate();
+    lines.map(|(at, line)| format!("{:<9}{line}\n", if at == 0 { label } else { "" })).collect()
+}
+
+/// Numbers the changes for a terminal.
+pub(crate) fn steps(all: &[Step], width: usize) -> String {
+    let step = |(step, number): (&Step, u32)| {
+        let lines: String = step.lines_in_words().iter().map(|line| paragraph("", line, width)).collect();
+        paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost), width) + &lines
+    };
+    all.iter().zip(1..).map(step).collect()
 }
 
 #[cfg(test)]
@@ -275,11 +327,11 @@ mod tests {
         assert_eq!(
             rows,
             [
-                ["Scenarios that meet their objectives", "0 of 1", "1 of 1", "0 of 1"],
+                ["Scenarios that pass", "0 of 1", "1 of 1", "0 of 1"],
                 ["Data loss in cut", "all data", "2.0 s", "0 s"],
                 ["Recovery time in cut", "6.0 s", "6.0 s", "12.0 s (worse)"],
             ]
         );
-        assert_eq!(note, "Objectives are still missed in cut.");
+        assert_eq!(note, "With these changes, cut would still fail.");
     }
 }

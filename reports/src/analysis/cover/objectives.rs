@@ -2,28 +2,32 @@
 //! objectives.
 
 use super::seconds;
+use crate::analysis::account::Account;
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
-use crate::result::{Campaign, ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
+use crate::result::{ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{Aggregation, Expectation, parse};
 use firedrill_checkers::measure::Span;
 
 /// With more rows, the summary would not fit on two pages.
-const ROWS_MAX: usize = 12;
+const ROWS_MAX: usize = 20;
+
+/// Stands in the place of an objective that the user has not given.
+const NOT_GIVEN: &str = "none given";
+const NO_LIMIT: &str = "–";
 
 /// Longer stories are cut at a sentence or a word. The details have them whole.
-const STORY_MAX: usize = 130;
+pub(crate) const STORY_MAX: usize = 130;
 
 pub(crate) const HEADINGS: [&str; 6] =
     ["Failure", "Recovery time", "Objective (RTO)", "Data loss", "Objective (RPO)", "Verdict"];
 
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time lasts from the failure until writes succeed \
-    again and are kept. A write gap is the longest time between two writes that were kept, and measures planned work. Data \
-    loss is the time during which writes were acknowledged and later lost. Clients see no outage in that time, although it \
-    can be part of a recovery time or a write gap.";
+    again and are kept. A write gap is the longest time between two writes that were kept. Data loss is the time during which \
+    writes were acknowledged and later lost.";
 
 /// One scenario.
 pub(crate) struct Row<'a> {
@@ -41,45 +45,105 @@ pub(crate) struct Row<'a> {
 }
 
 /// A figure beside its objective.
+#[derive(Default)]
 pub(crate) struct Measured {
     pub value: String,
     pub objective: String,
     pub is_missed: bool,
+    /// The figure and the user's objective as times, if they are times.
+    pub ms: Option<f64>,
+    pub bound_ms: Option<f64>,
+    /// Whether anything was lost, or clients could not write.
+    pub has_harm: bool,
+    /// Whether the outage had not ended, or the loss took all data.
+    pub is_open: bool,
+    /// Whether Firedrill chose the limit, and that limit in words if the figure exceeds it.
+    pub is_default: bool,
+    pub broken_default: Option<String>,
+}
+
+impl Measured {
+    pub fn has_objective(&self) -> bool {
+        !self.is_default && self.objective != NO_LIMIT
+    }
+
+    /// Firedrill's own limit is no objective, so the figure neither meets it nor misses it.
+    fn unless_proposed(self, judged: Option<&ExpectationResult>, proposed: &[String]) -> Measured {
+        if !judged.is_some_and(|it| proposed.contains(&it.expect)) {
+            return self;
+        }
+        let broken_default = self.is_missed.then_some(self.objective);
+        Measured {
+            objective: NOT_GIVEN.to_owned(),
+            is_missed: false,
+            bound_ms: None,
+            is_default: true,
+            broken_default,
+            ..self
+        }
+    }
 }
 
 /// The rows to show, and a sentence about the others. A campaign that is too large shows its worst scenarios.
-pub(crate) fn rows(campaign: &Campaign) -> (Vec<Row<'_>>, Option<String>) {
-    let mut all: Vec<(usize, &ScenarioResult)> = campaign.scenarios.iter().enumerate().collect();
+pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) {
+    let mut all: Vec<Row<'a>> = account.rows().collect();
     let weight = |s: &ScenarioSummary| Verdict::BY_WEIGHT.iter().position(|verdict| *verdict == s.verdict);
-    all.compact_sort_by_key(|(index, result)| (std::cmp::Reverse(weight(&result.summary)), *index));
+    all.compact_sort_by_key(|row| (std::cmp::Reverse(weight(row.summary)), row.index));
     let others = all.split_off(all.len().min(ROWS_MAX));
-    let passed = others.iter().filter(|(_, result)| result.summary.verdict == Verdict::Ok).count();
+    let passed = others.iter().filter(|row| row.summary.verdict == Verdict::Ok).count();
     let note = (!others.is_empty()).then(|| {
         format!(
             "The details list {}, of which {passed} passed.",
             plural(others.len() as u64, "more scenario")
         )
     });
-    (all.into_iter().map(|(index, result)| row(index, result)).collect(), note)
+    (all, note)
 }
 
-fn row(index: usize, result: &ScenarioResult) -> Row<'_> {
+/// `proposed` has the expectations whose limits Firedrill chose.
+pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[String]) -> Row<'a> {
     let s = &result.summary;
-    let (recovery, loss) = (recovery(result), loss(s));
+    let judged = |metrics: &[&str]| limit(s, metrics).map(|(_, judged)| judged);
+    let recovery = recovery(result).unless_proposed(judged(&RECOVERY_METRICS), proposed);
+    let loss = loss(s).unless_proposed(judged(&LOSS_METRICS), proposed);
+    let is_missed = recovery.is_missed || loss.is_missed;
+    let defaults = [&recovery, &loss]
+        .map(|it| it.broken_default.as_ref().map(|limit| format!("default limit: {limit}")));
+    let is_default_broken = defaults.iter().any(Option::is_some);
+    let mut reasons: Vec<String> = defaults.into_iter().flatten().chain(other_reasons(s)).collect();
     let (verdict, mood) = match (s.expected_damage(), s.verdict) {
         _ if s.runs == 0 => ("Not run".to_owned(), Mood::Unsure),
         (Some(damage), _) => (format!("As expected: shows {damage}"), Mood::Plain),
         // The field `targets` states objectives without making the scenario fail.
-        (_, Verdict::Ok) if recovery.is_missed || loss.is_missed => ("Missed".to_owned(), Mood::Bad),
+        (_, Verdict::Ok) if is_missed => ("Missed".to_owned(), Mood::Bad),
         _ if s.only_measured() => ("Only measured".to_owned(), Mood::Plain),
-        (_, Verdict::Ok) => ("Met".to_owned(), Mood::Good),
+        (_, Verdict::Ok) => {
+            reasons.extend((loss.has_harm && !loss.has_objective()).then(|| "loss not judged".to_owned()));
+            passed(&recovery, &loss)
+        }
+        (_, Verdict::TargetMissed | Verdict::Safety) if is_default_broken && !is_missed => {
+            ("Failed".to_owned(), Mood::Bad)
+        }
         (_, Verdict::TargetMissed | Verdict::Safety) => ("Missed".to_owned(), Mood::Bad),
         _ if s.only_lacks_redundancy() => ("Not whole again".to_owned(), Mood::Bad),
         (_, Verdict::Stuck) => ("Did not recover".to_owned(), Mood::Bad),
         (_, other) => (capitalised(other.phrase()), mood(other)),
     };
     let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, STORY_MAX) };
-    Row { index, summary: s, failure, recovery, loss, verdict, mood, reasons: other_reasons(s) }
+    Row { index, summary: s, failure, recovery, loss, verdict, mood, reasons: reasons.join("; ") }
+}
+
+/// The verdict of a scenario that passed. It is green only if an objective of the user's covers all harm.
+fn passed(recovery: &Measured, loss: &Measured) -> (String, Mood) {
+    let words = match (recovery.is_default, loss.is_default) {
+        (false, false) => "Met",
+        (false, true) if recovery.has_objective() => "RTO met",
+        (true, false) if loss.has_objective() => "RPO met",
+        _ => "Only measured",
+    };
+    let is_covered =
+        !recovery.is_default && (loss.has_objective() || !loss.has_harm) && words != "Only measured";
+    (words.to_owned(), if is_covered { Mood::Good } else { Mood::Plain })
 }
 
 /// The beginning of a text: whole sentences if one fits, and else whole words.
@@ -144,20 +208,45 @@ pub(crate) fn outage_in_words(outage: Span) -> String {
     format!("{}{}", if outage.censored { "at least " } else { "" }, seconds(outage.ms))
 }
 
+/// The longest time between two writes that were kept. It limits an outage that was too short for any probe to fail.
+pub(crate) fn unnoticed_ms(result: &ScenarioResult) -> Option<f64> {
+    let gathered = result.gathered();
+    let gap = gathered.figures.iter().find(|(metric, _)| metric.0.name == "rto.write_gap");
+    gap.map(|(_, figure)| figure.max).filter(|ms| *ms > 0.0)
+}
+
+/// The longest recovery of a scenario in words.
+pub(crate) fn outage_of(result: &ScenarioResult) -> String {
+    match (longest_outage(result), unnoticed_ms(result)) {
+        (None, _) => NOT_MEASURED.to_owned(),
+        (Some(Span { ms: 0.0, censored: false }), Some(gap)) => {
+            format!("under {:.1} s", (gap / 100.0).floor() / 10.0 + 0.1)
+        }
+        (Some(span), _) => outage_in_words(span),
+    }
+}
+
 fn recovery(result: &ScenarioResult) -> Measured {
-    let s = &result.summary;
-    let mut value = longest_outage(result).map_or(NOT_MEASURED.to_owned(), outage_in_words);
+    let (s, span) = (&result.summary, longest_outage(result));
+    let mut value = outage_of(result);
     if longest_gap(result).is_some_and(|gap| gap.ms > 0.0) {
         value += " (write gap)";
     }
-    let (objective, is_missed) = match (limit(s, &RECOVERY_METRICS), s.rto_ms.target) {
-        (_, Some(target)) if over_target(&s.rto_ms) => (exact_seconds(target), true),
-        (Some((limit, judged)), _) => {
-            (exact_seconds(limit.bound) + &scope(&limit), judged.verdict == Judgement::Broken)
-        }
-        (None, target) => (target.map_or("–".to_owned(), exact_seconds), false),
+    let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.rto_ms.target) {
+        (_, Some(target)) if over_target(&s.rto_ms) => (Some(target), String::new(), true),
+        (Some((limit, judged)), _) => (Some(limit.bound), scope(&limit), judged.verdict == Judgement::Broken),
+        (None, target) => (target, String::new(), false),
     };
-    Measured { value, objective, is_missed }
+    Measured {
+        value,
+        objective: bound_ms.map_or(NO_LIMIT.to_owned(), exact_seconds) + &scope,
+        is_missed,
+        ms: span.map(|span| span.ms),
+        bound_ms,
+        has_harm: span.is_some_and(|span| span.ms > 0.0),
+        is_open: span.is_some_and(|span| span.censored),
+        ..Measured::default()
+    }
 }
 
 /// The largest loss of a scenario as a time, with the number of the workload's writes.
@@ -195,13 +284,28 @@ fn loss(s: &ScenarioSummary) -> Measured {
             };
             (bound + &scope(&limit), judged.verdict == Judgement::Broken)
         }
-        (None, target) => (target.map_or("–".to_owned(), in_bytes), false),
+        (None, target) => (target.map_or(NO_LIMIT.to_owned(), in_bytes), false),
     };
-    Measured { value, objective, is_missed }
+    let is_time = |limit: &Expectation| {
+        limit.forbids_any() || ["rpo.span", "clients.lost_later"].contains(&limit.subject.name())
+    };
+    Measured {
+        value,
+        objective,
+        is_missed,
+        ms: s.rpo.writes_max.map(|_| s.rpo.span_ms_max.unwrap_or(0.0)),
+        bound_ms: limit(s, &LOSS_METRICS)
+            .map(|(limit, _)| limit)
+            .filter(is_time)
+            .map(|limit| if limit.forbids_any() { 0.0 } else { limit.bound }),
+        has_harm: s.rpo.runs_with_loss > 0,
+        is_open: s.rpo.runs_with_nothing_left > 0,
+        ..Measured::default()
+    }
 }
 
 /// The broken expectations that are neither about recovery time nor about data loss.
-fn other_reasons(s: &ScenarioSummary) -> String {
+fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
     let broken = s.expectations.iter().filter(|result| result.verdict == Judgement::Broken);
     let words = |result: &ExpectationResult| {
         let limit = parse(&result.expect).ok().filter(Expectation::is_limit);
@@ -224,14 +328,14 @@ fn other_reasons(s: &ScenarioSummary) -> String {
     };
     let mut reasons: Vec<String> = broken.filter_map(words).collect();
     reasons.dedup();
-    reasons.join("; ")
+    reasons
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::analysis::summarise::summarise;
-    use crate::result::RunLine;
+    use crate::result::{Campaign, RunLine};
 
     /// A scenario with one run that recovered after 12 s and lost 30 writes of 2.5 s.
     fn judged(expect: &[&str]) -> ScenarioResult {
@@ -252,7 +356,7 @@ mod tests {
 
     fn cells(expect: &[&str]) -> String {
         let result = judged(expect);
-        let Row { recovery, loss, verdict, reasons, .. } = row(0, &result);
+        let Row { recovery, loss, verdict, reasons, .. } = row(0, &result, &[]);
         let cell =
             |m: Measured| format!("{}{} / {}", m.value, if m.is_missed { "!" } else { "" }, m.objective);
         [cell(recovery), cell(loss), verdict, reasons].join(" | ")
@@ -283,8 +387,8 @@ mod tests {
         let mut scenarios = vec![judged(&["rto.max <= 20s"]); 30];
         scenarios.push(judged(&["rto.max <= 1s"]));
         let campaign = Campaign { scenarios, ..Campaign::default() };
-        let (rows, note) = rows(&campaign);
+        let (rows, note) = rows(&Account::of(&campaign));
         assert_eq!((rows.len(), rows[0].index), (ROWS_MAX, 30));
-        assert_eq!(note.unwrap(), "The details list 19 more scenarios, of which 19 passed.");
+        assert_eq!(note.unwrap(), "The details list 11 more scenarios, of which 11 passed.");
     }
 }

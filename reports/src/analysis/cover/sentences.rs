@@ -1,12 +1,12 @@
 //! Writes the text of the summary, apart from its table. The HTML and Markdown reports only lay it out.
 
 use super::advice::some_scenarios;
-use super::objectives::{longest_outage, loss_in_words, outage_in_words, shortened};
-use super::{listed, seconds};
-use crate::analysis::clients::answered_before;
-use crate::analysis::headline::{conclusive_runs, expected_damage, rule_of_three, runs_without_success};
+use super::listed;
+use super::objectives::shortened;
+use crate::analysis::account::{Account, Explanation};
+use crate::analysis::headline::{conclusive_runs, rule_of_three};
 use crate::result::comparison::{Change, Comparison, ScenarioComparison};
-use crate::result::{Campaign, ScenarioResult, ScenarioSummary};
+use crate::result::{Campaign, ScenarioSummary};
 use crate::text::{count, percent, plural};
 use std::collections::BTreeSet;
 
@@ -23,12 +23,38 @@ const RESERVATION_LENGTH_MAX: usize = 600;
 /// Begins the name of a container image among the fingerprints of files.
 const IMAGE: &str = "image ";
 
+/// More explanations would not fit on two pages.
+const CAUSES_MAX: usize = 6;
+const TROUBLE_MAX: usize = 3;
+
 /// Stands in the place of advice that was not asked for.
 pub(crate) fn no_advice(campaign: &Campaign) -> &'static str {
-    match summaries(campaign).any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str())) {
-        true => "No changes were measured. Add `--advise` to the command to find the three that help most.",
-        false => "No changes were measured. `firedrill sweep` measures the effect of other settings.",
+    let has_failed = summaries(campaign).any(|s| s.cause.is_some());
+    match () {
+        () if !campaign.cover.candidates.is_empty() => {
+            "These changes fit what happened, but are untested. Add `--advise` to the command to measure them."
+        }
+        () if summaries(campaign)
+            .any(|s| ["sentinel", "cluster", "memgraph"].contains(&s.system.as_str())) =>
+        {
+            "No changes were measured. Add `--advise` to the command to find the three that help most."
+        }
+        () if has_failed => {
+            "Firedrill knows no setting that fits this cause. After a change of your own, run the same command again."
+        }
+        () => "No changes were measured. `firedrill sweep` measures the effect of other settings.",
     }
+}
+
+/// Returns the causes and the further trouble, each under its heading and with a sentence about those that do not fit.
+pub(crate) fn explanations<'a>(
+    account: &Account<'a>,
+) -> [(&'static str, Vec<Explanation<'a>>, Option<String>); 2] {
+    [("Why it did not pass", account.causes(), CAUSES_MAX), ("Also seen", account.trouble(), TROUBLE_MAX)]
+        .map(|(heading, mut all, most)| {
+            let more = all.split_off(all.len().min(most)).len() as u64;
+            (heading, all, (more > 0).then(|| format!("The details have {} more.", count(more))))
+        })
 }
 
 fn summaries(campaign: &Campaign) -> impl Iterator<Item = &ScenarioSummary> + Clone {
@@ -55,82 +81,6 @@ pub(crate) fn title(campaign: &Campaign) -> String {
     }
 }
 
-/// The sentences below the verdict.
-pub(crate) fn findings(campaign: &Campaign) -> Vec<String> {
-    let span = |s: &ScenarioSummary| match s.rpo.runs_with_nothing_left {
-        0 => s.rpo.span_ms_max.unwrap_or(0.0),
-        _ => f64::INFINITY,
-    };
-    let losses = summaries(campaign).filter(|s| s.rpo.runs_with_loss > 0);
-    let is_known = |s: &ScenarioSummary| s.rpo.writes_max.is_some() && s.rpo.runs_unknown == 0;
-    let loss = match losses.max_by(|a, b| span(a).total_cmp(&span(b))) {
-        Some(s) => {
-            Some(format!("The largest data loss was {}, in the scenario {}.", loss_in_words(s), s.name))
-        }
-        None if campaign.scenarios.is_empty() => None,
-        None if summaries(campaign).all(|s| s.runs > 0 && runs_without_success(s) == s.runs) => {
-            Some("No operation of the workload ever succeeded.".to_owned())
-        }
-        None if summaries(campaign).all(is_known) => Some("No acknowledged write was lost.".to_owned()),
-        None => Some("Data loss could not be measured in every run.".to_owned()),
-    };
-    let expected =
-        expected_damage(&summaries(campaign).collect::<Vec<_>>()).filter(|_| campaign.scenarios.len() > 1);
-    let expected = expected.map(|damage| format!("As expected, {damage}."));
-    let partial =
-        campaign.partial.then(|| "The test was stopped early, so these results are incomplete.".to_owned());
-    let all =
-        [slowest_recovery(campaign), loss, without_failover(campaign), expected, partial, caveat(campaign)];
-    all.into_iter().flatten().collect()
-}
-
-/// The longest recovery, and the outage that clients saw if that was clearly shorter.
-fn slowest_recovery(campaign: &Campaign) -> Option<String> {
-    let all = campaign.scenarios.iter().filter_map(|result| Some((longest_outage(result)?, result)));
-    let (span, ScenarioResult { summary: s, .. }) =
-        all.max_by(|(a, _), (b, _)| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)))?;
-    let seen = answered_before(s, span.ms).map(|seen| {
-        let outage = match seen.max {
-            0.0 => "no outage".to_owned(),
-            ms => format!("an outage of at most {}", seconds(ms)),
-        };
-        let why =
-            if s.rpo.runs_with_loss > 0 { ", but writes that were acknowledged were later lost" } else { "" };
-        format!(" Clients saw {outage} there{why}.")
-    });
-    let time = outage_in_words(span);
-    Some(format!("The longest recovery took {time}, in the scenario {}.{}", s.name, seen.unwrap_or_default()))
-}
-
-/// Says where no failover took place, since a reader takes every recovery for one.
-fn without_failover(campaign: &Campaign) -> Option<String> {
-    let observed = |s: &&ScenarioSummary| s.runs > s.inert && !campaign.cover.without_roles.contains(&s.name);
-    let without: Vec<&ScenarioSummary> =
-        summaries(campaign).filter(observed).filter(|s| s.failovers.max == Some(0)).collect();
-    if !without.is_empty() && without.len() == campaign.scenarios.len() {
-        return Some(
-            "No failover took place in any run, so these results do not show that one works.".to_owned(),
-        );
-    }
-    let real: Vec<&String> = without.iter().filter(|s| s.programs.is_some()).map(|s| &s.name).collect();
-    (!real.is_empty()).then(|| format!("No failover took place in {}.", some_scenarios(&real)))
-}
-
-/// Points a reader who stops at the verdict to the lists that limit it.
-fn caveat(campaign: &Campaign) -> Option<String> {
-    let cover = &campaign.cover;
-    let limits = [
-        (!cover.left_out.is_empty()).then_some("parts of the deployment were not simulated"),
-        summaries(campaign).any(|s| !s.unproven.is_empty()).then_some("some evidence is missing"),
-    ];
-    let limits: Vec<&str> = limits.into_iter().flatten().collect();
-    let untested = (!limits.is_empty()).then(|| format!("{} (see “Not tested”)", listed(&limits)));
-    let warnings = (!cover.warnings.is_empty())
-        .then(|| format!("the configuration has {}", plural(cover.warnings.len() as u64, "warning")));
-    let all: Vec<String> = untested.into_iter().chain(warnings).collect();
-    (!all.is_empty()).then(|| format!("{}.", crate::text::capitalised(&all.join(", and "))))
-}
-
 /// What was tested, when and how, as labels with their texts.
 pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
     let cover = &campaign.cover;
@@ -147,6 +97,7 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
         ("Images", images(campaign).join(", ")),
         ("Topology", some(&cover.topology, 2)),
         ("Settings", some(&cover.settings, 1)),
+        ("Variables", shortened(&cover.configuration.join(", "), RESERVATION_LENGTH_MAX)),
         ("Load", some(&cover.load, 2)),
         ("Method", method(campaign)),
         ("Fingerprints", programs(campaign)),
@@ -237,7 +188,7 @@ fn images(campaign: &Campaign) -> Vec<String> {
     files(campaign).into_iter().filter_map(image).collect()
 }
 
-/// The fingerprints of the servers. Tools and libraries are only counted.
+/// The fingerprints of the servers. The details also have those of tools and libraries.
 fn programs(campaign: &Campaign) -> String {
     let mut files = files(campaign);
     files.retain(|(name, _)| !name.starts_with(IMAGE));
@@ -245,11 +196,7 @@ fn programs(campaign: &Campaign) -> String {
         Some(format!("{} {digest}", campaign.cover.servers.get(*path)?))
     };
     let named: Vec<String> = files.iter().filter_map(server).collect();
-    match ((files.len() - named.len()) as u64, named.is_empty()) {
-        (0, _) => listed(&named),
-        (others, true) => format!("The details list those of {}.", plural(others, "file")),
-        (others, false) => format!("{}. The details list {}.", listed(&named), plural(others, "more file")),
-    }
+    listed(&named)
 }
 
 /// How the configuration files that real servers got differ from the user's.
@@ -301,7 +248,8 @@ fn untested(campaign: &Campaign) -> Vec<String> {
     let left_out = campaign.cover.left_out.iter().filter(is_new);
     let left_out: Vec<String> =
         left_out.map(|part| format!("Not simulated: {}.", part.trim_end_matches('.'))).collect();
-    [unproven, left_out, campaign.cover.untested.clone()].concat()
+    let failures = Vec::from_iter(Account::of(campaign).untested_failures());
+    [unproven, left_out, failures, campaign.cover.untested.clone()].concat()
 }
 
 /// The changes since the baseline: new failures first, then the figures that moved by more than noise.
@@ -346,7 +294,7 @@ fn limited(mut items: Vec<String>, items_max: usize, length_max: usize) -> Vec<S
 mod tests {
     use super::*;
     use crate::analysis::headline::answers;
-    use crate::result::Verdict;
+    use crate::result::{ScenarioResult, Verdict};
 
     fn campaign(scenarios: &[(u64, u64, Verdict)]) -> Campaign {
         let result = |&(runs, inert, verdict): &(u64, u64, Verdict)| ScenarioResult {
@@ -385,9 +333,9 @@ mod tests {
     fn no_failover_is_claimed_to_be_missing_where_none_could_be_seen() {
         let mut campaign = campaign(&[(1, 0, Verdict::Ok)]);
         campaign.scenarios[0].summary.failovers.max = Some(0);
-        assert!(findings(&campaign).concat().contains("No failover took place"));
+        assert!(Account::of(&campaign).findings().concat().contains("No failover took place"));
         campaign.cover.without_roles.push(String::new());
-        assert!(!findings(&campaign).concat().contains("failover"));
+        assert!(!Account::of(&campaign).findings().concat().contains("failover"));
     }
 
     #[test]

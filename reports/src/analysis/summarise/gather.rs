@@ -91,6 +91,11 @@ impl Gatherer {
         s.failures_total += u64::from(line.failed());
         s.sim_seconds += line.sim_seconds;
         s.cpu_seconds = s.cpu_seconds.zip(line.cpu_seconds).map(|(sum, cpu)| sum + cpu);
+        for clue in line.clues.iter().filter(|clue| clue.is_trouble) {
+            if s.trouble.iter().all(|known| known.kind != clue.kind) {
+                s.trouble.push(clue.clone());
+            }
+        }
         UnfinishedWork::add(&mut s.under_way, line.seed, &m.under_way);
         UnfinishedWork::add(&mut s.given_up, line.seed, &m.given_up);
         self.backups.add(m.backup.as_ref());

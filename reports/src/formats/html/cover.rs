@@ -1,35 +1,49 @@
 //! Renders the summary as HTML. While the details are collapsed, only the summary is printed. This module also
 //! lists the files of real programs for the details.
 
-use super::Details;
 use super::overview::{class, sign};
-use super::parts::{Cell, cell, note, number_cell, styled_cell, table};
+use super::parts::{cell, note, number_cell, table};
+use super::{Details, chart, timeline_of};
+use crate::analysis::account::{Account, Explanation};
 use crate::analysis::cover::advice::Effects;
-use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
+use crate::analysis::cover::objectives::{EXPLANATION, STORY_MAX, rows, shortened};
 use crate::analysis::cover::sentences::{
-    changed_files, changes, facts, files, findings, no_advice, reservations, title,
+    changed_files, changes, explanations, facts, files, no_advice, reservations, title,
 };
-use crate::analysis::headline::{Mood, answers};
-use crate::result::Campaign;
-use maud::{Markup, PreEscaped, html};
+use crate::analysis::headline::answers;
+use crate::result::cover::Step;
+use crate::result::{Campaign, ScenarioSummary};
+use maud::{Markup, html};
 
-pub(super) fn cover(campaign: &Campaign, details: Details) -> Markup {
-    let [verdict, ..] = answers(campaign);
+/// The scenarios at the positions in `timelines` have an interactive timeline in the folder of the report.
+pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) -> Markup {
+    let ([verdict, ..], account) = (answers(campaign), Account::of(campaign));
+    let link = |index: usize, s: &ScenarioSummary| {
+        if timelines.contains(&index) { timeline_of(s) } else { details.link(index, s) }
+    };
+    let (rows, others) = rows(&account);
     html! {
         main.cover {
             "\n"
             header { div.product { "Firedrill report" } h1 { (title(campaign)) } } "\n"
             div class={ "verdict " (class(verdict.mood)) } {
                 div.result { (sign(verdict.mood)) " " (verdict.question) " " (verdict.short) }
-                p { (findings(campaign).join(" ")) }
+                p { (account.findings().join(" ")) }
             }
             "\n"
-            h2 { "What was tested" } "\n"
-            dl { "\n" @for (label, text) in facts(campaign) { dt { (label) } dd { (text) } "\n" } } "\n"
             @if !campaign.scenarios.is_empty() {
-                (results(campaign, details))
+                h2 { "Results against the objectives" } "\n"
+                (chart::chart(&rows, |row| link(row.index, row.summary)))
+                (note(html! {
+                    @if let Some(others) = others { (others) " " }
+                    (chart::LEGEND) " " (EXPLANATION)
+                    @if !timelines.is_empty() { span.screen { " A failure's name leads to the timeline of its worst run." } }
+                }))
+                @for (heading, all, more) in explanations(&account) { (explained(heading, &all, more, &link)) }
                 (advice(campaign))
             }
+            h2 { "What was tested" } "\n"
+            dl { "\n" @for (label, text) in facts(campaign) { dt { (label) } dd { (text) } "\n" } } "\n"
             @if let Some(comparison) = &campaign.comparison {
                 (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
             }
@@ -41,35 +55,28 @@ pub(super) fn cover(campaign: &Campaign, details: Details) -> Markup {
     }
 }
 
-fn results(campaign: &Campaign, details: Details) -> Markup {
-    let (rows, others) = rows(campaign);
+fn explained(
+    heading: &str,
+    all: &[Explanation<'_>],
+    more: Option<String>,
+    link: &dyn Fn(usize, &ScenarioSummary) -> String,
+) -> Markup {
     html! {
-        h2 { "Results against the objectives" } "\n"
-        (table(&HEADINGS, rows.iter().map(|one| row(one, details))))
-        (note(html! { @if let Some(others) = others { (others) " " } (EXPLANATION) }))
+        @if !all.is_empty() {
+            h2 { (heading) } "\n"
+            ul.causes {
+                "\n"
+                @for one in all { li { a href=(link(one.index, one.summary)) { (one.summary.name) } (story(one.summary)) ": " (with_code(&one.text())) } "\n" }
+                @if let Some(more) = more { li { (more) } "\n" }
+            }
+            "\n"
+        }
     }
 }
 
-fn row(row: &Row<'_>, details: Details) -> [Cell; 6] {
-    let signed = |mood: Mood, text: &str| html! { b { (sign(mood)) (PreEscaped("&nbsp;")) (text) } };
-    let value = |figure: &Measured| match figure.is_missed {
-        true => styled_cell("bad", signed(Mood::Bad, &figure.value)),
-        false => cell(&figure.value),
-    };
-    let failure = html! {
-        (with_code(&row.failure)) " " a.small href=(details.link(row.index, row.summary)) { (row.summary.name) }
-    };
-    let verdict = html! {
-        span { (signed(row.mood, &row.verdict)) @if !row.reasons.is_empty() { br; small { (row.reasons) } } }
-    };
-    [
-        cell(failure),
-        value(&row.recovery),
-        cell(&row.recovery.objective),
-        value(&row.loss),
-        cell(&row.loss.objective),
-        styled_cell(class(row.mood), verdict),
-    ]
+/// On paper, the picture has no room for the stories, so the causes have them.
+fn story(s: &ScenarioSummary) -> Markup {
+    html! { @if !s.story.is_empty() { span.paper { " (" (with_code(shortened(&s.story, STORY_MAX).trim_end_matches('.'))) ")" } } }
 }
 
 fn advice(campaign: &Campaign) -> Markup {
@@ -77,17 +84,33 @@ fn advice(campaign: &Campaign) -> Markup {
         h2 { "Changes that would help most" } "\n"
         @if let Some(advice) = &campaign.cover.advice {
             (note(with_code(&advice.method())))
-            ol {
-                "\n"
-                @for step in advice.changes() {
-                    li { b { (with_code(&step.change)) } " " (with_code(&step.cost)) } "\n"
-                }
-            }
+            (steps(&advice.steps))
             @if let Some(found) = advice.effects() { (effects(&found)) }
+            @for sentence in &advice.rejected { (note(with_code(sentence))) }
+            @if let Some(sentence) = advice.about_untested() { (note(sentence)) }
+            (steps(&advice.untested))
         } @else {
             p { (with_code(no_advice(campaign))) }
+            (steps(&campaign.cover.candidates))
         }
         "\n"
+    }
+}
+
+fn steps(all: &[Step]) -> Markup {
+    html! {
+        @if !all.is_empty() {
+            ol {
+                "\n"
+                @for step in all {
+                    li {
+                        b { (with_code(&step.change)) } " " (with_code(&step.cost))
+                        @for line in step.lines_in_words() { br; small { (with_code(&line)) } }
+                    }
+                    "\n"
+                }
+            }
+        }
     }
 }
 
@@ -112,11 +135,13 @@ fn list(heading: &str, items: &[String]) -> Markup {
     }
 }
 
-/// Renders a sentence in which the text between backticks is code.
-fn with_code(sentence: &str) -> Markup {
+/// Renders a sentence in which the text between backticks is code. A quoted log line may have a single backtick, which stays.
+pub(crate) fn with_code(sentence: &str) -> Markup {
     html! {
-        @for (at, part) in sentence.split('`').enumerate() {
-            @if at % 2 == 1 { code { (part) } } @else { (part) }
+        @if sentence.matches('`').count() % 2 == 1 { (sentence) } @else {
+            @for (at, part) in sentence.split('`').enumerate() {
+                @if at % 2 == 1 { code { (part) } } @else { (part) }
+            }
         }
     }
 }

@@ -9,6 +9,7 @@
 //! style sheet of this module.
 
 mod backups;
+mod chart;
 mod compared;
 mod cover;
 mod figures;
@@ -25,9 +26,11 @@ mod systems;
 mod targets;
 mod worst;
 
+pub(crate) use cover::with_code;
 pub use legend::run_picture;
 
 use crate::Report;
+use crate::analysis::account::Account;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{anchor, file_stem};
 use firedrill_checkers::page::Document;
@@ -102,25 +105,48 @@ impl Details {
 
 /// Where a scenario's own page stands in the folder of its campaign.
 fn beside(scenario: &ScenarioSummary) -> String {
-    let plain = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' };
-    format!("scenarios/{}.html", file_stem(scenario.name.chars().map(plain).collect()))
+    format!("scenarios/{}.html", stem(scenario))
 }
 
-/// The pages of a campaign's folder, as names and contents: `report.html`, and for a campaign too large for one page a page for each
-/// scenario.
+/// Where the interactive timeline of a scenario's worst run stands.
+fn timeline_of(scenario: &ScenarioSummary) -> String {
+    format!("timelines/{}.html", stem(scenario))
+}
+
+fn stem(scenario: &ScenarioSummary) -> String {
+    let plain = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' };
+    file_stem(scenario.name.chars().map(plain).collect())
+}
+
+/// The pages of a campaign's folder, as names and contents: `report.html`, a timeline for each row of its picture whose run was
+/// recorded, and for a campaign too large for one page a page for each scenario.
 pub fn pages(campaign: &Campaign) -> Vec<(String, String)> {
     let is_large = campaign.scenarios.len() > SECTIONS_MAX;
-    let report = page(campaign, if is_large { Details::Beside } else { Details::Here }, Some(""));
+    let (positions, timelines): (Vec<usize>, Vec<(String, String)>) = timelines(campaign).unzip();
+    let report = page(campaign, if is_large { Details::Beside } else { Details::Here }, Some(&positions));
     let drawn_max = scenario::drawn_per_scenario(1);
     let own = campaign.scenarios.iter().filter(|_| is_large).map(|result| {
         let page = page_of(&campaign.with_records(result, drawn_max), drawn_max);
         (beside(&result.summary), page)
     });
-    std::iter::once(("report.html".to_owned(), report)).chain(own).collect()
+    std::iter::once(("report.html".to_owned(), report)).chain(own).chain(timelines).collect()
 }
 
-/// Renders the main page. For `folder`, see [`report_page`].
-fn page(campaign: &Campaign, details: Details, folder: Option<&str>) -> String {
+/// Returns each timeline's name and content, after the position of its scenario.
+fn timelines(campaign: &Campaign) -> impl Iterator<Item = (usize, (String, String))> {
+    let (rows, _) = crate::analysis::cover::objectives::rows(&Account::of(campaign));
+    rows.into_iter().filter_map(|row| {
+        let (s, stored) = (row.summary, &campaign.scenarios[row.index].stored);
+        let worst =
+            s.failures.first().map(|failure| failure.seed).or(s.gathered.as_ref().and_then(|it| it.drawn));
+        let run = campaign
+            .recorded(&s.name, stored.iter().find(|run| Some(run.seed) == worst).or(stored.first())?)?;
+        Some((row.index, (timeline_of(s), crate::watch::page_in_report(s, &run))))
+    })
+}
+
+/// Renders the main page. In a campaign's folder, `timelines` has the positions of the scenarios with a timeline.
+fn page(campaign: &Campaign, details: Details, timelines: Option<&[usize]>) -> String {
     let scenarios = campaign.scenarios.len();
     let section = |index: usize, result: &ScenarioResult| {
         let is_drawn = scenarios <= SECTIONS_MAX || result.summary.verdict != Verdict::Ok;
@@ -128,7 +154,7 @@ fn page(campaign: &Campaign, details: Details, folder: Option<&str>) -> String {
         scenario::scenario(index, &campaign.with_records(result, drawn_max), drawn_max, scenarios == 1)
     };
     let content = html! {
-        (cover::cover(campaign, details))
+        (cover::cover(campaign, details, timelines.unwrap_or_default()))
         details.engineers {
             summary { "Details for engineers" } "\n"
             (overview::overview(campaign, details))
@@ -141,7 +167,7 @@ fn page(campaign: &Campaign, details: Details, folder: Option<&str>) -> String {
         }
         "\n"
     };
-    report_page(&crate::analysis::cover::sentences::title(campaign), folder, content)
+    report_page(&crate::analysis::cover::sentences::title(campaign), timelines.map(|_| ""), content)
 }
 
 /// Renders the page with the details of one scenario.
@@ -253,7 +279,8 @@ mod tests {
     #[test]
     fn a_large_campaign_has_a_page_for_each_scenario_and_a_link_to_it() {
         let campaign = many();
-        let pages = pages(&campaign);
+        let mut pages = pages(&campaign);
+        pages.retain(|(name, _)| !name.starts_with("timelines/"));
         assert_eq!(pages.len(), 1 + campaign.scenarios.len());
         let (_, report) = &pages[0];
         for (name, page) in &pages[1..] {
@@ -289,7 +316,7 @@ mod tests {
         for line in &campaign.heading {
             assert_eq!(page.matches(line.as_str()).count(), 1, "{line}");
         }
-        assert!(page.contains("+7.304s: and another promise."), "in the caption of its picture");
+        assert!(page.contains("27.304s: and another promise."), "in the caption of its picture");
         assert!(page.contains("VIOLATION  and another promise"), "in the story of its run");
     }
 

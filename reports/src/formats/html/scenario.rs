@@ -12,7 +12,6 @@ use crate::formats::svg::{causes, distribution, phases, swimlanes};
 use crate::result::{
     ExpectationResult, RunLine, ScenarioResult, ScenarioSummary, StoredRun, Verdict, judgement_word,
 };
-use crate::run::lanes::outage_fault;
 use crate::run::timeline::timeline;
 use crate::text::{
     anchor, bytes, count, count_or, measured, ms, ms_or, number, percent, percentile, percentile_label,
@@ -70,6 +69,8 @@ fn about(s: &ScenarioSummary) -> Markup {
         @if !s.source.is_empty() { (note(format!("Source: {}", s.source))) }
         @if !s.remark.is_empty() { p.small { (s.remark) } "\n" }
         @if let Some(asked) = crate::analysis::headline::asked_for(s) { p.small { b { (asked) } } "\n" }
+        @if s.cause.is_some() { p { b { "Cause: " } (s.why().join(" ")) } "\n" }
+        @for clue in s.further_trouble() { p.unsure.small { "? " (clue.sentence()) } "\n" }
         @for remark in remarks(s).iter().chain(&s.notes) { p.unsure.small { "? " (remark) } "\n" }
     }
 }
@@ -200,6 +201,11 @@ fn phase_bars(index: usize, s: &ScenarioSummary) -> Markup {
         return html! { p.soft { "No phases were measured." } "\n" };
     }
     let most = longest_phase(s).map_or(String::new(), |(name, _)| format!("; {name} takes most of it"));
+    let most = if s.phases_ms.detect.is_some() {
+        most
+    } else {
+        most + ". The first phase shown includes those that were not observed"
+    };
     let caption = format!(
         "Thick: median. Thin: {}. The percentage is the phase's part of all recovery time{most}. \
          In each run the phases add up to its recovery time; their percentiles do not add up.",
@@ -388,8 +394,7 @@ fn one_run(id: &str, scenario: &str, run: &StoredRun) -> Markup {
     let pictures = html! {
         @for picture in swimlanes::swimlanes(id, scenario, run) { (figure("wide", &picture.svg, &picture.caption)) }
     };
-    let zero = outage_fault(&run.records, Some(&run.measurement));
-    let timeline = timeline(&run.records, Some(&run.measurement), &run.violations, false).to_text_since(zero);
+    let timeline = timeline(&run.records, Some(&run.measurement), &run.violations, false).to_text();
     html! {
         h3 { "Seed " (run.seed.0) ": " (run.why) } "\n"
         (pictures)

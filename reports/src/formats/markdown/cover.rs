@@ -1,10 +1,11 @@
 //! Renders the summary as Markdown.
 
 use super::text;
+use crate::analysis::account::Account;
 use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
 use crate::analysis::cover::sentences::{
-    changed_files, changes, facts, files, findings, no_advice, reservations, title,
+    changed_files, changes, explanations, facts, files, no_advice, reservations, title,
 };
 use crate::analysis::headline::{Mood, answers};
 use crate::result::Campaign;
@@ -14,17 +15,23 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     let [verdict, ..] = answers(campaign);
     let facts: String =
         facts(campaign).iter().map(|(label, fact)| format!("- **{label}:** {}\n", text(fact))).collect();
+    let account = Account::of(campaign);
     let mut out = format!(
-        "## Firedrill: {}\n\n**{} {}.** {}\n\n### What was tested\n\n{facts}\n",
+        "## Firedrill: {}\n\n**{} {}.** {}\n\n",
         text(&title(campaign)),
         verdict.question,
         text(&verdict.short),
-        text(&findings(campaign).join(" ")),
+        text(&account.findings().join(" ")),
     );
     if !campaign.scenarios.is_empty() {
-        out += &results(campaign);
+        out += &results(&account);
+        for (heading, all, more) in explanations(&account) {
+            let items = all.iter().map(|one| format!("{}: {}", one.summary.name, one.text())).chain(more);
+            out += &list(heading, &items.collect::<Vec<_>>());
+        }
         out += &advice(campaign);
     }
+    out += &format!("### What was tested\n\n{facts}\n");
     if let Some(comparison) = &campaign.comparison {
         out += &list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison));
     }
@@ -39,8 +46,8 @@ pub(super) fn programs(campaign: &Campaign) -> [String; 2] {
     [list("Changes to your configuration files", &changed_files(campaign)), list("Fingerprints", &files)]
 }
 
-fn results(campaign: &Campaign) -> String {
-    let (rows, others) = rows(campaign);
+fn results(account: &Account<'_>) -> String {
+    let (rows, others) = rows(account);
     format!(
         "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|\n{}\n{}{EXPLANATION}\n\n",
         HEADINGS.join(" | "),
@@ -67,16 +74,27 @@ fn row(row: &Row<'_>) -> String {
 
 fn advice(campaign: &Campaign) -> String {
     let heading = "### Changes that would help most\n\n";
-    let Some(advice) = &campaign.cover.advice else { return format!("{heading}{}\n\n", no_advice(campaign)) };
-    let item = |(step, number): (&Step, u32)| {
-        format!("{number}. **{}** {}\n", with_code(&step.change), with_code(&step.cost))
+    let Some(advice) = &campaign.cover.advice else {
+        return format!("{heading}{}\n\n{}", no_advice(campaign), steps(&campaign.cover.candidates));
     };
+    let notes = advice.rejected.iter().map(String::as_str).chain(advice.about_untested());
     format!(
-        "{heading}{}\n\n{}\n{}",
+        "{heading}{}\n\n{}{}{}{}",
         with_code(&advice.method()),
-        advice.changes().zip(1..).map(item).collect::<String>(),
+        steps(&advice.steps),
         advice.effects().map_or(String::new(), |found| effects(&found)),
+        notes.map(|note| with_code(note) + "\n\n").collect::<String>(),
+        steps(&advice.untested),
     )
+}
+
+fn steps(all: &[Step]) -> String {
+    let item = |(step, number): (&Step, u32)| {
+        let lines: String =
+            step.lines_in_words().iter().map(|line| format!("   - {}\n", with_code(line))).collect();
+        format!("{number}. **{}** {}\n{lines}", with_code(&step.change), with_code(&step.cost))
+    };
+    all.iter().zip(1..).map(item).chain(all.first().map(|_| "\n".to_owned())).collect()
 }
 
 fn effects(Effects { headings, rows, note }: &Effects) -> String {
@@ -96,6 +114,9 @@ fn list(heading: &str, items: &[String]) -> String {
 
 /// Escapes a sentence, but keeps what stands between backticks as code.
 fn with_code(sentence: &str) -> String {
+    if sentence.matches('`').count() % 2 == 1 {
+        return text(sentence);
+    }
     let part = |(at, part): (usize, &str)| match at % 2 == 1 && !part.is_empty() {
         true => format!("`{}`", super::code(part)),
         false => text(part),

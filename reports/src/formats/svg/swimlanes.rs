@@ -9,7 +9,7 @@ use crate::run::lanes::{
     Absence, Interval, Lane, Lanes, MarkAt, Seen, lanes, mark_word, node_name, outage_fault, role_letter,
     role_word,
 };
-use crate::text::{clock, count, ms, since};
+use crate::text::{clock, count, ms};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::measure::{Measurement, Phases};
 use firedrill_checkers::record::{Mark, NodeClass, Records, Shard, SimTime};
@@ -94,8 +94,7 @@ fn close_up(run: &StoredRun, drawn: &Lanes, whole: Window) -> Option<Window> {
 }
 
 fn picture(id: &str, scenario: &str, run: &StoredRun, drawn: &Lanes, window: Window) -> Picture {
-    let zero = outage_fault(&run.records, Some(&run.measurement));
-    let span = format!("{} to {}", since(zero, window.0), since(zero, window.1));
+    let span = format!("{} to {}", clock(window.0), clock(window.1));
     let title = format!("{scenario}, seed {}: {span}", run.seed);
     let mut p = Painter {
         drawing: Drawing::new(
@@ -107,13 +106,9 @@ fn picture(id: &str, scenario: &str, run: &StoredRun, drawn: &Lanes, window: Win
         ),
         time: Scale::new((window.0.0 as f64, window.1.0 as f64), (LEFT, WIDTH - RIGHT)),
         window,
-        zero,
         run,
         y: 4.0,
-        caption: vec![match zero {
-            Some(_) => format!("Shown: {span}, counted from the fault."),
-            None => format!("Shown: {span} of {}.", clock(drawn.end)),
-        }],
+        caption: vec![format!("Shown: {span} of {}.", clock(drawn.end))],
     };
     p.faults();
     p.phases(drawn);
@@ -145,8 +140,6 @@ struct Painter<'a> {
     drawing: Drawing,
     time: Scale,
     window: Window,
-    /// The fault from which times count.
-    zero: Option<SimTime>,
     run: &'a StoredRun,
     /// How far down the picture is painted.
     y: f64,
@@ -247,7 +240,7 @@ impl Painter<'_> {
             run.violations.iter().filter(|v| self.shows(v.at)).take(VIOLATIONS_MAX).collect();
         for violation in violations {
             labels.push((self.time.at(violation.at.0 as f64), "✖ violation".to_owned(), "mark-bad"));
-            let words = format!("✖ {}: {}.", since(self.zero, violation.at), violation.what);
+            let words = format!("✖ {}: {}.", clock(violation.at), violation.what);
             self.caption.push(words);
         }
         labels.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -345,8 +338,8 @@ impl Painter<'_> {
                 "{} {} from {} to {}",
                 lane.name,
                 role_word(role.what),
-                since(self.zero, role.from),
-                since(self.zero, role.until)
+                clock(role.from),
+                clock(role.until)
             );
             self.drawing.rect_titled(&format!("role-{letter}"), (x, y), (width, LANE), &title);
         }
@@ -358,12 +351,8 @@ impl Painter<'_> {
         for absence in &lane.absences {
             let Some((x, width)) = self.part(absence) else { continue };
             let word = absence.what.word();
-            let title = format!(
-                "{} {word} from {} to {}",
-                lane.name,
-                since(self.zero, absence.from),
-                since(self.zero, absence.until)
-            );
+            let title =
+                format!("{} {word} from {} to {}", lane.name, clock(absence.from), clock(absence.until));
             self.drawing.rect_titled(hatch(absence.what), (x, y), (width, LANE), &title);
             let wide = (word.chars().count() as f64 + 1.0) * CHAR_WIDTH + 6.0;
             if width > wide + 24.0 {
@@ -502,8 +491,7 @@ impl Painter<'_> {
     }
 
     fn axis(&mut self) {
-        let zero = self.zero.unwrap_or_default().0 as f64;
-        let (from, until) = ((self.window.0.0 as f64 - zero) / 1e6, (self.window.1.0 as f64 - zero) / 1e6);
+        let (from, until) = (self.window.0.0 as f64 / 1e6, self.window.1.0 as f64 / 1e6);
         let step = round_step(until - from, 10);
         let digits = if step < 0.01 {
             3
@@ -515,12 +503,11 @@ impl Painter<'_> {
         let first = (from / step).ceil() as i64;
         self.drawing.line("axis-line", (LEFT, self.y), (WIDTH - RIGHT, self.y));
         for tick in (first..first + 24).map(|i| i as f64 * step).take_while(|tick| *tick <= until) {
-            let x = self.time.at(tick * 1e6 + zero);
+            let x = self.time.at(tick * 1e6);
             self.drawing.line("axis-line", (x, self.y), (x, self.y + 4.0));
             self.drawing.text("num mid", x.min(WIDTH - 22.0), self.y + 16.0, &format!("{tick:.digits$} s"));
         }
-        let label = if self.zero.is_some() { "time since fault" } else { "time" };
-        self.drawing.text("axis", 4.0, self.y + 16.0, label);
+        self.drawing.text("axis", 4.0, self.y + 16.0, "time");
         self.y += 22.0;
     }
 }
@@ -617,7 +604,7 @@ mod tests {
     fn two_writable_primaries_are_hatched_and_the_violation_is_marked() {
         let picture = &pictures(1)[0];
         assert!(picture.svg.contains("hatch-conflict") && picture.svg.contains("✖ violation"));
-        assert!(picture.caption.contains("✖ +6.304s: data-1 acknowledges"), "{}", picture.caption);
+        assert!(picture.caption.contains("✖ 26.304s: data-1 acknowledges"), "{}", picture.caption);
     }
 
     #[test]

@@ -5,7 +5,9 @@ use crate::result::StoredRun;
 use crate::run::lanes::{Interval, failure_word, lanes, outage_fault, role_word};
 use crate::run::timeline::{Weight, timeline};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
-use firedrill_checkers::record::{Instant, MessageRecord, Outcome, Purpose, Records, SimTime};
+use firedrill_checkers::record::{
+    FAILOVER_BLOCKED, Fact, Instant, MessageRecord, Outcome, Purpose, Records, SimTime,
+};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,15 +16,21 @@ const RARE: usize = 300;
 /// Longer texts of messages are cut.
 const TEXT_CHARS: usize = 240;
 
+/// Of the lines of one member that differ only in their numbers, the page keeps this many from the beginning and from the end.
+const ALIKE_MAX: usize = 100;
+/// The page keeps at most this many lines, which are about 5 MB.
+const LOG_MAX: usize = 30_000;
+
 /// The run for the script, safe inside a script element.
 pub(super) fn json(run: &StoredRun) -> String {
     let records = &run.records;
     let data = json!({
         "end": ms(records.end),
-        "zero": ms(outage_fault(records, Some(&run.measurement)).unwrap_or_default()),
+        "fault": ms(outage_fault(records, Some(&run.measurement)).unwrap_or_default()),
         "nodes": nodes(records),
         "faults": faults(records),
         "events": events(run),
+        "logs": logs(records),
         "conflicts": conflicts(records),
         "asked": asked(records),
         "messages": messages(&records.journal.messages),
@@ -76,6 +84,27 @@ fn events(run: &StoredRun) -> Vec<Value> {
     let lines = timeline(&run.records, Some(&run.measurement), &run.violations, true).lines;
     let told = lines.iter().filter(|line| line.weight > Weight::Background);
     told.map(|line| json!([ms(line.at), line.text, line.weight >= Weight::Turn])).collect()
+}
+
+/// The lines that the members logged, each with its time and its node, and the number of lines that were left out.
+fn logs(records: &Records) -> Value {
+    let lines = records.observations.iter().filter_map(|seen| match &seen.fact {
+        Fact::Note(text) if !text.starts_with(FAILOVER_BLOCKED) => Some((seen, text)),
+        _ => None,
+    });
+    let mut alike = BTreeMap::<_, Vec<usize>>::new();
+    let all: Vec<_> = lines.collect();
+    for (at, (seen, text)) in all.iter().enumerate() {
+        alike.entry((seen.node, text.replace(|c: char| c.is_ascii_digit(), ""))).or_default().push(at);
+    }
+    let ends = |places: Vec<usize>| {
+        let middle = ALIKE_MAX..places.len().saturating_sub(ALIKE_MAX);
+        places.into_iter().enumerate().filter(move |(rank, _)| !middle.contains(rank)).map(|(_, at)| at)
+    };
+    let kept: BTreeSet<usize> = alike.into_values().flat_map(ends).collect();
+    let line = |at: &usize| json!([ms(all[*at].0.instant.at), all[*at].0.node.0, all[*at].1]);
+    let lines: Vec<Value> = kept.iter().take(LOG_MAX).map(line).collect();
+    json!({ "left_out": all.len() - lines.len(), "lines": lines })
 }
 
 /// When two primaries of a shard accepted writes.

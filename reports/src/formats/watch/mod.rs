@@ -9,8 +9,10 @@ mod data;
 
 use super::html::STYLE;
 use crate::analysis::damage;
-use crate::result::StoredRun;
+use crate::result::cause::Cause;
+use crate::result::{ScenarioSummary, StoredRun};
 use crate::text::capitalised;
+use firedrill_checkers::expect::parse;
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::page::Document;
 use maud::{PreEscaped, html};
@@ -18,7 +20,7 @@ use maud::{PreEscaped, html};
 /// The fixed part of the page, which the script fills.
 const CONTROLS: &str = include_str!("controls.html");
 const LOOK: &str = include_str!("watch.css");
-const SCRIPT: &str = include_str!("watch.js");
+const SCRIPT: &str = concat!(include_str!("watch.js"), include_str!("logs.js"));
 
 /// The page of a run. `about` is the scenario's text, `broken` the expectations that this run did not meet. The records
 /// should hold the messages; without them the page shows everything else.
@@ -34,18 +36,45 @@ pub fn page_expecting(
     broken: &[String],
     expect: &[String],
 ) -> String {
+    page_with_cause(title, about, run, (broken, expect), &[])
+}
+
+/// The page of a scenario's run, for the folder of a report.
+pub(crate) fn page_in_report(s: &ScenarioSummary, run: &StoredRun) -> String {
+    let expect: Vec<String> = s.expectations.iter().map(|it| it.expect.clone()).collect();
+    let is_broken = |text: &&String| parse(text).is_ok_and(|it| it.broken_by(&run.measurement).is_some());
+    let mut broken: Vec<String> =
+        expect.iter().filter(is_broken).map(|text| format!("not met: {text}")).collect();
+    // The reasons for an inconclusive scenario keep the page from calling its run a success.
+    broken.extend(s.unproven.iter().map(|why| format!("inconclusive: {why}")));
+    let cause = s.cause.as_ref().filter(|cause| cause.seed == run.seed).map(Cause::sentences);
+    page_with_cause(&s.name, &s.story, run, (&broken, &expect), &cause.unwrap_or_default())
+}
+
+/// The same, with the sentences that explain the run's failure.
+#[doc(hidden)]
+pub fn page_with_cause(
+    title: &str,
+    about: &str,
+    run: &StoredRun,
+    (broken, expect): (&[String], &[String]),
+    cause: &[String],
+) -> String {
     let title = format!("{title}, seed {}", run.seed);
     let (class, verdict) = if broken.is_empty() {
         let (class, words) = unbroken(&run.measurement, expect);
         (class, html! { p { (words) } })
     } else {
-        ("bad", html! { ul { @for line in broken { li { (line) } } } })
+        (
+            "bad",
+            html! { ul { @for line in broken { li { (line) } } } @if !cause.is_empty() { p { b { "Cause: " } (cause.join(" ")) } } },
+        )
     };
     let body = html! {
         header {
             p.product { "Firedrill" }
             h1 { (title) }
-            p { (about) }
+            p { (super::html::with_code(about)) }
             div class={ "verdict " (class) } { p { (cost::sentences(&run.measurement).join(" ")) } (verdict) }
         }
         "\n"

@@ -55,7 +55,7 @@ function span(ms) {
   return `${(ms / 1000).toFixed(Math.abs(ms) < 10000 ? 2 : 1)} s`;
 }
 
-const clock = (t) => `${t < run.zero ? "−" : "+"}${(Math.abs(t - run.zero) / 1000).toFixed(3)} s`;
+const clock = (t) => `${(t / 1000).toFixed(3)} s`;
 
 // ----------------------------------------------------------------------------------------------------- the nodes
 
@@ -268,6 +268,8 @@ function service() {
       tried[Math.floor(Math.min(300, at / TICKS_PER_MS / width))] = 1;
       const outcome = { [OK]: ok, [LOST]: lost }[client.word[i]] ?? failed;
       outcome[Math.floor(Math.min(300, done))] = 1;
+      // A quick request that ends in the next part must not look like one without an answer.
+      if (client.took[i] / TICKS_PER_MS < width) outcome[Math.floor(Math.min(300, at / TICKS_PER_MS / width))] = 1;
     });
   }
   const spans = [];
@@ -299,9 +301,9 @@ function drawAxis() {
   const step = steps.find((step) => run.end / step <= (innerWidth < 700 ? 5 : 12)) ?? run.end;
   row("time", []);
   const axis = timeline.lastElementChild;
-  for (let at = run.zero % step; at < run.end; at += step) {
+  for (let at = 0; at < run.end; at += step) {
     const tick = document.createElement("span");
-    tick.textContent = `${Math.round((at - run.zero) / 1000)} s`;
+    tick.textContent = `${Math.round(at / 1000)} s`;
     tick.style.left = `${(100 * at) / run.end}%`;
     axis.append(tick);
   }
@@ -347,7 +349,7 @@ const eventTimes = run.events.map(([at]) => at);
 
 // ------------------------------------------------------------------------------------------------------- playing
 
-let now = Math.max(0, run.zero - 1000);
+let now = Math.max(0, run.fault - 1000);
 let playing = false;
 let frame = 0;
 let shownEvent = -2;
@@ -380,6 +382,7 @@ function show() {
     if (event >= 0) list.scrollTop = lines[event].offsetTop - list.offsetTop - list.clientHeight / 2;
   }
   if (!playing) listMessages(now);
+  document.dispatchEvent(new Event("moment"));
 }
 
 function play(on) {
@@ -452,7 +455,7 @@ const keys = {
 };
 document.addEventListener("keydown", (event) => {
   const action = keys[event.key.length === 1 ? event.key.toLowerCase() : event.key];
-  const typing = event.target.closest("select") || (event.key === " " && event.target.closest("button"));
+  const typing = event.target.closest("select, input") || (event.key === " " && event.target.closest("button"));
   if (!action || typing || event.ctrlKey || event.metaKey || event.altKey) return;
   event.preventDefault();
   action();

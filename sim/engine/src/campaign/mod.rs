@@ -2,12 +2,14 @@
 //! order, however the threads are scheduled.
 
 mod capsule;
+mod causes;
 mod cross_check;
 mod evidence;
 mod made;
 mod plan;
 mod records;
 mod runs;
+mod setup;
 mod store;
 mod twin;
 mod verdict;
@@ -17,6 +19,7 @@ mod warnings;
 mod work;
 
 pub use capsule::{Capsule, CapsuleError};
+pub use causes::cause_of;
 pub use cross_check::cross_check;
 pub use evidence::has_unexplained_crash;
 pub use firedrill_deployments::passwords::fields_with_passwords;
@@ -24,6 +27,7 @@ pub use made::MadeRuns;
 pub use plan::{Part, Plan, PlannedJob};
 pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline, unpack_run};
 pub use runs::{Lines, Runs};
+pub use setup::Setup;
 pub use store::{COVER, REPORTS, Store, StoreError, open_runs, read_plan, read_results, unfinished};
 pub use twin::{twins, unprovoked, unprovoked_on};
 pub use verdict::{judge, judge_each, line_from, line_of, line_until_broken, line_without_digest, lines_of};
@@ -62,7 +66,12 @@ pub fn replay_command(job: &Job, seed: u64) -> String {
     // A scenario of the gallery is identified by its name, and any other scenario by its path.
     let known = path.ends_with(&format!("scenarios/{}.json", scenario.name)) || path.starts_with(BUILT_IN);
     let target = if known { &scenario.name } else { path };
-    format!("firedrill replay {} --seed {seed}{}", shell_word(target), backend_flags(job.backend, scenario))
+    let setup = Setup::of(scenario).map(|setup| format!(" --setup {setup}")).unwrap_or_default();
+    format!(
+        "firedrill replay {} --seed {seed}{}{setup}",
+        shell_word(target),
+        backend_flags(job.backend, scenario)
+    )
 }
 
 /// Returns the flags that select this backend, and the scenario's real program if the backend runs it. Each flag begins

@@ -4,7 +4,8 @@
 //! - `campaign.json` holds the plan: the scenarios with their text, the seeds, the backends and the build id.
 //! - `runs.jsonl` has one line for each run. Lines are appended as runs end, and sorted when the campaign is over.
 //! - `cover.json` holds the parts of the reports' summary that are not results, such as the date.
-//! - The reports are the files in `REPORTS`, the style sheet `report.css`, and the pages in `scenarios/`.
+//! - The reports are the files in `REPORTS`, the style sheet `report.css`, and the pages in `scenarios/` and `timelines/`.
+//! - `logs/` holds the logs of the programs in recorded runs that could not start or be simulated.
 //! - `capsules/` and `records/` hold the failing and the worst runs. Records are JSON, compressed with gzip.
 //! - `records/samples/` holds some of the other runs, or all of them with `--keep all`.
 //! - `made/` holds runs that their seed cannot reproduce, until the campaign is over.
@@ -58,8 +59,14 @@ pub const REPORTS: [&str; 7] = [
 ];
 
 /// The subfolders for capsules, recorded runs and pages, each with the suffix of its files.
-const FOLDERS: [(&str, &str); 4] =
-    [("capsules", ".json"), ("records/samples", PACKED), ("records", PACKED), ("scenarios", ".html")];
+const FOLDERS: [(&str, &str); 6] = [
+    ("capsules", ".json"),
+    ("records/samples", PACKED),
+    ("records", PACKED),
+    ("scenarios", ".html"),
+    ("timelines", ".html"),
+    ("logs", ".log"),
+];
 
 /// The reason why a folder cannot be used. The program then exits with code 74.
 #[derive(Debug, thiserror::Error)]

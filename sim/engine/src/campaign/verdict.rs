@@ -1,5 +1,6 @@
 //! Turns each run into a result line, and the lines of a scenario into a verdict.
 
+use super::causes::{self, Causes};
 use super::evidence::Evidence;
 use super::{Job, replay_command, warnings};
 use crate::backends::Backend;
@@ -47,7 +48,9 @@ pub(super) fn run_with_line(job: &Job, seed: u64, detail: run::Detail) -> (run::
     let began = cpu_time::ThreadTime::now();
     let scenario = &job.loaded.scenario;
     let _run = tracing::info_span!("run", scenario = scenario.name, seed).entered();
-    let detail = run::Detail { notes: detail.notes || tracing::enabled!(tracing::Level::DEBUG), ..detail };
+    // The clues of a run come from the logs of its programs.
+    let notes = detail.notes || job.backend == Backend::Binary;
+    let detail = run::Detail { notes: notes || tracing::enabled!(tracing::Level::DEBUG), ..detail };
     let (outcome, programs_cpu) = run_timed(job, seed, &detail);
     let line = line_from(job, seed, &outcome, run::measure(scenario, &outcome.records));
     (outcome, RunLine { cpu_seconds: Some((began.elapsed() + programs_cpu).as_secs_f64()), ..line })
@@ -87,8 +90,11 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
         return line_of(job, seed);
     }
     let began = cpu_time::ThreadTime::now();
-    let (outcome, programs_cpu) =
-        run_timed(job, seed, &run::Detail { watch: true, ..run::Detail::default() });
+    let (outcome, programs_cpu) = run_timed(
+        job,
+        seed,
+        &run::Detail { watch: true, notes: job.backend == Backend::Binary, ..run::Detail::default() },
+    );
     let mut measurement = run::measure(scenario, &outcome.records);
     if outcome.records.end.0 < scenario.duration.micros() && measurement.problems().is_empty() {
         measurement = broken(measurement, outcome.records.end.0 as f64 / 1e6);
@@ -132,7 +138,14 @@ pub fn line_from(job: &Job, seed: u64, outcome: &run::Outcome, mut measurement: 
         measurement.faults_effective = 0;
     }
     let expectations = expectations_of_a_run(job, &measurement);
+    let has_failed = measurement.stuck || expectations.iter().any(|it| it.verdict == Judgement::Broken);
+    let has_clues = (has_failed || measurement.programs.is_some()) && measurement.problems().is_empty();
     RunLine {
+        clues: if has_clues {
+            causes::clues(&job.loaded.scenario, &outcome.records, &measurement)
+        } else {
+            Vec::new()
+        },
         scenario: job.loaded.scenario.name.clone(),
         seed: Seed(seed),
         backend: world_of(job).to_owned(),
@@ -217,14 +230,16 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     let mut judging: Vec<Judging<'_>> = expectations.iter().map(Judging::new).collect();
     // This holds the worst run for each expectation.
     let mut worst: Vec<Option<(Seed, String)>> = vec![None; expectations.len()];
-    let mut failed: Vec<(Seed, String)> = Vec::new();
+    let (mut failed, mut causes) = (Vec::<(Seed, String)>::new(), Causes::default());
     let (mut gatherer, mut evidence, mut hash) = (Gatherer::default(), Evidence::default(), Xxh3::new());
     for line in lines {
         let line = line?;
         let line = line.borrow();
         let what = || line.failures.join("; ");
-        for (judging, worst) in judging.iter_mut().zip(&mut worst) {
+        causes.add(line);
+        for (at, (judging, worst)) in judging.iter_mut().zip(&mut worst).enumerate() {
             if judging.add(&line.measurement) {
+                causes.add_worst(at, line);
                 *worst = Some((line.seed, if line.failed() { what() } else { String::new() }));
             }
         }
@@ -268,6 +283,7 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     summary.failures = failures(job, listed);
     // The summary's digest covers the digests of all runs, in seed order.
     summary.trace_hash = format!("{:016x}", hash.digest());
+    summary.cause = causes.of(&summary);
     summary.verdict = verdict;
     summary.exit = verdict.exit();
     summary.shows = summary.expected_damage().map(str::to_owned);

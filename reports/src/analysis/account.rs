@@ -1,0 +1,320 @@
+//! Gives one account of what a campaign ran and what happened. The terminal, the summary of a report and its list of untested
+//! failures all take their claims from here, so that they cannot contradict each other or the runs.
+
+use super::clients::answered_before;
+use super::cover::advice::some_scenarios;
+use super::cover::objectives::{Row, longest_outage, loss_in_words, outage_of, row};
+use super::cover::{listed, seconds};
+use super::damage;
+use super::headline::{expected_damage, runs_without_success};
+use crate::result::cause::Clue;
+use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
+use crate::text::{capitalised, plural};
+
+/// The failures that a reviewer may ask about, each with the kinds of faults that test it.
+const FAILURES: [(&str, &[&str]); 9] = [
+    ("a killed process", &["crash"]),
+    ("power loss", &["host_crash"]),
+    ("a frozen process", &["pause", "suspend"]),
+    ("a network cut", &["cut"]),
+    ("a slow or lossy network", &["slow"]),
+    ("a slow or failing disk", &["disk"]),
+    ("clock errors", &["clock"]),
+    ("DNS failures", &["dns", "rename"]),
+    ("expired certificates", &["certificates"]),
+];
+
+pub(crate) struct Account<'a> {
+    campaign: &'a Campaign,
+    /// The scenarios that say something about the deployment.
+    counted: Vec<&'a ScenarioResult>,
+}
+
+/// Scenarios that have the same cause or the same trouble.
+pub(crate) struct Explanation<'a> {
+    /// The first of them, whose run gives the evidence.
+    pub index: usize,
+    pub summary: &'a ScenarioSummary,
+    pub others: Vec<&'a str>,
+    pub sentences: Vec<String>,
+}
+
+impl ScenarioSummary {
+    /// Whether the scenario is meant to show damage, as a drill with unsafe settings is.
+    pub(crate) fn is_control(&self) -> bool {
+        damage::required(self.expectations.iter().map(|e| &e.expect)).is_some()
+    }
+
+    /// Returns the reason why the scenario did not pass.
+    pub(crate) fn why(&self) -> Vec<String> {
+        match (&self.cause, self.unproven.first()) {
+            (Some(cause), _) => cause.sentences(),
+            (None, Some(reason)) => vec![format!("{}.", capitalised(reason.trim_end_matches(['.', ':'])))],
+            (None, None) => Vec::new(),
+        }
+    }
+
+    /// Returns the trouble that its cause does not state already.
+    pub(crate) fn further_trouble(&self) -> impl Iterator<Item = &Clue> {
+        self.trouble.iter().filter(|clue| self.cause.as_ref().is_none_or(|cause| !cause.states(clue)))
+    }
+}
+
+impl<'a> Account<'a> {
+    /// Controls do not count, unless the campaign has nothing else.
+    pub fn of(campaign: &'a Campaign) -> Account<'a> {
+        let has_others = campaign.scenarios.iter().any(|result| !result.summary.is_control());
+        let counted = campaign.scenarios.iter().filter(|result| !(has_others && result.summary.is_control()));
+        Account { campaign, counted: counted.collect() }
+    }
+
+    pub fn summaries(&self) -> impl Iterator<Item = &'a ScenarioSummary> + Clone {
+        self.counted.iter().map(|result| &result.summary)
+    }
+
+    pub fn results(&self) -> &[&'a ScenarioResult] {
+        &self.counted
+    }
+
+    /// Returns a row for each scenario, in the order of the campaign.
+    pub fn rows(&self) -> impl Iterator<Item = Row<'a>> {
+        let cover = &self.campaign.cover;
+        self.campaign.scenarios.iter().enumerate().map(|(index, result)| {
+            row(index, result, cover.proposed.get(&result.summary.name).map_or(&[], Vec::as_slice))
+        })
+    }
+
+    /// The sentences about recovery, data loss and split-brain.
+    pub fn results_in_words(&self) -> Vec<String> {
+        [self.slowest_recovery(), self.loss(), self.split_brain()].into_iter().flatten().collect()
+    }
+
+    /// The sentences below the verdict.
+    pub fn findings(&self) -> Vec<String> {
+        let stopped = "The test was stopped early, so these results are incomplete.";
+        let partial = self.campaign.partial.then(|| stopped.to_owned());
+        let limits =
+            [self.without_objectives(), self.without_failover(), self.controls(), partial, self.caveat()];
+        self.results_in_words().into_iter().chain(limits.into_iter().flatten()).collect()
+    }
+
+    /// The longest recovery, and the outage that clients saw if that was clearly shorter.
+    fn slowest_recovery(&self) -> Option<String> {
+        let all = self.counted.iter().filter_map(|result| Some((longest_outage(result)?, *result)));
+        let (span, result) =
+            all.max_by(|(a, _), (b, _)| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)))?;
+        let (s, time) = (&result.summary, outage_of(result));
+        if span.censored {
+            return Some(format!(
+                "Writes had not recovered when a run of {} ended, so its outage lasts {time}.",
+                s.name
+            ));
+        }
+        let seen = answered_before(s, span.ms).filter(|_| s.stuck == 0).map(|seen| {
+            let outage = match seen.max {
+                0.0 => "no outage".to_owned(),
+                ms => format!("an outage of at most {}", seconds(ms)),
+            };
+            let why = if s.rpo.runs_with_loss > 0 {
+                ", but writes that were acknowledged were later lost"
+            } else {
+                ""
+            };
+            format!(" Clients saw {outage} there{why}.")
+        });
+        Some(format!(
+            "The longest recovery took {time}, in the scenario {}.{}",
+            s.name,
+            seen.unwrap_or_default()
+        ))
+    }
+
+    fn loss(&self) -> Option<String> {
+        let all = || self.summaries().filter(|s| s.runs > 0);
+        all().next()?;
+        if all().all(|s| runs_without_success(s) == s.runs) {
+            return Some("No operation of the workload ever succeeded.".to_owned());
+        }
+        let named = |keep: &dyn Fn(&ScenarioSummary) -> bool| {
+            Vec::from_iter(all().filter(|s| keep(s)).map(|s| &s.name))
+        };
+        let unknown = named(&|s| s.rpo.writes_max.is_none() || s.rpo.runs_unknown > 0);
+        let size = |s: &ScenarioSummary| (s.rpo.span_ms_max.unwrap_or(0.0), s.rpo.writes_max);
+        let losses = all().filter(|s| s.rpo.runs_with_loss > 0);
+        let largest = losses.max_by(|a, b| size(a).0.total_cmp(&size(b).0).then(size(a).1.cmp(&size(b).1)));
+        let mut sentences = Vec::new();
+        if let Some(s) = largest {
+            sentences.push(format!(
+                "The largest data loss was {}, in the scenario {}.",
+                loss_in_words(s),
+                s.name
+            ));
+            let total = named(&|other| other.rpo.runs_with_nothing_left > 0 && other.name != s.name);
+            let also = if s.rpo.runs_with_nothing_left > 0 { " also" } else { "" };
+            sentences.extend(
+                (!total.is_empty()).then(|| {
+                    format!("All of a primary's data was{also} lost in {}.", some_scenarios(&total))
+                }),
+            );
+        } else if unknown.is_empty() {
+            sentences.push("No acknowledged write was lost.".to_owned());
+        } else if all().any(|s| s.rpo.writes_max.is_some()) {
+            sentences.push("No lost write was found.".to_owned());
+        }
+        sentences.extend((!unknown.is_empty()).then(|| {
+            format!("Data loss could not be measured in every run of {}.", some_scenarios(&unknown))
+        }));
+        Some(sentences.join(" "))
+    }
+
+    fn split_brain(&self) -> Option<String> {
+        let ran = || self.summaries().filter(|s| s.runs > s.inert || s.split_brain.runs > 0);
+        ran().next()?;
+        let order = |s: &ScenarioSummary| (!damage::is_harmless(&s.split_brain), s.split_brain.ms_max);
+        let split = ran().filter(|s| s.split_brain.runs > 0);
+        let Some(s) =
+            split.max_by(|a, b| order(a).0.cmp(&order(b).0).then(order(a).1.total_cmp(&order(b).1)))
+        else {
+            return Some(match ran().all(|s| self.campaign.cover.without_roles.contains(&s.name)) {
+                true => {
+                    "Split-brain could not be observed, because no node says that it alone is the primary."
+                        .to_owned()
+                }
+                false => "There were never two primaries that accepted writes (split-brain).".to_owned(),
+            });
+        };
+        let what = match damage::runs_with_two_primaries(&s.split_brain) {
+            0 => "Two machines held one address",
+            _ => "Two primaries accepted writes",
+        };
+        let harmless = if damage::is_harmless(&s.split_brain) {
+            format!(", but {}", damage::HARMLESS)
+        } else {
+            String::new()
+        };
+        Some(format!(
+            "{what} (split-brain) for {} in the scenario {}{harmless}.",
+            seconds(s.split_brain.ms_max),
+            s.name
+        ))
+    }
+
+    /// Says which figures have no objective of the user's.
+    pub fn without_objectives(&self) -> Option<String> {
+        let (mut recovery, mut loss) = (false, false);
+        for row in self.rows() {
+            (recovery, loss) = (recovery || row.recovery.is_default, loss || row.loss.is_default);
+        }
+        let (objectives, figures) = match (recovery, loss) {
+            (true, true) => ("No RTO or RPO", "recovery time and data loss are"),
+            (true, false) => ("No RTO", "recovery time is"),
+            (false, true) => ("No RPO", "data loss is"),
+            (false, false) => return None,
+        };
+        Some(format!(
+            "{objectives} was given, so {figures} only measured, and a pass rests on Firedrill's default limits."
+        ))
+    }
+
+    /// Says where no failover took place, since a reader takes every recovery for one.
+    fn without_failover(&self) -> Option<String> {
+        let observed =
+            |s: &&ScenarioSummary| s.runs > s.inert && !self.campaign.cover.without_roles.contains(&s.name);
+        let without: Vec<&ScenarioSummary> =
+            self.summaries().filter(observed).filter(|s| s.failovers.max == Some(0)).collect();
+        let any = self.campaign.scenarios.iter().any(|result| result.summary.failovers.max > Some(0));
+        if !without.is_empty() && without.len() == self.counted.len() && !any {
+            return Some(
+                "No failover took place in any run, so these results do not show that one works.".to_owned(),
+            );
+        }
+        let real: Vec<&String> = without.iter().filter(|s| s.programs.is_some()).map(|s| &s.name).collect();
+        (!real.is_empty()).then(|| format!("No failover took place in {}.", some_scenarios(&real)))
+    }
+
+    fn controls(&self) -> Option<String> {
+        let all: Vec<&ScenarioSummary> =
+            self.campaign.scenarios.iter().map(|result| &result.summary).collect();
+        let controls: Vec<&String> = all.iter().filter(|s| s.is_control()).map(|s| &s.name).collect();
+        match self.counted.len() < all.len() {
+            true => Some(format!(
+                "These figures leave out {}, in which damage is intended.",
+                some_scenarios(&controls)
+            )),
+            false => expected_damage(&all)
+                .filter(|_| all.len() > 1)
+                .map(|damage| format!("As expected, {damage}.")),
+        }
+    }
+
+    /// Points a reader who stops at the verdict to the lists that limit it.
+    fn caveat(&self) -> Option<String> {
+        let cover = &self.campaign.cover;
+        let is_unproven = self.campaign.scenarios.iter().any(|result| !result.summary.unproven.is_empty());
+        let limits = [
+            (!cover.left_out.is_empty()).then_some("parts of the deployment were not simulated"),
+            is_unproven.then_some("some evidence is missing"),
+        ];
+        let limits: Vec<&str> = limits.into_iter().flatten().collect();
+        let untested = (!limits.is_empty()).then(|| format!("{} (see “Not tested”)", listed(&limits)));
+        let warnings = (!cover.warnings.is_empty())
+            .then(|| format!("the configuration has {}", plural(cover.warnings.len() as u64, "warning")));
+        let all: Vec<String> = untested.into_iter().chain(warnings).collect();
+        (!all.is_empty()).then(|| format!("{}.", capitalised(&all.join(", and "))))
+    }
+
+    /// Names the failures that no run of the deployment has met with an effect.
+    pub fn untested_failures(&self) -> Option<String> {
+        let faults = self.campaign.cover.faults.as_ref()?;
+        let effective = self.summaries().filter(|s| s.runs > s.inert);
+        let tested: Vec<&String> = effective.filter_map(|s| faults.get(&s.name)).flatten().collect();
+        let is_tested = |kinds: &[&str]| tested.iter().any(|kind| kinds.contains(&kind.as_str()));
+        let missing: Vec<&str> =
+            FAILURES.iter().filter(|(_, kinds)| !is_tested(kinds)).map(|(words, _)| *words).collect();
+        (!missing.is_empty()).then(|| format!("No run has tested these failures: {}.", listed(&missing)))
+    }
+
+    /// Returns the causes of the scenarios that did not pass, with the worst verdicts first.
+    pub fn causes(&self) -> Vec<Explanation<'a>> {
+        let mut failed: Vec<_> = self.indexed().filter(|(_, s)| s.verdict != Verdict::Ok).collect();
+        failed.sort_by_key(|(_, s)| {
+            std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|it| *it == s.verdict))
+        });
+        grouped(failed.into_iter().map(|(index, s)| (index, s, s.why())))
+    }
+
+    /// Returns the trouble that no cause states, also that of the scenarios which passed.
+    pub fn trouble(&self) -> Vec<Explanation<'a>> {
+        let own = self.indexed().filter(|(_, s)| !s.is_control());
+        grouped(
+            own.flat_map(|(index, s)| s.further_trouble().map(move |clue| (index, s, vec![clue.sentence()]))),
+        )
+    }
+
+    fn indexed(&self) -> impl Iterator<Item = (usize, &'a ScenarioSummary)> {
+        self.campaign.scenarios.iter().map(|result| &result.summary).enumerate()
+    }
+}
+
+/// Joins the explanations that differ only in their numbers, which are times and the numbers of members.
+fn grouped<'a>(all: impl Iterator<Item = (usize, &'a ScenarioSummary, Vec<String>)>) -> Vec<Explanation<'a>> {
+    let shape = |sentences: &[String]| sentences.concat().replace(|c: char| c.is_ascii_digit(), "");
+    let mut groups: Vec<Explanation> = Vec::new();
+    for (index, summary, sentences) in all.filter(|(.., sentences)| !sentences.is_empty()) {
+        match groups.iter_mut().find(|group| shape(&group.sentences) == shape(&sentences)) {
+            Some(group) if group.index != index => group.others.push(&summary.name),
+            Some(_) => {}
+            None => groups.push(Explanation { index, summary, others: Vec::new(), sentences }),
+        }
+    }
+    groups
+}
+
+impl Explanation<'_> {
+    /// Returns the sentences, and names the other scenarios to which they apply.
+    pub fn text(&self) -> String {
+        let others = (!self.others.is_empty())
+            .then(|| format!("The same happened in {}.", some_scenarios(&self.others)));
+        self.sentences.iter().cloned().chain(others).collect::<Vec<_>>().join(" ")
+    }
+}

@@ -1,0 +1,92 @@
+//! Draws the summary's picture: the outage and the data loss of each failure as bars, with the objectives as lines.
+//!
+//! The picture is a table, so that it can be read aloud and fits a phone. The bars take their lengths from attributes, because
+//! Jenkins forbids styles inside a page.
+
+use super::cover::with_code;
+use super::overview::{class, sign};
+use super::parts::{Cell, cell, styled_cell, table};
+use crate::analysis::cover::objectives::{Measured, Row};
+use crate::analysis::headline::Mood;
+use maud::{Markup, PreEscaped, html};
+
+/// The longest bar takes this share of its column, which leaves room for the arrow of a bar without an end.
+const FULL_PERCENT: f64 = 92.0;
+
+pub(super) const LEGEND: &str =
+    "The upright lines are your objectives. A bar with an arrow had not ended, or took all data.";
+
+/// The scale of a column, and the objective if all its rows have the same one.
+struct Column<'a> {
+    longest: f64,
+    objective: Option<&'a str>,
+}
+
+impl<'a> Column<'a> {
+    fn of(rows: &'a [Row<'_>], figure: for<'b> fn(&'b Row<'_>) -> &'b Measured) -> Column<'a> {
+        let times = rows.iter().flat_map(|row| [figure(row).ms, figure(row).bound_ms]).flatten();
+        let judged: Vec<&Measured> =
+            rows.iter().filter(|row| !row.summary.is_control()).map(figure).collect();
+        let first = judged.first().filter(|it| it.has_objective() || it.is_default);
+        let objective = first
+            .map(|it| it.objective.as_str())
+            .filter(|first| judged.iter().all(|it| it.objective == *first));
+        Column { longest: times.filter(|ms| ms.is_finite()).fold(1.0, f64::max), objective }
+    }
+
+    fn heading(&self, figure: &str, objective: &str) -> String {
+        self.objective.map_or(figure.to_owned(), |limit| format!("{figure} ({objective}: {limit})"))
+    }
+}
+
+/// `link` returns the address to which a row leads.
+pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Markup {
+    let (recovery, loss) = (Column::of(rows, |row| &row.recovery), Column::of(rows, |row| &row.loss));
+    let headings =
+        ["Failure", &recovery.heading("Recovery time", "RTO"), &loss.heading("Data loss", "RPO"), "Verdict"];
+    let cells = |row: &Row<'_>| {
+        let story = html! { span.story.small.screen { (with_code(&row.failure)) } };
+        let verdict = html! {
+            span {
+                b { (sign(row.mood)) (PreEscaped("&nbsp;")) (row.verdict) }
+                @if !row.reasons.is_empty() { br; small { (row.reasons) } }
+            }
+        };
+        [
+            cell(
+                html! { a href=(link(row)) { (row.summary.name) } " " @if row.failure != row.summary.name { (story) } },
+            ),
+            bar(&row.recovery, &recovery),
+            bar(&row.loss, &loss),
+            styled_cell(class(row.mood), verdict),
+        ]
+    };
+    html! { div.picture { (table(&headings, rows.iter().map(cells))) } }
+}
+
+fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {
+    let percent = |ms: f64| format!("{:.1}%", FULL_PERCENT * ms / longest);
+    let look = match () {
+        () if figure.is_missed || figure.broken_default.is_some() => "missed",
+        () if figure.bound_ms.is_some() => "kept",
+        () => "measured",
+    };
+    let length = figure.ms.filter(|ms| ms.is_finite() && (*ms > 0.0 || figure.has_harm));
+    // A short outage or a single lost write must still be visible.
+    let length = length.map(|ms| percent(if figure.is_open { longest } else { ms.max(longest / 60.0) }));
+    cell(html! {
+        span.figure {
+            svg.bars height="14" aria-hidden="true" {
+                @if let Some(length) = &length {
+                    rect class=(look) y="2" height="10" width=(length) {}
+                    @if figure.is_open { svg x=(length) overflow="visible" { path class=(look) d="M1 0l8 7-8 7z" {} } }
+                }
+                @if let Some(at) = figure.bound_ms.map(percent) { line x1=(at) x2=(at) y1="0" y2="14" {} }
+            }
+            span {
+                @if figure.is_missed { b.bad { (sign(Mood::Bad)) (PreEscaped("&nbsp;")) (figure.value) } } @else { (figure.value) }
+                @if figure.has_objective() && objective.is_none() { " " small.soft { "(objective: " (figure.objective) ")" } }
+            }
+        }
+    })
+}

@@ -1,0 +1,124 @@
+//! Defines the clues that a run gives about its failure, and the cause that a summary states.
+
+use super::Seed;
+use serde::{Deserialize, Serialize};
+
+/// The ways in which a run can go wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Symptom {
+    /// Acknowledged writes are gone.
+    Loss,
+    /// Clients could not write.
+    Outage,
+    /// The deployment was not whole at the end.
+    Redundancy,
+}
+
+impl Symptom {
+    /// Returns the symptom of a run that breaks this expectation, if it is one of these.
+    pub fn of(expectation: &str) -> Option<Symptom> {
+        const METRICS: [(Symptom, &[&str]); 3] = [
+            (Symptom::Loss, &["rpo", "clients.lost_later", "split_brain", "linearizable"]),
+            (
+                Symptom::Outage,
+                &["rto", "write_gap", "unavail", "clients.", "phases.", "stuck", "missed_failovers"],
+            ),
+            (Symptom::Redundancy, &["whole", "converged", "sentinels.", "crashes"]),
+        ];
+        let is_about =
+            |metrics: &[&str]| metrics.iter().any(|name| expectation.trim_start().starts_with(name));
+        METRICS.into_iter().find(|(_, metrics)| is_about(metrics)).map(|(symptom, _)| symptom)
+    }
+}
+
+/// An observation in one run that can explain a symptom.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Clue {
+    /// Its kind, such as `crash-loop`. The advice in a server's folder names the kinds that it helps with.
+    pub kind: String,
+    /// The member that shows it. It is empty if the clue concerns several.
+    pub member: String,
+    /// The time of the run at which it began.
+    pub at_ms: f64,
+    /// One sentence with the member and the time.
+    pub text: String,
+    /// The line that the member logged, or the error that a client got.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub line: String,
+    /// The symptoms that it can explain.
+    pub explains: Vec<Symptom>,
+    /// Whether it deserves a note even if the run passes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_trouble: bool,
+}
+
+impl Clue {
+    /// Returns the sentence, followed by the quoted line.
+    pub fn sentence(&self) -> String {
+        match self.line.as_str() {
+            "" => format!("{}.", self.text),
+            line => format!(
+                "{}: \u{201c}{line}\u{201d}{}",
+                self.text,
+                if line.ends_with(['.', '!', '?']) { "" } else { "." }
+            ),
+        }
+    }
+}
+
+/// The reason why a scenario did not pass, as one of its runs shows it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Cause {
+    /// The seed of that run.
+    pub seed: Seed,
+    /// The clues for its symptoms, with the most telling ones first. There are none if the cause is unknown.
+    pub clues: Vec<Clue>,
+}
+
+/// A cause is stated with this many clues.
+const STATED: usize = 2;
+
+impl Cause {
+    /// Chooses the clues of a run that has these symptoms. Each symptom gets its best clue before any gets a second one.
+    pub fn of(seed: Seed, clues: &[Clue], symptoms: &[Symptom]) -> Cause {
+        let mut chosen: Vec<&Clue> = Vec::new();
+        for symptom in symptoms {
+            if !chosen.iter().any(|clue| clue.explains.contains(symptom)) {
+                chosen.extend(clues.iter().find(|clue| clue.explains.contains(symptom)));
+            }
+        }
+        for clue in clues.iter().filter(|clue| clue.explains.iter().any(|it| symptoms.contains(it))) {
+            if !chosen.contains(&clue) {
+                chosen.push(clue);
+            }
+        }
+        Cause { seed, clues: chosen.into_iter().cloned().collect() }
+    }
+
+    /// Returns one or two sentences with their evidence.
+    pub fn sentences(&self) -> Vec<String> {
+        match self.clues.as_slice() {
+            [] => vec![
+                "The cause is unknown: the run shows none of the signs that Firedrill looks for.".to_owned(),
+            ],
+            _ => self.stated().map(Clue::sentence).collect(),
+        }
+    }
+
+    /// Whether [`Cause::sentences`] has this clue.
+    pub(crate) fn states(&self, clue: &Clue) -> bool {
+        self.stated().any(|own| own == clue || !own.line.is_empty() && own.line == clue.line)
+    }
+
+    fn stated(&self) -> impl Iterator<Item = &Clue> {
+        let is_new =
+            |(at, clue): &(usize, &Clue)| *at == 0 || clue.line.is_empty() || clue.line != self.clues[0].line;
+        self.clues.iter().enumerate().filter(is_new).map(|(_, clue)| clue).take(STATED)
+    }
+}

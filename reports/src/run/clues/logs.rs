@@ -1,0 +1,285 @@
+//! Reads the logs of real programs for known lines, for errors that outlast the faults, and for a program's last words.
+
+use super::outage::Outage;
+use super::{Scene, clue, time};
+use crate::result::cause::{Clue, Symptom};
+use crate::text::count;
+use firedrill_checkers::record::programs::Crash;
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, SimTime};
+use std::collections::{BTreeMap, BTreeSet};
+
+const SECOND: u64 = 1_000_000;
+const QUOTE_MAX: usize = 190;
+
+/// The words that mark a line as fatal, and those that mark it as an error, in small letters.
+const FATAL: [&str; 5] = ["fatal", "panic", " c | ", "critical", "[emerg"];
+const ERROR: [&str; 10] = [
+    "error",
+    " e | ",
+    "[alert",
+    "cannot ",
+    "can't ",
+    "could not",
+    "unable to",
+    "failed",
+    "denied",
+    "aborted",
+];
+
+/// These errors only say that a peer is away, which is what most faults are meant to cause.
+const OF_THE_NETWORK: [&str; 13] = [
+    "refused",
+    "timeout",
+    "timed out",
+    "no answer",
+    "no such host",
+    "name or service",
+    "name is unknown",
+    "no route",
+    "reset",
+    "eof",
+    "broken pipe",
+    "closed the connection",
+    "i/o error",
+];
+
+#[derive(Clone, Copy)]
+pub(super) struct Line<'a> {
+    pub node: NodeIndex,
+    pub at: SimTime,
+    pub text: &'a str,
+}
+
+/// The lines of the servers and of the clients. The models' notes are left out, because only replays record them.
+pub(super) struct Log<'a> {
+    servers: Vec<Line<'a>>,
+    clients: Vec<Line<'a>>,
+    /// The position of the first line after the first fault.
+    after_fault: usize,
+}
+
+fn has_any(text: &str, words: &[&str]) -> bool {
+    let text = text.to_ascii_lowercase();
+    words.iter().any(|word| text.contains(word))
+}
+
+fn is_error(text: &str) -> bool {
+    has_any(text, &FATAL) || has_any(text, &ERROR)
+}
+
+/// Lines that differ only in their times, addresses and counters have the same shape.
+fn shape(text: &str) -> String {
+    text.split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.contains(|c: char| c.is_ascii_digit()))
+        .collect()
+}
+
+/// Removes the date and the process id with which a line begins, and cuts a long line.
+fn quoted(text: &str) -> String {
+    let is_stamp = |word: &str| {
+        word == "UTC"
+            || word.contains(|c: char| c.is_ascii_digit())
+                && word.chars().all(|c| c.is_ascii_digit() || "-/:.,[]TZ+".contains(c))
+    };
+    let words: Vec<&str> = text.split_whitespace().collect();
+    // An address at the beginning of a client's error must stay.
+    let stamps = words.iter().take_while(|word| is_stamp(word) && !word.ends_with(':')).count();
+    let text = words[stamps..].join(" ");
+    match text.char_indices().nth(QUOTE_MAX) {
+        Some((end, _)) => format!("{} …", &text[..end]),
+        None => text,
+    }
+}
+
+impl Line<'_> {
+    pub fn quoted(&self) -> String {
+        quoted(self.text)
+    }
+}
+
+/// `at 4.2 s`, or `5,851 times from 47.1 s on`.
+fn occurrences(first: SimTime, times: usize) -> String {
+    match times {
+        1 => format!("at {}", time(first)),
+        2 => format!("twice from {} on", time(first)),
+        _ => format!("{} times from {} on", count(times as u64), time(first)),
+    }
+}
+
+impl<'a> Log<'a> {
+    pub fn of(scene: &Scene<'a>) -> Log<'a> {
+        let records = scene.records;
+        let line = |seen: &'a firedrill_checkers::record::Observation| match &seen.fact {
+            Fact::Note(text) if !text.starts_with(KUBERNETES_STEP) => {
+                Some(Line { node: seen.node, at: seen.instant.at, text })
+            }
+            _ => None,
+        };
+        let lines = records.observations.iter().take_while(|_| records.programs.is_some()).filter_map(line);
+        let class = |line: &Line| records.topology.nodes.get(usize::from(line.node.0)).map(|node| node.class);
+        let (clients, servers): (Vec<Line>, Vec<Line>) =
+            lines.partition(|line| class(line).is_some_and(NodeClass::is_client));
+        Log { after_fault: servers.partition_point(|line| line.at < scene.first_fault), servers, clients }
+    }
+
+    pub fn after_fault(&self) -> impl DoubleEndedIterator<Item = &Line<'a>> + Clone {
+        self.servers[self.after_fault..].iter()
+    }
+
+    /// The line that a member logged at this moment, or an empty text.
+    pub fn line_at(&self, node: NodeIndex, at: SimTime) -> String {
+        self.after_fault()
+            .find(|line| line.node == node && line.at == at)
+            .map(Line::quoted)
+            .unwrap_or_default()
+    }
+
+    /// Returns a clue for each sign that the servers logged after the first fault, and one for a reason not to fail over.
+    pub fn signs(&self, scene: &Scene, outage: Option<&Outage>) -> Vec<Clue> {
+        let in_outage = |line: &&Line| outage.is_some_and(|it| it.includes(line.at));
+        let mut clues = Vec::new();
+        for sign in &scene.known.signs {
+            let is_sign = |line: &&Line| {
+                !line.text.starts_with(FAILOVER_BLOCKED) && sign.texts.iter().any(|it| line.text.contains(it))
+            };
+            let lines: Vec<&Line> = self.after_fault().filter(is_sign).collect();
+            let mut explains = sign.explains.clone();
+            explains.retain(|symptom| *symptom != Symptom::Outage || lines.iter().any(in_outage));
+            // A line that another member logged for a while during a failover does not explain the state at the end.
+            let lasts = |line: &&Line| {
+                scene.is_flawed(&scene.name(line.node)) || 4 * line.at.0 > 3 * scene.records.end.0
+            };
+            let has_lost = explains.contains(&Symptom::Loss) && scene.measured.rpo.lost_any();
+            explains.retain(|symptom| *symptom != Symptom::Redundancy || has_lost || lines.iter().any(lasts));
+            let only_outage = explains == [Symptom::Outage];
+            let Some(first) = lines.iter().find(|line| !only_outage || in_outage(line)) else { continue };
+            // A server that finds no data on a new volume says nothing new.
+            if !explains.is_empty() && (explains != [Symptom::Loss] || !scene.is_wiped(first.node, first.at))
+            {
+                let name = scene.name(first.node);
+                let times =
+                    lines.iter().filter(|line| line.node == first.node && line.at >= first.at).count();
+                let text = format!("{name} {}. It logged {}", sign.means, occurrences(first.at, times));
+                clues.push(Clue {
+                    line: first.quoted(),
+                    ..clue(&sign.kind, &name, first.at, text, &explains)
+                });
+            }
+        }
+        let failed_over = |line: &Line| {
+            scene
+                .lanes
+                .lanes
+                .iter()
+                .flat_map(super::terms)
+                .any(|at| at > line.at && at.0 < line.at.0 + 2 * SECOND)
+        };
+        let reasons =
+            self.after_fault().filter(in_outage).filter(|line| line.text.starts_with(FAILOVER_BLOCKED));
+        if let Some(first) = reasons.into_iter().find(|line| !failed_over(line)) {
+            let name = scene.name(first.node);
+            let text = format!("At {}, {name} gave a reason for not failing over", time(first.at));
+            let line = quoted(&first.text[FAILOVER_BLOCKED.len()..]);
+            clues.push(Clue { line, ..clue("no-failover", &name, first.at, text, &[Symptom::Outage]) });
+        }
+        clues
+    }
+
+    /// Returns the most telling error that began with a fault, and was still repeated when the faults had long ended.
+    pub fn lasting_errors(&self, scene: &Scene, explained: &[String]) -> Vec<Clue> {
+        const TIMES_MIN: usize = 3;
+        let Some(healed) =
+            scene.records.journal.faults.iter().map(|it| it.healed.unwrap_or(it.began).at).max()
+        else {
+            return Vec::new();
+        };
+        let load_ends =
+            scene.records.history.operations.iter().rfind(|it| it.is_write()).map_or(0, |it| it.invoked.at.0);
+        let late = (healed.0 + 10 * SECOND).max(load_ends.saturating_sub(15 * SECOND));
+        let errors =
+            |lines: &[Line<'a>]| Vec::from_iter(lines.iter().copied().filter(|line| is_error(line.text)));
+        if !self.after_fault().rev().take_while(|line| line.at.0 > late).any(|line| is_error(line.text)) {
+            return Vec::new();
+        }
+        let usual: BTreeSet<String> = errors(&self.servers[..self.after_fault])
+            .iter()
+            .filter(|it| it.at.0 > 0)
+            .map(|it| shape(it.text))
+            .collect();
+        let mut groups = BTreeMap::<(NodeIndex, String), Vec<Line>>::new();
+        for line in errors(&self.servers[self.after_fault..]) {
+            groups.entry((line.node, shape(line.text))).or_default().push(line);
+        }
+        groups.retain(|(_, shape), lines| {
+            !usual.contains(shape) && lines.iter().filter(|it| it.at.0 > late).count() >= TIMES_MIN
+        });
+        // Errors about a member that is known to be broken only repeat that.
+        let has_flaws = scene.measured.whole.as_ref().is_some_and(|whole| !whole.flaws.is_empty());
+        groups.retain(|(node, _), lines| {
+            !(explained.contains(&scene.name(*node)) || has_flaws && has_any(lines[0].text, &OF_THE_NETWORK))
+        });
+        let rank = |lines: &Vec<Line>| {
+            (has_any(lines[0].text, &OF_THE_NETWORK), !has_any(lines[0].text, &FATAL), lines[0].at)
+        };
+        let describe = |lines: Vec<Line>| {
+            let (first, name) = (lines[0], scene.name(lines[0].node));
+            let text = format!(
+                "{name} logged an error {}, and had not stopped at the end",
+                occurrences(first.at, lines.len())
+            );
+            Clue {
+                line: first.quoted(),
+                is_trouble: true,
+                ..clue("repeated-error", &name, first.at, text, &[Symptom::Redundancy])
+            }
+        };
+        groups.into_values().min_by_key(rank).map(describe).into_iter().collect()
+    }
+
+    /// The last error of a member since this time, unless it only says that a peer was away.
+    pub fn last_error(&self, node: NodeIndex, since: SimTime) -> Option<Line<'a>> {
+        let own = self.after_fault().filter(|line| line.node == node && line.at >= since);
+        own.rev().find(|line| is_error(line.text) && !has_any(line.text, &OF_THE_NETWORK)).copied()
+    }
+
+    /// The line that best explains why a program exited.
+    pub fn last_words(&self, node: Option<NodeIndex>, crash: &Crash) -> String {
+        let is_last =
+            |line: &&Line| Some(line.node) == node && line.at <= crash.at && line.at.0 + SECOND > crash.at.0;
+        let mut lines: Vec<&str> = self.servers.iter().filter(is_last).map(|line| line.text).collect();
+        lines.retain(|line| !line.starts_with("ends with ") && !line.starts_with(FAILOVER_BLOCKED));
+        if lines.is_empty() {
+            lines = crash.last_lines.iter().map(String::as_str).collect();
+        }
+        // Python names the exception at the end of its dump, and other languages at the beginning.
+        let is_python = lines.iter().any(|line| line.contains("Traceback (most recent call last)"));
+        let first_with = |words: &[&str]| lines.iter().find(|line| has_any(line, words) && !is_python);
+        let own = lines.iter().find(|line| is_error(line) && !has_any(line, &OF_THE_NETWORK) && !is_python);
+        first_with(&FATAL)
+            .or(first_with(&ERROR[..2]).filter(|line| !has_any(line, &OF_THE_NETWORK)))
+            .or(own)
+            .or(first_with(&ERROR))
+            .or(lines.last())
+            .map(|line| quoted(line))
+            .unwrap_or_default()
+    }
+
+    /// The error that clients reported for the longest time in this period. A client notes an error only when it changes.
+    pub fn complaint(&self, from: SimTime, until: SimTime) -> Option<(NodeIndex, String)> {
+        let mut lasted = BTreeMap::<&str, (u64, NodeIndex)>::new();
+        let mut next = BTreeMap::<NodeIndex, SimTime>::new();
+        for line in self.clients.iter().rev().filter(|line| line.at < until) {
+            let end = next.insert(line.node, line.at).unwrap_or(until);
+            // An error from an earlier outage says nothing about this one.
+            if line.at >= from {
+                lasted.entry(line.text).or_insert((0, line.node)).0 += end.0 - line.at.0;
+            }
+        }
+        // A server's own refusal says more than a timeout, unless it was brief.
+        let is_refusal = |text: &str, time: u64| {
+            !has_any(text, &OF_THE_NETWORK) && 4 * time > until.0.saturating_sub(from.0)
+        };
+        let best = lasted.into_iter().max_by_key(|(text, (time, _))| (is_refusal(text, *time), *time));
+        best.map(|(text, (_, client))| (client, quoted(text)))
+    }
+}

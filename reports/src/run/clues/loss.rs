@@ -1,0 +1,131 @@
+//! Explains lost writes by the node that acknowledged them, and by the restart or the failover after which they were gone.
+
+use super::{Scene, time};
+use crate::result::cause::{Clue, Symptom::Loss};
+use crate::run::lanes::{Absence, Lane};
+use firedrill_checkers::meter::{MeterOptions, lost_writes};
+use firedrill_checkers::record::{Life, NodeClass, SimTime};
+
+/// The lost writes of the shard that lost the earliest one.
+struct Lost {
+    shard: u16,
+    first: SimTime,
+    last: SimTime,
+}
+
+pub(super) fn clue(scene: &Scene) -> Option<Clue> {
+    let (records, rpo) = (scene.records, &scene.measured.rpo);
+    let options = MeterOptions::default();
+    let writes = rpo.lost_any().then(|| lost_writes(records, &options))??;
+    let all = writes.iter().filter_map(|write| {
+        Some((write.completed?.at, records.history.keys.get(write.key.0 as usize)?.shard.0))
+    });
+    let (first, shard) = all.clone().min()?;
+    let last = all.filter(|(_, own)| *own == shard).map(|(at, _)| at).max()?;
+    let lost = Lost { shard, first, last };
+    let by_failover =
+        [rpo.causes, rpo.probe_causes].map(|it| (it.stale_primary + it.unreplicated, it.storage + it.other));
+    match by_failover[0].0 + by_failover[1].0 > by_failover[0].1 + by_failover[1].1 {
+        true => lost.in_failover(scene).or_else(|| lost.in_restart(scene)),
+        false => lost.in_restart(scene).or_else(|| lost.in_failover(scene)),
+    }
+}
+
+impl Lost {
+    fn period(&self) -> String {
+        match (time(self.first), time(self.last)) {
+            (first, last) if first == last => format!("at {first}"),
+            (first, last) => format!("from {first} to {last}"),
+        }
+    }
+
+    fn in_failover(&self, scene: &Scene) -> Option<Clue> {
+        let old = scene.primary(self.shard, self.first)?;
+        let (new, promoted) = scene.successor(self.shard, old.node, self.first)?;
+        let is_cut = old
+            .absences
+            .iter()
+            .any(|it| it.what == Absence::Cut && it.from < self.last && self.first < it.until);
+        let (kind, when) = match () {
+            () if is_cut => ("stale-primary", " while it was cut off"),
+            () if self.last > promoted => ("stale-primary", ""),
+            () => ("not-replicated", ""),
+        };
+        let text = format!(
+            "{} acknowledged writes {}{when}, although they had not reached {}, which took over at {} without them",
+            old.name,
+            self.period(),
+            new.name,
+            time(promoted)
+        );
+        Some(super::clue(kind, &old.name, self.first, text, &[Loss]))
+    }
+
+    fn in_restart(&self, scene: &Scene) -> Option<Clue> {
+        let primary = scene.primary(self.shard, self.last);
+        let is_copy = |node| scene.copies(self.shard).iter().any(|lane| lane.node == node);
+        let starts = scene.records.journal.life.iter().filter(|event| {
+            event.life == Life::Up
+                && event.instant.at > self.first.max(scene.first_fault)
+                && is_copy(event.node)
+        });
+        let own = starts.clone().find(|event| {
+            event.instant.at >= self.last && primary.is_some_and(|lane| lane.node == event.node)
+        });
+        let nearest = starts.min_by_key(|event| event.instant.at.0.abs_diff(self.last.0));
+        let start = own.filter(|_| self.is_interrupted(scene)).or(nearest)?;
+        let (name, at) = (scene.name(start.node), start.instant.at);
+        let is_wiped = scene.is_wiped(start.node, at);
+        let stayed =
+            primary.is_some_and(|lane| lane.node == start.node) && scene.measured.failover.count == 0;
+        let (kind, text) = if scene.measured.rpo.everything && stayed {
+            let (kind, how) = match is_wiped {
+                true => ("empty-volume", "with a new, empty volume"),
+                false => ("not-stored", "without its data"),
+            };
+            let others = if scene.copies(self.shard).len() > 1 {
+                ", so the replicas copied its empty state"
+            } else {
+                ""
+            };
+            (
+                kind,
+                format!(
+                    "{name} returned at {} {how}, before any failover, and was the primary again{others}",
+                    time(at)
+                ),
+            )
+        } else if self.is_interrupted(scene) && !is_wiped {
+            let period = self.period();
+            (
+                "not-stored",
+                format!(
+                    "Writes were acknowledged {period} before they were safe on a disk or a replica, and were gone when {name} returned at {}",
+                    time(at)
+                ),
+            )
+        } else {
+            (
+                "lost-in-restart",
+                format!(
+                    "Writes that were acknowledged {} were gone after {name} had restarted at {}",
+                    self.period(),
+                    time(at)
+                ),
+            )
+        };
+        Some(super::clue(kind, &name, at, text, &[Loss]))
+    }
+
+    /// Whether a kill or a power loss of a data node ended the period of the lost writes.
+    fn is_interrupted(&self, scene: &Scene) -> bool {
+        // An acknowledgement can still be on its way when its server ends.
+        const NEAR_US: u64 = 1_000_000;
+        let is_data = |node| scene.of_class(NodeClass::Data).any(|lane: &Lane| lane.node == node);
+        scene.records.journal.life.iter().any(|event| {
+            matches!(event.life, Life::Killed | Life::HostLost)
+                && is_data(event.node)
+                && event.instant.at.0.abs_diff(self.last.0) < NEAR_US
+        })
+    }
+}

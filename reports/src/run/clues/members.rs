@@ -1,0 +1,136 @@
+//! Finds the members that exited, whose hooks or probes failed, or that were not in order at the end.
+
+use super::logs::Log;
+use super::outage::Outage;
+use super::{Scene, clue, time};
+use crate::result::cause::{Clue, Symptom};
+use crate::text::count;
+use firedrill_checkers::record::programs::{Crash, NEW_ADDRESS};
+use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
+
+/// A member that exits this often is in a crash loop.
+const LOOP_MIN: usize = 3;
+
+/// The beginnings of the notes about a failed hook or probe, each with the kind of its clue and the words before the note.
+const HOOKS: [(&str, &str, &str); 4] = [
+    ("its preStop hook has failed", "failed-hook", "was asked to stop"),
+    ("the kubelet stops it, because its postStart", "failed-hook", "was restarted"),
+    ("the kubelet stops it, because it fails its", "failed-probe", "was restarted"),
+    ("its grace period is over", "grace-period", "had not stopped, and was killed"),
+];
+
+/// The symptoms that an event of a member can explain.
+fn symptoms(scene: &Scene, member: &str, at: SimTime, outage: Option<&Outage>) -> Vec<Symptom> {
+    let all = [
+        (outage.is_some_and(|it| it.includes(at)), Symptom::Outage),
+        (scene.is_flawed(member), Symptom::Redundancy),
+    ];
+    all.into_iter().filter_map(|(applies, symptom)| applies.then_some(symptom)).collect()
+}
+
+/// Returns a clue for each program that exited by itself, in the order of their first exits. A program with a sign is quoted there.
+pub(super) fn exits(scene: &Scene, log: &Log, outage: Option<&Outage>, signs: &[Clue]) -> Vec<Clue> {
+    let crashes: &[Crash] = scene.records.programs.as_ref().map_or(&[], |programs| &programs.crashes);
+    let firsts = crashes
+        .iter()
+        .enumerate()
+        .filter(|(at, it)| crashes[..*at].iter().all(|other| other.node != it.node));
+    let describe = |(_, first): (usize, &Crash)| {
+        let own: Vec<&Crash> = crashes.iter().filter(|crash| crash.node == first.node).collect();
+        let (name, how, at) = (&first.node, &first.how, time(first.at));
+        let lane = scene.lanes.lanes.iter().find(|lane| lane.name == *name);
+        let restarts = |node| starts(scene, node).any(|start| start > first.at);
+        let (kind, text) = match own.len() {
+            times @ LOOP_MIN.. => (
+                "crash-loop",
+                format!("{name} exited {} times from {at} on, first with {how}", count(times as u64)),
+            ),
+            _ if lane.is_some_and(|lane| !restarts(lane.node)) => {
+                ("stays-down", format!("{name} exited with {how} at {at}, and nothing restarted it"))
+            }
+            _ => ("exit", format!("{name} exited with {how} at {at}")),
+        };
+        let has_sign = signs.iter().any(|sign| sign.member == *name);
+        let line = if has_sign { String::new() } else { log.last_words(lane.map(|lane| lane.node), first) };
+        let text = if line.is_empty() { text } else { text + ". It logged" };
+        // An application that exits because the database is away does not explain that outage.
+        let is_server = lane.is_none_or(|lane| lane.class != NodeClass::Service);
+        let explains = symptoms(scene, name, first.at, outage.filter(|_| is_server));
+        Clue { line, is_trouble: true, ..clue(kind, name, first.at, text, &explains) }
+    };
+    // The members that fail after the first ones usually follow from those.
+    firsts.map(describe).take(2).collect()
+}
+
+fn starts<'a>(scene: &'a Scene, node: NodeIndex) -> impl DoubleEndedIterator<Item = SimTime> + 'a {
+    let own =
+        scene.records.journal.life.iter().filter(move |event| event.node == node && event.life == Life::Up);
+    own.map(|event| event.instant.at)
+}
+
+/// Returns the first failed hook, the first failed probe and the first grace period that ran out.
+pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Clue> {
+    let trouble = |kind: &str, node: NodeIndex, at: SimTime, words: &str, line: &str| {
+        let name = scene.name(node);
+        let mut explains = symptoms(scene, &name, at, outage);
+        // A member that does not hand over causes an outage when it is killed, which can be a whole grace period later.
+        let is_before = outage.is_some_and(|it| at <= it.until) && !explains.contains(&Symptom::Outage);
+        explains.extend((is_before && kind == "failed-hook").then_some(Symptom::Outage));
+        let text = format!("At {}, {name} {words}", time(at));
+        Clue { line: line.to_owned(), is_trouble: true, ..clue(kind, &name, at, text, &explains) }
+    };
+    let noted = |(start, kind, words): (&str, &str, &str)| {
+        let line = log.after_fault().find(|line| line.text.starts_with(start))?;
+        Some(trouble(kind, line.node, line.at, words, line.text))
+    };
+    let mut clues: Vec<Clue> = HOOKS.into_iter().filter_map(noted).collect();
+    let journal = &scene.records.journal;
+    let killed = journal.life.iter().find(|event| {
+        let fault =
+            journal.faults.iter().rfind(|it| it.began <= event.instant && it.targets.contains(&event.node));
+        event.life == Life::Killed && fault.is_some_and(|fault| fault.kind == "terminate")
+    });
+    if let Some(event) = killed.filter(|_| clues.iter().all(|clue| clue.kind != "grace-period")) {
+        let words = "had not stopped within its grace period, and was killed";
+        clues.push(trouble("grace-period", event.node, event.instant.at, words, ""));
+    }
+    clues
+}
+
+/// Returns the first flaw at the end, and a new address if the deployment had a flaw. The `explained` members are not quoted again.
+pub(super) fn flaws(scene: &Scene, log: &Log, explained: &[String]) -> Vec<Clue> {
+    const ABOUT: &[Symptom] = &[Symptom::Redundancy];
+    let (measured, end) = (scene.measured, scene.records.end);
+    let Some(flaw) = measured.whole.as_ref().and_then(|whole| whole.flaws.first()) else {
+        let differ = |what| clue("not-whole", "", end, format!("At the end, {what}"), ABOUT);
+        return measured.disagreement.iter().map(differ).collect();
+    };
+    let lane = scene.lanes.lanes.iter().find(|lane| lane.name == flaw.member);
+    let start =
+        lane.and_then(|lane| starts(scene, lane.node).next_back()).filter(|at| *at > scene.first_fault);
+    let went_down =
+        lane.and_then(|lane| lane.absences.last()).filter(|it| it.until >= end && start < Some(it.from));
+    let (kind, since) = match (went_down, start) {
+        (Some(_), Some(_)) => ("not-whole", String::new()),
+        (Some(absence), None) => {
+            ("stays-down", format!(". It has been {} since {}", absence.what.word(), time(absence.from)))
+        }
+        (None, Some(start)) => ("not-whole", format!(". It had restarted at {}", time(start))),
+        (None, None) => ("not-whole", String::new()),
+    };
+    let mut found = clue(kind, &flaw.member, end, format!("At the end, {}{since}", flaw.what), ABOUT);
+    let unquoted = lane.filter(|_| !explained.contains(&flaw.member));
+    if let Some(line) =
+        unquoted.and_then(|lane| log.last_error(lane.node, start.unwrap_or(scene.first_fault)))
+    {
+        (found.text, found.line) =
+            (format!("{}. At {}, it logged", found.text, time(line.at)), line.quoted());
+    }
+    let is_data = |node| scene.of_class(NodeClass::Data).any(|lane| lane.node == node);
+    let moved =
+        log.after_fault().find(|line| line.text.starts_with(NEW_ADDRESS) && is_data(line.node)).map(|line| {
+            let name = scene.name(line.node);
+            clue("new-address", &name, line.at, format!("At {}, {name} {}", time(line.at), line.text), ABOUT)
+        });
+    [found].into_iter().chain(moved).collect()
+}

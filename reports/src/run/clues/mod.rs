@@ -1,0 +1,156 @@
+//! Finds the clues that explain a run's lost writes, its longest outage and its state at the end.
+//!
+//! Every clue states only what the records show. `loss` and `outage` read the roles and the history, `members` reads the exits and the
+//! state at the end, and `logs` reads the lines of real programs.
+
+mod logs;
+mod loss;
+mod members;
+mod outage;
+
+use super::lanes::{Lane, Lanes, lanes};
+use crate::result::cause::{Clue, Symptom};
+use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, SimTime};
+
+/// A run keeps this many clues, because each is stored in its line of results.
+const CLUES_MAX: usize = 8;
+
+/// The facts about a deployment that its records do not show.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Knowledge {
+    /// Whether the data nodes take writes only while most of them are connected.
+    pub needs_majority: bool,
+    /// Whether each power loss was aimed at one machine, so that all members which it took down had shared that machine.
+    pub strikes_single_machines: bool,
+    /// The log lines whose meaning is known, with the most telling ones first.
+    pub signs: Vec<Sign>,
+}
+
+/// A log line whose meaning is known.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Sign {
+    /// The kind of the clue.
+    pub kind: String,
+    /// The line contains one of these texts.
+    pub texts: Vec<String>,
+    /// The meaning, in words that follow the name of the member.
+    pub means: String,
+    /// The symptoms that it can explain.
+    pub explains: Vec<Symptom>,
+}
+
+/// Returns the clues of a run, with the most telling ones first.
+pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Vec<Clue> {
+    let first_fault = records.journal.faults.iter().map(|fault| fault.began.at).min().unwrap_or_default();
+    let scene = Scene { records, measured, known, lanes: lanes(records), first_fault };
+    let (log, mut outage) = (logs::Log::of(&scene), outage::Outage::longest(&scene));
+    let mut loss = loss::clue(&scene).map(|clue| Clue { is_trouble: records.programs.is_some(), ..clue });
+    if let Some(loss) = &mut loss
+        && outage.take_if(|it| it.is_minor(measured)).is_some()
+    {
+        loss.explains.push(Symptom::Outage);
+    }
+    let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
+        outage.iter().flat_map(|outage| find(outage, &scene, &log)).collect()
+    };
+    let signs = log.signs(&scene, outage.as_ref());
+    let exits = members::exits(&scene, &log, outage.as_ref(), &signs);
+    let explained: Vec<String> = signs.iter().chain(&exits).map(|clue| clue.member.clone()).collect();
+    let all: [Vec<Clue>; 9] = [
+        Vec::from_iter(loss),
+        of_outage(outage::Outage::absences),
+        signs,
+        exits,
+        members::hooks(&scene, &log, outage.as_ref()),
+        of_outage(outage::Outage::course),
+        members::flaws(&scene, &log, &explained),
+        log.lasting_errors(&scene, &explained),
+        of_outage(outage::Outage::complaints),
+    ];
+    all.into_iter().flatten().take(CLUES_MAX).collect()
+}
+
+struct Scene<'a> {
+    records: &'a Records,
+    measured: &'a Measurement,
+    known: &'a Knowledge,
+    lanes: Lanes,
+    first_fault: SimTime,
+}
+
+impl Scene<'_> {
+    fn of_class(&self, class: NodeClass) -> impl Iterator<Item = &Lane> + Clone {
+        self.lanes.lanes.iter().filter(move |lane| lane.class == class)
+    }
+
+    fn name(&self, node: NodeIndex) -> String {
+        super::lanes::node_name(self.records, node)
+    }
+
+    /// Whether a member was not in order at the end, or may not have been.
+    fn is_flawed(&self, member: &str) -> bool {
+        self.measured.whole.as_ref().is_none_or(|whole| whole.flaws.iter().any(|flaw| flaw.member == member))
+    }
+
+    /// The data nodes that began in this shard.
+    fn copies(&self, shard: u16) -> Vec<&Lane> {
+        let own =
+            |lane: &Lane| self.records.topology.nodes[usize::from(lane.node.0)].shard.map_or(0, |it| it.0);
+        self.of_class(NodeClass::Data).filter(|lane| own(lane) == shard).collect()
+    }
+
+    /// The node that was the primary of a shard at this time, or else had last been that. Of several, the latest one counts.
+    fn primary(&self, shard: u16, at: SimTime) -> Option<&Lane> {
+        let term = |lane: &Lane| {
+            let own = lane.roles.iter().filter(|role| role.what == Role::Primary && role.from <= at);
+            own.map(|role| (role.until.min(at), role.from)).max()
+        };
+        self.copies(shard).into_iter().filter(|lane| term(lane).is_some()).max_by_key(|lane| term(lane))
+    }
+
+    /// Whether the data nodes of a shard are equals, of which none or several call themselves the primary.
+    fn has_equals(&self, shard: u16) -> bool {
+        let leads = |lane: &&Lane| {
+            let mut own = lane.roles.iter().filter(|role| role.what == Role::Primary);
+            own.any(|role| (role.from..=role.until).contains(&self.first_fault))
+        };
+        self.copies(shard).into_iter().filter(leads).count() != 1
+    }
+
+    /// Whether a fault had replaced the volume of a node by this time.
+    fn is_wiped(&self, node: NodeIndex, at: SimTime) -> bool {
+        let mut faults = self.records.journal.faults.iter();
+        faults.any(|fault| {
+            fault.targets.contains(&node) && fault.began.at <= at && fault.label.contains("volume lost")
+        })
+    }
+
+    /// The first other node that became the primary of a shard after this time, and when it did.
+    fn successor(&self, shard: u16, old: NodeIndex, after: SimTime) -> Option<(&Lane, SimTime)> {
+        let others = self.copies(shard).into_iter().filter(|lane| lane.node != old);
+        others
+            .filter_map(|lane| Some((lane, terms(lane).find(|from| *from > after)?)))
+            .min_by_key(|(_, at)| *at)
+    }
+}
+
+/// The times at which a node became the primary.
+fn terms(lane: &Lane) -> impl Iterator<Item = SimTime> {
+    lane.roles.iter().filter(|role| role.what == Role::Primary).map(|role| role.from)
+}
+
+/// A time of the run, on the clock of timelines and of `replay --at`.
+fn time(at: SimTime) -> String {
+    format!("{:.1} s", at.as_ms() / 1e3)
+}
+
+fn clue(kind: &str, member: &str, at: SimTime, text: String, explains: &[Symptom]) -> Clue {
+    let (kind, member) = (kind.to_owned(), member.to_owned());
+    Clue { kind, member, at_ms: at.as_ms(), text, explains: explains.to_vec(), ..Clue::default() }
+}
+
+#[cfg(test)]
+mod tests;

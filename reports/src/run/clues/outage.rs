@@ -1,0 +1,273 @@
+//! Explains the longest outage by the members that were away, by the course of the failover, and by the errors that clients got.
+
+use super::logs::Log;
+use super::{Scene, clue, time};
+use crate::analysis::clients::{because, waited_for_the_heal};
+use crate::analysis::cover::{listed, seconds};
+use crate::result::cause::{Clue, Symptom};
+use crate::run::lanes::{Absence, Lane, MarkAt};
+use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::record::{Life, Mark, NodeClass, Purpose, SimTime};
+use std::collections::BTreeMap;
+
+const ABOUT: &[Symptom] = &[Symptom::Outage];
+
+/// The longest time without an acknowledged write in one shard.
+pub(super) struct Outage {
+    shard: u16,
+    pub from: SimTime,
+    pub until: SimTime,
+    has_ended: bool,
+}
+
+impl Outage {
+    /// Clients that a fault has cut off do not count, as in the recovery time.
+    pub fn longest(scene: &Scene) -> Option<Outage> {
+        let records = scene.records;
+        let mut acknowledged = BTreeMap::<u16, Vec<SimTime>>::new();
+        let mut last_attempt = SimTime(0);
+        for write in records.history.operations.iter().filter(|it| it.is_write()) {
+            let (at, is_final) = (write.invoked.at, matches!(write.purpose, Purpose::FinalRead { .. }));
+            let is_cut = records
+                .cut_clients
+                .iter()
+                .any(|it| it.client == write.client && (it.from..it.until).contains(&at));
+            if let (Some(key), false) = (records.history.keys.get(write.key.0 as usize), is_final || is_cut) {
+                let times = acknowledged.entry(key.shard.0).or_default();
+                times.extend(write.completed.filter(|_| write.outcome.is_ok()).map(|it| it.at));
+                last_attempt = last_attempt.max(at);
+            }
+        }
+        let mut gaps = Vec::new();
+        for (shard, mut times) in acknowledged {
+            times.extend([scene.first_fault, last_attempt]);
+            times.sort_unstable();
+            let after_fault = times.windows(2).filter(|pair| pair[0] >= scene.first_fault);
+            let longest = after_fault.max_by_key(|pair| pair[1].0 - pair[0].0);
+            gaps.extend(longest.map(|pair| Outage {
+                shard,
+                from: pair[0],
+                until: pair[1],
+                has_ended: pair[1] != last_attempt,
+            }));
+        }
+        // One lost shard can stop all others, which then have nearly the same gap.
+        let longest = gaps.iter().map(Outage::length).max()?;
+        gaps.retain(|gap| gap.length() >= longest / 4 * 3);
+        gaps.into_iter().max_by_key(|gap| (gap.lost_primary(scene).is_some(), gap.length()))
+    }
+
+    fn length(&self) -> u64 {
+        self.until.0 - self.from.0
+    }
+
+    /// Whether this outage is only a small part of the recovery time. That time also includes the writes that were acknowledged and lost.
+    pub fn is_minor(&self, measured: &Measurement) -> bool {
+        let longest = [measured.rto.first, measured.rto.write_gap]
+            .into_iter()
+            .flatten()
+            .fold(0.0, |most, span| span.ms.max(most));
+        longest * 1e3 > 2.0 * self.length() as f64
+    }
+
+    /// Whether something at this time can have caused the outage or prolonged it.
+    pub fn includes(&self, at: SimTime) -> bool {
+        const BEFORE_US: u64 = 1_000_000;
+        (self.from.0.saturating_sub(BEFORE_US)..=self.until.0).contains(&at.0)
+    }
+
+    /// Returns the time at which a member went away, and how, if it was away for a third of the outage.
+    fn absence(&self, lane: &Lane) -> Option<(SimTime, Absence)> {
+        let overlap =
+            |from: SimTime, until: SimTime| until.min(self.until).0.saturating_sub(from.max(self.from).0);
+        let longest = lane.absences.iter().max_by_key(|it| overlap(it.from, it.until))?;
+        (3 * overlap(longest.from, longest.until) > self.length()).then_some((longest.from, longest.what))
+    }
+
+    fn end(&self) -> String {
+        if self.has_ended { time(self.until) } else { "the end of the run".to_owned() }
+    }
+
+    /// Returns the primary if it went away when the outage began, with the time and the way in which it did.
+    fn lost_primary<'a>(&self, scene: &'a Scene) -> Option<(&'a Lane, SimTime, Absence)> {
+        let lane = scene.primary(self.shard, self.from).filter(|_| !scene.has_equals(self.shard))?;
+        let absence = lane
+            .absences
+            .iter()
+            .find(|it| self.includes(it.from) && 2 * it.from.0 < self.from.0 + self.until.0)?;
+        Some((lane, absence.from, absence.what))
+    }
+
+    /// Finds a shard without any copy, and a group without a majority.
+    pub fn absences(&self, scene: &Scene, _: &Log) -> Vec<Clue> {
+        let of_shard = match scene.records.topology.shards {
+            0 | 1 => String::new(),
+            _ => format!(" of shard {}", self.shard),
+        };
+        let (copies, arbiters) =
+            (scene.copies(self.shard), Vec::from_iter(scene.of_class(NodeClass::Arbiter)));
+        let mut clues = Vec::new();
+        if let Some(mut away) = self.away(scene, &copies, copies.len()) {
+            away.text = match copies.len() {
+                1 => format!(
+                    "{}, and it was the only data node{of_shard}, so no replica could take over",
+                    away.text
+                ),
+                _ => format!("{}, so no data node{of_shard} was left", away.text),
+            };
+            clues.push(Clue {
+                kind: if away.kind.is_empty() { "no-copy".to_owned() } else { away.kind },
+                ..away
+            });
+        }
+        let voters = match arbiters.is_empty() {
+            true if clues.is_empty() && (scene.known.needs_majority || scene.has_equals(self.shard)) => {
+                Some((copies, "data node"))
+            }
+            true => None,
+            false => Some((arbiters, "arbiter")),
+        };
+        if let Some((group, noun)) = voters
+            && let Some(away) = self.away(scene, &group, group.len().div_ceil(2))
+        {
+            let left = group.iter().filter(|lane| self.absence(lane).is_none()).count();
+            let text = match group.len() {
+                1 => format!("{}, and it was the only {noun}", away.text),
+                all => format!("{}, which left {left} of {all} {noun}s, and that is no majority", away.text),
+            };
+            clues.push(Clue {
+                kind: if away.kind.is_empty() { "no-majority".to_owned() } else { away.kind },
+                text,
+                ..away
+            });
+        }
+        clues
+    }
+
+    /// Begins a clue if at least so many of these members were away. It has a kind only if they shared a machine.
+    fn away(&self, scene: &Scene, group: &[&Lane], least: usize) -> Option<Clue> {
+        let away: Vec<_> = group.iter().filter_map(|lane| Some((lane, self.absence(lane)?))).collect();
+        let (at, how) = away
+            .iter()
+            .map(|(_, absence)| *absence)
+            .max_by_key(|(at, _)| *at)
+            .filter(|_| away.len() >= least)?;
+        let lost_power = |lane: &Lane| {
+            let mut events = scene.records.journal.life.iter();
+            events.any(|event| {
+                event.node == lane.node && event.instant.at == at && event.life == Life::HostLost
+            })
+        };
+        let is_shared = away.len() > 1
+            && scene.known.strikes_single_machines
+            && away.iter().all(|(lane, _)| lost_power(lane));
+        let names = listed(&Vec::from_iter(away.iter().map(|(lane, _)| &lane.name)));
+        let text = match (is_shared, away.len()) {
+            (true, _) => format!("{names} shared the machine that lost power at {}", time(at)),
+            (false, 1) => format!("{names} was {} from {} on", how.word(), time(at)),
+            (false, _) => format!("{names} were unavailable from {} on", time(at)),
+        };
+        Some(clue(if is_shared { "shared-machine" } else { "" }, "", at, text, ABOUT))
+    }
+
+    /// Tells how far the failover got, and in which part of it most of the time passed.
+    pub fn course(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
+        let measured = scene.measured;
+        // The models announce their reasons, so the meter knows more about them than the steps show.
+        let blocker = measured
+            .failover
+            .hindrance
+            .filter(|_| scene.records.programs.is_none() && waited_for_the_heal(measured));
+        if let Some(blocker) = blocker {
+            let text = format!("No replica was promoted after {}: {}", time(self.from), because(&blocker));
+            return vec![clue("no-failover", "", self.from, text, ABOUT)];
+        }
+        let Some((old, lost_at, how)) = self.lost_primary(scene) else { return Vec::new() };
+        let step =
+            |wanted: Mark| {
+                let is_about_old = |mark: &MarkAt| mark.about.is_none_or(|about| about == old.node);
+                scene.lanes.marks.iter().find(|it| {
+                    it.mark == wanted && it.at >= lost_at && it.at <= self.until && is_about_old(it)
+                })
+            };
+        let is_late = |at: SimTime| 2 * at.0.saturating_sub(self.from.0) > self.length();
+        let after = |at: SimTime| seconds(at.0.saturating_sub(lost_at.0) as f64 / 1e3);
+        let lost = format!("{} was {} from {} on", old.name, how.word(), time(lost_at));
+        let successor = scene.successor(self.shard, old.node, lost_at).filter(|(_, at)| *at <= self.until);
+        let quoting = |mark: &MarkAt, clue: Clue| Clue { line: log.line_at(mark.by, mark.at), ..clue };
+        let back =
+            old.absences.iter().find(|it| it.from == lost_at).map(|it| it.until).filter(|at| !is_late(*at));
+        if let (None, Some(back)) = (successor, back) {
+            let text = format!(
+                "{lost}. It was back at {}, but clients could not write until {}",
+                time(back),
+                self.end()
+            );
+            return vec![self.with_complaint(
+                scene,
+                log,
+                clue("after-return", &old.name, back, text, ABOUT),
+                back,
+            )];
+        }
+        let found = match (successor, step(Mark::Suspected), step(Mark::Declared)) {
+            (Some((new, at)), ..) if !is_late(at) => {
+                let text = format!(
+                    "{} took over at {}, but clients could not write until {}",
+                    new.name,
+                    time(at),
+                    self.end()
+                );
+                self.with_complaint(scene, log, clue("after-failover", &new.name, at, text, ABOUT), at)
+            }
+            (Some(_), Some(first), _) | (Some(_), None, Some(first)) if is_late(first.at) => {
+                let text =
+                    format!("{lost}, and {} needed {} to notice that", scene.name(first.by), after(first.at));
+                quoting(first, clue("slow-detection", &scene.name(first.by), first.at, text, ABOUT))
+            }
+            (Some((new, at)), ..) => {
+                let text = format!("{lost}, and {} took over only {} later", new.name, after(at));
+                clue("slow-failover", &new.name, at, text, ABOUT)
+            }
+            (None, Some(first), None) => {
+                let text = format!(
+                    "{lost}. {} noticed that at {}, but too few agreed to declare it down",
+                    scene.name(first.by),
+                    time(first.at)
+                );
+                quoting(first, clue("no-agreement", &scene.name(first.by), first.at, text, ABOUT))
+            }
+            (None, _, declared) => {
+                let ready = scene
+                    .copies(self.shard)
+                    .into_iter()
+                    .filter(|lane| lane.node != old.node && self.absence(lane).is_none());
+                let ready = Vec::from_iter(ready.map(|lane| &lane.name));
+                if ready.is_empty() {
+                    return Vec::new();
+                }
+                let declared = declared
+                    .map(|it| format!(" and was declared down at {}", time(it.at)))
+                    .unwrap_or_default();
+                let text = format!("{lost}{declared}, but {} did not take over", listed(&ready));
+                clue("no-failover", &old.name, lost_at, text, ABOUT)
+            }
+        };
+        vec![found]
+    }
+
+    /// Names the connection on which the clients waited, or the error that they got.
+    pub fn complaints(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
+        let text = format!("Clients could not write from {} until {}", time(self.from), self.end());
+        let found =
+            self.with_complaint(scene, log, clue("client-error", "", self.from, text, ABOUT), self.from);
+        Vec::from_iter((!found.line.is_empty()).then_some(found))
+    }
+
+    fn with_complaint(&self, scene: &Scene, log: &Log, mut clue: Clue, from: SimTime) -> Clue {
+        if let Some((client, line)) = log.complaint(from, self.until) {
+            (clue.text, clue.line) = (format!("{}, and {} reported", clue.text, scene.name(client)), line);
+        }
+        clue
+    }
+}

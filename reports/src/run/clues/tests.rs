@@ -1,0 +1,203 @@
+use super::*;
+use crate::result::Seed;
+use crate::result::cause::Cause;
+use firedrill_checkers::measure::Whole;
+use firedrill_checkers::record::programs::{Crash, Programs};
+use firedrill_checkers::record::roll_calls::Flaw;
+use firedrill_checkers::record::{
+    Action, Fact, FaultRecord, Instant, KeyIndex, KeyInfo, Life, LifeEvent, Mark, NodeInfo, Observation,
+    Operation, Outcome, Purpose, Returned, Shard,
+};
+
+const NAMES: [&str; 6] = ["db-1", "db-2", "vote-1", "vote-2", "vote-3", "client"];
+
+/// A run of 100 s in which db-1 is the primary, and loses power from 10 s to 60 s.
+struct Run {
+    records: Records,
+    measured: Measurement,
+    known: Knowledge,
+}
+
+fn at(second: u64) -> Instant {
+    Instant { at: SimTime(second * 1_000_000), seq: second }
+}
+
+impl Run {
+    /// `down` has the nodes that lose power. No write succeeds from 10 s until `served`.
+    fn new(down: &[u16], served: u64) -> Run {
+        let mut records =
+            Records { end: at(100).at, programs: Some(Programs::default()), ..Records::default() };
+        for (name, class) in NAMES.into_iter().zip([0, 0, 1, 1, 1, 2]) {
+            let class = [NodeClass::Data, NodeClass::Arbiter, NodeClass::Client][class];
+            let (name, none) = (name.to_owned(), String::new);
+            records.topology.nodes.push(NodeInfo {
+                name,
+                class,
+                host: none(),
+                zone: none(),
+                region: none(),
+                shard: None,
+            });
+        }
+        records.history.keys.push(KeyInfo { name: "k".to_owned(), shard: Shard(0), spine: Vec::new() });
+        records.history.operations.extend((0..=10).chain(served..100).map(|second| Operation {
+            process: 0,
+            client: NodeIndex(5),
+            purpose: Purpose::Workload,
+            key: KeyIndex(0),
+            action: Action::Append(second),
+            bytes: 1,
+            invoked: at(second),
+            completed: Some(at(second)),
+            outcome: Outcome::Ok(Returned::Done),
+            answered_by: None,
+        }));
+        let (kind, targets) = ("host_crash".to_owned(), down.iter().copied().map(NodeIndex).collect());
+        let fault = FaultRecord {
+            kind,
+            label: String::new(),
+            targets,
+            began: at(10),
+            healed: Some(at(60)),
+            effects: 1,
+            planned: false,
+        };
+        records.journal.faults.push(fault);
+        let event = |second, node, life| LifeEvent { instant: at(second), node: NodeIndex(node), life };
+        records.journal.life.extend((0..6).map(|node| event(0, node, Life::Up)));
+        records.journal.life.extend(down.iter().map(|node| event(10, *node, Life::HostLost)));
+        records.journal.life.extend(down.iter().map(|node| event(60, *node, Life::Up)));
+        let known = Knowledge { strikes_single_machines: true, ..Knowledge::default() };
+        Run { records, measured: Measurement::default(), known }.with(0, 0, Fact::Role(Role::Primary))
+    }
+
+    fn with(mut self, second: u64, node: u16, fact: Fact) -> Run {
+        self.records.observations.push(Observation {
+            instant: at(second),
+            node: NodeIndex(node),
+            shard: Shard(0),
+            fact,
+        });
+        self.records.observations.sort_by_key(|seen| seen.instant);
+        self
+    }
+
+    fn logs(self, seconds: impl IntoIterator<Item = u64>, node: u16, text: &str) -> Run {
+        seconds.into_iter().fold(self, |run, second| run.with(second, node, Fact::Note(text.to_owned())))
+    }
+
+    fn flawed(mut self, member: &str) -> Run {
+        let mut whole = Whole::default();
+        whole.flaws.push(Flaw::new(member, format!("{member} does not replicate")));
+        self.measured.whole = Some(whole);
+        self
+    }
+
+    fn clues(&self) -> Vec<Clue> {
+        clues(&self.records, &self.measured, &self.known)
+    }
+
+    fn cause(&self, symptom: Symptom) -> String {
+        Cause::of(Seed(1), &self.clues(), &[symptom]).sentences().remove(0)
+    }
+}
+
+#[test]
+fn a_lost_majority_names_its_members_and_only_a_single_machine_counts_as_shared() {
+    let mut run = Run::new(&[0, 2, 3], 62);
+    let majority = "which left 1 of 3 arbiters, and that is no majority.";
+    assert_eq!(
+        run.cause(Symptom::Outage),
+        format!("vote-1 and vote-2 shared the machine that lost power at 10.0 s, {majority}")
+    );
+    run.known.strikes_single_machines = false;
+    assert_eq!(
+        run.cause(Symptom::Outage),
+        format!("vote-1 and vote-2 were unavailable from 10.0 s on, {majority}")
+    );
+    assert_eq!(
+        Run::new(&[0, 2], 62).cause(Symptom::Outage),
+        "db-1 was down from 10.0 s on, but db-2 did not take over."
+    );
+}
+
+#[test]
+fn only_a_step_that_was_observed_is_blamed_for_a_slow_failover() {
+    let promoted = |second| Run::new(&[0], 45).with(second, 1, Fact::Role(Role::Primary));
+    assert_eq!(
+        promoted(44).cause(Symptom::Outage),
+        "db-1 was down from 10.0 s on, and db-2 took over only 34.0 s later."
+    );
+    let suspected = Fact::Mark { mark: Mark::Suspected, about: Some(NodeIndex(0)) };
+    let slow = promoted(44).logs([40], 2, "+sdown db-1").with(40, 2, suspected).cause(Symptom::Outage);
+    assert_eq!(slow, "db-1 was down from 10.0 s on, and vote-1 needed 30.0 s to notice that: “+sdown db-1”.");
+    let refused = promoted(12)
+        .logs([12], 5, "db-1:1: no answer in time")
+        .logs([30], 5, "db-2:1: NOREPLICAS")
+        .cause(Symptom::Outage);
+    assert_eq!(
+        refused,
+        "db-2 took over at 12.0 s, but clients could not write until 45.0 s, and client reported: “db-2:1: NOREPLICAS”."
+    );
+}
+
+#[test]
+fn a_crash_loop_is_quoted_by_its_gravest_line_without_the_date() {
+    let mut run = Run::new(&[0], 12).flawed("db-1").logs([61], 0, "Cannot parse meminfo");
+    run = run.logs([61], 0, "2026-01-01 00:01:01.5 UTC [7] FATAL: lock file is empty").logs(
+        [61],
+        0,
+        "shutting down",
+    );
+    for second in [61, 62, 64] {
+        let mut crash = Crash::default();
+        (crash.node, crash.at, crash.how) = ("db-1".to_owned(), at(second).at, "exit code 1".to_owned());
+        run.records.programs.as_mut().unwrap().crashes.push(crash);
+    }
+    let expected =
+        "db-1 exited 3 times from 61.0 s on, first with exit code 1. It logged: “FATAL: lock file is empty”.";
+    assert_eq!(run.cause(Symptom::Redundancy), expected);
+}
+
+#[test]
+fn an_error_is_trouble_only_if_it_began_with_the_fault_and_outlasts_it() {
+    let trouble = |seconds: std::ops::Range<u64>| {
+        let clues = Run::new(&[0], 12).logs(seconds, 1, "ERROR: archive command failed").clues();
+        clues.into_iter().find(|clue| clue.is_trouble).map(|clue| clue.text)
+    };
+    assert_eq!(
+        trouble(20..100).unwrap(),
+        "db-2 logged an error 80 times from 20.0 s on, and had not stopped at the end"
+    );
+    assert_eq!([trouble(20..65), trouble(2..100)], [None, None]);
+}
+
+#[test]
+fn a_sign_explains_the_end_only_on_a_flawed_member_or_if_it_lasts() {
+    let cause = |node, seconds: std::ops::Range<u64>| {
+        let mut run = Run::new(&[0], 12).flawed("db-1").logs(seconds, node, "said NOAUTH");
+        let (texts, explains) = (vec!["NOAUTH".to_owned()], vec![Symptom::Redundancy]);
+        run.known.signs.push(Sign {
+            kind: "no-login".to_owned(),
+            texts,
+            means: "cannot log in".to_owned(),
+            explains,
+        });
+        run.cause(Symptom::Redundancy)
+    };
+    assert_eq!(cause(0, 61..62), "db-1 cannot log in. It logged at 61.0 s: “said NOAUTH”.");
+    assert_eq!(cause(1, 61..62), "At the end, db-1 does not replicate. It had restarted at 60.0 s.");
+    assert!(cause(1, 61..99).starts_with("db-2 cannot log in. It logged 38 times"));
+}
+
+#[test]
+fn a_failed_hook_is_trouble_and_a_run_without_clues_has_an_unknown_cause() {
+    let hook =
+        Run::new(&[], 11).logs([11], 0, "its preStop hook has failed: it cannot run").clues().remove(0);
+    assert!(
+        hook.is_trouble
+            && hook.sentence()
+                == "At 11.0 s, db-1 was asked to stop: “its preStop hook has failed: it cannot run”."
+    );
+    assert!(Run::new(&[], 40).cause(Symptom::Outage).starts_with("The cause is unknown"));
+}

@@ -1,0 +1,93 @@
+//! Finds the clues of a run, and chooses the run whose clues state why a scenario did not pass.
+
+use crate::faults::Fault;
+use crate::scenario::Scenario;
+use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::record::Records;
+use firedrill_reports::result::cause::{Cause, Clue, Symptom};
+use firedrill_reports::result::{Judgement, RunLine, ScenarioSummary, Seed};
+use std::collections::BTreeMap;
+
+/// The targets that stand for several nodes.
+const GROUPS: [&str; 8] =
+    ["data", "arbiters", "replicas", "primaries", "minority", "majority", "everybody", "same"];
+
+/// Returns the clues of a run. Those of real programs need records with notes.
+pub(super) fn clues(scenario: &Scenario, records: &Records, measurement: &Measurement) -> Vec<Clue> {
+    let mut known = match records.programs {
+        Some(_) => crate::systems::servers::knowledge(&scenario.system),
+        None => Default::default(),
+    };
+    let is_single = |target: &str| {
+        let (word, number) = target.split_once(':').unwrap_or((target, "0"));
+        !target.contains('+') && !GROUPS.contains(&word) && number.parse::<u16>().is_ok()
+    };
+    known.strikes_single_machines =
+        scenario.faults.iter().all(|fault| !matches!(fault, Fault::HostCrash(it) if !is_single(&it.target)));
+    firedrill_reports::clues::clues(records, measurement, &known)
+}
+
+/// Returns the reason why a run broke an expectation.
+#[doc(hidden)]
+pub fn cause_of(
+    scenario: &Scenario,
+    seed: u64,
+    records: &Records,
+    measurement: &Measurement,
+    expectation: &str,
+) -> Cause {
+    Cause::of(Seed(seed), &clues(scenario, records, measurement), Symptom::of(expectation).as_slice())
+}
+
+/// Keeps the clues of the worst run for each expectation, and of the first run that did not recover.
+#[derive(Default)]
+pub(super) struct Causes {
+    worst: BTreeMap<usize, Run>,
+    stuck: Option<Run>,
+}
+
+struct Run {
+    seed: Seed,
+    clues: Vec<Clue>,
+    symptoms: Vec<Symptom>,
+}
+
+impl Run {
+    fn of(line: &RunLine) -> Run {
+        let broken = line.failures.iter().filter_map(|text| Symptom::of(text));
+        let symptoms = broken.chain(line.measurement.stuck.then_some(Symptom::Outage)).collect();
+        Run { seed: line.seed, clues: line.clues.clone(), symptoms }
+    }
+}
+
+impl Causes {
+    pub fn add(&mut self, line: &RunLine) {
+        if self.stuck.is_none() && line.measurement.stuck && !line.inert {
+            self.stuck = Some(Run::of(line));
+        }
+    }
+
+    pub fn add_worst(&mut self, expectation: usize, line: &RunLine) {
+        self.worst.insert(expectation, Run::of(line));
+    }
+
+    /// Returns `None` if no run failed. The run is the one that the summary lists first.
+    pub fn of(self, summary: &ScenarioSummary) -> Option<Cause> {
+        let mut broken =
+            summary.expectations.iter().enumerate().filter(|(_, it)| it.verdict == Judgement::Broken);
+        let Some((at, first)) = broken.next() else {
+            let is_allowed = summary.expectations.iter().any(|it| it.expect.starts_with("stuck"));
+            return self
+                .stuck
+                .filter(|_| !is_allowed)
+                .map(|run| Cause::of(run.seed, &run.clues, &run.symptoms));
+        };
+        // Damage that was expected and did not show has no clues.
+        if firedrill_reports::damage::required([&first.expect]).is_some() {
+            return None;
+        }
+        let run = self.worst.get(&at)?;
+        let symptoms = [Symptom::of(&first.expect).as_slice(), &run.symptoms].concat();
+        Some(Cause::of(run.seed, &run.clues, &symptoms))
+    }
+}
