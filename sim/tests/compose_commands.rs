@@ -158,6 +158,62 @@ secrets: {login: {file: login}}
 
     #[test]
     #[ignore = "needs the images of .ci/images"]
+    fn advice_names_the_cure_and_measures_it_on_request_without_editing_the_file() {
+        let folder = project("compose-advice");
+        let text = folder.read("compose.yaml").replace("${LOG:-no}", "no");
+        folder.write("compose.yaml", &text);
+        let run = format!("run compose.yaml {KILLED} --seeds 1 --out results");
+        folder.run(&run, 1);
+        let report = folder.read("results/report.md");
+        for words in ["untested", "compose.yaml:7", "--appendonly yes"] {
+            assert!(report.contains(words), "{words}: {report}");
+        }
+        folder.says(&format!("{run} --advise"), 1, &["on the real programs", "compose.yaml:7"]);
+        let campaign: serde_json::Value =
+            serde_json::from_str(&folder.read("results/campaign.json")).expect("it is JSON");
+        let advice = &campaign["cover"]["advice"];
+        assert_eq!(advice["today"][0]["met"], false, "{advice}");
+        assert_eq!(advice["steps"][0]["scenarios"][0]["met"], true, "{advice}");
+        assert_eq!(folder.read("compose.yaml"), text);
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
+    fn a_printed_replay_refuses_another_setup() {
+        let folder = project("compose-setup");
+        let printed = folder.run(&format!("run compose.yaml {KILLED} --seeds 1 --out results"), 1);
+        let (_, after) = printed.split_once("firedrill replay ").expect("the command is printed");
+        let replay = format!("replay {}", after.lines().next().unwrap_or_default());
+        folder.run(&replay, 1);
+        folder.write("compose.yaml", &folder.read("cured.yaml"));
+        folder.says(&replay, 65, &["another run", "compose.yaml has changed", "leave out --setup"]);
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
+    fn a_failed_start_names_the_first_container_that_failed_and_keeps_every_log() {
+        let folder = project("compose-failed-start");
+        let text = "services:
+  early: {image: redis:7, command: [sh, -c, 'sleep 3; echo lost my neighbour; exit 2']}
+  late: {image: redis:7, command: redis-server --no-such-option 1}
+";
+        folder.write("compose.yaml", text);
+        let printed = folder.run("new --from compose.yaml --real --out drills", 65);
+        assert!(
+            printed.find("late").expect("it is named") < printed.find("early").expect("it is named"),
+            "{printed}"
+        );
+        let logs =
+            printed.split_whitespace().find(|word| word.contains("firedrill-logs")).expect("it is named");
+        let logs = std::path::Path::new(logs.trim_end_matches("NAME.log"));
+        let read = |name: &str| std::fs::read_to_string(logs.join(name)).expect("the log is kept");
+        assert!(read("early.log").contains("lost my neighbour"));
+        assert!(read("late.log").contains("no-such-option"));
+        std::fs::remove_dir_all(logs).expect("it can be removed");
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
     fn kept_drills_follow_the_file_and_cannot_pass_with_a_part_left_out() {
         let folder = project("compose-new");
         // The drills must find the Compose file even from a folder that is a link.

@@ -58,7 +58,7 @@ fn both_reports_say_what_was_tested_and_which_changes_meet_the_objectives() {
             "down-after-milliseconds 3000",
             "With 1",
             "Recovery time in cut",
-            "in no scenario: a killed process",
+            "No run has tested these failures: a killed process",
         ] {
             assert!(summary.contains(words), "no `{words}`: {summary}");
         }

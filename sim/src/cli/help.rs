@@ -22,9 +22,37 @@ const EXAMPLES: &str = "Examples:
   firedrill run drills --real                             run them on the installed servers
   firedrill help run                                      explain a command";
 
+/// The options of `run` in groups. `-h` shows only the first group.
+const RUN_OPTIONS: [(&str, &[&str]); 6] = [
+    ("Options", &["real", "rto", "rpo", "drill", "out", "advise", "seeds", "pull", "format", "jobs"]),
+    ("Where it runs", &["run", "with", "backend", "images", "profile", "env_file"]),
+    ("Which runs it makes", &["runs", "for", "fail_fast", "resume", "partition", "known"]),
+    ("Output", &["full", "title", "keep"]),
+    ("Comparisons", &["baseline", "gate", "save_baseline", "twins"]),
+    ("Checks of Firedrill itself", &["cross_check", "table"]),
+];
+
+const WHERE_IT_RUNS: &str = "What runs:
+  no option        Firedrill's model of the servers, in virtual time
+  --real           the containers of your files, or the installed servers, in virtual time
+  --run PROGRAM    as --real, with this installation of the server
+  --backend tcp    real processes in real time: the model's nodes, or with --run your server";
+
+fn with_groups(mut run: Command) -> Command {
+    for (order, (heading, id)) in
+        RUN_OPTIONS.into_iter().flat_map(|(heading, ids)| ids.iter().map(move |id| (heading, id))).enumerate()
+    {
+        let is_rare = heading != RUN_OPTIONS[0].0;
+        run = run.mut_arg(id, |arg| {
+            arg.help_heading(is_rare.then_some(heading)).display_order(order).hide_short_help(is_rare)
+        });
+    }
+    run.after_help("`firedrill run --help` shows all options.").after_long_help(WHERE_IT_RUNS)
+}
+
 /// The command line's definition with its grouped help.
 pub(super) fn command() -> Command {
-    let command = Cli::command();
+    let command = Cli::command().mut_subcommand("run", with_groups);
     let heading = command.get_styles().get_header();
     let mut groups = String::new();
     for (task, names) in GROUPS {
@@ -55,6 +83,25 @@ mod tests {
         for name in command.get_subcommands().map(Command::get_name).filter(|name| *name != "help") {
             assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}: {help}");
         }
+    }
+
+    #[test]
+    fn the_short_help_of_run_is_short_and_the_long_one_has_every_option_in_a_group() {
+        let mut run = command().find_subcommand("run").expect("it exists").clone();
+        let ids: Vec<String> = run
+            .get_opts()
+            .chain(run.get_arguments().filter(|it| it.get_long().is_some()))
+            .map(|it| it.get_id().to_string())
+            .collect();
+        assert!(
+            ids.iter().all(|id| RUN_OPTIONS.iter().any(|(_, own)| own.contains(&id.as_str()))),
+            "{ids:?}"
+        );
+        let (short, long) = (run.render_help().to_string(), run.render_long_help().to_string());
+        assert!(
+            short.contains("--rto") && !short.contains("--twins") && long.contains("Comparisons:"),
+            "{short}"
+        );
     }
 
     #[test]

@@ -60,7 +60,7 @@ enum Command {
     Hunt(hunt::Args),
     /// Reduce a failing run to the fewest faults, nodes and clients.
     Shrink(shrink::Args),
-    /// Find the event at which a failure was decided.
+    /// Explain a failure, and find the event at which it was decided.
     Why(why::Args),
     /// Join the parts of a campaign that several machines ran.
     Merge(merge::Args),
@@ -72,7 +72,7 @@ enum Command {
     /// Write scenarios from your configuration files.
     #[command(visible_alias = "import")]
     New(new::Args),
-    /// Print a Chaos Mesh workflow that repeats a drill on a staging cluster.
+    /// Print a Chaos Mesh workflow that repeats a run on a staging cluster.
     Export(export::Args),
     /// List the systems, or the scenarios of one.
     List(list::Args),
@@ -124,7 +124,7 @@ impl Command {
                 | Calibrate(_)
                 | Bench(_)
                 | Command::New(new::Args { real: true, .. })
-        )
+        ) || matches!(self, Command::Year(args) if args.real.chosen().is_some())
     }
 }
 

@@ -2,8 +2,8 @@
 //! compares them with an objective.
 
 use super::sweep::Format;
-use crate::backends::Backend;
 use crate::campaign::{Job, cores, judge, line_without_digest, spread};
+use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::{select, stdout};
 use crate::cli::{Cli, Exit, Failure};
@@ -26,6 +26,8 @@ pub(crate) struct Args {
     objective: f64,
     #[command(flatten)]
     seeds: SeedArgs,
+    #[command(flatten)]
+    pub(crate) real: BackendArgs,
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -99,8 +101,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let (seeds, threads) = (args.seeds.chosen()?, args.jobs.unwrap_or_else(cores).max(1));
     let (mut scenarios, mut unproven) = (Vec::new(), Vec::new());
     for Rated { name, failures } in &args.names {
-        for job in select::jobs(cli, std::slice::from_ref(name), seeds.as_ref(), Backend::Kernel)? {
-            Backend::Kernel.supports(&job.loaded.scenario).map_err(Failure::Usage)?;
+        for mut job in select::jobs(cli, std::slice::from_ref(name), seeds.as_ref(), args.real.backend())? {
+            args.real.prepare(&mut job.loaded)?;
             let name = job.loaded.scenario.name.clone();
             let (estimate, reasons) = estimate(&job, failures.unwrap_or(args.failures), threads);
             unproven.extend(reasons.iter().map(|why| format!("{name}: {why}")));

@@ -85,7 +85,7 @@ pub(crate) struct Args {
     /// Print the configuration that these options make, for --config, and end.
     #[arg(long, conflicts_with = "of")]
     show_config: bool,
-    /// Take orders from standard input: a process of a drill on the tcp backend.
+    /// Take orders from standard input: a process of a run on the tcp backend.
     #[arg(long, hide = true)]
     drill: bool,
 }

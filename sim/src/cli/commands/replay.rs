@@ -30,6 +30,9 @@ pub(crate) struct Args {
     /// The seed.
     #[arg(long)]
     seed: Option<u64>,
+    /// Refuse to run if the files, images or variables of the containers differ from those of the run that printed this value.
+    #[arg(long, value_name = "DIGEST", requires = "seed")]
+    setup: Option<crate::campaign::Setup>,
     /// Print every event instead of one screen.
     #[arg(long)]
     all: bool,
@@ -118,7 +121,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return Err(Failure::Usage(format!("`{}` names {} scenarios; replay one", args.name, loaded.len())));
     }
     let mut loaded = loaded.remove(0);
+    let written = loaded.scenario.clone();
     args.real.prepare(&mut loaded)?;
+    compose::must_be_same_setup(args.setup, &written, &loaded.scenario)?;
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend: args.real.backend() };
     if let Some(exit) = execute(args, &job, seed)? {
         return Ok(exit);
@@ -221,6 +226,14 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
             expectation.expect,
             about.map_or_else(String::new, |what| format!(": {what}"))
         );
+    }
+    if let Some(broken) = line.failures.first() {
+        let cause = crate::campaign::cause_of(scenario, seed, &outcome.records, &measurement, broken);
+        cause
+            .clues
+            .first()
+            .into_iter()
+            .for_each(|_| println!("CAUSE  {}", printable(&cause.sentences().join(" "))));
     }
     let hanging = measurement.programs.iter().flat_map(|programs| &programs.hanging_clients);
     for problem in measurement.problems().iter().chain(hanging) {

@@ -107,7 +107,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     known.iter().for_each(|known| known.add_to(&mut whole));
     let (plan, mut jobs) = match args.partition {
         Some(part) => part_of(part, args, seeds.as_ref(), &whole)?,
-        None => (Plan::of(&whole, None), whole.clone()),
+        None => (Plan::of(&whole, None), whole),
     };
     let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
     let (mut store, runs) = match &args.out {
@@ -148,7 +148,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     baseline::compare_with(earlier, &args.gate, &jobs, &mut runs, &new, &mut campaign)?;
     compare_otherwise(args, &jobs, &mut runs, &mut campaign, interrupt)?;
-    cover.advice = args.advise.then(|| advise::advice(&whole, args.threads(), interrupt)).flatten();
+    cover.advice = args.advise.then(|| advise::advice(&jobs, &campaign, args.threads(), interrupt)).flatten();
+    cover.candidates = advise::candidates(&jobs, &campaign);
     campaign.cover = cover;
     let stopped = asked.exit();
     campaign.partial = stopped.is_some() && (missing > 0 || args.cross_check + args.twins > 0);

@@ -9,14 +9,20 @@ use crate::cli::{Cli, Exit, Failure};
 use crate::explore::Lab;
 use crate::explore::shrink::promise_of;
 use crate::explore::turning::{self, Question};
-use crate::scenario::Seeds;
+use crate::scenario::{Scenario, Seeds};
+use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::record::Records;
 use firedrill_reports::result::Seed;
 use firedrill_reports::story::{Line, Weight, story};
+use firedrill_reports::text::printable;
 use firedrill_reports::why::{Differs, Share, TurningPoint, Why};
 use std::path::PathBuf;
 
 /// Events that are shown around the turning point.
 const AROUND: usize = 5;
+
+/// The runs from each moment on a model.
+const RUNS: u64 = 10;
 
 /// Arguments of `why`.
 #[derive(Debug, clap::Args)]
@@ -29,9 +35,10 @@ pub(crate) struct Args {
     /// Seeds among which to look for the first that fails.
     #[arg(long, conflicts_with = "seed")]
     seeds: Option<Seeds>,
-    /// How many runs go on from each moment.
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=10_000))]
-    runs: u64,
+    /// How many runs go on from each moment, in the search for the deciding event. Default: 10 on a model. Real programs are searched
+    /// only with this option, because that takes up to 40 times as many runs.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    runs: Option<u64>,
     #[command(flatten)]
     real: BackendArgs,
     /// Number of threads. Default: one per core.
@@ -73,32 +80,29 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
         events: &events,
         first_fault: first_fault.unwrap_or(firedrill_checkers::record::SimTime(begins)),
         last_heal: last_heal.unwrap_or(ran.records.end),
-        runs: args.runs,
+        runs: args.runs.unwrap_or(RUNS),
         ahead: &|runs| progress.ahead(runs),
     };
-    let found = question.answer(&lab);
     // The notes of the nodes, which the search does not record, hold their reasons.
     let told = stopped::replayed(&lab, scenario, *seed);
-    let report = Why {
+    let mut report = Why {
         scenario: scenario.name.clone(),
         seed: Seed(*seed),
         promise: promise.text().to_owned(),
-        cause: firedrill_reports::why::cause(&told.records, &told.measurement, promise.text()),
-        differs: match found.differs {
-            turning::Differs::Chance => Differs::Chance,
-            turning::Differs::FaultsEnd => Differs::FaultsEnd,
-        },
-        curve: found
-            .curve
-            .iter()
-            .map(|point| Share { ms: point.at.as_ms(), fails: point.fails, runs: point.runs })
-            .collect(),
-        around: around(&events, found.event.as_ref()),
-        turning_point: found.event.as_ref().map(event),
+        cause: cause(scenario, *seed, (&told.records, &told.measurement), promise.text()),
         replay: failing.replay.clone(),
-        runs: lab.runs(),
-        partial: lab.is_interrupted(),
+        ..Why::default()
     };
+    let is_real = told.records.programs.is_some();
+    if args.runs.is_some() || !is_real {
+        report
+            .cause
+            .iter()
+            .filter(|_| is_real)
+            .for_each(|cause| crate::cli::support::progress::say(&format!("cause: {}", printable(cause))));
+        add_turning_point(&mut report, &question, &lab);
+    }
+    (report.runs, report.partial) = (lab.runs(), lab.is_interrupted());
     drop(progress);
     let name = format!("{stem}.why.html");
     let page = args.out.as_ref().map(|folder| folder.join(&name));
@@ -113,6 +117,32 @@ fn search(cli: &Cli, args: &Args, asked: &StopRequest) -> Result<Exit, Failure> 
         Form::Json => stdout::data(&report.to_json()),
     }
     Ok(asked.exit().unwrap_or_else(|| Exit::Verdict(promise.class().code())))
+}
+
+/// The models announce the steps of their elections, which tell more than the clues of a run.
+fn cause(
+    scenario: &Scenario,
+    seed: u64,
+    (records, measured): (&Records, &Measurement),
+    promise: &str,
+) -> Option<String> {
+    let by_steps = firedrill_reports::why::cause(records, measured, promise);
+    let found = crate::campaign::cause_of(scenario, seed, records, measured, promise);
+    let by_clues = (!found.clues.is_empty()).then(|| found.sentences().join(" "));
+    if records.programs.is_some() { by_clues.or(by_steps) } else { by_steps }
+}
+
+fn add_turning_point(report: &mut Why, question: &Question<'_>, lab: &Lab<'_>) {
+    let found = question.answer(lab);
+    report.differs = match found.differs {
+        turning::Differs::Chance => Differs::Chance,
+        turning::Differs::FaultsEnd => Differs::FaultsEnd,
+    };
+    let shares =
+        found.curve.iter().map(|point| Share { ms: point.at.as_ms(), fails: point.fails, runs: point.runs });
+    report.curve = shares.collect();
+    report.around = around(question.events, found.event.as_ref());
+    report.turning_point = found.event.as_ref().map(event);
 }
 
 fn event(line: &Line) -> TurningPoint {

@@ -3,9 +3,11 @@
 use super::images::ImageArgs;
 use super::real::{BackendArgs, check_host, warn_once};
 use crate::backends::Backend;
+use crate::campaign::Setup;
 use crate::cli::Failure;
-use crate::scenario::{Loaded, Span};
+use crate::scenario::{Loaded, Scenario, Span};
 use crate::systems::SystemConfig;
+use crate::systems::compose::SHELL;
 use firedrill_checkers::record::programs::Fingerprints;
 use firedrill_import::{Error, Options, Report};
 use firedrill_reports::text::{printable, shell_word};
@@ -107,14 +109,7 @@ impl ComposeArgs {
         results: Option<&Path>,
     ) -> Result<Drills, Failure> {
         let Some(first) = names.iter().find(|name| is_file(name)) else {
-            let what = "--rto, --rpo, --profile, --env-file and --drill need a Compose file or manifests\n  \
-                help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`";
-            let unchanged = Drills { names: names.to_vec(), temporary: None };
-            return if *self == ComposeArgs::default() {
-                Ok(unchanged)
-            } else {
-                Err(Failure::Usage(what.to_owned()))
-            };
+            return self.among_scenarios(names).map(|names| Drills { names, temporary: None });
         };
         check(first, names, real)?;
         let (out, temporary) = match results {
@@ -129,6 +124,21 @@ impl ComposeArgs {
         let report = self.import.import(options, &real.images)?;
         eprintln!("{}", report.findings());
         Ok(Drills { names: self.chosen(&out)?, temporary })
+    }
+
+    /// `--drill` also chooses from one folder of drills. The other options shape drills, so they cannot apply to written ones.
+    fn among_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
+        match names {
+            _ if self.import != ImportArgs::default() => Err(Failure::Usage(
+                "--rto, --rpo, --profile and --env-file need a Compose file or manifests\n  \
+                 help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
+            )),
+            _ if self.drill.is_empty() => Ok(names.to_vec()),
+            [folder] if Path::new(folder).is_dir() => self.chosen(Path::new(folder)),
+            _ => Err(Failure::Usage(
+                "--drill needs a Compose file, manifests or one folder of drills\n  help: name the scenarios' files, and leave out --drill".to_owned(),
+            )),
+        }
     }
 
     fn chosen(&self, folder: &Path) -> Result<Vec<String>, Failure> {
@@ -211,6 +221,14 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
     // An image that `compare` or `sweep` has exchanged is no change.
     let mut changed: Vec<String> =
         now.differences(&earlier).into_iter().filter(|text| text.ends_with("has changed")).collect();
+    if let (SystemConfig::Compose(config), Some(at)) =
+        (system, changed.iter().position(|text| text.starts_with(SHELL)))
+    {
+        let named = variables_in_words(&config.shell, &config.current_shell());
+        if !named.is_empty() {
+            changed.splice(at..=at, named);
+        }
+    }
     for (one, other, verb) in [(&now.files, &earlier.files, "added"), (&earlier.files, &now.files, "removed")]
     {
         let only = one
@@ -221,12 +239,62 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
     Some((now.files, changed))
 }
 
+/// Names each variable that differs. Drills of earlier releases have not recorded theirs.
+fn variables_in_words(earlier: &BTreeMap<String, String>, now: &BTreeMap<String, String>) -> Vec<String> {
+    let gone = earlier.iter().filter(|(name, _)| !now.contains_key(*name));
+    let gone = gone.map(|(name, value)| format!("the variable {name}, which was `{value}`, is not set"));
+    let set =
+        now.iter().filter(|(name, value)| earlier.get(*name) != Some(value)).map(
+            |(name, value)| match earlier.get(name) {
+                Some(old) => format!("the variable {name} has changed from `{old}` to `{value}`"),
+                None => format!("the variable {name} is set to `{value}`"),
+            },
+        );
+    gone.chain(set).collect()
+}
+
+/// Refuses a replay that would make another run than the one that was asked for. `written` has the digests of the drill's file,
+/// and `now` the present ones.
+pub(crate) fn must_be_same_setup(
+    asked: Option<Setup>,
+    written: &Scenario,
+    now: &Scenario,
+) -> Result<(), Failure> {
+    let changed = || changes(&written.system).map(|(_, changed)| changed).unwrap_or_default();
+    let (reasons, help) = match asked {
+        Some(asked) => {
+            let parts = Setup::of(now).map_or(vec!["the drill"], |now| now.differences(asked));
+            let unnamed = || Vec::from_iter(parts.iter().map(|part| format!("{part} differs")));
+            let named = (!parts.is_empty() && Setup::of(written) == Some(asked))
+                .then(changed)
+                .filter(|it| !it.is_empty());
+            (
+                named.unwrap_or_else(unnamed),
+                "restore that, or leave out --setup to run the deployment as it is now",
+            )
+        }
+        // A variable that is missing was not left out on purpose, unlike a file that was corrected.
+        None => {
+            let missing = changed().into_iter().filter(|text| text.ends_with("is not set"));
+            (missing.collect(), "set it as it was, or to the value that you want to try")
+        }
+    };
+    match reasons.is_empty() {
+        true => Ok(()),
+        false => Err(Failure::BadInput(format!(
+            "this would be another run: {}\n  help: {help}",
+            printable(&reasons.join("; "))
+        ))),
+    }
+}
+
 /// Warns of changed files and images, and records their present digests. Stored runs of other files then belong to another campaign.
 pub(crate) fn renew_digests(loaded: &mut Loaded, since: &str) {
     let Some((digests, changed)) = changes(&loaded.scenario.system) else { return };
     changed.iter().for_each(|change| warn_once(format!("since {since}, {change}")));
     match &mut loaded.scenario.system {
-        SystemConfig::Compose(config) => config.digests = digests,
+        SystemConfig::Compose(config) if changed.is_empty() => config.digests = digests,
+        SystemConfig::Compose(config) => (config.shell, config.digests) = (config.current_shell(), digests),
         SystemConfig::Kubernetes(config) => config.digests = digests,
         _ => {}
     }

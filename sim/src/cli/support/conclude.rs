@@ -90,6 +90,10 @@ fn files(store: &Store, campaign: &Campaign, resume: &str) -> String {
     let is_stopped = signals::heard().is_some();
     let lacks = if is_stopped { "   # without the pictures that need a replay" } else { "" };
     let mut lines = format!("report   {}{lacks}\n", store.folder().join("report.html").display());
+    let logs = store.folder().join(super::keep::LOGS);
+    if logs.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
+        lines += &format!("logs     {}\n", logs.display());
+    }
     if let Some(earlier) = store.earlier() {
         lines +=
             &format!("kept     {} has the earlier campaign until this one is complete\n", earlier.display());

@@ -10,10 +10,16 @@ use crate::campaign::{
 };
 use crate::cli::Failure;
 use crate::run::{Detail, measure};
-use firedrill_checkers::record::Records;
-use firedrill_reports::result::{ScenarioResult, Seed, Shelf};
+use firedrill_checkers::record::{Fact, NodeIndex, Records};
+use firedrill_reports::lanes::node_name;
+use firedrill_reports::result::{ScenarioResult, Seed, Shelf, StoredRun};
+use firedrill_reports::text::printable;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
+
+/// The folder with the logs of programs that did not work.
+pub(crate) const LOGS: &str = "logs";
 
 /// Failing seeds of a scenario that get a capsule.
 const CAPSULES_MAX: usize = 10;
@@ -109,6 +115,9 @@ impl Keeper<'_> {
                 let told = Detail { notes: true, ..Detail::default() };
                 let mut stored = record_of(job, seed, why, whole_run(job, seed.0, &told, self.made)?);
                 let bytes = pack_run(&stored, &name);
+                if !stored.measurement.problems().is_empty() {
+                    self.write_logs(&result.summary.name, &stored)?;
+                }
                 if stored.why != SAMPLE {
                     // The reports read them from the folder, one after the other.
                     stored.records = Records::default();
@@ -122,6 +131,20 @@ impl Keeper<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Writes the log of each program, because a run that could not start has no timeline worth reading.
+    fn write_logs(&self, scenario: &str, run: &StoredRun) -> Result<(), StoreError> {
+        let mut logs = BTreeMap::<NodeIndex, String>::new();
+        for seen in &run.records.observations {
+            if let Fact::Note(line) = &seen.fact {
+                *logs.entry(seen.node).or_default() += &format!("{}\n", printable(line));
+            }
+        }
+        logs.into_iter().try_for_each(|(node, log)| {
+            let name = format!("{scenario}-{}-{}", run.seed, node_name(&run.records, node));
+            self.store.write(&format!("{LOGS}/{}.log", file_name(&name)), log.as_bytes())
+        })
     }
 
     /// The file of a sampled run as the machine that made the run kept it.

@@ -50,7 +50,7 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
             new.bind_to_programs(&loaded.scenario);
         }
         let (folder, mut search) = Folder::open(&args.out, new)?;
-        introduce(&subject, &search);
+        introduce(&subject, &search, loaded.scenario.system.runs_containers());
         let time = args.r#for.or(args.runs.is_none().then_some(super::TIME)).map(|time| time.0);
         if let Some(time) = time {
             // One run of real programs can take minutes, so it is stopped as by Ctrl-C.
@@ -115,8 +115,12 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
     Ok(firedrill_search::load(path)?)
 }
 
-fn introduce(subject: &Subject, search: &Search) {
+fn introduce(subject: &Subject, search: &Search, runs_containers: bool) {
     match &subject.sources[..] {
+        [] if runs_containers => eprintln!(
+            "note: the promises follow from the servers in the containers. The commands and rules of the built-in search.yaml files \
+             do not apply to containers: see `firedrill manual search`"
+        ),
         [] => eprintln!(
             "note: no search.yaml describes this system, so its promises are assumed: see `firedrill manual search`"
         ),

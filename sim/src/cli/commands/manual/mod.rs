@@ -14,6 +14,7 @@ const PAGES: &[(&str, &str)] = &[
     ("importing", include_str!("../../../../manual/importing.md")),
     ("scenarios", include_str!("../../../../manual/scenarios.md")),
     ("settings", include_str!("../../../../manual/settings.md")),
+    ("advice", include_str!("../../../../manual/advice.md")),
     ("failures", include_str!("../../../../manual/failures.md")),
     ("search", include_str!("../../../../manual/search.md")),
     ("metrics", include_str!("../../../../manual/metrics.md")),

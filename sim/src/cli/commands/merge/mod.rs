@@ -128,7 +128,8 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     let threads = args.jobs.unwrap_or_else(cores);
     campaign.cover = cover;
     campaign.cover.advice =
-        args.advise.then(|| advise::advice(&jobs, threads, &Interrupt::new(false))).flatten();
+        args.advise.then(|| advise::advice(&jobs, &campaign, threads, &Interrupt::new(false))).flatten();
+    campaign.cover.candidates = advise::candidates(&jobs, &campaign);
     let outputs = Outputs {
         format: args.format,
         full: args.full,

@@ -1,175 +1,157 @@
-//! Implements `--advise`, which finds the changes of settings that help a campaign most by running its scenarios with
-//! each change.
+//! Suggests changes of settings, and measures them for `--advise`.
 //!
-//! Changes interact, so the search is greedy. It takes the best change, applies it, and looks for the best of the
-//! remaining ones.
+//! The folders of the servers describe the changes, and the clues of the failed runs select among them. `files` finds their lines in
+//! the user's files. `real` measures them on the real programs, with copies of those files, and `model` measures them on a model.
 
 mod changes;
+mod files;
+mod model;
+mod real;
 
-use super::progress::ProgressBar;
 use crate::backends::Backend;
-use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
+use crate::campaign::{Interrupt, Job};
 use crate::systems::servers;
-use changes::Change;
-use firedrill_checkers::CompactSort;
-use firedrill_checkers::expect::parse;
-use firedrill_reports::cover::advice::{harm, helps};
-use firedrill_reports::result::cover::{Advice, Figures, Step};
-use firedrill_reports::text::printable;
-use std::sync::Mutex;
-use std::sync::atomic::Ordering;
+use files::Files;
+use firedrill_reports::result::cause::Clue;
+use firedrill_reports::result::cover::{Advice, Step};
+use firedrill_reports::result::{Campaign, ScenarioSummary};
+use firedrill_servers::edit::Located;
 
-pub(crate) const HELP: &str = "Also find the three changes of settings that help most, and measure them on the model. This takes about \
-    six times as long as 20 seeds of each scenario on the model";
+pub(crate) const HELP: &str =
+    "Also find the changes of settings that help most, and measure them. Your files stay as they are";
 
-const STEPS_MAX: usize = 3;
+/// A report names this many untested changes.
+const CANDIDATES_MAX: usize = 4;
 
-/// Seeds of each scenario on which the candidates are ranked.
-const SEEDS_TO_RANK: usize = 3;
+/// A change that fits what happened.
+struct Candidate {
+    advice: firedrill_servers::Advice,
+    /// The member that showed the cause.
+    member: String,
+    /// The positions of the scenarios that it may help.
+    scenarios: Vec<usize>,
+}
 
-/// Seeds of each scenario on which a chosen change is measured.
-const SEEDS_TO_MEASURE: usize = 20;
+impl Candidate {
+    /// Returns `None` if the files have the change already.
+    fn step(&self, files: Option<&Files>) -> Option<Step> {
+        let mut step = Step::new(&self.advice.change, &self.advice.cost, Vec::new());
+        match files.map(|files| (files, files.locate(self))) {
+            Some((_, Located::Needless)) => return None,
+            Some((files, Located::Lines(changes))) => step.lines = files.shown(&changes),
+            _ => {}
+        }
+        Some(step)
+    }
+}
+
+fn fits(advice: &firedrill_servers::Advice, clue: &Clue) -> bool {
+    advice.helps.iter().any(|word| {
+        *word == clue.kind
+            || word.contains(|c: char| c == ' ' || c.is_uppercase()) && clue.sentence().contains(word)
+    })
+}
+
+/// Returns the changes that fit the clues of these results, in the order of the clues. Scenarios that should show damage get none.
+fn fitting<'a>(results: impl Iterator<Item = (&'a Job, &'a ScenarioSummary)>) -> Vec<Candidate> {
+    let mut all: Vec<Candidate> = Vec::new();
+    for (at, (job, s)) in results
+        .enumerate()
+        .filter(|(_, (job, s))| !is_control(job) && (s.cause.is_some() || !s.trouble.is_empty()))
+    {
+        let scenario = &job.loaded.scenario;
+        let of_model = changes::Change::all()
+            .filter(|change| change.apply(scenario).is_some())
+            .map(|change| change.advice.clone());
+        let known: Vec<_> = of_model.chain(servers::advice(&scenario.system)).collect();
+        let clues = s.cause.iter().flat_map(|cause| &cause.clues).chain(&s.trouble);
+        let by_clue = clues.flat_map(|clue| {
+            known.iter().filter(|advice| fits(advice, clue)).map(|advice| (advice, clue.member.as_str()))
+        });
+        let general = known
+            .iter()
+            .filter(|advice| advice.helps.is_empty() && s.cause.is_some())
+            .map(|advice| (advice, ""));
+        for (advice, member) in by_clue.chain(general) {
+            match all.iter_mut().find(|it| it.advice.change == advice.change) {
+                Some(same) if same.scenarios.contains(&at) => {}
+                Some(same) => same.scenarios.push(at),
+                None => all.push(Candidate {
+                    advice: advice.clone(),
+                    member: member.to_owned(),
+                    scenarios: vec![at],
+                }),
+            }
+        }
+    }
+    all
+}
+
+fn is_control(job: &Job) -> bool {
+    firedrill_reports::damage::required(&job.loaded.scenario.expect).is_some()
+}
+
+fn summaries<'a>(
+    jobs: &'a [Job],
+    campaign: &'a Campaign,
+) -> impl Iterator<Item = (&'a Job, &'a ScenarioSummary)> {
+    jobs.iter().zip(campaign.scenarios.iter().map(|result| &result.summary))
+}
+
+/// Returns the changes that a report names as untested. Those for failed scenarios come first.
+pub(crate) fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<Step> {
+    let mut all = fitting(summaries(jobs, campaign));
+    all.sort_by_key(|it| it.scenarios.iter().all(|at| campaign.scenarios[*at].summary.cause.is_none()));
+    let mut listed: Vec<(&Candidate, Step)> = Vec::new();
+    for candidate in &all {
+        // Without figures, alternative values of one setting would only contradict each other.
+        if listed.len() < CANDIDATES_MAX
+            && listed.iter().all(|(other, _)| !other.advice.is_alternative_to(&candidate.advice))
+        {
+            let files = Files::of(&jobs[candidate.scenarios[0]]);
+            listed.extend(candidate.step(files.as_ref()).map(|step| (candidate, step)));
+        }
+    }
+    listed.into_iter().map(|(_, step)| step).collect()
+}
 
 /// Says before the runs that there will be no advice, if that is known already.
 pub(crate) fn announce(jobs: &[Job]) {
-    let (_, changes, advice) = prepared(jobs);
-    if changes.is_empty() {
-        eprintln!("note: --advise has nothing to measure. {}", printable(&advice.method()));
+    if jobs.iter().all(|job| job.backend != Backend::Binary) {
+        model::announce(jobs);
     }
-}
-
-/// Returns the jobs that the model can decide, the changes that apply to them, and advice that names the other jobs.
-fn prepared(jobs: &[Job]) -> (Vec<Job>, Vec<Change>, Advice) {
-    let is_decidable = |job: &Job| {
-        job.loaded.scenario.not_simulated.is_empty() && job.loaded.scenario.system.stand_in().is_none()
-    };
-    let untested = untested(jobs);
-    let (jobs, others): (Vec<Job>, Vec<Job>) = jobs.iter().filter_map(on_the_model).partition(is_decidable);
-    let mut advice = Advice::default();
-    advice.inconclusive = others.into_iter().map(|job| job.loaded.scenario.name).collect();
-    let changes = applicable(&jobs);
-    if changes.is_empty() {
-        advice.untested = untested;
-    }
-    (jobs, changes, advice)
-}
-
-/// Returns the changes that the folders suggest for the servers which have no model.
-fn untested(jobs: &[Job]) -> Vec<Step> {
-    let mut all: Vec<firedrill_servers::Advice> = Vec::new();
-    for advice in jobs.iter().flat_map(|job| servers::advice(&job.loaded.scenario.system)) {
-        // Without figures, alternative values of one setting would only contradict each other.
-        let is_listed = all.iter().any(|it| it.change == advice.change || it.is_alternative_to(&advice));
-        all.extend((!is_listed).then_some(advice));
-    }
-    all.iter().map(|it| Step::new(&it.change, &it.cost, Vec::new())).collect()
-}
-
-fn applicable(jobs: &[Job]) -> Vec<Change> {
-    Change::all().filter(|change| applied(change, jobs).is_some()).collect()
 }
 
 /// Returns `None` if the user interrupted the search.
-pub(crate) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Option<Advice> {
-    let (all, changes, mut advice) = prepared(jobs);
-    if changes.is_empty() {
-        return Some(advice);
-    }
-    let search = Search { threads, interrupt, bar: Mutex::new(ProgressBar::new(0.0)) };
-    let mut jobs = Vec::new();
-    for (figures, job) in search.measure(&all, SEEDS_TO_MEASURE)?.into_iter().zip(all) {
-        if figures.inconclusive {
-            advice.inconclusive.push(figures.name);
-        } else {
-            advice.today.push(figures);
-            jobs.push(job);
+pub(crate) fn advice(
+    jobs: &[Job],
+    campaign: &Campaign,
+    threads: usize,
+    interrupt: &Interrupt,
+) -> Option<Advice> {
+    let has_model = jobs.iter().any(|job| !job.loaded.scenario.system.needs_real_programs());
+    let files = Files::of_all(jobs).filter(|_| jobs.iter().all(|job| job.backend == Backend::Binary));
+    let can_change = |files: &Files| {
+        fitting(summaries(jobs, campaign)).iter().any(|it| matches!(files.locate(it), Located::Lines(_)))
+    };
+    let mut advice = match files {
+        Some(files) if !has_model || can_change(&files) => {
+            real::advice(files, jobs, campaign, threads, interrupt)?
         }
+        _ => model::advice(jobs, threads, interrupt)?,
+    };
+    if advice.tried == 0 && advice.untested.is_empty() {
+        advice.untested = candidates(jobs, campaign);
     }
-    let mut left = applicable(&jobs);
-    advice.tried = left.len() as u64;
-    advice.runs = jobs.iter().map(|job| job.seeds.len() as u64).max().unwrap_or(0);
-    while advice.steps.len() < STEPS_MAX {
-        let before = advice.steps.last().map_or(&advice.today, |step| &step.scenarios);
-        let mut best = None;
-        for (change, changed) in search.ranked(&left, &jobs)? {
-            let figures = search.measure(&changed, SEEDS_TO_MEASURE)?;
-            if helps(before, &figures) {
-                best = Some((change, changed, figures));
-                break;
-            }
-        }
-        let Some((change, changed, figures)) = best else { break };
-        advice.steps.push(Step::new(&change.advice.change, &change.advice.cost, figures));
-        left.retain(|other| !other.advice.is_alternative_to(change.advice));
-        jobs = changed;
+    if advice.tried == 0 && advice.untested.is_empty() {
+        advice.untested = general(jobs);
     }
     Some(advice)
 }
 
-/// The job on the kernel, if its system has a model. Expectations that require damage are left out, since advice should remove it.
-fn on_the_model(job: &Job) -> Option<Job> {
-    let mut job = Job { backend: Backend::Kernel, own_seeds: false, ..job.clone() };
-    Backend::Kernel.supports(&job.loaded.scenario).ok()?;
-    job.seeds.truncate(SEEDS_TO_MEASURE);
-    // A campaign on real programs often has one or two seeds, on which a useless change can look like a cure.
-    let more: Vec<u64> =
-        (1..).filter(|seed| !job.seeds.contains(seed)).take(SEEDS_TO_MEASURE - job.seeds.len()).collect();
-    job.seeds.extend(more);
-    job.loaded
-        .scenario
-        .expect
-        .retain(|text| parse(text).is_ok_and(|expectation| !expectation.is_lower_bound()));
-    Some(job)
-}
-
-/// The jobs with this change, or `None` if it applies to none of them.
-fn applied(change: &Change, jobs: &[Job]) -> Option<Vec<Job>> {
-    let changed: Vec<_> = jobs.iter().map(|job| change.apply(&job.loaded.scenario)).collect();
-    changed.iter().any(Option::is_some).then(|| {
-        let with = |(job, loaded): (&Job, Option<_>)| Job {
-            loaded: loaded.unwrap_or_else(|| job.loaded.clone()),
-            ..job.clone()
-        };
-        jobs.iter().zip(changed).map(with).collect()
-    })
-}
-
-struct Search<'a> {
-    threads: usize,
-    interrupt: &'a Interrupt,
-    bar: Mutex<ProgressBar>,
-}
-
-impl Search<'_> {
-    /// The changes that help on a few seeds, the best first, each with its jobs.
-    fn ranked(&self, changes: &[Change], jobs: &[Job]) -> Option<Vec<(Change, Vec<Job>)>> {
-        let before = self.measure(jobs, SEEDS_TO_RANK)?;
-        let mut ranked = Vec::new();
-        for (change, changed) in changes.iter().filter_map(|change| Some((*change, applied(change, jobs)?))) {
-            let after = self.measure(&changed, SEEDS_TO_RANK)?;
-            if helps(&before, &after) {
-                ranked.push((harm(&after), change, changed));
-            }
-        }
-        ranked.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
-        Some(ranked.into_iter().map(|(_, change, changed)| (change, changed)).collect())
-    }
-
-    /// The figures of each job over its first seeds, or `None` after an interrupt.
-    fn measure(&self, jobs: &[Job], seeds: usize) -> Option<Vec<Figures>> {
-        let tasks: Vec<(&Job, u64)> =
-            jobs.iter().flat_map(|job| job.seeds.iter().take(seeds).map(move |seed| (job, *seed))).collect();
-        let lines = spread(&tasks, self.threads.max(1), |(job, seed)| {
-            let mut bar = self.bar.lock().expect("no thread panics while holding the lock");
-            bar.advance(1.0, || "measuring changes of settings".to_owned());
-            drop(bar);
-            (!self.interrupt.load(Ordering::Relaxed)).then(|| line_without_digest(job, *seed))
-        });
-        let mut lines = lines.into_iter();
-        let figures = |job: &Job| {
-            let own = lines.by_ref().take(job.seeds.len().min(seeds)).collect::<Option<Vec<_>>>()?;
-            Some(Figures::of(&judge(job, own)))
-        };
-        jobs.iter().map(figures).collect()
-    }
+/// Returns the advice that names no cause. A user who asks for advice gets it even if nothing has failed.
+fn general(jobs: &[Job]) -> Vec<Step> {
+    let known = jobs.first().map(|job| servers::advice(&job.loaded.scenario.system)).unwrap_or_default();
+    let general = known.iter().filter(|advice| advice.helps.is_empty()).take(CANDIDATES_MAX);
+    general.map(|advice| Step::new(&advice.change, &advice.cost, Vec::new())).collect()
 }

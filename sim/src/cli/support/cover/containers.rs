@@ -4,10 +4,11 @@ use super::distinct;
 use super::system::Description;
 use crate::scenario::Scenario;
 use crate::systems::compose::{Config, Node, NodeRole};
-use crate::systems::kubernetes;
+use crate::systems::{SystemConfig, kubernetes};
 use firedrill_engine::passwords::Passwords;
 use firedrill_reports::cover::listed;
 use firedrill_reports::text::plural;
+use std::collections::BTreeMap;
 
 /// Each role with its noun for one container and for several.
 const ROLES: [(NodeRole, [&str; 2]); 5] = [
@@ -17,6 +18,34 @@ const ROLES: [(NodeRole, [&str; 2]); 5] = [
     (NodeRole::Service, ["other container", "other containers"]),
     (NodeRole::Job, ["job that runs once", "jobs that run once"]),
 ];
+
+/// The addresses of the user's application, if the load goes through it.
+pub(super) fn application(scenario: &Scenario) -> Option<&String> {
+    match &scenario.system {
+        SystemConfig::Compose(config) => config.application.as_ref(),
+        SystemConfig::Kubernetes(config) => config.application.as_ref(),
+        _ => None,
+    }
+}
+
+/// The variables and overrides without which the files would describe another deployment.
+pub(super) fn configuration(scenario: &Scenario) -> Vec<String> {
+    let name = |path: &String| path.rsplit('/').next().unwrap_or_default().to_owned();
+    let images = |replaced: &BTreeMap<String, String>| {
+        Vec::from_iter(replaced.iter().map(|(old, new)| format!("the image {new} for {old}")))
+    };
+    match &scenario.system {
+        SystemConfig::Compose(config) => {
+            let shell = config.shell.iter().filter(|(name, _)| !config.variables.contains_key(*name));
+            let shell = shell.map(|(name, value)| format!("{name}={value}"));
+            let profiles = config.profiles.iter().map(|profile| format!("the profile {profile}"));
+            let files = config.env_files.iter().map(|path| format!("those in {}", name(path)));
+            shell.chain(files).chain(profiles).chain(images(&config.replace_images)).collect()
+        }
+        SystemConfig::Kubernetes(config) => images(&config.replace_images),
+        _ => Vec::new(),
+    }
+}
 
 pub(super) fn describe(scenario: &Scenario, config: &Config) -> Description {
     let passwords = Passwords::of(scenario);

@@ -1,25 +1,11 @@
-//! Lists the assumptions of a campaign and the failures that its scenarios do not test.
+//! Lists the assumptions of a campaign and the topics that its scenarios do not test.
 
 use super::distinct;
 use crate::backends::Backend;
 use crate::campaign::Job;
 use crate::faults::{Direction, Fault};
 use crate::scenario::{Scenario, Span};
-use firedrill_reports::cover::listed;
 use firedrill_reports::text::number;
-
-/// The failures that a reviewer may ask about, each with the kinds of faults that test it.
-const FAILURES: [(&str, &[&str]); 9] = [
-    ("a killed process", &["crash"]),
-    ("power loss", &["host_crash"]),
-    ("a frozen process", &["pause", "suspend"]),
-    ("a network cut", &["cut"]),
-    ("a slow or lossy network", &["slow"]),
-    ("a slow or failing disk", &["disk"]),
-    ("clock errors", &["clock"]),
-    ("DNS failures", &["dns", "rename"]),
-    ("expired certificates", &["certificates"]),
-];
 
 pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
     let simulated = || jobs.iter().filter(|job| job.backend != Backend::Tcp).map(|job| &job.loaded.scenario);
@@ -80,6 +66,7 @@ fn clients(job: &Job) -> String {
     match (real, config["client"]["library"].as_str().or(config["client"]["driver"].as_str())) {
         (Some(library), _) => format!("The clients use the real library {library}."),
         _ if scenario.system.name() == "programs" => "The clients are real programs that the scenarios name.".to_owned(),
+        _ if super::containers::application(scenario).is_some() => "The load goes through your application, so its own clients reach the database.".to_owned(),
         _ if scenario.system.runs_containers() => "The load comes from Firedrill's clients. Your client library may recover later.".to_owned(),
         (None, Some(library)) => format!("The clients are models that behave like the library or driver `{library}`."),
         (None, None) => "The clients are models that look for the new primary after an error or a timeout. Your client library \
@@ -90,18 +77,19 @@ fn clients(job: &Job) -> String {
 
 pub(super) fn untested(jobs: &[Job]) -> Vec<String> {
     let scenarios = || jobs.iter().map(|job| &job.loaded.scenario);
-    let is_tested = |kinds: &[&str]| {
-        scenarios().flat_map(|scenario| &scenario.faults).any(|fault| kinds.contains(&fault.kind()))
+    let application = match scenarios().all(|scenario| super::containers::application(scenario).is_some()) {
+        true => {
+            "The other requests of your application, your monitoring, and other combinations of failures."
+        }
+        false => {
+            "Your application's own reaction to errors, your monitoring, and other combinations of failures."
+        }
     };
-    let missing: Vec<&str> =
-        FAILURES.iter().filter(|(_, kinds)| !is_tested(kinds)).map(|(words, _)| *words).collect();
-    let faults =
-        (!missing.is_empty()).then(|| format!("These failures are in no scenario: {}.", listed(&missing)));
     let others = [
         "Performance and large data sets. The data set is small, so copying or loading your data may take longer than here.",
-        "Your application's own reaction to errors, your monitoring, and other combinations of failures.",
+        application,
     ];
     let has_backups = |scenario: &Scenario| !scenario.to_value()["system"]["agent"]["backup"].is_null();
     let backups = (!scenarios().any(has_backups)).then(|| "Restoring from a backup.".to_owned());
-    faults.into_iter().chain(others.map(str::to_owned)).chain(backups).collect()
+    others.map(str::to_owned).into_iter().chain(backups).collect()
 }

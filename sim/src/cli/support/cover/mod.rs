@@ -28,6 +28,9 @@ pub(crate) fn of(jobs: &[Job]) -> Cover {
     cover.settings = distinct(systems.iter().map(|system| system.settings.clone()));
     cover.load = distinct(scenarios().map(load));
     cover.accuracy = distinct(systems.iter().map(|system| system.accuracy.clone()));
+    cover.configuration = distinct(scenarios().flat_map(containers::configuration));
+    let kinds = |scenario: &Scenario| distinct(scenario.faults.iter().map(|fault| fault.kind().to_owned()));
+    cover.faults = Some(scenarios().map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
     origin::add(jobs, &mut cover);
     programs::add(jobs, &mut cover);
     cover.assumptions.extend(limits::assumptions(jobs));
@@ -48,11 +51,14 @@ fn load(scenario: &Scenario) -> String {
         rate => number((rate * 100.0).round() / 100.0),
     };
     format!(
-        "{} with {rate} operation{} per second in total, {} % of them reads, and a timeout of {}",
+        "{} with {rate} operation{} per second in total, {} % of them reads, and a timeout of {}{}",
         plural(load.clients as u64, "client"),
         if rate == "1" { "" } else { "s" },
         number(f64::from(load.reads.ppm) / 1e4),
         ms(load.op_timeout.0.as_secs_f64() * 1e3),
+        containers::application(scenario)
+            .map(|address| format!(", sent to your application at {address}"))
+            .unwrap_or_default(),
     )
 }
 

@@ -58,16 +58,19 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
     let (derived, own): (Vec<&Job>, Vec<&Job>) =
         jobs.iter().partition(|job| !is_recorded || is_removed || job.loaded.reservations().is_some());
     if !derived.is_empty() {
-        let files = import.files();
-        let how = if derived[0].loaded.scenario.system.runs_containers() {
-            "The containers of"
-        } else {
-            "Derived from"
+        let what = match (import.files(), &import.system, derived[0].loaded.scenario.system.runs_containers())
+        {
+            (_, Some(system), _) if system.contains(['/', '.']) => {
+                format!("Derived from the description {system}")
+            }
+            (_, Some(system), _) => format!("Derived from Firedrill's description of {system}"),
+            (files, None, true) => format!("The containers of {files}"),
+            (files, None, false) => format!("Derived from {files}"),
         };
-        cover.sources.push(format!("{how} {files}, with the reservations below (scenarios in {place})"));
+        cover.sources.push(format!("{what}, with the reservations below (scenarios in {place})"));
+        cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
         let is_edited = names.chain([DEPLOYMENT]).any(|name| import.is_edited(folder, name));
-        cover.assumptions.extend(import.proposed_objectives());
         cover.assumptions.extend(match is_recorded {
             true => is_edited.then(|| EDITED.to_owned()),
             false => Some(UNRECORDED.to_owned()),
@@ -102,6 +105,7 @@ fn read(path: &Path) -> Option<Value> {
 #[derive(Deserialize)]
 struct Import {
     from: Vec<PathBuf>,
+    system: Option<String>,
     rto_ms: Option<u64>,
     rpo_ms: Option<u64>,
     /// The scenarios and their deployment before any edit.
@@ -115,7 +119,7 @@ struct Import {
 impl Import {
     fn files(&self) -> String {
         let name = |path: &PathBuf| match path.file_name().unwrap_or_default().to_string_lossy().as_ref() {
-            "-" => "the standard input".to_owned(),
+            "-" => "the files that were piped to Firedrill".to_owned(),
             name => name.to_owned(),
         };
         listed(&self.from.iter().map(name).collect::<Vec<_>>())
@@ -131,15 +135,18 @@ impl Import {
             || name == DEPLOYMENT && self.copies.iter().any(differs)
     }
 
-    fn proposed_objectives(&self) -> Option<String> {
-        let missing = [("RTO", self.rto_ms), ("RPO", self.rpo_ms)];
-        let missing: Vec<&str> =
-            missing.iter().filter(|(_, ms)| ms.is_none()).map(|(name, _)| *name).collect();
-        (!missing.is_empty()).then(|| {
-            format!(
-                "No {} was given, so Firedrill proposed objectives that fit the settings. They are not business requirements.",
-                missing.join(" or ")
-            )
-        })
+    /// Returns the name of a scenario with its limits on recovery time and data loss that the user has neither given nor edited.
+    fn proposed(&self, job: &Job) -> Option<(String, Vec<String>)> {
+        let generated =
+            self.generated.get(Path::new(&job.loaded.path).file_name()?.to_str()?)?["expect"].as_array()?;
+        let is_proposed = |text: &&String| {
+            let is_about = |metrics: [&str; 2]| metrics.iter().any(|metric| text.starts_with(metric));
+            let is_open = self.rto_ms.is_none() && is_about(["rto.max", "write_gap.max"])
+                || self.rpo_ms.is_none() && is_about(["rpo.writes_max", "rpo.span_max"]);
+            is_open && generated.iter().any(|it| it == *text)
+        };
+        let scenario = &job.loaded.scenario;
+        let proposed: Vec<String> = scenario.expect.iter().filter(is_proposed).cloned().collect();
+        (!proposed.is_empty()).then(|| (scenario.name.clone(), proposed))
     }
 }

@@ -1,0 +1,231 @@
+//! Finds the user's files behind a folder of drills, and writes drills for changed copies of them. It never writes to the originals.
+
+use super::Candidate;
+use crate::campaign::Job;
+use crate::cli::support::compose::environment;
+use crate::gallery::{BUILT_IN, DEPLOYMENT};
+use crate::systems::SystemConfig;
+use firedrill_import::Options;
+use firedrill_reports::result::cover::ChangedLine;
+use firedrill_secrets::Passwords;
+use firedrill_servers::OWN_FOLDERS;
+use firedrill_servers::edit::{Changed, Context, Located, changed_text, locate};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+use tempfile::TempDir;
+
+/// A larger file is no configuration.
+const TEXT_MAX: u64 = 4 << 20;
+/// The copies of the mounted folders may take this many bytes.
+const COPY_MAX: u64 = 1 << 30;
+/// A longer line is shown from shortly before its change.
+const SHOWN_MAX: usize = 90;
+
+/// All paths are absolute.
+#[derive(Clone)]
+pub(super) struct Files {
+    drills: PathBuf,
+    /// The options of the import, if the drills come from files.
+    import: Option<Options>,
+    /// The files and folders that a run or an import reads.
+    needed: Vec<PathBuf>,
+    /// The files that a change may concern, with their texts.
+    texts: Vec<(PathBuf, String)>,
+}
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let mut all: Vec<PathBuf> =
+        fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    all.sort();
+    all
+}
+
+/// Resolves links in the folder, but not in the last part, because a link to a file must be copied under its own name.
+fn absolute(path: impl AsRef<Path>) -> Option<PathBuf> {
+    let path = std::path::absolute(path).ok()?;
+    match (path.parent(), path.file_name()) {
+        (Some(parent), Some(name)) => Some(parent.canonicalize().ok()?.join(name)),
+        _ => path.canonicalize().ok(),
+    }
+}
+
+impl Files {
+    /// Returns `None` unless all jobs lie in one folder.
+    pub fn of_all(jobs: &[Job]) -> Option<Files> {
+        let folder = |job: &Job| Path::new(&job.loaded.path).parent().map(Path::to_owned);
+        let first = jobs.first().filter(|first| jobs.iter().all(|job| folder(job) == folder(first)))?;
+        Files::of(first)
+    }
+
+    /// Returns `None` for a built-in scenario.
+    pub fn of(job: &Job) -> Option<Files> {
+        let path = Path::new(&job.loaded.path);
+        let drills = absolute(path).filter(|_| !path.starts_with(BUILT_IN))?.parent()?.to_owned();
+        let own = |it: &PathBuf| it.is_file() || it.ends_with("real");
+        let mut needed: Vec<PathBuf> = entries(&drills).into_iter().filter(own).collect();
+        let system = &job.loaded.scenario.system;
+        let import = import_of(&drills, system);
+        let editable: Vec<PathBuf> = match (system, &import) {
+            (SystemConfig::Compose(config), _) => {
+                let project = absolute(config.files.first()?)?.parent()?.to_owned();
+                needed.extend(config.host_paths().iter().filter_map(absolute));
+                config
+                    .digests
+                    .keys()
+                    .filter(|name| !name.starts_with(OWN_FOLDERS))
+                    .filter_map(|name| absolute(project.join(name)))
+                    .collect()
+            }
+            (_, Some(import)) => {
+                import.from.iter().flat_map(|path| [vec![path.clone()], entries(path)].concat()).collect()
+            }
+            (SystemConfig::Programs(_), None) => {
+                [vec![drills.join(DEPLOYMENT)], entries(&drills.join("real"))].concat()
+            }
+            _ => return None,
+        };
+        for import in import.iter() {
+            needed.extend(import.from.iter().chain(&import.env_files).cloned());
+            needed.extend(import.from.first().map(|first| first.with_file_name(OWN_FOLDERS)));
+        }
+        let text = |path: PathBuf| {
+            let bytes = fs::read(&path).ok().filter(|bytes| bytes.len() as u64 <= TEXT_MAX)?;
+            Some((path, crate::scenario::decode(&bytes, "").ok()?))
+        };
+        Some(Files { drills, import, needed, texts: editable.into_iter().filter_map(text).collect() })
+    }
+
+    pub fn locate(&self, candidate: &Candidate) -> Located {
+        let texts: Vec<&str> = self.texts.iter().map(|(_, text)| text.as_str()).collect();
+        locate(
+            &candidate.advice.edits,
+            &texts,
+            &Context { member: &candidate.member, variables: &environment() },
+        )
+    }
+
+    /// Returns these files as they would be after the changes.
+    pub fn with(&self, changes: &[Changed]) -> Files {
+        let changed =
+            |(at, (path, text)): (usize, &(PathBuf, String))| (path.clone(), changed_text(text, at, changes));
+        Files { texts: self.texts.iter().enumerate().map(changed).collect(), ..self.clone() }
+    }
+
+    /// Returns the changes as a report shows them.
+    pub fn shown(&self, changes: &[Changed]) -> Vec<ChangedLine> {
+        let mut passwords = Passwords::default();
+        self.texts.iter().for_each(|(_, text)| passwords.learn_text(text));
+        let first = self.import.as_ref().and_then(|import| import.from.first()?.parent());
+        let shown = |Changed { file, index, before, after, .. }: &Changed| {
+            let (path, mut line) = (&self.texts[*file].0, ChangedLine::default());
+            line.file =
+                path.strip_prefix(first.unwrap_or(&self.drills)).unwrap_or(path).display().to_string();
+            line.line = *index as u64 + 1;
+            [line.before, line.after] = excerpts([before, after].map(|text| passwords.hide(text.trim())));
+            line
+        };
+        changes.iter().map(shown).collect()
+    }
+
+    /// Copies the files into a temporary folder, and returns the same jobs for those copies.
+    pub fn jobs(&self, jobs: &[Job]) -> Result<(TempDir, Vec<Job>), String> {
+        let root = TempDir::with_prefix("firedrill-advice-").map_err(|error| error.to_string())?;
+        let moved = |path: &Path| root.path().join(path.strip_prefix("/").unwrap_or(path));
+        let mut room = COPY_MAX;
+        for path in self.needed.iter().filter(|path| path.exists()) {
+            copy(path, &moved(path), &mut room)
+                .map_err(|error| format!("cannot copy {}: {error}", path.display()))?;
+        }
+        for (path, text) in &self.texts {
+            fs::write(moved(path), text)
+                .map_err(|error| format!("cannot copy {}: {error}", path.display()))?;
+        }
+        let hide_root = |text: String| text.replace(&*root.path().to_string_lossy(), "");
+        if let Some(mut options) = self.import.clone() {
+            options.from.iter_mut().chain(&mut options.env_files).for_each(|path| *path = moved(path));
+            (options.out, options.environment) = (moved(&self.drills), environment());
+            firedrill_import::import(&options).map_err(|error| hide_root(error.to_string()))?;
+        }
+        let job = |job: &Job| {
+            let path = moved(&self.drills).join(Path::new(&job.loaded.path).file_name().unwrap_or_default());
+            let mut loaded = crate::scenario::load(&path)
+                .map_err(|_| format!("the drill {} does not apply then", job.loaded.scenario.name))?;
+            let system = &job.loaded.scenario.system;
+            system.program().into_iter().for_each(|program| _ = loaded.scenario.system.run(program));
+            system.companions().iter().for_each(|name| _ = loaded.scenario.system.run_with(name));
+            Ok(Job { loaded, own_seeds: false, ..job.clone() })
+        };
+        let jobs: Vec<Job> = jobs.iter().map(job).collect::<Result<_, String>>()?;
+        if let Some(SystemConfig::Compose(config)) = jobs.first().map(|job| &job.loaded.scenario.system) {
+            let is_original = |path: &PathBuf| {
+                self.texts.iter().any(|(own, text)| {
+                    own.starts_with(path) && fs::read_to_string(own).is_ok_and(|it| it != *text)
+                })
+            };
+            if let Some(path) = config.host_paths().iter().find(|path| is_original(path)) {
+                return Err(format!(
+                    "{} is mounted by its absolute path, so a copy cannot take its place",
+                    path.display()
+                ));
+            }
+        }
+        Ok((root, jobs))
+    }
+}
+
+/// Returns the options that repeat the import of a folder, unless its drills come from a description or from a pipe that was not kept.
+fn import_of(drills: &Path, system: &SystemConfig) -> Option<Options> {
+    let lock: serde_json::Value =
+        serde_json::from_str(&crate::scenario::decode(&fs::read(drills.join("import.lock")).ok()?, "").ok()?)
+            .ok()?;
+    let paths = |field: &str| -> Option<Vec<PathBuf>> {
+        let all = lock[field].as_array().into_iter().flatten();
+        all.map(|path| {
+            absolute(drills.join(path.as_str()?))
+                .filter(|path| path.exists() && !path.starts_with("/proc") && !path.starts_with("/dev"))
+        })
+        .collect()
+    };
+    let mut options = Options::default();
+    options.from = match (paths("from"), system) {
+        (None, SystemConfig::Kubernetes(config)) => config.files.iter().filter_map(absolute).collect(),
+        (from, _) => from.filter(|from| !from.is_empty())?,
+    };
+    (options.env_files, options.images) = (paths("env_files")?, paths("images").unwrap_or_default());
+    (options.update, options.real) = (true, system.runs_containers());
+    Some(options)
+}
+
+/// Copies files and folders with their modes. Links are followed, except to folders, and special files are left out.
+fn copy(from: &Path, to: &Path, room: &mut u64) -> io::Result<()> {
+    fs::create_dir_all(to.parent().unwrap_or(to))?;
+    if from.is_dir() {
+        fs::create_dir_all(to)?;
+        let inner = entries(from).into_iter().filter(|path| !(path.is_symlink() && path.is_dir()));
+        return inner
+            .into_iter()
+            .try_for_each(|path| copy(&path, &to.join(path.file_name().unwrap_or_default()), room));
+    }
+    if from.is_file() && !to.exists() {
+        let size = from.metadata()?.len();
+        *room =
+            room.checked_sub(size).ok_or_else(|| io::Error::other("the deployment's files exceed 1 GiB"))?;
+        // A copy of a read-only file must still take the change.
+        let mode = std::os::unix::fs::PermissionsExt::mode(&from.metadata()?.permissions());
+        fs::copy(from, to)?;
+        fs::set_permissions(to, std::os::unix::fs::PermissionsExt::from_mode(mode | 0o200))?;
+    }
+    Ok(())
+}
+
+/// Shortens two long versions of a line to the words around their difference.
+fn excerpts(lines: [String; 2]) -> [String; 2] {
+    if lines.iter().all(|line| line.chars().count() <= SHOWN_MAX) || lines.iter().any(String::is_empty) {
+        return lines;
+    }
+    let [before, after]: [Vec<&str>; 2] = [0, 1].map(|at| lines[at].split(' ').collect());
+    let start = before.iter().zip(&after).take_while(|(a, b)| a == b).count();
+    let end =
+        before[start..].iter().rev().zip(after[start..].iter().rev()).take_while(|(a, b)| a == b).count();
+    [before, after].map(|words| words[start.saturating_sub(2)..words.len() - end].join(" "))
+}
