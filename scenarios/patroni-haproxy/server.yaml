@@ -6,7 +6,7 @@ proxy: proxy-1
 switchover: patronictl -c patroni.yml switchover --force
 warnings:
   - "primary_start_timeout is 300 s by default: a primary whose disk is full keeps its role, so disk-full misses its target"
-  - etcd has a single member here, so arbiter-lost and failover-without-arbiter miss their targets
+  - etcd has a single member here, so writes stop while it is down, and failover-without-arbiter misses its target
   - "failsafe_mode is off by default: the primary demotes itself while etcd is down, so coordinator-down misses its target"
 drills:
   volume-lost:

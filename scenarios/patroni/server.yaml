@@ -2,7 +2,7 @@ about: PostgreSQL with Patroni, 2 nodes and etcd, ttl 30 s
 switchover: patronictl -c patroni.yml switchover --force
 warnings:
   - "primary_start_timeout is 300 s by default: a primary whose disk is full keeps its role, so disk-full misses its target"
-  - etcd has a single member here, so arbiter-lost and failover-without-arbiter miss their targets
+  - etcd has a single member here, so writes stop while it is down, and failover-without-arbiter misses its target
   - "synchronous_mode is off by default: a failover loses the writes that the new primary has not received"
   - "failsafe_mode is off by default: the primary demotes itself while etcd is down, so store-down misses its target"
 drills:

@@ -169,11 +169,8 @@ secrets: {login: {file: login}}
             assert!(report.contains(words), "{words}: {report}");
         }
         folder.says(&format!("{run} --advise"), 1, &["on the real programs", "compose.yaml:7"]);
-        let campaign: serde_json::Value =
-            serde_json::from_str(&folder.read("results/campaign.json")).expect("it is JSON");
-        let advice = &campaign["cover"]["advice"];
-        assert_eq!(advice["today"][0]["met"], false, "{advice}");
-        assert_eq!(advice["steps"][0]["scenarios"][0]["met"], true, "{advice}");
+        let report = folder.read("results/report.md");
+        assert!(report.contains("| fails | passes |") && !report.contains("untested"), "{report}");
         assert_eq!(folder.read("compose.yaml"), text);
     }
 
@@ -194,7 +191,7 @@ secrets: {login: {file: login}}
     fn a_failed_start_names_the_first_container_that_failed_and_keeps_every_log() {
         let folder = project("compose-failed-start");
         let text = "services:
-  early: {image: redis:7, command: [sh, -c, 'sleep 3; echo lost my neighbour; exit 2']}
+  early: {image: redis:7, command: [sh, -c, 'sleep 0.5; echo lost my neighbour; exit 2']}
   late: {image: redis:7, command: redis-server --no-such-option 1}
 ";
         folder.write("compose.yaml", text);

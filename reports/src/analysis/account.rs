@@ -139,7 +139,10 @@ impl<'a> Account<'a> {
             Vec::from_iter(all().filter(|s| keep(s)).map(|s| &s.name))
         };
         let unknown = named(&|s| s.rpo.writes_max.is_none() || s.rpo.runs_unknown > 0);
-        let size = |s: &ScenarioSummary| (s.rpo.span_ms_max.unwrap_or(0.0), s.rpo.writes_max);
+        let size = |s: &ScenarioSummary| match s.rpo.runs_with_nothing_left {
+            0 => (s.rpo.span_ms_max.unwrap_or(0.0), s.rpo.writes_max),
+            _ => (f64::INFINITY, s.rpo.writes_max),
+        };
         let losses = all().filter(|s| s.rpo.runs_with_loss > 0);
         let largest = losses.max_by(|a, b| size(a).0.total_cmp(&size(b).0).then(size(a).1.cmp(&size(b).1)));
         let mut sentences = Vec::new();

@@ -132,10 +132,7 @@ const STALE_PRIMARY: &str = "the old primary went on acknowledging writes while 
 pub(crate) fn why_lost(lost: u64, by_storage: u64, everything: bool) -> Option<String> {
     let by_storage = (by_storage * 2 > lost).then_some(by_storage)?;
     Some(match everything {
-        true => {
-            "a server came back without its data and was the primary, so the replicas copied its empty state"
-                .to_owned()
-        }
+        true => "a server came back without its data and was the primary".to_owned(),
         false if by_storage == 1 => "the lost write was not on disk yet when its server went down".to_owned(),
         false => {
             format!("{} lost writes were not on disk yet when their server went down", count(by_storage))
@@ -385,7 +382,7 @@ mod tests {
         let mut lines = runs(|m| {
             (m.rpo.writes, m.rpo.everything, m.rpo.causes.storage) = (Some(2_639), true, 2_639);
         });
-        let empty = ": a server came back without its data and was the primary, so the replicas copied its empty state";
+        let empty = ": a server came back without its data and was the primary";
         let all = "in 3 of 3 runs nothing written before survived".to_owned();
         assert_eq!(remarks(&summarise(&lines)), [all + empty]);
         lines.iter_mut().for_each(|line| line.measurement.rpo.everything = false);

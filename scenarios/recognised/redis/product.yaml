@@ -30,15 +30,15 @@ advice:
     when: "'pika' not in version and release >= [5]"
     helps: [stale-primary]
     edits:
-      - {option: min-replicas-to-write, to: 1, below: 1, default: 0, beside: &usual [appendonly, save, masterauth, protected-mode, maxmemory]}
-      - {option: min-replicas-max-lag, to: 2, above: 2, default: 10, beside: *usual}
+      - {option: min-replicas-to-write, to: 1, below: 1, default: 0, except: sentinel, beside: &usual [appendonly, save, masterauth, protected-mode, maxmemory]}
+      - {option: min-replicas-max-lag, to: 2, above: 2, default: 10, except: sentinel, beside: *usual}
   - change: Set `appendonly yes`, which by default syncs every second.
     cost: The servers then write to disk constantly, and a disk that hangs blocks them.
     models: [sentinel, cluster]
     set: {persistence: log_every_second}
     when: "'pika' not in version and release >= [2]"
     helps: [not-stored]
-    edits: [{option: appendonly, to: "yes", default: "no", beside: *usual}]
+    edits: [{option: appendonly, to: "yes", default: "no", except: sentinel, beside: *usual}]
   - change: Set `appendfsync always`.
     cost: Each write then waits for the disk.
     helps: [before they were safe on a disk]

@@ -76,6 +76,7 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
         hints_place: if hints.exists() { hints.place() } else { file }.into(),
         files: ledger.files(),
         shell_variables: loader.from_shell.take(),
+        used_variables: loader.used.take(),
         unset_variables: ledger.unset_variables(),
         passwords: ledger.secrets().passwords(),
         ..Project::default()

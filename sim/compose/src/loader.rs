@@ -46,6 +46,8 @@ pub struct Loader<'a> {
     scopes: BTreeMap<Rc<str>, Rc<Scope>>,
     /// The variables of the shell that a file uses.
     pub from_shell: RefCell<BTreeSet<String>>,
+    /// Each variable that a file uses, with the value that a file of variables gives it.
+    pub used: RefCell<BTreeMap<String, Option<String>>>,
     /// The override file that was read without being named.
     pub override_file: Option<PathBuf>,
     /// `COMPOSE_PROFILES`.
@@ -61,6 +63,7 @@ impl<'a> Loader<'a> {
             shell,
             scopes: BTreeMap::new(),
             from_shell: RefCell::default(),
+            used: RefCell::default(),
             override_file: None,
             profiles: Vec::new(),
             name: String::new(),
@@ -141,6 +144,7 @@ impl<'a> Loader<'a> {
     }
 
     fn lookup(&self, scope: &Scope, name: &str) -> Option<String> {
+        self.used.borrow_mut().insert(name.to_owned(), scope.variables.get(name).cloned());
         self.of_shell(name).or(scope.variables.get(name)).cloned()
     }
 

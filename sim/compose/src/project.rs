@@ -41,6 +41,9 @@ pub struct Project {
     pub files: Vec<PathBuf>,
     /// The names of [`Request::variables`] that were used.
     pub shell_variables: BTreeSet<String>,
+    /// Each variable that the files use, with the value that `.env` or another file of variables gives it. Secrets are not masked.
+    #[doc(hidden)]
+    pub used_variables: BTreeMap<String, Option<String>>,
     /// The variables that are used without a default and are not set. They are empty, as in Compose, which warns of them.
     pub unset_variables: BTreeSet<String>,
     /// The values that stand in the position of a password. [`Passwords::hide`] masks them in a text.

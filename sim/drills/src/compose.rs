@@ -163,8 +163,6 @@ fn account(project: &Project, request: &firedrill_compose::Request, deployment: 
     }
     if !of_shell.is_empty() {
         let names = Vec::from_iter(of_shell).join(", ");
-        deployment
-            .notes
-            .push(format!("every run needs these variables of your shell, which are not stored: {names}"));
+        deployment.notes.push(format!("every run needs these variables of your shell: {names}"));
     }
 }

@@ -23,6 +23,8 @@ pub struct Edit {
     pub(crate) default: Option<String>,
     /// The options beside which it is added, in the order of preference.
     pub(crate) beside: Vec<String>,
+    /// The option is not added to a line with this word, nor to a file in which a line begins with it.
+    pub(crate) except: Option<String>,
     /// The key of the YAML mapping to which the step is limited, and to which the option is added.
     pub(crate) within: Option<String>,
     /// In the place of an option, a pattern whose matches are replaced by `to`.
@@ -110,6 +112,7 @@ pub fn changed_text(text: &str, file: usize, changes: &[Changed]) -> String {
     out
 }
 
+#[derive(Clone)]
 struct Line {
     file: usize,
     index: usize,
@@ -195,8 +198,12 @@ impl Edit {
 
     /// `block` has the line of the mapping's key and the lines below it, and `key_end` is the end of the key in the first line.
     fn in_mapping(&self, block: &[Line], key_end: usize, context: &Context<'_>) -> Option<Vec<Changed>> {
-        if block.iter().any(|line| pattern_matches(&self.option, line)) {
-            return self.replace(block, context);
+        // Deeper mappings can have a key of the same name, as `depends_on` has `restart`.
+        let depth = block.get(1).map_or(0, Line::depth);
+        let own: Vec<Line> =
+            block.iter().filter(|line| line.depth() <= depth.max(block[0].depth())).cloned().collect();
+        if own.iter().any(|line| pattern_matches(&self.option, line)) {
+            return self.replace(&own, context);
         }
         let (head, entry) = (&block[0], format!("{}: {}", self.option, self.to));
         Some(match self.default.as_ref().filter(|default| self.is_needed(default)) {
@@ -243,14 +250,24 @@ impl Edit {
             return Some(Vec::new());
         }
         let group = if self.option.ends_with(" *") { " *" } else { "" };
+        let is_foreign = |line: &Line| {
+            self.except.as_ref().is_some_and(|word| {
+                line.text.contains(word)
+                    || lines.iter().any(|it| it.file == line.file && it.text.starts_with(word))
+            })
+        };
         self.beside.iter().find_map(|neighbour| {
             let pattern = pattern(&format!("{neighbour}{group}"));
             let mut changes: Vec<Changed> = lines
                 .iter()
-                .filter_map(|line| self.imitating(line, &pattern.captures(&line.text)?))
+                .filter_map(|line| {
+                    self.imitating(line, &pattern.captures(&line.text).filter(|_| !is_foreign(line))?)
+                })
                 .collect();
             // Some options, such as `save`, stand in several lines in a row.
-            changes.dedup_by(|later, earlier| later.file == earlier.file && later.index <= earlier.index + 3);
+            changes.dedup_by(|later, earlier| {
+                later.before.is_empty() && later.file == earlier.file && later.index <= earlier.index + 3
+            });
             (!changes.is_empty()).then_some(changes)
         })
     }
@@ -285,8 +302,10 @@ impl Edit {
             } else {
                 " "
             };
+        // The new flag goes first, because the neighbour's value may have further words, as in `--save 60 1`.
         is_flag.then(|| {
-            line.becomes(format!("{}{glue}{own_quote}--{option}{}", &line.text[..end], &line.text[end..]))
+            let (before, after) = line.text.split_at(start.len() - "--".len() - own_quote.len());
+            line.becomes(format!("{before}{own_quote}--{option}{glue}{after}"))
         })
     }
 }
@@ -336,12 +355,19 @@ mod tests {
             (
                 "appendonly yes",
                 "server --save \"\" --port 1\n",
-                "server --save \"\" --appendonly \"yes\" --port 1\n",
+                "server --appendonly \"yes\" --save \"\" --port 1\n",
             ),
             (
                 "appendonly yes",
+                "a --save 60 1\nb --save 9 1\n",
+                "a --appendonly yes --save 60 1\nb --appendonly yes --save 9 1\n",
+            ),
+            ("appendonly yes", "protected-mode no\nsentinel monitor shop a 1 2\n", "Nowhere"),
+            ("appendonly yes", "redis-sentinel s.conf --protected-mode no\n", "Nowhere"),
+            (
+                "appendonly yes",
                 "[\"server\", \"--save\", \"1\"]\n",
-                "[\"server\", \"--save\", \"1\", \"--appendonly\", \"yes\"]\n",
+                "[\"server\", \"--appendonly\", \"yes\", \"--save\", \"1\"]\n",
             ),
             (
                 "milliseconds 3000",
@@ -374,6 +400,11 @@ mod tests {
         assert_eq!(
             after("restart: unless", services),
             services.replace("\napp:\n", "\napp:\n  restart: unless-stopped\n")
+        );
+        let waits = "app:\n  image: a\n  depends_on:\n    db:\n      restart: true\n";
+        assert_eq!(
+            after("restart: unless", waits),
+            waits.replace("app:\n", "app:\n  restart: unless-stopped\n")
         );
         assert_eq!(
             after("restart: unless", "app: {image: a}\n"),

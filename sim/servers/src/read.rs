@@ -317,6 +317,7 @@ fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
             to: fields.required("to")?,
             default: fields.text("default")?,
             beside: fields.texts("beside")?,
+            except: fields.text("except")?,
             within: fields.text("within")?,
             above,
             below,

@@ -148,7 +148,9 @@ impl Advice {
         let (tried, runs) = (plural(self.tried, "change"), plural(self.runs, "run"));
         let subject = if self.on_real_programs { "the real programs" } else { "the model" };
         let method = match (self.tried, self.steps.len()) {
-            (0, _) if !self.untested.is_empty() => "Firedrill measured no change.".to_owned(),
+            (0, _) if !self.untested.is_empty() || !self.rejected.is_empty() => {
+                "Firedrill measured no change.".to_owned()
+            }
             (0, _) if self.on_real_programs => {
                 "Firedrill knows no setting that fits what happened, so it tried no change.".to_owned()
             }

@@ -110,7 +110,7 @@ fn beside(scenario: &ScenarioSummary) -> String {
 
 /// Where the interactive timeline of a scenario's worst run stands.
 fn timeline_of(scenario: &ScenarioSummary) -> String {
-    format!("timelines/{}.html", stem(scenario))
+    format!("timelines/{}.timeline.html", stem(scenario))
 }
 
 fn stem(scenario: &ScenarioSummary) -> String {

@@ -4,7 +4,7 @@ use super::{Scene, time};
 use crate::result::cause::{Clue, Symptom::Loss};
 use crate::run::lanes::{Absence, Lane};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
-use firedrill_checkers::record::{Life, NodeClass, SimTime};
+use firedrill_checkers::record::{Life, NodeClass, Role, SimTime};
 
 /// The lost writes of the shard that lost the earliest one.
 struct Lost {
@@ -40,8 +40,11 @@ impl Lost {
     }
 
     fn in_failover(&self, scene: &Scene) -> Option<Clue> {
-        let old = scene.primary(self.shard, self.first)?;
-        let (new, promoted) = scene.successor(self.shard, old.node, self.first)?;
+        let latest = scene.primary(self.shard, self.first)?;
+        let (old, (new, promoted)) = match self.superseded(scene, latest) {
+            Some((old, promoted)) => (old, (latest, promoted)),
+            None => (latest, scene.successor(self.shard, latest.node, self.first)?),
+        };
         let is_cut = old
             .absences
             .iter()
@@ -59,6 +62,17 @@ impl Lost {
             time(promoted)
         );
         Some(super::clue(kind, &old.name, self.first, text, &[Loss]))
+    }
+
+    /// Returns the old primary that still led beside `latest` at the first lost write and then gave way, and the time of the promotion.
+    fn superseded<'a>(&self, scene: &'a Scene, latest: &Lane) -> Option<(&'a Lane, SimTime)> {
+        let term = |lane: &Lane| {
+            let mut own = lane.roles.iter().filter(|role| role.what == Role::Primary);
+            own.find(|role| (role.from..role.until).contains(&self.first)).map(|role| (role.from, role.until))
+        };
+        let (promoted, until) = term(latest).filter(|_| !scene.has_equals(self.shard))?;
+        let gave_way = |lane: &&Lane| term(lane).is_some_and(|own| own.0 < promoted && own.1 < until);
+        Some((scene.copies(self.shard).into_iter().find(gave_way)?, promoted))
     }
 
     fn in_restart(&self, scene: &Scene) -> Option<Clue> {

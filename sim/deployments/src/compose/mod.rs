@@ -57,6 +57,12 @@ impl Config {
         Plan::read(self).map(|plan| plan.shell()).unwrap_or_default()
     }
 
+    /// Each variable that the files use, with the value that a file of variables gives it. Secrets are not masked.
+    #[doc(hidden)]
+    pub fn used_variables(&self) -> BTreeMap<String, Option<String>> {
+        Plan::read(self).map(Plan::used_variables).unwrap_or_default()
+    }
+
     /// The files and folders of the host that the project reads or mounts. There are none if it cannot be read.
     #[doc(hidden)]
     pub fn host_paths(&self) -> Vec<std::path::PathBuf> {

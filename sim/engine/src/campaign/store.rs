@@ -64,8 +64,9 @@ const FOLDERS: [(&str, &str); 6] = [
     ("records/samples", PACKED),
     ("records", PACKED),
     ("scenarios", ".html"),
-    ("timelines", ".html"),
-    ("logs", ".log"),
+    // Users may have folders of these names, so the suffixes are unusual ones.
+    ("timelines", ".timeline.html"),
+    ("start-logs", ".start.log"),
 ];
 
 /// The reason why a folder cannot be used. The program then exits with code 74.

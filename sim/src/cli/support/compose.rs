@@ -264,7 +264,16 @@ pub(crate) fn must_be_same_setup(
     let (reasons, help) = match asked {
         Some(asked) => {
             let parts = Setup::of(now).map_or(vec!["the drill"], |now| now.differences(asked));
-            let unnamed = || Vec::from_iter(parts.iter().map(|part| format!("{part} differs")));
+            let differs = |part: &&str| match &now.system {
+                SystemConfig::Compose(config) if *part == SHELL => {
+                    let names = Vec::from_iter(config.used_variables().into_keys()).join(", ");
+                    format!(
+                        "{part} differs: the report of that run names its values, and the files use {names}"
+                    )
+                }
+                _ => format!("{part} differs"),
+            };
+            let unnamed = || Vec::from_iter(parts.iter().map(differs));
             let named = (!parts.is_empty() && Setup::of(written) == Some(asked))
                 .then(changed)
                 .filter(|it| !it.is_empty());

@@ -6,7 +6,7 @@ use super::real::BackendArgs;
 use super::select;
 use super::signals::StopRequest;
 use crate::backends::Backend;
-use crate::campaign::{Capsule, CapsuleError, Job, backend_flags, line_from};
+use crate::campaign::{Capsule, CapsuleError, Job, Setup, backend_flags, line_from};
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::{Lab, Promise, lab::Ran};
 use crate::run::Detail;
@@ -158,7 +158,9 @@ pub(crate) fn failing(
     };
     let failing = first_failing(lab, loaded, &seeds, Some(name))?;
     let flags = backend_flags(lab.backend(), &failing.loaded.scenario);
-    let replay = format!("firedrill replay {} --seed {}{flags}", shell_word(name), failing.seed);
+    let setup =
+        Setup::of(&failing.loaded.scenario).map(|setup| format!(" --setup {setup}")).unwrap_or_default();
+    let replay = format!("firedrill replay {} --seed {}{flags}{setup}", shell_word(name), failing.seed);
     Ok(Failing { replay, ..failing })
 }
 

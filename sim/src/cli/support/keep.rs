@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 /// The folder with the logs of programs that did not work.
-pub(crate) const LOGS: &str = "logs";
+pub(crate) const LOGS: &str = "start-logs";
 
 /// Failing seeds of a scenario that get a capsule.
 const CAPSULES_MAX: usize = 10;
@@ -143,7 +143,7 @@ impl Keeper<'_> {
         }
         logs.into_iter().try_for_each(|(node, log)| {
             let name = format!("{scenario}-{}-{}", run.seed, node_name(&run.records, node));
-            self.store.write(&format!("{LOGS}/{}.log", file_name(&name)), log.as_bytes())
+            self.store.write(&format!("{LOGS}/{}.start.log", file_name(&name)), log.as_bytes())
         })
     }
 

@@ -16,6 +16,19 @@ fn digest_of(value: &serde_json::Value) -> String {
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(value.to_string().as_bytes()))
 }
 
+/// Whether a value is plainly a setting: a switch, a short number with its unit, or a version. Any other text may be a secret under
+/// a harmless name.
+fn is_setting(value: &str) -> bool {
+    const WORDS: &str =
+        "yes no on off true false always everysec never none local latest unless-stopped on-failure";
+    let (number, rest) =
+        value.split_at(value.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(value.len()));
+    let is_unit =
+        ["", "ms", "s", "m", "h", "k", "kb", "mb", "g", "gb", "-alpine"].contains(&&*rest.to_lowercase());
+    let is_number = !number.is_empty() && number.split('.').all(|part| part.len() <= 6) && is_unit;
+    value.is_empty() || is_number || WORDS.split(' ').any(|word| value.eq_ignore_ascii_case(word))
+}
+
 impl Plan {
     /// The files that are mounted, and the configuration files that lie directly in mounted folders.
     pub(in crate::compose) fn mounted_files(&self) -> BTreeSet<PathBuf> {
@@ -39,10 +52,15 @@ impl Plan {
         let shown = |name: &String| {
             let value = std::env::var(name).ok()?;
             let hidden = self.project.passwords.hide(&format!("{name}={value}"));
-            let plain = hidden.strip_prefix(&format!("{name}=")).filter(|_| !is_secret_name(name));
+            let plain =
+                hidden.strip_prefix(&format!("{name}=")).filter(|it| !is_secret_name(name) && is_setting(it));
             Some((name.clone(), plain.unwrap_or(MASK).to_owned()))
         };
         self.project.shell_variables.iter().filter(|name| *name != "PWD").filter_map(shown).collect()
+    }
+
+    pub(in crate::compose) fn used_variables(self) -> BTreeMap<String, Option<String>> {
+        self.project.used_variables
     }
 
     /// The files and folders of the host that the project reads or mounts.
@@ -97,5 +115,18 @@ impl Plan {
             .map(|it| serde_json::json!([it.name, it.usual_drills().ok(), it.client.is_some()]));
         parts.as_array_mut().expect("it is a list").extend(of_folders);
         digest_of(&parts)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_plain_settings_are_shown() {
+        for value in ["Yes", "everysec", "30000", "256MB", "7.2.4", "7-alpine", ""] {
+            assert!(super::is_setting(value), "{value}");
+        }
+        for value in ["admin:topsy", "swordfish", "https://example.org/hook/1", "48151623", "4abc"] {
+            assert!(!super::is_setting(value), "{value}");
+        }
     }
 }

@@ -10,6 +10,7 @@ use firedrill_reports::result::cover::ChangedLine;
 use firedrill_secrets::Passwords;
 use firedrill_servers::OWN_FOLDERS;
 use firedrill_servers::edit::{Changed, Context, Located, changed_text, locate};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use tempfile::TempDir;
@@ -31,6 +32,8 @@ pub(super) struct Files {
     needed: Vec<PathBuf>,
     /// The files that a change may concern, with their texts.
     texts: Vec<(PathBuf, String)>,
+    /// The variables of the shell and of files such as `.env`.
+    variables: BTreeMap<String, String>,
 }
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
@@ -65,9 +68,13 @@ impl Files {
         let mut needed: Vec<PathBuf> = entries(&drills).into_iter().filter(own).collect();
         let system = &job.loaded.scenario.system;
         let import = import_of(&drills, system);
+        let mut variables = BTreeMap::new();
         let editable: Vec<PathBuf> = match (system, &import) {
             (SystemConfig::Compose(config), _) => {
                 let project = absolute(config.files.first()?)?.parent()?.to_owned();
+                variables.extend(
+                    config.used_variables().into_iter().filter_map(|(name, value)| Some((name, value?))),
+                );
                 needed.extend(config.host_paths().iter().filter_map(absolute));
                 config
                     .digests
@@ -92,7 +99,14 @@ impl Files {
             let bytes = fs::read(&path).ok().filter(|bytes| bytes.len() as u64 <= TEXT_MAX)?;
             Some((path, crate::scenario::decode(&bytes, "").ok()?))
         };
-        Some(Files { drills, import, needed, texts: editable.into_iter().filter_map(text).collect() })
+        variables.extend(environment());
+        Some(Files {
+            drills,
+            import,
+            needed,
+            variables,
+            texts: editable.into_iter().filter_map(text).collect(),
+        })
     }
 
     pub fn locate(&self, candidate: &Candidate) -> Located {
@@ -100,7 +114,7 @@ impl Files {
         locate(
             &candidate.advice.edits,
             &texts,
-            &Context { member: &candidate.member, variables: &environment() },
+            &Context { member: &candidate.member, variables: &self.variables },
         )
     }
 

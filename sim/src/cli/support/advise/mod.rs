@@ -141,10 +141,8 @@ pub(crate) fn advice(
         _ => model::advice(jobs, threads, interrupt)?,
     };
     if advice.tried == 0 && advice.untested.is_empty() {
-        advice.untested = candidates(jobs, campaign);
-    }
-    if advice.tried == 0 && advice.untested.is_empty() {
-        advice.untested = general(jobs);
+        let fitting = candidates(jobs, campaign);
+        advice.untested = if fitting.is_empty() { general(jobs) } else { fitting };
     }
     Some(advice)
 }

@@ -49,6 +49,7 @@ pub(super) fn advice(
         results,
         advice,
         seen: Vec::new(),
+        unmeasured: 0,
         threads,
         interrupt,
     };
@@ -76,6 +77,8 @@ struct Search<'a> {
     advice: Advice,
     /// The changes that were chosen or rejected.
     seen: Vec<String>,
+    /// The number of those with which no scenario could run.
+    unmeasured: usize,
     threads: usize,
     interrupt: &'a Interrupt,
 }
@@ -144,11 +147,13 @@ impl Search<'_> {
         let copies = match files.jobs(&self.jobs) {
             Ok(copies) => copies,
             Err(why) => {
-                let first = why.lines().next().unwrap_or_default();
-                self.reject(
-                    &candidate,
-                    &format!("It could not be measured: {}", first.trim_end_matches([':', '.'])),
-                );
+                let (change, first) = (&candidate.advice.change, why.lines().next().unwrap_or_default());
+                let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
+                let logs = why.lines().find_map(|line| line.split_once("help: the log"));
+                let logs = logs.map(|(_, rest)| format!(" The log{rest}.")).unwrap_or_default();
+                self.advice.rejected.push(format!("Could not be measured: {change} With it, {first}.{logs}"));
+                self.seen.push(change.clone());
+                self.unmeasured += 1;
                 return None;
             }
         };
@@ -196,7 +201,7 @@ impl Search<'_> {
     fn finish(mut self) -> Advice {
         let left = self.candidates().into_iter().filter(|it| self.files.locate(it) == Located::Nowhere);
         self.advice.untested = left.filter_map(|it| it.step(None)).take(super::CANDIDATES_MAX).collect();
-        self.advice.tried = self.seen.len() as u64;
+        self.advice.tried = (self.seen.len() - self.unmeasured) as u64;
         self.advice
     }
 }

@@ -39,7 +39,8 @@ pub(super) fn configuration(scenario: &Scenario) -> Vec<String> {
             let shell = config.shell.iter().filter(|(name, _)| !config.variables.contains_key(*name));
             let shell = shell.map(|(name, value)| format!("{name}={value}"));
             let profiles = config.profiles.iter().map(|profile| format!("the profile {profile}"));
-            let files = config.env_files.iter().map(|path| format!("those in {}", name(path)));
+            let files = config.digests.keys().filter(|path| *path == ".env" && config.env_files.is_empty());
+            let files = files.chain(&config.env_files).map(|path| format!("those in {}", name(path)));
             shell.chain(files).chain(profiles).chain(images(&config.replace_images)).collect()
         }
         SystemConfig::Kubernetes(config) => images(&config.replace_images),
