@@ -5,8 +5,12 @@ use crate::result::cause::{Clue, Symptom::Loss};
 use crate::run::lanes::{Absence, Lane};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{Life, NodeClass, Role, SimTime};
+use std::collections::BTreeSet;
 
-/// The lost writes of the shard that lost the earliest one.
+/// Lost writes that lie further apart than this, in microseconds, may have different causes.
+const APART_US: u64 = 10_000_000;
+
+/// The largest series of lost writes in the shard that lost the earliest one.
 struct Lost {
     shard: u16,
     first: SimTime,
@@ -20,9 +24,10 @@ pub(super) fn clue(scene: &Scene) -> Option<Clue> {
     let all = writes.iter().filter_map(|write| {
         Some((write.completed?.at, records.history.keys.get(write.key.0 as usize)?.shard.0))
     });
-    let (first, shard) = all.clone().min()?;
-    let last = all.filter(|(_, own)| *own == shard).map(|(at, _)| at).max()?;
-    let lost = Lost { shard, first, last };
+    let (_, shard) = all.clone().min()?;
+    let times = Vec::from_iter(BTreeSet::from_iter(all.filter(|(_, own)| *own == shard).map(|(at, _)| at)));
+    let series = times.chunk_by(|a, b| b.0 - a.0 < APART_US).max_by_key(|series| series.len())?;
+    let lost = Lost { shard, first: series[0], last: series[series.len() - 1] };
     let by_failover =
         [rpo.causes, rpo.probe_causes].map(|it| (it.stale_primary + it.unreplicated, it.storage + it.other));
     match by_failover[0].0 + by_failover[1].0 > by_failover[0].1 + by_failover[1].1 {
@@ -45,14 +50,15 @@ impl Lost {
             Some((old, promoted)) => (old, (latest, promoted)),
             None => (latest, scene.successor(self.shard, latest.node, self.first)?),
         };
-        let is_cut = old
+        let cut = old
             .absences
             .iter()
-            .any(|it| it.what == Absence::Cut && it.from < self.last && self.first < it.until);
-        let (kind, when) = match () {
-            () if is_cut => ("stale-primary", " while it was cut off"),
-            () if self.last > promoted => ("stale-primary", ""),
-            () => ("not-replicated", ""),
+            .find(|it| it.what == Absence::Cut && it.from < self.last && self.first < it.until);
+        let (kind, when) = match cut {
+            Some(cut) if self.last <= cut.until => ("stale-primary", " while it was cut off"),
+            Some(_) => ("stale-primary", ", during its cut and after it"),
+            None if self.last > promoted => ("stale-primary", ""),
+            None => ("not-replicated", ""),
         };
         let text = format!(
             "{} acknowledged writes {}{when}, although they had not reached {}, which took over at {} without them",

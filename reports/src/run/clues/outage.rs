@@ -195,9 +195,8 @@ impl Outage {
         let lost = format!("{} was {} from {} on", old.name, how.word(), time(lost_at));
         let successor = scene.successor(self.shard, old.node, lost_at).filter(|(_, at)| *at <= self.until);
         let quoting = |mark: &MarkAt, clue: Clue| Clue { line: log.line_at(mark.by, mark.at), ..clue };
-        let back =
-            old.absences.iter().find(|it| it.from == lost_at).map(|it| it.until).filter(|at| !is_late(*at));
-        if let (None, Some(back)) = (successor, back) {
+        let back = old.absences.iter().find(|it| it.from == lost_at).map(|it| it.until);
+        if let (None, Some(back)) = (successor, back.filter(|at| !is_late(*at))) {
             let text = format!(
                 "{lost}. It was back at {}, but clients could not write until {}",
                 time(back),
@@ -221,8 +220,20 @@ impl Outage {
                 self.with_complaint(scene, log, clue("after-failover", &new.name, at, text, ABOUT), at)
             }
             (Some(_), Some(first), _) | (Some(_), None, Some(first)) if is_late(first.at) => {
-                let text =
-                    format!("{lost}, and {} needed {} to notice that", scene.name(first.by), after(first.at));
+                let text = match back.filter(|back| *back < first.at) {
+                    Some(back) => format!(
+                        "{} was back at {} but took no writes, and {} suspected it only at {}",
+                        old.name,
+                        time(back),
+                        scene.name(first.by),
+                        time(first.at)
+                    ),
+                    None => format!(
+                        "{lost}, and {} needed {} to notice that",
+                        scene.name(first.by),
+                        after(first.at)
+                    ),
+                };
                 quoting(first, clue("slow-detection", &scene.name(first.by), first.at, text, ABOUT))
             }
             (Some((new, at)), ..) => {
