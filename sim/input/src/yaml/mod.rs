@@ -2,6 +2,7 @@
 //!
 //! A reader walks a document with a [`Cursor`]. Taking a value marks its entry as used. Looking at the structure marks nothing.
 
+mod dialect;
 mod indentation;
 mod parse;
 

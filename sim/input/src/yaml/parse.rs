@@ -1,15 +1,16 @@
 //! Builds documents from the events of the YAML parser, within the limits on nesting and expansion.
 
-use super::{Node, Style, Value, indentation};
+use super::{Node, Style, Value, dialect, indentation};
 use crate::error::Error;
 use crate::limits::{self, check_depth, exceeded};
 use crate::secrets::is_secret_name;
 use crate::{Entry, Ledger, Place};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use yaml_rust2::parser::{Event, Parser, Tag};
-use yaml_rust2::scanner::TScalarStyle;
+use yaml_rust2::scanner::{ScanError, TScalarStyle};
 
 /// A node as it is written. An alias shares the node of its anchor, so this tree is never larger than the text.
 struct Raw {
@@ -30,36 +31,67 @@ enum Shape {
 
 /// Parses all documents of a text that are not empty.
 pub fn documents(ledger: &Ledger, text: &str, file: &Place) -> Result<Vec<Node>, Error> {
-    let raw = raw_documents(text, file)?;
-    let written = raw.iter().filter(|raw| !is_null(raw));
-    written.map(|raw| expand(raw, ledger.add(file.at(raw.line), "")?, "")).collect()
-}
-
-fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
-    let too_many = |place: &Place| exceeded(place, &format!("{} keys and options", limits::ENTRIES));
     // The parser holds all tokens of a `[..]` or `{..}` in memory before it returns the first one.
     if text.bytes().filter(|byte| b",:[]{}&*!?\"'".contains(byte)).count() > limits::YAML_MARKS {
         return Err(exceeded(file, &format!("{} colons, commas, brackets and quotes", limits::YAML_MARKS)));
     }
+    let raw = raw_documents(text, file).or_else(|error| match dialect::standardized(text) {
+        standard if standard == text => Err(error),
+        standard => raw_documents(&standard, file),
+    })?;
+    let written = raw.iter().filter(|raw| !is_null(raw));
+    written.map(|raw| expand(raw, ledger.add(file.at(raw.line), "")?, "")).collect()
+}
+
+fn syntax_error(error: &ScanError, text: &str, file: &Place) -> Error {
+    let place = file.at(error.marker().line());
+    if error.info().starts_with("recursion limit") {
+        return exceeded(&place, &format!("{} levels of nesting", limits::DEPTH));
+    }
+    let why = indentation::cause(text).unwrap_or_else(|| error.info().to_owned());
+    let help = match text.contains("{{") {
+        true => "if this is a template of a chart, give the output of `helm template` instead",
+        false => "correct the YAML at this line or above it",
+    };
+    place.error(&why, help)
+}
+
+/// `line` is the line of the parser's marker, which for a block stands on the first line that is not empty.
+fn scalar(text: String, style: TScalarStyle, tag: Option<&Tag>, line: usize) -> Shape {
+    let suffix = tag.map(|tag| tag.suffix.as_str());
+    if suffix == Some("binary")
+        && let Ok(bytes) = BASE64_STANDARD.decode(text.replace(char::is_whitespace, ""))
+    {
+        return Shape::Scalar(String::from_utf8_lossy(&bytes).into_owned(), Style::Quoted);
+    }
+    let style = match (style, suffix) {
+        (TScalarStyle::Literal, _) => {
+            Style::Block(line.saturating_sub(text.len() - text.trim_start_matches('\n').len()))
+        }
+        (_, Some("str" | "!")) => Style::Quoted,
+        (TScalarStyle::Plain, _) | (_, Some("int" | "float" | "bool" | "null")) => Style::Plain,
+        _ => Style::Quoted,
+    };
+    Shape::Scalar(text, style)
+}
+
+/// Whether the block that the parser has just returned ends in the file's last line, and that line has no line break.
+/// The parser adds one then, but Compose does not.
+fn lacks_line_break(parser: &mut Parser<std::str::Chars<'_>>, block: &str, text: &str, lines: usize) -> bool {
+    parser.peek().is_ok_and(|(_, next)| next.line() > lines) && {
+        let last = text.rsplit('\n').next().unwrap_or_default().trim_start();
+        !last.is_empty() && block.strip_suffix('\n').is_some_and(|block| block.ends_with(last))
+    }
+}
+
+fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
+    let lines = text.lines().count();
     let mut parser = Parser::new_from_str(text);
     let (mut documents, mut anchors) = (Vec::new(), BTreeMap::<usize, Rc<Raw>>::new());
     let mut open: Vec<(usize, Raw)> = Vec::new();
     // A key and its value are two events, and a collection has a third one.
     for _ in 0..3 * limits::ENTRIES {
-        let (event, marker) = parser.next_token().map_err(|error| {
-            if error.info().starts_with("recursion limit") {
-                return exceeded(
-                    &file.at(error.marker().line()),
-                    &format!("{} levels of nesting", limits::DEPTH),
-                );
-            }
-            let why = indentation::cause(text).unwrap_or_else(|| error.info().to_owned());
-            let help = match text.contains("{{") {
-                true => "if this is a template of a chart, give the output of `helm template` instead",
-                false => "correct the YAML; `helm template` and `docker compose config` find such errors too",
-            };
-            file.at(error.marker().line()).error(&why, help)
-        })?;
+        let (event, marker) = parser.next_token().map_err(|error| syntax_error(&error, text, file))?;
         let place = file.at(marker.line());
         let raw = |tag: Option<Tag>, shape| {
             let tag = tag.filter(|tag| tag.handle == "!").map(|tag| tag.suffix.into());
@@ -69,10 +101,8 @@ fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
             Event::StreamEnd => return Ok(documents),
             Event::SequenceStart(anchor, ref tag) | Event::MappingStart(anchor, ref tag) => {
                 let is_list = matches!(event, Event::SequenceStart(..));
-                open.push((
-                    anchor,
-                    raw(tag.clone(), if is_list { Shape::List(Vec::new()) } else { Shape::Map(Vec::new()) }),
-                ));
+                let shape = if is_list { Shape::List(Vec::new()) } else { Shape::Map(Vec::new()) };
+                open.push((anchor, raw(tag.clone(), shape)));
                 check_depth(open.len(), &place)?;
                 continue;
             }
@@ -80,26 +110,19 @@ fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
                 Some((anchor, node)) => (anchor, Rc::new(node)),
                 None => continue,
             },
-            Event::Scalar(text, style, anchor, tag) => {
-                let style = match style {
-                    TScalarStyle::Plain if tag.as_ref().is_none_or(|tag| tag.suffix != "str") => Style::Plain,
-                    // The parser's marker stands on the first line that is not empty.
-                    TScalarStyle::Literal => Style::Block(
-                        marker.line().saturating_sub(text.len() - text.trim_start_matches('\n').len()),
-                    ),
-                    _ => Style::Quoted,
-                };
-                (anchor, Rc::new(raw(tag, Shape::Scalar(text, style))))
+            Event::Scalar(mut value, style, anchor, tag) => {
+                let is_block = matches!(style, TScalarStyle::Literal | TScalarStyle::Folded);
+                if is_block && lacks_line_break(&mut parser, &value, text, lines) {
+                    value.pop();
+                }
+                let shape = scalar(value, style, tag.as_ref(), marker.line());
+                (anchor, Rc::new(raw(tag, shape)))
             }
             Event::Alias(anchor) => {
                 let help = "let the alias name an anchor that ends before it";
-                (
-                    0,
-                    anchors
-                        .get(&anchor)
-                        .cloned()
-                        .ok_or_else(|| place.error("this alias contains itself", help))?,
-                )
+                let node =
+                    anchors.get(&anchor).ok_or_else(|| place.error("this alias contains itself", help))?;
+                (0, node.clone())
             }
             _ => continue,
         };
@@ -115,7 +138,7 @@ fn raw_documents(text: &str, file: &Place) -> Result<Vec<Rc<Raw>>, Error> {
             _ => documents.push(node),
         }
     }
-    Err(too_many(file))
+    Err(exceeded(file, &format!("{} keys and options", limits::ENTRIES)))
 }
 
 fn is_null(raw: &Raw) -> bool {
