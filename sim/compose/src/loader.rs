@@ -29,8 +29,6 @@ const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// The keys whose value may be a mapping or a list of `NAME=value`.
 const LIST_OR_MAPPING: &str = "environment args labels annotations sysctls depends_on networks extra_hosts";
-/// The lists that a later file replaces. It appends to all others.
-const REPLACED: &str = "command entrypoint test";
 
 /// What relative paths and variables mean in a file.
 struct Scope {
@@ -216,12 +214,12 @@ impl<'a> Loader<'a> {
             let included = self.included(document.cursor().get("include"), scope, depth)?;
             for node in included.into_iter().chain([document]) {
                 match &mut project {
-                    Some(earlier) => merge(earlier, node, "", ""),
+                    Some(earlier) => merge(earlier, node, &[]),
                     None => project = Some(node),
                 }
             }
         }
-        project.iter_mut().for_each(|project| drop_resets(project, ""));
+        project.iter_mut().for_each(|project| drop_resets(project, &[]));
         Ok(project)
     }
 
@@ -340,7 +338,7 @@ impl<'a> Loader<'a> {
             let entry = own.entry.clone();
             // The service keeps its own entry, below which the copy stands.
             std::mem::swap(&mut own.entry, &mut extended.entry);
-            merge(&mut extended, own, "", name);
+            merge(&mut extended, own, &["services", name]);
             services.insert(name.to_owned(), Node { entry, ..extended });
         }
         Ok(())
@@ -391,17 +389,23 @@ fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// Merges a later value into an earlier one. `key` is their key, and `parent` is the key above it.
-fn merge(earlier: &mut Node, later: Node, parent: &str, key: &str) {
+/// Merges a later value into an earlier one. The rules depend on the whole `path` of keys, because a service or a network can have
+/// any name, such as `test`.
+fn merge(earlier: &mut Node, later: Node, path: &[&str]) {
     let is_replaced = later.tag.is_some()
         || earlier.tag.as_deref() == Some("reset")
-        || is_listed(REPLACED, key) && parent != "services";
+        || matches!(path, ["services", _, "command" | "entrypoint"] | ["services", _, "healthcheck", "test"]);
+    // A name without a value takes a variable from the shell, or makes a dependency an ordinary one.
+    let null_counts = matches!(
+        path,
+        ["services", _, "environment" | "depends_on", _] | ["services", _, "build", "args", _]
+    );
     match (&mut earlier.value, later.value) {
         (Value::Map(fields), Value::Map(more)) if !is_replaced => {
             [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
             for (name, node) in more {
                 match fields.get_mut(&name) {
-                    Some(field) => merge(field, node, key, &name),
+                    Some(field) => merge(field, node, &[path, &[&name]].concat()),
                     None => drop(fields.insert(name, node)),
                 }
             }
@@ -410,7 +414,7 @@ fn merge(earlier: &mut Node, later: Node, parent: &str, key: &str) {
             [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
             items.extend(more);
         }
-        (_, Value::Null) if !is_replaced && !is_listed("environment args", parent) => later.entry.mark_used(),
+        (_, Value::Null) if !is_replaced && !null_counts => later.entry.mark_used(),
         (_, value) => {
             earlier.cursor().ignore(OVERRIDDEN);
             *earlier = Node { value, ..later };
@@ -419,13 +423,13 @@ fn merge(earlier: &mut Node, later: Node, parent: &str, key: &str) {
 }
 
 /// Removes the values that are tagged `!reset`.
-fn drop_resets(node: &mut Node, key: &str) {
+fn drop_resets(node: &mut Node, path: &[&str]) {
     let Some(fields) = node.fields_mut() else { return };
     fields.retain(|name, field| {
         let is_reset = field.tag.as_deref() == Some("reset");
-        match (is_reset, key) {
-            (false, _) => drop_resets(field, name),
-            (true, "environment") => field.entry.reject("Compose resets one variable only if no list and no `extends` has set it; give the output of `docker compose config`"),
+        match (is_reset, path) {
+            (false, _) => drop_resets(field, &[path, &[name]].concat()),
+            (true, ["services", _, "environment"]) => field.entry.reject("Compose resets one variable only if no list and no `extends` has set it; give the output of `docker compose config`"),
             (true, _) => field.entry.ignore("`!reset` removes it"),
         }
         !is_reset

@@ -203,3 +203,18 @@ fn what_compose_refuses_is_an_error_with_its_line() {
         assert!(error.contains("compose.yaml:2: ") && error.contains(message), "{keys}: {error}");
     }
 }
+
+#[test]
+fn the_name_of_a_service_or_a_network_does_not_change_how_it_is_merged() {
+    let text = "services:
+  base: {image: db, environment: {BASE: kept}, depends_on: {other: {condition: service_healthy}}}
+  other: {image: db}
+  test: {extends: base, depends_on: [other], networks: {command: {aliases: [a]}}}
+networks: {command: }
+";
+    let later = "services: {test: {networks: {command: {aliases: [b]}}}}";
+    let project = honoured(text, &[("compose.override.yaml", later)]);
+    let test = project.service("test").expect("it is active");
+    assert_eq!(json!([test.environment, test.networks[0].aliases]), json!([{"BASE": "kept"}, ["a", "b"]]));
+    assert_eq!(test.depends_on[0].condition, Condition::Started);
+}
