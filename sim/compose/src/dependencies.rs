@@ -1,7 +1,7 @@
 //! Resolves the references between services: `depends_on`, `links`, `volumes_from` and `network_mode`.
 
 use crate::project::{Condition, Dependency, Link, NetworkMode, Service, VolumesFrom};
-use crate::values::{flag, parsed};
+use crate::values::{distinct, flag, parsed};
 use firedrill_input::Error;
 use firedrill_input::yaml::Cursor;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,7 +59,7 @@ impl Names<'_> {
 
     fn add_implied(&self, service: &mut Service) -> Result<(), Error> {
         let (node, mut implied) = (self.defined.get(&service.name), BTreeSet::new());
-        for item in node.get("links").items() {
+        for item in distinct(node.get("links").items(), |item| item.text()) {
             let text = item.text().unwrap_or_default();
             let (name, alias) = text.split_once(':').unwrap_or((text, text));
             if self.runs(item, name, true)? {

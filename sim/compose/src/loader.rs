@@ -28,7 +28,7 @@ const OVERRIDE_NAMES: [&str; 4] = [
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// The keys whose value may be a mapping or a list of `NAME=value`.
-const LIST_OR_MAPPING: &str = "environment args labels annotations sysctls depends_on networks extra_hosts";
+const LIST_OR_MAPPING: &str = "environment args labels annotations sysctls depends_on networks";
 
 /// What relative paths and variables mean in a file.
 struct Scope {
@@ -354,6 +354,7 @@ pub(crate) fn absolute(path: &Path) -> PathBuf {
 fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
     let place = node.entry.place();
     node.value = match std::mem::replace(&mut node.value, Value::Null) {
+        Value::Map(fields) if key == "extra_hosts" => Value::List(host_entries(fields)),
         Value::List(items) if is_listed(LIST_OR_MAPPING, key) => {
             let mut fields = BTreeMap::new();
             for item in items {
@@ -389,6 +390,22 @@ fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
     Ok(())
 }
 
+/// Turns a mapping of `extra_hosts` into a list of `NAME=ADDRESS`, because a name keeps the addresses of all files.
+fn host_entries(fields: BTreeMap<String, Node>) -> Vec<Node> {
+    let mut entries = Vec::new();
+    for (name, field) in fields.into_iter().filter(|(_, field)| field.tag.as_deref() != Some("reset")) {
+        let addresses = match field.value {
+            Value::List(items) => items,
+            _ => vec![field],
+        };
+        for address in addresses {
+            let text = format!("{name}={}", address.cursor().peek().unwrap_or_default());
+            entries.push(Node { value: Value::Scalar(text, Style::Quoted), ..address });
+        }
+    }
+    entries
+}
+
 /// Merges a later value into an earlier one. The rules depend on the whole `path` of keys, because a service or a network can have
 /// any name, such as `test`.
 fn merge(earlier: &mut Node, later: Node, path: &[&str]) {
@@ -412,6 +429,9 @@ fn merge(earlier: &mut Node, later: Node, path: &[&str]) {
         }
         (Value::List(items), Value::List(more)) if !is_replaced => {
             [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
+            if let ["networks", _, "ipam", "config"] = path {
+                drop_replaced_pools(items, &more);
+            }
             items.extend(more);
         }
         (_, Value::Null) if !is_replaced && !null_counts => later.entry.mark_used(),
@@ -419,6 +439,14 @@ fn merge(earlier: &mut Node, later: Node, path: &[&str]) {
             earlier.cursor().ignore(OVERRIDDEN);
             *earlier = Node { value, ..later };
         }
+    }
+}
+
+/// A network keeps only those pools of addresses whose subnet the later file repeats.
+fn drop_replaced_pools(pools: &mut Vec<Node>, later: &[Node]) {
+    let subnets: BTreeSet<_> = later.iter().map(|pool| pool.cursor().get("subnet").peek()).collect();
+    for pool in pools.extract_if(.., |pool| !subnets.contains(&pool.cursor().get("subnet").peek())) {
+        pool.cursor().ignore(OVERRIDDEN);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Reads the networks of a project, and the names, addresses and ports of its services.
 
 use crate::project::{Attachment, Network, NetworkMode, Port, Service, Subnet};
-use crate::values::{flag, invalid, parsed, text};
+use crate::values::{distinct, distinct_texts, flag, invalid, parsed, text};
 use firedrill_input::Error;
 use firedrill_input::yaml::Cursor;
 use firedrill_terms::CompactSort;
@@ -15,8 +15,8 @@ const DEFAULT: &str = "default";
 pub(crate) fn add(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     service.hostname = text(node.get("hostname"));
     service.domainname = text(node.get("domainname"));
-    service.dns_search = node.get("dns_search").texts();
-    service.dns_opt = node.get("dns_opt").texts();
+    service.dns_search = distinct_texts(node.get("dns_search"));
+    service.dns_opt = distinct_texts(node.get("dns_opt"));
     service.extra_hosts = extra_hosts(node.get("extra_hosts"))?;
     service.ports = ports(node.get("ports"))?;
     service.expose = ports(node.get("expose"))?;
@@ -40,7 +40,7 @@ fn attachments(joined: Cursor<'_>) -> Result<Vec<Attachment>, Error> {
     let mut all = Vec::new();
     for (key, at) in joined.fields() {
         let priority = parsed(at.get("priority"), "a whole number", |text| text.parse::<i64>().ok())?;
-        let (aliases, address) = (at.get("aliases").texts(), address(at.get("ipv4_address"))?);
+        let (aliases, address) = (distinct_texts(at.get("aliases")), address(at.get("ipv4_address"))?);
         all.push((priority.unwrap_or(0), Attachment { network: key.to_owned(), aliases, address }));
     }
     if all.is_empty() {
@@ -56,13 +56,9 @@ fn address(at: Cursor<'_>) -> Result<Option<Ipv4Addr>, Error> {
 
 fn extra_hosts(hosts: Cursor<'_>) -> Result<Vec<(String, String)>, Error> {
     let mut all = Vec::new();
-    for (key, at) in hosts.fields() {
-        // The loader splits the items of a list only at `=`.
-        let (name, addresses) = match (at.text(), key.split_once(':')) {
-            (Some(address), _) => (key, address.to_owned()),
-            (None, Some((name, address))) => (name, address.to_owned()),
-            (None, None) => (key, at.texts().join(",")),
-        };
+    for at in hosts.items() {
+        let entry = at.text().unwrap_or_default();
+        let (name, addresses) = entry.split_once('=').or(entry.split_once(':')).unwrap_or_default();
         for address in addresses.split(',').map(|address| address.trim_matches(['[', ']'])) {
             if address != "host-gateway" && address.parse::<IpAddr>().is_err() {
                 return Err(invalid(at, "a name and an address, such as `db=172.20.0.5`"));
@@ -70,7 +66,7 @@ fn extra_hosts(hosts: Cursor<'_>) -> Result<Vec<(String, String)>, Error> {
             all.push((name.to_owned(), address.to_owned()));
         }
     }
-    Ok(all)
+    Ok(distinct(all, Clone::clone))
 }
 
 fn ports(list: Cursor<'_>) -> Result<Vec<Port>, Error> {
@@ -107,7 +103,7 @@ fn ports(list: Cursor<'_>) -> Result<Vec<Port>, Error> {
             is_udp,
         }));
     }
-    Ok(all)
+    Ok(distinct(all, |port| (port.host_ip, port.published, port.target, port.is_udp)))
 }
 
 fn range(text: &str) -> Option<RangeInclusive<u16>> {

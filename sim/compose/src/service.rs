@@ -83,9 +83,12 @@ fn add_environment(
     service: &mut Service,
 ) -> Result<(), Error> {
     let (mut variables, own) = (Variables::new(), node.get("environment"));
+    let mut files = Vec::new();
     for item in node.get("env_file").items() {
         let path = loader.path(item, item.text().or_else(|| item.get("path").text()).unwrap_or_default());
-        let is_required = flag(item.get("required"), true)?;
+        files.push((item, path, flag(item.get("required"), true)?));
+    }
+    for (item, path, is_required) in values::distinct(files, |(_, path, _)| path.clone()) {
         if path.is_file() {
             let text = firedrill_input::text::read_referenced(ledger, &path)?;
             let lookup =
@@ -117,8 +120,7 @@ fn add_environment(
 
 fn add_rights(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     let capabilities = |key: &str| {
-        node.get(key)
-            .texts()
+        values::distinct_texts(node.get(key))
             .iter()
             .map(|name| name.to_uppercase().trim_start_matches("CAP_").to_owned())
             .collect()

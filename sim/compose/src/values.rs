@@ -3,6 +3,7 @@
 use firedrill_input::yaml::{Cursor, Node, Style, Value};
 use firedrill_input::{Error, limits};
 use serde_json::Value as Json;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The key of the hints for Firedrill.
@@ -11,6 +12,16 @@ pub(crate) const HINTS: &str = "x-firedrill";
 /// Takes a text that is not empty.
 pub(crate) fn text(at: Cursor<'_>) -> Option<String> {
     at.text().filter(|text| !text.is_empty()).map(str::to_owned)
+}
+
+/// Keeps the first of the items with the same key. Compose does so in most lists, because a later file may repeat an item.
+pub(crate) fn distinct<T, K: Ord>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Vec<T> {
+    let mut seen = BTreeSet::new();
+    items.into_iter().filter(|item| seen.insert(key(item))).collect()
+}
+
+pub(crate) fn distinct_texts(at: Cursor<'_>) -> Vec<String> {
+    distinct(at.texts(), String::clone)
 }
 
 /// Takes a value with `parse`. `form` completes the advice "write ...".

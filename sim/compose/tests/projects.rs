@@ -218,3 +218,20 @@ networks: {command: }
     assert_eq!(json!([test.environment, test.networks[0].aliases]), json!([{"BASE": "kept"}, ["a", "b"]]));
     assert_eq!(test.depends_on[0].condition, Condition::Started);
 }
+
+#[test]
+fn a_later_file_adds_addresses_to_a_host_and_repeats_no_item() {
+    let text = "services:
+  db: {image: db, extra_hosts: [a=10.0.0.2, a=10.0.0.1], ports: ['80:80'], env_file: [a.env, b.env]}
+networks: {default: {ipam: {config: [{subnet: 10.1.0.0/24}]}}}
+";
+    let later = "services:
+  db: {extra_hosts: {a: [10.0.0.1, '::1']}, ports: ['80:80/tcp'], env_file: a.env}
+networks: {default: {ipam: {config: [{subnet: 10.2.0.0/24}]}}}
+";
+    let project = honoured(text, &[("compose.override.yaml", later), ("a.env", "A=a"), ("b.env", "A=b")]);
+    let db = &project.services[0];
+    assert_eq!(json!(db.extra_hosts), json!([["a", "10.0.0.2"], ["a", "10.0.0.1"], ["a", "::1"]]));
+    assert_eq!((db.ports.len(), &*db.environment["A"]), (1, "b"));
+    assert_eq!(project.networks["default"].subnet.map(|it| it.address), Some([10, 2, 0, 0].into()));
+}
