@@ -9,6 +9,7 @@ mod loader;
 mod mounts;
 mod networks;
 mod project;
+mod scalars;
 mod service;
 mod values;
 mod words;

@@ -2,7 +2,8 @@
 //!
 //! The rules are those of the Compose specification and of its reference implementation, compose-go.
 
-use crate::values::{HINTS, respell};
+use crate::scalars::respell;
+use crate::values::HINTS;
 use firedrill_input::Error;
 use firedrill_input::dotenv::{self, Variables};
 use firedrill_input::interpolation::Interpolation;
@@ -229,14 +230,10 @@ impl<'a> Loader<'a> {
         check_depth(depth, &place)?;
         self.scopes.insert(place.file, scope.clone());
         if self.ledger.is_exact() {
-            respell(document, "");
+            services_of(document).into_iter().flat_map(BTreeMap::values_mut).for_each(respell);
         }
         self.interpolate(document, scope)?;
-        let Some(services) =
-            document.fields_mut().and_then(|fields| fields.get_mut("services")?.fields_mut())
-        else {
-            return Ok(());
-        };
+        let Some(services) = services_of(document) else { return Ok(()) };
         services.values_mut().try_for_each(|service| normalize(service, ""))?;
         let names: Vec<String> = services.keys().cloned().collect();
         names.iter().try_for_each(|name| self.extend(services, name, scope, depth))
@@ -348,6 +345,10 @@ impl<'a> Loader<'a> {
 /// Returns the absolute form of a path, in which the empty path is the working directory.
 pub(crate) fn absolute(path: &Path) -> PathBuf {
     normalized(&std::env::current_dir().unwrap_or_default().join(path))
+}
+
+fn services_of(document: &mut Node) -> Option<&mut BTreeMap<String, Node>> {
+    document.fields_mut()?.get_mut("services")?.fields_mut()
 }
 
 /// Gives each value that has a short and a long form the long one.

@@ -1,6 +1,6 @@
 //! Reads single values in the forms that Compose accepts. Each function marks the value as used.
 
-use firedrill_input::yaml::{Cursor, Node, Style, Value};
+use firedrill_input::yaml::{Cursor, Style, Value};
 use firedrill_input::{Error, limits};
 use serde_json::Value as Json;
 use std::collections::BTreeSet;
@@ -128,18 +128,5 @@ fn typed(at: Cursor<'_>) -> Option<Json> {
         _ => at.peek_integer().map(Json::from).or_else(|| {
             text.parse::<f64>().ok().filter(|number| text.contains('.') && number.is_finite()).map(Json::from)
         }),
-    }
-}
-
-/// Writes the numbers and booleans of `environment` as Compose hands them on: `True` as `true`, and `7.0` as `7`.
-pub(crate) fn respell(node: &mut Node, key: &str) {
-    for (name, field) in node.fields_mut().into_iter().flatten() {
-        match typed(field.cursor()).filter(|_| key == "environment") {
-            Some(value) => {
-                field.value =
-                    Value::Scalar(value.to_string().trim_end_matches(".0").to_owned(), Style::Quoted)
-            }
-            None => respell(field, name),
-        }
     }
 }
