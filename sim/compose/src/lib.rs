@@ -72,6 +72,7 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     let mut project = Project {
         networks: networks::definitions(root, &loader.name, &services)?,
         name: loader.name.clone(),
+        uses_underscores: loader.uses_underscores,
         services,
         hints: values::json(hints),
         hints_place: if hints.exists() { hints.place() } else { file }.into(),

@@ -26,6 +26,7 @@ const OVERRIDE_NAMES: [&str; 4] = [
     "docker-compose.override.yaml",
 ];
 
+const COMPATIBILITY: &str = "COMPOSE_COMPATIBILITY";
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// The keys whose value may be a mapping or a list of `NAME=value`.
@@ -53,6 +54,8 @@ pub struct Loader<'a> {
     pub profiles: Vec<String>,
     /// The name of the project, if the ledger is exact.
     pub(crate) name: String,
+    /// `COMPOSE_COMPATIBILITY`, if the ledger is exact.
+    pub(crate) uses_underscores: bool,
 }
 
 impl<'a> Loader<'a> {
@@ -66,6 +69,7 @@ impl<'a> Loader<'a> {
             override_file: None,
             profiles: Vec::new(),
             name: String::new(),
+            uses_underscores: false,
         }
     }
 
@@ -90,6 +94,11 @@ impl<'a> Loader<'a> {
         if self.ledger.is_exact() {
             self.name = self.project_name(&documents, &scope)?;
             scope.variables.insert(PROJECT_NAME.to_owned(), self.name.clone());
+            // Drills list the variables that were looked up, and most projects have no use for this one.
+            if self.shell.contains_key(COMPATIBILITY) || scope.variables.contains_key(COMPATIBILITY) {
+                let value = self.lookup(&scope, COMPATIBILITY).unwrap_or_default();
+                self.uses_underscores = is_listed("1 t true y", &value.trim().to_lowercase());
+            }
         }
         let scope = Rc::new(scope);
         let profiles = self.lookup(&scope, "COMPOSE_PROFILES").unwrap_or_default();

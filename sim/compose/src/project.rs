@@ -29,6 +29,8 @@ pub struct Request {
 #[non_exhaustive]
 pub struct Project {
     pub name: String,
+    /// `COMPOSE_COMPATIBILITY` is set, so `_` instead of `-` joins the parts of the default names of images and containers.
+    pub uses_underscores: bool,
     /// The active services with at least one container, in the order of their names. Their dependencies have no cycle.
     pub services: Vec<Service>,
     /// The networks that these services join, by their keys. This includes `default` if it is used.
@@ -55,6 +57,11 @@ pub struct Project {
 }
 
 impl Project {
+    /// Returns the name that Compose gives a container without `container_name`. Replicas are numbered from 1.
+    pub fn usual_container_name(&self, service: &str, number: u32) -> String {
+        [&self.name, service, &number.to_string()].join(if self.uses_underscores { "_" } else { "-" })
+    }
+
     pub fn service(&self, name: &str) -> Option<&Service> {
         self.services.iter().find(|service| service.name == name)
     }
@@ -107,6 +114,8 @@ pub struct Service {
     pub image: String,
     /// Whether the service has `build`, so that `docker compose build` provides its image.
     pub is_built: bool,
+    /// The name that another tool gives the built image, such as `PROJECT_SERVICE` of podman-compose. It applies if `image` is missing.
+    pub other_image: Option<String>,
     /// Any value, even an empty one, also discards the image's command.
     pub entrypoint: Option<Vec<String>>,
     pub command: Option<Vec<String>>,

@@ -26,7 +26,10 @@ pub(crate) fn read(
         );
     }
     let is_built = node.get("build").is_map();
-    let image = text(node.get("image")).or_else(|| is_built.then(|| format!("{}-{name}", loader.name)));
+    let separators = if loader.uses_underscores { ['_', '-'] } else { ['-', '_'] };
+    let [usual, other] =
+        separators.map(|between| is_built.then(|| format!("{}{between}{name}", loader.name)));
+    let (image, other_image) = text(node.get("image")).map_or((usual, other), |named| (Some(named), None));
     let help = "check its indentation and its variables, or also give the file that it adds to";
     let mut service = Service {
         name: name.to_owned(),
@@ -34,6 +37,7 @@ pub(crate) fn read(
         places: node.fields().map(|(key, field)| (key.to_owned(), field.place().into())).collect(),
         image: image.ok_or_else(|| node.error("it has neither `image` nor `build`", help))?,
         is_built,
+        other_image,
         entrypoint: command(ledger, node.get("entrypoint"))?,
         command: command(ledger, node.get("command"))?,
         working_dir: text(node.get("working_dir")),

@@ -235,3 +235,17 @@ networks: {default: {ipam: {config: [{subnet: 10.2.0.0/24}]}}}
     assert_eq!((db.ports.len(), &*db.environment["A"]), (1, "b"));
     assert_eq!(project.networks["default"].subnet.map(|it| it.address), Some([10, 2, 0, 0].into()));
 }
+
+#[test]
+fn a_built_image_has_the_names_of_compose_and_of_podman_compose() {
+    for (variables, expected) in [
+        ("", ["myshop-db", "myshop_db", "myshop-db-1"]),
+        ("COMPOSE_COMPATIBILITY=true", ["myshop_db", "myshop-db", "myshop_db_1"]),
+    ] {
+        let project =
+            honoured("services: {db: {build: .}, web: {build: ., image: web}}", &[(".env", variables)]);
+        let [db, web] = &project.services[..] else { panic!("{project:?}") };
+        assert_eq!(json!([db.image, db.other_image, project.usual_container_name("db", 1)]), json!(expected));
+        assert_eq!(web.other_image, None);
+    }
+}

@@ -85,7 +85,11 @@ fn replace_images(project: &mut Project, replacements: &BTreeMap<String, String>
 
 fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
     let (name, image) = (&service.name, &service.image);
-    store.image(image).map_err(|error| match (error.is_missing(), service.is_built) {
+    let found = store.image(image).or_else(|error| {
+        let other = service.other_image.as_ref().filter(|_| service.is_built && error.is_missing());
+        other.and_then(|other| store.image(other).ok()).ok_or(error)
+    });
+    found.map_err(|error| match (error.is_missing(), service.is_built) {
         (true, true) => format!(
             "{}: the image `{image}` has not been built. Run `docker compose build {name}`, and on a machine without Docker give \
              --images the file of `docker save {image}`. {HOW_TO_IGNORE}",
@@ -132,7 +136,7 @@ impl Plan {
                 ));
             }
             for number in 1..=count {
-                let usual_name = || format!("{}-{}-{number}", project.name, service.name);
+                let usual_name = || project.usual_container_name(&service.name, number);
                 instances.push(Instance {
                     name: node_name(&project, service, number),
                     container_name: service.container_name.clone().unwrap_or_else(usual_name),
