@@ -251,7 +251,8 @@ impl Cache {
             return list();
         }
         let state = (file.dev(), file.ino(), file.len(), file.mtime(), file.ctime(), file.ctime_nsec());
-        let key = Digest::of(&serde_json::to_vec(&state)?);
+        // The number changes with the rules of the listing, so that an older catalog is not used.
+        let key = Digest::of(&serde_json::to_vec(&(2, state))?);
         if let Some(images) = read_json(&self.path(CATALOGS, &key)) {
             return Ok(images);
         }

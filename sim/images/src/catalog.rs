@@ -32,6 +32,8 @@ pub(crate) enum Content {
     Foreign(String),
     /// The problem matters only if this image is wanted.
     Broken(String),
+    /// The manifest for linux/amd64 is there, but its configuration is not. The text names the missing file.
+    Incomplete(String),
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -174,7 +176,10 @@ fn list_oci(bundle: &Bundle, top: Vec<Descriptor>) -> io::Result<Vec<Listed>> {
 }
 
 fn broken(error: io::Error) -> Content {
-    Content::Broken(error.to_string())
+    match error.kind() {
+        io::ErrorKind::NotFound => Content::Incomplete(error.to_string()),
+        _ => Content::Broken(error.to_string()),
+    }
 }
 
 fn content(bundle: &Bundle, config: Blob, layers: Vec<Blob>) -> io::Result<Content> {

@@ -33,7 +33,8 @@ impl Error {
     }
 
     pub(crate) fn notes(mut self, notes: impl IntoIterator<Item = String>) -> Error {
-        self.lines.extend(notes.into_iter().map(|note| format!("note: {note}")));
+        let steps = self.lines.iter().position(|line| line.starts_with("help: ")).unwrap_or(self.lines.len());
+        self.lines.splice(steps..steps, notes.into_iter().map(|note| format!("note: {note}")));
         self
     }
 

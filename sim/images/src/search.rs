@@ -19,6 +19,8 @@ pub(crate) struct Search<'a> {
     pub(crate) progress: Progress,
     /// The answers of Docker, Podman and skopeo.
     pub(crate) answers: Vec<String>,
+    /// The first engine has the image under this id, but its export has failed with this error.
+    pub(crate) unusable: Option<(String, Error)>,
     skipped: Vec<String>,
     seen: BTreeSet<String>,
 }
@@ -40,7 +42,8 @@ enum Fit {
 
 impl<'a> Search<'a> {
     pub(crate) fn new(wanted: &'a Reference, cache: &'a Cache, progress: Progress) -> Search<'a> {
-        Search { wanted, cache, progress, answers: Vec::new(), skipped: Vec::new(), seen: BTreeSet::new() }
+        let (answers, unusable, skipped, seen) = Default::default();
+        Search { wanted, cache, progress, answers, unusable, skipped, seen }
     }
 
     pub(crate) fn in_path(&mut self, path: &Path) -> Result<Option<(Found, Parts)>, Error> {
@@ -114,13 +117,18 @@ impl<'a> Search<'a> {
     /// Chooses linux/amd64 among the platforms of one image.
     pub(crate) fn usable(&self, images: &[Listed], source: &str) -> Result<Parts, Error> {
         let (wanted, mut platforms, mut problem) = (self.wanted, Vec::new(), None);
+        let mut missing = None;
         for image in images {
             match &image.content {
                 Content::Usable(parts) => return Ok(parts.clone()),
                 Content::Foreign(platform) if platforms.contains(platform) => {}
                 Content::Foreign(platform) => platforms.push(platform.clone()),
                 Content::Broken(text) => problem = Some(text.clone()),
+                Content::Incomplete(text) => missing = missing.or(Some(text.clone())),
             }
+        }
+        if let Some(missing) = missing {
+            return Err(self.unreadable(source, &io::Error::new(io::ErrorKind::NotFound, missing)));
         }
         if platforms.is_empty() {
             return Err(self.unreadable(source, &invalid(problem.as_deref().unwrap_or("there is no image"))));
@@ -133,11 +141,37 @@ impl<'a> Search<'a> {
         .help(format!("run `docker pull --platform linux/amd64 {wanted}`, or build it with that option")))
     }
 
+    pub(crate) fn unusable_id(&self) -> Option<String> {
+        self.unusable.as_ref().map(|(id, _)| id.clone())
+    }
+
+    /// Returns the name under which the image may be downloaded. If an engine has it already, its tag may mean another image in
+    /// the registry, and a pull would move that tag. With the containerd store, the engine's id is the registry's digest.
+    pub(crate) fn download(&self) -> Option<Reference> {
+        match &self.unusable {
+            Some((id, _)) => Reference::parse(&format!("{}@{id}", self.wanted.repository())),
+            None => Some(self.wanted.clone()),
+        }
+    }
+
     pub(crate) fn unreadable(&self, source: &str, cause: &io::Error) -> Error {
-        Error::unreadable(format!("the image {} from {source}", self.wanted), cause)
+        let wanted = self.wanted;
+        match cause.kind() {
+            io::ErrorKind::NotFound => Error::new(format!("the image {wanted} from {source} is incomplete: {cause}"))
+                .notes(["with the containerd image store, `docker save` can leave out parts of an image".to_owned()])
+                .help(format!(
+                    "if the image is in Docker, install skopeo and add --pull. Otherwise run `skopeo copy docker://{} \
+                     oci-archive:image.tar:{wanted}`, and add `--images image.tar`",
+                    wanted.full()
+                )),
+            _ => Error::unreadable(format!("the image {wanted} from {source}"), cause),
+        }
     }
 
     pub(crate) fn failure(mut self, has_pulled: bool) -> Error {
+        if let Some((_, error)) = self.unusable {
+            return error.notes(self.answers);
+        }
         let (wanted, short) = (self.wanted, self.wanted.last_name());
         self.seen.extend(self.cache.names().into_iter().map(|named| named.name));
         self.seen.remove(&wanted.to_string());

@@ -136,12 +136,18 @@ impl Store {
         }
         for engine in self.tools(&ENGINES, search.cache) {
             match engine.id_of(search.wanted) {
-                Ok(id) if cached.as_ref().is_some_and(|(_, known)| known.as_ref() == Some(&id)) => break,
-                Ok(id) => return memory.export(search, &engine, id).map(Some),
+                Ok(id) if cached.as_ref().is_some_and(|(_, known)| known.as_ref() == Some(&id)) => {
+                    return Ok(cached);
+                }
+                Ok(id) => match memory.export(search, &engine, search.wanted, &id) {
+                    Ok(exported) => return Ok(Some((exported, Some(id)))),
+                    Err(error) => _ = search.unusable.get_or_insert((id, error)),
+                },
                 Err(error) => search.answers.push(format!("{}: {error}", engine.name)),
             }
         }
-        Ok(cached)
+        // An older image from the cache must not take the place of one that could not be exported.
+        Ok(cached.filter(|_| search.unusable.is_none()))
     }
 
     fn pulled(&self, search: &mut Search, memory: &mut Memory) -> Result<Option<Ids>, Error> {
@@ -150,19 +156,26 @@ impl Store {
         }
         search.answers.clear();
         for engine in self.tools(&ENGINES, search.cache) {
-            match engine.pull(search.wanted).and_then(|()| engine.id_of(search.wanted)) {
-                Ok(id) => return memory.export(search, &engine, id).map(Some),
+            let Some(source) = search.download() else { return Ok(None) };
+            match engine.pull(&source).and_then(|()| engine.id_of(&source)) {
+                Ok(id) => match memory.export(search, &engine, &source, &id) {
+                    Ok(exported) => return Ok(Some((exported, search.unusable_id().or(Some(id))))),
+                    Err(error) => _ = search.unusable.get_or_insert((id, error)),
+                },
                 Err(error) => search.answers.push(format!("{} cannot pull it: {error}", engine.name)),
             }
         }
         for skopeo in self.tools(&["skopeo"], search.cache) {
+            let Some(source) = search.download() else { return Ok(None) };
             let folder = search.cache.scratch_folder().map_err(|error| search.cache.unusable(&error))?;
-            match skopeo.copy(search.wanted, folder.path()) {
-                Ok(bundle) => return Ok(Some((memory.import(search, &bundle, skopeo.name)?, None))),
+            match skopeo.copy(&source, folder.path()) {
+                Ok(bundle) => {
+                    return Ok(Some((memory.import(search, &bundle, skopeo.name)?, search.unusable_id())));
+                }
                 Err(error) => search.answers.push(format!("skopeo cannot pull it: {error}")),
             }
         }
-        if search.answers.is_empty() {
+        if search.answers.is_empty() && search.unusable.is_none() {
             search.answers.push("--pull needs docker, podman or skopeo, and none is installed".to_owned());
         }
         Ok(None)
@@ -182,16 +195,20 @@ impl Memory {
         Ok(())
     }
 
-    fn export(&mut self, search: &Search, engine: &Tool, engine_id: String) -> Result<Ids, Error> {
-        let id = match Digest::parse(&engine_id).or_else(|| Digest::from_digits(&engine_id)) {
-            Some(id) if self.load(search.cache, &id) => id,
+    fn export(
+        &mut self,
+        search: &Search,
+        engine: &Tool,
+        name: &Reference,
+        engine_id: &str,
+    ) -> Result<Digest, Error> {
+        match Digest::parse(engine_id).or_else(|| Digest::from_digits(engine_id)) {
+            Some(id) if self.load(search.cache, &id) => Ok(id),
             _ => {
-                let bundle =
-                    engine.save(search.wanted).map_err(|error| search.unreadable(engine.name, &error))?;
-                self.import(search, &bundle, engine.name)?
+                let bundle = engine.save(name).map_err(|error| search.unreadable(engine.name, &error))?;
+                self.import(search, &bundle, engine.name)
             }
-        };
-        Ok((id, Some(engine_id)))
+        }
     }
 
     /// Loads the one image that a program has written for us, whatever name it has there.

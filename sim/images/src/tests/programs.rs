@@ -63,6 +63,43 @@ fn only_a_missing_image_is_pulled_and_only_on_request() {
     }
 }
 
+/// Writes an index for linux/amd64 and linux/arm64 into the layout `x`, and returns its descriptor.
+fn two_platforms(machine: &Machine) -> Value {
+    let foreign = json!({"digest": Digest::of(b""), "platform": {"os": "linux", "architecture": "arm64"}});
+    let own = machine.manifest("x", "amd64", "a=1", <[u8]>::to_vec);
+    let mut index = machine.blob("x", json!({"manifests": [own, foreign]}).to_string());
+    index["annotations"] = json!({REF_NAME: "app"});
+    index
+}
+
+#[test]
+fn an_image_that_docker_exports_in_part_is_downloaded_by_its_digest() {
+    let parts = [config("amd64", &[layer("a=1")]), layer("a=1")].map(|bytes| Digest::of(&bytes));
+    for missing in &parts {
+        let machine = Machine::new();
+        let index = two_platforms(&machine);
+        let id = index["digest"].as_str().unwrap();
+        machine.write("x/index.json", json!({"manifests": [index]}).to_string());
+        let manifest = json!({"config": {"digest": parts[0]}, "layers": [{"digest": parts[1]}]});
+        machine.write("copy/manifest.json", manifest.to_string());
+        machine.write("copy/version", "Directory Transport Version: 1.1");
+        let start = "#!/bin/sh\ncd \"$(dirname \"$0\")/..\" && echo \"$*\" >> calls\n";
+        machine.write("docker", format!("{start}case $1 in image) echo {id} ;; save) tar cC x . ;; esac"));
+        machine.write("skopeo", format!("{start}for last; do :; done; cp copy/* \"${{last#dir:}}\""));
+        let blob = missing.digits();
+        machine.shell(&format!(
+            "cp x/blobs/sha256/* copy; rm x/blobs/sha256/{blob}; install -Dt bin docker skopeo"
+        ));
+        refuses(&machine.store(&[]), "app", "from docker is incomplete");
+        assert_eq!(files(&machine.pulling(), "app"), "a=1");
+        assert_eq!(
+            (machine.calls(&format!("docker://docker.io/library/app@{id}")), machine.calls("library/app:")),
+            (1, 0)
+        );
+        assert_eq!(files(&machine.store(&[]), "app"), "a=1");
+    }
+}
+
 struct Registry(Child);
 
 impl Drop for Registry {
