@@ -14,6 +14,8 @@ const OCI_INDEX: &str = "index.json";
 const DOCKER_INDEX: &str = "manifest.json";
 /// Docker writes both annotations, with only the tag in the second one.
 const NAME_KEYS: [&str; 2] = ["io.containerd.image.name", "org.opencontainers.image.ref.name"];
+/// containerd and BuildKit mark a signature or an attestation with the digest of the manifest that it describes.
+const SUBJECT_KEYS: [&str; 2] = ["io.containerd.manifest.subject", "vnd.docker.reference.digest"];
 
 /// An image for one platform.
 #[derive(Serialize, Deserialize)]
@@ -52,6 +54,8 @@ pub(crate) struct Blob {
 #[derive(Deserialize)]
 struct Descriptor {
     digest: Digest,
+    #[serde(rename = "mediaType")]
+    media_type: Option<String>,
     platform: Option<Platform>,
     annotations: Option<BTreeMap<String, String>>,
 }
@@ -70,6 +74,13 @@ struct Saved {
     config: String,
     repo_tags: Option<Vec<String>>,
     layers: Option<Vec<String>>,
+}
+
+impl Descriptor {
+    /// The layers of a signature, an attestation or a bill of materials are JSON documents, and not archives.
+    fn is_document(&self) -> bool {
+        self.media_type.as_ref().is_some_and(|kind| kind.ends_with("json"))
+    }
 }
 
 impl Blob {
@@ -151,9 +162,13 @@ fn list_oci(bundle: &Bundle, top: Vec<Descriptor>) -> io::Result<Vec<Listed>> {
         limits::PATH.check(name.as_ref().map_or(0, String::len))?;
         digests.push(descriptor.digest.clone());
         let content = match platform.foreign() {
+            _ if SUBJECT_KEYS.iter().any(|key| annotations.contains_key(*key)) => continue,
             Some(_) if platform.is_attestation() => continue,
             Some(platform) => Content::Foreign(platform),
             None => match Blob::of(&descriptor).parse(bundle) {
+                Ok(Manifest { layers: Some(layers), .. }) if layers.iter().any(Descriptor::is_document) => {
+                    continue;
+                }
                 Ok(Manifest { config: Some(config), layers, .. }) => {
                     let layers = layers.iter().flatten().map(Blob::of).collect();
                     content(bundle, Blob::of(&config), layers).unwrap_or_else(broken)

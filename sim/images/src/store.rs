@@ -214,7 +214,12 @@ impl Memory {
     /// Loads the one image that a program has written for us, whatever name it has there.
     fn import(&mut self, search: &Search, bundle: &Bundle, program: &str) -> Result<Digest, Error> {
         let unreadable = |error| search.unreadable(program, &error);
-        let parts = search.usable(&catalog::list(bundle).map_err(unreadable)?, program)?;
+        let mut images = catalog::list(bundle).map_err(unreadable)?;
+        // An entry without a name beside one with a name only accompanies the image.
+        if images.iter().any(|image| !image.names.is_empty()) {
+            images.retain(|image| !image.names.is_empty());
+        }
+        let parts = search.usable(&images, program)?;
         if !self.load(search.cache, &parts.id) {
             self.unpack(search, bundle, &parts).map_err(unreadable)?;
         }

@@ -100,6 +100,28 @@ fn an_image_that_docker_exports_in_part_is_downloaded_by_its_digest() {
     }
 }
 
+#[test]
+fn a_signature_beside_an_exported_image_is_not_taken_for_it() {
+    for sign in ["subject", "type", "name"] {
+        let machine = Machine::with_engine("docker");
+        let (mut index, mut payload) = (two_platforms(&machine), machine.blob("x", "{}"));
+        if sign == "type" {
+            payload["mediaType"] = json!("application/vnd.dev.cosign.simplesigning.v1+json");
+        }
+        let config = machine.blob("x", config("", &[b"{}".to_vec()]));
+        let mut signature = machine.blob("x", json!({"config": config, "layers": [payload]}).to_string());
+        if sign == "subject" {
+            signature["annotations"] = json!({"io.containerd.manifest.subject": index["digest"]});
+        }
+        if sign != "name" {
+            index["annotations"].take();
+        }
+        machine.write("x/index.json", json!({"manifests": [index, signature]}).to_string());
+        machine.shell("tar cf local.tar -C x .");
+        assert_eq!(files(&machine.store(&[]), "app"), "a=1", "{sign}");
+    }
+}
+
 struct Registry(Child);
 
 impl Drop for Registry {
