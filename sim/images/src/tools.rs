@@ -6,15 +6,21 @@ use crate::cache::Cache;
 use crate::reference::Reference;
 use std::ffi::OsStr;
 use std::fs::File;
-use std::io::{self, Read, Seek};
+use std::io::{self, Read, Seek, Write};
+use std::ops::Range;
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc;
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 /// The programs that have a store of images.
 pub(crate) const ENGINES: [&str; 2] = ["docker", "podman"];
 /// A daemon that hangs must not keep us from using the cache.
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+/// The wait at an empty pipe grows within this range. It begins short, because a pipe holds only 64 KiB.
+const PAUSES: Range<Duration> = Duration::from_micros(20)..Duration::from_millis(10);
 
 pub(crate) struct Tool<'a> {
     pub(crate) name: &'static str,
@@ -30,6 +36,45 @@ impl Drop for Running {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
+    }
+}
+
+/// Copies an output of a program into a file.
+struct Capture {
+    /// The copy ends when this is dropped and the pipe is empty. A helper of the program, such as `ssh`, may keep the pipe open.
+    is_running: mpsc::Sender<()>,
+    thread: JoinHandle<io::Result<File>>,
+}
+
+impl Capture {
+    fn start(pipe: Option<impl Read + AsFd + Send + 'static>, mut file: File) -> io::Result<Capture> {
+        let (mut pipe, (is_running, end)) = (pipe.expect("the output is piped"), mpsc::channel());
+        rustix::io::ioctl_fionbio(&pipe, true)?;
+        let copy = move || {
+            let (mut buffer, mut has_ended, mut pause) = (vec![0; 1 << 16], false, PAUSES.start);
+            loop {
+                match pipe.read(&mut buffer) {
+                    Ok(0) => return Ok(file),
+                    Ok(length) => {
+                        file.write_all(&buffer[..length])?;
+                        pause = PAUSES.start;
+                    }
+                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                    Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),
+                    Err(_) if has_ended => return Ok(file),
+                    Err(_) => {
+                        has_ended = end.recv_timeout(pause) == Err(mpsc::RecvTimeoutError::Disconnected);
+                        pause = PAUSES.end.min(2 * pause);
+                    }
+                }
+            }
+        };
+        Ok(Capture { is_running, thread: std::thread::Builder::new().spawn(copy)? })
+    }
+
+    fn finish(self) -> io::Result<File> {
+        drop(self.is_running);
+        self.thread.join().expect("the copy does not panic")
     }
 }
 
@@ -66,14 +111,12 @@ impl<'a> Tool<'a> {
 
     /// Returns a file with the program's output. If the program fails, the error has its last message.
     fn run(&self, arguments: &[&str], task: &str, limit: Duration) -> io::Result<File> {
-        let (output, messages) = (self.cache.scratch_file()?, self.cache.scratch_file()?);
         let mut command = Command::new(&self.program);
-        command
-            .args(arguments)
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .stderr(messages.try_clone()?);
+        // Docker from a snap may not write to a file in a hidden folder such as `~/.cache`, even if it gets the file opened.
+        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut running = Running(command.spawn()?);
+        let output = Capture::start(running.0.stdout.take(), self.cache.scratch_file()?)?;
+        let messages = Capture::start(running.0.stderr.take(), self.cache.scratch_file()?)?;
         let status = wait(&format!("{task} with {}", self.name), self.progress, |waited| {
             match running.0.try_wait()? {
                 None if waited > limit => {
@@ -82,6 +125,8 @@ impl<'a> Tool<'a> {
                 status => Ok(status),
             }
         })?;
+        // A full disk makes the program fail too, with a broken pipe, so the error of the copy comes first.
+        let (output, messages) = (output.finish()?, messages.finish()?);
         if status.success() {
             return Ok(output);
         }

@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 /// An engine whose store is `local.tar`, and whose registry is `remote.tar`.
 const ENGINE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")/.." && echo "$*" >> calls
+[ -p /dev/stdout ] && [ -p /dev/stderr ] || { echo "a snap cannot write to the cache" >&2; exit 1; }
 case $1 in
   image) [ -f local.tar ] && cksum local.tar || { echo "No such image" >&2; exit 1; } ;;
   save) cat local.tar ;;
@@ -120,6 +121,17 @@ fn a_signature_beside_an_exported_image_is_not_taken_for_it() {
         machine.shell("tar cf local.tar -C x .");
         assert_eq!(files(&machine.store(&[]), "app"), "a=1", "{sign}");
     }
+}
+
+#[test]
+fn a_large_export_arrives_whole_although_a_helper_keeps_the_pipes_open() {
+    let machine = Machine::with_engine("docker");
+    let content = format!("a={}", "0123456789".repeat(100_000));
+    machine.write("local.tar", saved("app", &[layer(&content)]));
+    // The helper ends when the test removes its folder.
+    machine.write("engine", format!("{ENGINE}\nwhile [ -f calls ]; do sleep 0.1; done &"));
+    machine.shell("install engine bin/docker");
+    assert!(files(&machine.store(&[]), "app") == content);
 }
 
 struct Registry(Child);
