@@ -39,6 +39,22 @@ impl Drop for Running {
     }
 }
 
+/// Has the kernel end the program if this process is killed, in which case [`Running`] is never dropped.
+#[cfg(target_os = "linux")]
+fn end_with_this_thread(command: &mut Command) {
+    use rustix::process::{Signal, getpid, getppid, set_parent_process_death_signal};
+    use std::os::unix::process::CommandExt;
+    let parent = getpid();
+    // SAFETY: the closure only makes two system calls, which is safe between `fork` and `exec`.
+    unsafe {
+        command.pre_exec(move || {
+            set_parent_process_death_signal(Some(Signal::KILL))?;
+            // The parent may have died before the signal was requested.
+            if getppid() == Some(parent) { Ok(()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
+        });
+    }
+}
+
 /// Copies an output of a program into a file.
 struct Capture {
     /// The copy ends when this is dropped and the pipe is empty. A helper of the program, such as `ssh`, may keep the pipe open.
@@ -114,6 +130,8 @@ impl<'a> Tool<'a> {
         let mut command = Command::new(&self.program);
         // Docker from a snap may not write to a file in a hidden folder such as `~/.cache`, even if it gets the file opened.
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        #[cfg(target_os = "linux")]
+        end_with_this_thread(&mut command);
         let mut running = Running(command.spawn()?);
         let output = Capture::start(running.0.stdout.take(), self.cache.scratch_file()?)?;
         let messages = Capture::start(running.0.stderr.take(), self.cache.scratch_file()?)?;

@@ -134,6 +134,31 @@ fn a_large_export_arrives_whole_although_a_helper_keeps_the_pipes_open() {
     assert!(files(&machine.store(&[]), "app") == content);
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn an_export_ends_when_firedrill_is_killed() {
+    const FOLDER: &str = "FIREDRILL_TEST_EXPORT";
+    if let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) {
+        let store = Store::new(&[], false).apart(Cache::at(&folder.join("cache")), folder.join("bin"));
+        return drop(store.image("app"));
+    }
+    let machine = Machine::with_engine("docker");
+    // The engine holds a named pipe open for as long as it runs, and leaves a file if it runs to its end.
+    let export = "exec 3> alive; sleep 10 3>&-; touch survived";
+    machine.write("engine", ENGINE.replace("cat local.tar", export));
+    machine.shell("install engine bin/docker; mkfifo alive; touch local.tar");
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command
+        .arg("an_export_ends_when_firedrill_is_killed")
+        .env(FOLDER, machine.path(""))
+        .stdout(Stdio::null());
+    let mut firedrill = command.spawn().unwrap();
+    let alive = fs::File::open(machine.path("alive")).unwrap();
+    firedrill.kill().and_then(|()| firedrill.wait()).unwrap();
+    std::io::read_to_string(alive).unwrap();
+    assert!(!machine.path("survived").exists());
+}
+
 struct Registry(Child);
 
 impl Drop for Registry {
