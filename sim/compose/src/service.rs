@@ -90,14 +90,16 @@ fn add_environment(
     let mut files = Vec::new();
     for item in node.get("env_file").items() {
         let path = loader.path(item, item.text().or_else(|| item.get("path").text()).unwrap_or_default());
-        files.push((item, path, flag(item.get("required"), true)?));
+        let is_raw = parsed(item.get("format"), "`raw`", |text| (text == "raw").then_some(()))?.is_some();
+        files.push((item, path, flag(item.get("required"), true)?, is_raw));
     }
-    for (item, path, is_required) in values::distinct(files, |(_, path, _)| path.clone()) {
+    for (item, path, is_required, is_raw) in values::distinct(files, |(_, path, ..)| path.clone()) {
         if path.is_file() {
             let text = firedrill_input::text::read_referenced(ledger, &path)?;
             let lookup =
                 |name: &str| loader.variable(item, name).or_else(|| own.get(name).peek().map(str::to_owned));
-            dotenv::parse(ledger, &text, &Place::of(&path), &lookup, &mut variables)?;
+            let parse = if is_raw { dotenv::parse_raw } else { dotenv::parse };
+            parse(ledger, &text, &Place::of(&path), &lookup, &mut variables)?;
         } else if is_required {
             return Err(
                 item.error(&format!("{} is not here", path.display()), "add the file, or correct the path")

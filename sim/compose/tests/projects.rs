@@ -249,3 +249,14 @@ fn a_built_image_has_the_names_of_compose_and_of_podman_compose() {
         assert_eq!(web.other_image, None);
     }
 }
+
+#[test]
+fn files_of_variables_have_the_escapes_and_the_raw_format_of_compose() {
+    let text = "services: {db: {image: db, env_file: [a.env, {path: b.env, format: raw}]}}";
+    let project =
+        honoured(text, &[("a.env", "export\tA=\"\\v\\0101\""), ("b.env", "# b\nB='$TAG' # c\nTAG")]);
+    assert_eq!(
+        json!(project.services[0].environment),
+        json!({"A": "\x0bA", "B": "'$TAG' # c", "TAG": "7.0"})
+    );
+}

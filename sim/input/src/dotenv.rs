@@ -42,7 +42,10 @@ pub fn parse(
         let statement = first.trim_start();
         let mut length = first.len();
         if !statement.is_empty() && !statement.starts_with('#') {
-            let statement = statement.strip_prefix("export ").unwrap_or(statement);
+            let statement = statement
+                .strip_prefix("export")
+                .filter(|rest| rest.starts_with([' ', '\t']))
+                .unwrap_or(statement);
             let (name, value) = statement
                 .split_once(['=', ':'])
                 .map_or((statement, None), |(name, value)| (name, Some(value)));
@@ -75,6 +78,28 @@ pub fn parse(
     Ok(())
 }
 
+/// Adds the variables of a file with `format: raw`, in which quotes, dollar signs and comments are a part of the value.
+pub fn parse_raw(
+    ledger: &Ledger,
+    text: &str,
+    file: &Place,
+    outer: &dyn Fn(&str) -> Option<String>,
+    variables: &mut Variables,
+) -> Result<(), Error> {
+    let lines = (1..).zip(text.lines().map(str::trim_start));
+    for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
+        let (name, value) = line.split_once('=').map_or((line, None), |(name, value)| (name, Some(value)));
+        if name.is_empty() || name.contains([' ', '\t']) {
+            let help = "correct it; Compose refuses it too";
+            return Err(file.at(number).error("this line is not of the form NAME=value", help));
+        }
+        if let Some(value) = value.map(str::to_owned).or_else(|| outer(name)) {
+            set(variables, name, value, Some(ledger.add(file.at(number), name)?));
+        }
+    }
+    Ok(())
+}
+
 /// Parses the value with which a text begins, and returns it with the number of bytes that it takes.
 fn parse_value(text: &str, interpolation: &Interpolation<'_>) -> Result<(String, usize), Error> {
     let Some(quote) = text.chars().next().filter(|first| ['"', '\''].contains(first)) else {
@@ -89,6 +114,18 @@ fn parse_value(text: &str, interpolation: &Interpolation<'_>) -> Result<(String,
             }
             '\\' => match (chars.next().map_or('\\', |(_, next)| next), quote) {
                 (next, _) if next == quote => value.push(next),
+                ('a', '"') => value.push('\x07'),
+                ('b', '"') => value.push('\x08'),
+                ('f', '"') => value.push('\x0c'),
+                ('v', '"') => value.push('\x0b'),
+                ('0', '"') => {
+                    // Only three octal digits make a character. Otherwise Compose drops the zero.
+                    let digits = text.get(at + 2..at + 5).filter(|digits| !digits.starts_with('+'));
+                    match digits.and_then(|digits| u8::from_str_radix(digits, 8).ok()) {
+                        Some(code) => value.extend(chars.nth(2).map(|_| char::from(code))),
+                        None => value.push('\\'),
+                    }
+                }
                 ('n', '"') => value.push('\n'),
                 ('r', '"') => value.push('\r'),
                 ('t', '"') => value.push('\t'),
