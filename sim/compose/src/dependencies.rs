@@ -80,6 +80,12 @@ impl Names<'_> {
             service.network_mode = NetworkMode::Service(owner.clone());
             implied.insert(owner);
         }
+        for at in ["ipc", "pid", "uts", "cgroup"].map(|key| node.get(key)) {
+            // The value stays unmarked, because only the order of the starts is simulated.
+            if let Some(shared) = at.peek().filter(|mode| mode.starts_with("service:")) {
+                implied.insert(self.owner(at, shared)?);
+            }
+        }
         service.depends_on.iter().for_each(|declared| _ = implied.remove(&declared.service));
         let started = |service| Dependency { service, condition: Condition::Started, required: true };
         service.depends_on.extend(implied.into_iter().map(started));

@@ -20,11 +20,7 @@ pub(crate) fn read(
     name: &str,
     node: Cursor<'_>,
 ) -> Result<Service, Error> {
-    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
-        return Err(
-            node.error("Compose refuses this name of a service", "use letters, digits, `.`, `_` and `-`")
-        );
-    }
+    check_kind(name, node)?;
     let is_built = node.get("build").is_map();
     let separators = if loader.uses_underscores { ['_', '-'] } else { ['-', '_'] };
     let [usual, other] =
@@ -65,6 +61,21 @@ pub(crate) fn read(
     add_rights(node, &mut service)?;
     networks::add(node, &mut service)?;
     Ok(service)
+}
+
+fn check_kind(name: &str, node: Cursor<'_>) -> Result<(), Error> {
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
+        return Err(
+            node.error("Compose refuses this name of a service", "use letters, digits, `.`, `_` and `-`")
+        );
+    }
+    if node.get("provider").exists() {
+        let help = "in an override file, give the service an `image` and `provider: !reset`";
+        return Err(node
+            .get("provider")
+            .error("a provider runs outside the project, and cannot be simulated", help));
+    }
+    Ok(())
 }
 
 fn command(ledger: &Ledger, at: Cursor<'_>) -> Result<Option<Vec<String>>, Error> {

@@ -185,6 +185,8 @@ fn what_compose_refuses_is_an_error_with_its_line() {
     for (keys, message) in [
         ("depends_on: [b]", "no service `b`"),
         ("links: [a]", "wait for each other: a"),
+        ("pid: 'service:a'", "wait for each other: a"),
+        ("provider: {type: cloud}", "cannot be simulated"),
         ("volumes: ['data:/data']", "`data` is not defined"),
         ("volumes: ['./a:data']", "absolute path"),
         ("volumes: ['$NONE:/data']", "variables are set"),
