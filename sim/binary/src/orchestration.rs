@@ -192,6 +192,14 @@ pub trait Runtime {
 
     fn transfer(&mut self, handle: Handle) -> &mut Transfer;
 
+    /// Kills the first process of a command, and leaves its children and its handle.
+    fn kill_command(&mut self, _handle: Handle) {}
+
+    /// Whether a command, or a child that has outlived it, can still write to its output. No step follows when that changes.
+    fn has_open_output(&self, _handle: Handle) -> bool {
+        false
+    }
+
     /// Closes a connection or kills a command. The handle must not be used afterwards.
     fn close(&mut self, handle: Handle);
 

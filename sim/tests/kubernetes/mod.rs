@@ -119,3 +119,25 @@ fn piped_manifests_get_the_folders_of_the_working_directory() {
     assert_eq!(folder.read("drills/real/firedrill-servers/redis/product.yaml"), "name: Renamed\n");
     assert!(folder.read("drills/deployment.json").contains("firedrill-servers/redis/product.yaml"));
 }
+
+/// Writes the drills of a Redis in a pod with these further lines for its container.
+fn single_pod(name: &str, lines: &str) -> Folder {
+    let folder = Folder::new(name);
+    folder.write("pod.yaml", &format!("{}{lines}", include_str!("single.yaml")));
+    folder.says("new --from pod.yaml --real --out drills", 0, &[]);
+    folder
+}
+
+#[test]
+#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+fn a_late_probe_fails_only_when_its_children_have_closed_its_output() {
+    // Each probe that finds the file hangs in a child for 20 s. The container's new start has a new /tmp.
+    let probe = "[sh, -c, '[ ! -e /tmp/sick ] || answer=$(sleep 20)']";
+    let lines = format!(
+        "          livenessProbe: {{exec: {{command: {probe}}}, periodSeconds: 1, failureThreshold: 1}}\n"
+    );
+    let folder = single_pod("kubernetes-probe", &lines);
+    let steps = [(1, "touch /tmp/sick"), (18, "[ -e /tmp/sick ]"), (30, "[ ! -e /tmp/sick ]")];
+    folder.write("commands.json", &commands(&steps));
+    folder.says("run commands.json --real", 0, &["passed"]);
+}

@@ -360,6 +360,11 @@ impl Linux {
         }
     }
 
+    /// Whether any process still has the standard output or the standard error of a job.
+    pub(crate) fn has_open_output(&self, job: JobId) -> bool {
+        self.files.values().any(|file| matches!(file.kind, Kind::Output { job: own, .. } if own == job))
+    }
+
     /// Kills the processes of one job on a node, or of all its jobs.
     pub fn kill(&mut self, node: usize, job: Option<JobId>) {
         let processes = self.nodes[node].processes.values().copied();

@@ -12,6 +12,11 @@ use std::time::Duration;
 
 /// The beginning of the error for a command that the runtime could not start.
 pub(super) const NOT_STARTED: &str = "it cannot run";
+const TIMED_OUT: &str = "it has timed out";
+/// The kubelet waits this much longer than a probe's timeout for the runtime (`runtimeRequestTimeout`, in `ExecSync` of cri-client).
+const RUNTIME_TIMEOUT: Duration = Duration::from_secs(120);
+/// The pause between two looks at the output of a command that has left children behind.
+const OUTPUT_PAUSE: Duration = Duration::from_millis(100);
 
 /// The pod in which actions run, and the kubelet from which their connections come.
 pub(super) struct Place<'a> {
@@ -27,6 +32,8 @@ pub(super) struct Handler {
     deadline: Duration,
     /// A hook accepts any HTTP status, and its command goes on when the kubelet stops waiting.
     is_hook: bool,
+    /// The command of a probe was killed at its timeout.
+    is_killed: bool,
 }
 
 #[derive(Clone)]
@@ -103,6 +110,7 @@ impl Handler {
             action: Action::begin(place, node, container, hook, hook.command().map(str::to_owned).collect()),
             deadline,
             is_hook: true,
+            is_killed: false,
         }
     }
 
@@ -115,12 +123,10 @@ impl Handler {
     ) -> Handler {
         let plain = container.variables().map(|it| (it.name().to_owned(), it.value().to_owned())).collect();
         let words = probe.action().command().map(|word| expand(word, &plain)).collect();
-        let deadline = place.runtime.now() + probe.timeout();
-        Handler {
-            action: Action::begin(place, node, container, probe.action(), words),
-            deadline,
-            is_hook: false,
-        }
+        let action = Action::begin(place, node, container, probe.action(), words);
+        let patience = if matches!(action, Action::Command(_)) { RUNTIME_TIMEOUT } else { Duration::ZERO };
+        let deadline = place.runtime.now() + probe.timeout() + patience;
+        Handler { action, deadline, is_hook: false, is_killed: false }
     }
 
     /// Begins a handler unless one is open, and returns its result once it has one. Only a hook that is late stays open then.
@@ -130,18 +136,36 @@ impl Handler {
         begin: impl FnOnce(&mut Place<'_>) -> Handler,
     ) -> Option<Result<(), String>> {
         let handler = open.get_or_insert_with(|| begin(place));
-        let result = handler.result(place.runtime);
+        let result = if handler.awaits_output(place.runtime) { None } else { handler.result(place.runtime) };
         if result.is_none() && !is_due(place.runtime, handler.deadline) {
             return None;
         }
         open.take_if(|it| result.is_some() || !it.is_hook)
             .into_iter()
             .for_each(|handler| handler.close(place.runtime));
-        Some(result.unwrap_or_else(|| Err("it has timed out".to_owned())))
+        Some(result.unwrap_or_else(|| Err(TIMED_OUT.to_owned())))
+    }
+
+    /// containerd kills only the first process of a late probe. It answers for a probe or a hook only when all children have closed
+    /// the command's output (`execInternal` and `drainExecSyncIO`).
+    fn awaits_output(&mut self, runtime: &mut dyn Runtime) -> bool {
+        let Action::Command(handle) = self.action else { return false };
+        let has_ended = runtime.transfer(handle).end.is_some();
+        if !self.is_hook && !self.is_killed && !has_ended && is_due(runtime, self.deadline - RUNTIME_TIMEOUT)
+        {
+            runtime.kill_command(handle);
+            self.is_killed = true;
+        }
+        let waits = (has_ended || self.is_killed) && runtime.has_open_output(handle);
+        if waits {
+            runtime.wake_at(runtime.now() + OUTPUT_PAUSE);
+        }
+        waits
     }
 
     fn result(&mut self, runtime: &mut dyn Runtime) -> Option<Result<(), String>> {
         let secure_head = match &mut self.action {
+            Action::Command(_) if self.is_killed => return Some(Err(TIMED_OUT.to_owned())),
             Action::Sleep(until) => return is_due(runtime, *until).then_some(Ok(())),
             Action::Request(_, Some((tls, reply))) => {
                 match tls.receive(runtime, reply) {

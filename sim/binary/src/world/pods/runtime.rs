@@ -105,6 +105,14 @@ impl Runtime for BinaryWorld {
         &mut self.shared.pods().transfers.get_mut(&handle).expect("the handle is not closed").transfer
     }
 
+    fn kill_command(&mut self, handle: Handle) {
+        self.job_of(handle).into_iter().for_each(|job| self.shared.linux.kill_leader(job));
+    }
+
+    fn has_open_output(&self, handle: Handle) -> bool {
+        self.job_of(handle).is_some_and(|job| self.shared.linux.has_open_output(job))
+    }
+
     fn close(&mut self, handle: Handle) {
         self.close_transfer(handle);
     }

@@ -114,6 +114,10 @@ impl BinaryWorld {
     }
 
     pub(super) fn open_command(&mut self, node: usize, words: Vec<String>, is_attached: bool) -> Handle {
+        if self.shared.is_in_pod(node) && self.shared.linux.is_paused(node) {
+            let refusal = std::io::Error::other("the container is paused");
+            return self.add_transfer(Way::NotStarted, Transfer::failed(refusal));
+        }
         let command = self.on_node(node, Command::new(words));
         match self.shared.linux.start_job(node, &command, is_attached) {
             Ok(job) => {
@@ -123,6 +127,13 @@ impl BinaryWorld {
                 handle
             }
             Err(error) => self.add_transfer(Way::NotStarted, Transfer::failed(error)),
+        }
+    }
+
+    pub(super) fn job_of(&self, handle: Handle) -> Option<JobId> {
+        match self.shared.pods.as_ref()?.transfers.get(&handle)?.way {
+            Way::Job(job) | Way::AttachedJob(job) => Some(job),
+            _ => None,
         }
     }
 
