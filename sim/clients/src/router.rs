@@ -156,9 +156,10 @@ impl Router {
     async fn join_primary(&mut self, server: &Address) -> Result<()> {
         let session = self.take_session(server, Purpose::Work).await;
         let mut session = session.map_err(|failure| failure.at(server))?;
-        // A Redis library with one address does not ask for the role, and a proxy may not know that command.
-        let has_no_choice =
-            matches!(self.settings.protocol, Protocol::Redis) && self.settings.servers.len() == 1;
+        // A library with one address does not ask for the role, and a proxy may not know the answer. MySQL is asked all the
+        // same, because `read_only` would not keep an administrator from writing to a replica.
+        let has_no_choice = matches!(self.settings.protocol, Protocol::Redis | Protocol::Postgresql)
+            && self.settings.servers.len() == 1;
         self.io.allow_login();
         if !has_no_choice && !session.takes_writes().await.map_err(|failure| failure.at(server))? {
             return Err(Cause::Outage.because("it is read-only").at(server));

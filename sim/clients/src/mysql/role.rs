@@ -22,7 +22,12 @@ impl Session {
     }
 
     pub(crate) async fn is_writable(&mut self) -> Result<bool> {
-        Ok(self.show("variables", "'read_only'").await?.get("read_only") == "OFF")
+        if self.show("variables", "'read_only'").await?.get("read_only") == "OFF" {
+            return Ok(true);
+        }
+        // MaxScale sends `show` to a replica, but a query with this function to the primary.
+        let rows = self.query("select @@read_only, last_insert_id()").await?.unwrap_or_default().rows;
+        Ok(rows.first().and_then(|row| row.first()).is_some_and(|value| value == "0" || value == "OFF"))
     }
 
     pub(crate) async fn role(&mut self) -> Result<Role> {

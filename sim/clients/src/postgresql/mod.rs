@@ -92,10 +92,11 @@ impl Session {
         }
     }
 
-    /// Decides as libpq does for `target_session_attrs=read-write`, which asks only if the login has not told it.
+    /// Decides as libpq does for `target_session_attrs=read-write`, which asks only if the login has not told it. Unlike libpq,
+    /// it also asks after a login that says read-only, because PgBouncer repeats the values of its first login to a server.
     pub(crate) async fn takes_writes(&mut self) -> Result<bool> {
         match self.read_only {
-            [Some(is_standby), Some(is_read_only)] => Ok(!is_standby && !is_read_only),
+            [Some(false), Some(false)] => Ok(true),
             _ => Ok(self.role().await? == Role::Primary),
         }
     }

@@ -8,7 +8,7 @@ use crate::{Action, Cause, Protocol, Reply, Request, Role, Settings};
 fn opened(name: &str) -> (Settings, Vec<Step>) {
     let (protocol, steps) = match name {
         "redis" => (Protocol::Redis, vec![accept("a:1")]),
-        "postgresql" => (Protocol::Postgresql, postgresql::session("a:1", "f")),
+        "postgresql" => (Protocol::Postgresql, vec![accept("a:1"), answer("", postgresql::welcome())]),
         "mysql" => (Protocol::Mysql, mysql::session("a:1", "OFF")),
         _ => (Protocol::Etcd, vec![accept("a:1")]),
     };

@@ -22,6 +22,31 @@ fn postgresql_passes_over_a_dead_server_and_a_replica_and_then_keeps_its_session
 }
 
 #[test]
+fn a_pooler_that_remembers_a_standby_gets_writes() {
+    let parameters = [&b"in_hot_standby\0on\0"[..], b"default_transaction_read_only\0off\0"];
+    let [standby, read_only] = parameters.map(|body| postgresql::message(b'S', body));
+    let welcome = postgresql::ready(&[postgresql::message(b'R', &[0; 4]), standby, read_only]);
+    let (login, role) =
+        (vec![accept("a:1"), answer("", welcome)], answer("recovery", postgresql::row(&["f", "off"])));
+    assert_eq!(
+        end(&settings(Protocol::Postgresql, &["a:1"]), write(), &[login.clone(), inserted()].concat()),
+        DONE
+    );
+    let script = [login, vec![role], inserted()].concat();
+    assert_eq!(end(&settings(Protocol::Postgresql, &["a:1", "b:1"]), write(), &script), DONE);
+}
+
+#[test]
+fn mysql_passes_over_a_replica_but_not_over_a_proxy_that_asks_one() {
+    let asked = |address, value| {
+        [mysql::session(address, "ON"), vec![answer("last_insert_id", mysql::rows(&[&[value, "0"]]))]]
+            .concat()
+    };
+    let script = [asked("a:1", "1"), asked("b:1", "0"), vec![answer("insert", mysql::ok(1, 1))]].concat();
+    assert_eq!(end(&settings(Protocol::Mysql, &["a:1", "b:1"]), write(), &script), DONE);
+}
+
+#[test]
 fn a_write_is_not_sent_after_its_deadline_but_the_next_one_gets_the_session() {
     let settings = settings(Protocol::Postgresql, &["a:1", "b:1"]);
     let script = [vec![accept("a:1"), answer("", "")], postgresql::session("b:1", "f"), inserted()].concat();
