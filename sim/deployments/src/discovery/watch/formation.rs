@@ -36,7 +36,7 @@ pub(crate) struct Formation {
     pub(crate) flaws: Vec<(usize, String)>,
     /// The ways in which the sentinels contradict each other, in words.
     pub(crate) discord: Option<String>,
-    /// A warning for each proxy that the clients do not use, because it passed no writes on.
+    /// A warning for each proxy that the clients do not use, although an application may.
     pub(crate) bypassed: Vec<String>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
     pub(crate) never_syncs: bool,

@@ -128,7 +128,7 @@ fn in_configuration(text: &str, origin: &str) -> Vec<Account> {
 }
 
 impl Watch<'_> {
-    fn text_of(&mut self, node: usize, process: &Running, path: &str) -> Option<String> {
+    pub(super) fn text_of(&mut self, node: usize, process: &Running, path: &str) -> Option<String> {
         let path = if path.starts_with('/') {
             path.to_owned()
         } else {

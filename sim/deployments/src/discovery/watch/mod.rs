@@ -1,12 +1,13 @@
 //! Watches the containers start, until they have formed a cluster that takes writes.
 //!
 //! In each round, `servers` sees what listens in the containers, `logins` finds a way into each server, `formation` asks them for
-//! their roles, and `route` finds the way that an application would take. At the end, `observe` follows the roles during the run,
-//! and `questions` prepares its roll calls.
+//! their roles, and `route` finds the way that an application would take, from the first of the `proxies`. At the end, `observe`
+//! follows the roles during the run, and `questions` prepares its roll calls.
 
 mod formation;
 mod logins;
 mod observe;
+mod proxies;
 mod questions;
 mod redis;
 mod route;

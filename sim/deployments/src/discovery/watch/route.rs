@@ -213,15 +213,7 @@ impl Watch<'_> {
     }
 
     fn prefer_proxies(&mut self, primary: &Server, formation: &mut Formation) -> Result<(), Obstacle> {
-        let rank = |it: &Server| {
-            Some(it.product.proxy_rank).filter(|_| self.given_role(it.node) != Some(NodeRole::Proxy))
-        };
-        let best = formation.with_role(NodeRole::Proxy).iter().map(rank).min();
-        for proxy in
-            formation.servers.iter_mut().filter(|it| it.role == NodeRole::Proxy && Some(rank(it)) != best)
-        {
-            proxy.role = NodeRole::Service;
-        }
+        self.choose_proxies(formation);
         for (at, proxy) in
             formation.servers.clone().iter().enumerate().filter(|(_, it)| it.role == NodeRole::Proxy)
         {
