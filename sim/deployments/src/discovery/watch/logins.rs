@@ -34,6 +34,11 @@ impl Account {
         Settings { login: self.login(), database: database.unwrap_or_default(), ..Settings::new(protocol) }
     }
 
+    /// Whether it is an ordinary user with a database of its own, as `MYSQL_USER` and `MYSQL_DATABASE` create one.
+    pub(super) fn is_of_application(&self) -> bool {
+        !["", "root"].contains(&&*self.user) && !self.database.is_empty()
+    }
+
     /// Continues the sentence "Clients log in".
     pub(super) fn in_words(&self) -> String {
         let user = if self.user.is_empty() { String::new() } else { format!("as `{}` ", self.user) };
@@ -260,6 +265,15 @@ mod tests {
             .filter_map(|pair| pair.split_once('='))
             .map(|(name, value)| (name.into(), value.into()));
         assert_eq!(logins(in_variables(&variables.collect(), &[])), ["app:a/shop", ":b/"]);
+    }
+
+    #[test]
+    fn only_a_user_with_a_database_stands_for_the_application() {
+        let names = "DATABASE PASSWORD REPLICATION_PASSWORD REPLICATION_USER ROOT_PASSWORD USER";
+        let variables = names.split(' ').map(|name| (format!("MYSQL_{name}"), name.to_lowercase())).collect();
+        let mut accounts = in_variables(&variables, &[]);
+        accounts.retain(Account::is_of_application);
+        assert_eq!(logins(accounts), ["user:password/database"]);
     }
 
     #[test]

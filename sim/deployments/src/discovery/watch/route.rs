@@ -121,6 +121,7 @@ impl Watch<'_> {
                 written.map_err(|it| self.obstacle(first.node, &format!("takes no write: {}", it.reason)))?;
             formation.client = Some(Settings { servers: servers.clone(), ..client(&account) });
             formation.login = Some(account.in_words());
+            self.prefer_application_login(first, formation);
         }
         match &described_client(self.subject, Some(&first.product)).map_err(Obstacle::in_folder)? {
             Some(ClientProgram::BuiltIn(client)) => return self.follow_hint(client, formation),
@@ -131,11 +132,35 @@ impl Watch<'_> {
             }
             None => {
                 self.prefer_proxies(first, formation)?;
+                if formation.route == Route::Proxies {
+                    self.prefer_application_login(first, formation);
+                }
                 self.prefer_sentinels(formation)?;
                 formation.bypassed.extend(self.bypassed_address());
             }
         }
         Ok(())
+    }
+
+    /// MySQL's `read_only` does not stop `root`, so a demoted primary would take writes that it refuses an application.
+    fn prefer_application_login(&mut self, primary: &Server, formation: &mut Formation) {
+        let is_root =
+            |it: &Settings| matches!(it.protocol, Protocol::Mysql) && ["", "root"].contains(&&*it.login.user);
+        let Some(client) = formation.client.clone().filter(is_root) else { return };
+        let data = self.addresses(&formation.with_role(NodeRole::Data));
+        for account in
+            self.candidates(primary, &formation.servers).into_iter().filter(Account::is_of_application)
+        {
+            let settings = Settings { servers: client.servers.clone(), ..account.settings(Protocol::Mysql) };
+            // The final reads use this login at every data node.
+            let mut reads = data.iter().map(|server| Request::ReadAt(server.clone(), trial(Action::Read)));
+            if self.write(&settings).is_ok()
+                && reads.all(|read| self.world.request(self.clients.start, settings.clone(), read).is_ok())
+            {
+                (formation.client, formation.login) = (Some(settings), Some(account.in_words()));
+                return;
+            }
+        }
     }
 
     fn follow_hint(&mut self, client: &BuiltInClient, formation: &mut Formation) -> Result<(), Obstacle> {
