@@ -57,6 +57,11 @@ pub(crate) trait Database {
     /// Runs one statement in a transaction of its own.
     async fn query(&mut self, statement: &str) -> Result<Answer>;
     async fn create_table(&mut self) -> Result<Answer>;
+
+    /// Whether the conflict that the server has just reported rules out an effect of the write.
+    async fn is_conflict_final(&mut self) -> bool {
+        true
+    }
 }
 
 fn quoted(text: &str) -> String {
@@ -82,7 +87,13 @@ fn statement<D: Database>(table: &str, Operation { key, action }: &Operation) ->
 
 async fn execute<D: Database>(database: &mut D, operation: &Operation) -> Result<Answer> {
     database.connection().begin_operation(operation.action.is_write())?;
-    let answer = database.query(&statement::<D>(&database.table(), operation)).await?;
+    let mut answer = database.query(&statement::<D>(&database.table(), operation)).await?;
+    if let Err(Refusal { kind: kind @ Kind::Conflict, .. }) = &mut answer
+        && operation.action.is_write()
+        && !database.is_conflict_final().await
+    {
+        *kind = Kind::Other;
+    }
     if answer.as_ref().is_err_and(|refusal| refusal.kind != Kind::Other) {
         database.connection().rule_out_effect();
     }

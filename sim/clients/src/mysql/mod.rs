@@ -104,6 +104,12 @@ impl Database for Session {
         }
     }
 
+    /// Galera also reports a deadlock for an aborted transaction whose connection to the group has failed (`certify_commit` in
+    /// wsrep-lib). The group may have received that one.
+    async fn is_conflict_final(&mut self) -> bool {
+        self.is_in_its_group().await.unwrap_or(false)
+    }
+
     async fn create_table(&mut self) -> Result<Answer> {
         let columns = "k varchar(64) primary key, v longtext not null";
         let create = format!("create table if not exists {} ({columns})", self.table());

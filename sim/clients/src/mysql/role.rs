@@ -43,6 +43,14 @@ impl Session {
         }
     }
 
+    /// Returns true for a server without Galera too.
+    pub(super) async fn is_in_its_group(&mut self) -> Result<bool> {
+        let status =
+            self.show("status", "'wsrep_provider_name', 'wsrep_ready', 'wsrep_cluster_status'").await?;
+        Ok(status.get("wsrep_provider_name").is_empty()
+            || (status.get("wsrep_ready"), status.get("wsrep_cluster_status")) == ("ON", "Primary"))
+    }
+
     /// All nodes of Galera accept writes. The first of the primary component counts as the primary, as it does for MaxScale.
     async fn role_in_galera(&mut self, is_writable: bool) -> Result<Role> {
         let status =

@@ -67,6 +67,23 @@ fn a_write_without_an_answer_is_unknown_and_one_without_a_connection_has_failed(
 }
 
 #[test]
+fn a_deadlock_of_galera_fails_a_write_only_inside_the_primary_component() {
+    let deadlock = |status: Vec<u8>| {
+        after("mysql", write(), &[answer("insert", mysql::error(1, 1213)), answer("wsrep", status)])
+    };
+    let status = |component| {
+        mysql::rows(&[
+            &["wsrep_provider_name", "Galera"],
+            &["wsrep_ready", "ON"],
+            &["wsrep_cluster_status", component],
+        ])
+    };
+    assert!(matches!(deadlock(status("Primary")), End::Failed(_)));
+    assert!(matches!(deadlock(status("non-Primary")), End::Unknown(_)));
+    assert!(matches!(deadlock(Vec::new()), End::Unknown(_)));
+}
+
+#[test]
 fn a_client_that_keeps_its_session_waits_without_a_limit() {
     let (settings, opening) = opened("postgresql");
     let script = [opening, vec![answer("insert", "")]].concat();

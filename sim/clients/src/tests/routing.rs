@@ -57,8 +57,9 @@ fn a_write_is_not_sent_after_its_deadline_but_the_next_one_gets_the_session() {
 fn mysql_goes_on_to_the_next_server_after_a_failure_but_not_after_a_deadlock() {
     let refused = |code| vec![answer("insert", mysql::error(1, code))];
     let written = vec![answer("insert", mysql::ok(1, 1))];
+    let deadlock = [refused(1213), vec![answer("wsrep", mysql::rows(&[]))]].concat();
     let script =
-        [mysql::session("a:1", "OFF"), refused(1213), refused(1047), mysql::session("b:1", "OFF"), written];
+        [mysql::session("a:1", "OFF"), deadlock, refused(1047), mysql::session("b:1", "OFF"), written];
     let ends =
         play(&settings(Protocol::Mysql, &["a:1", "b:1"]), &[write(), write(), write()], &script.concat());
     assert!(matches!(ends[..], [End::Failed(_), End::Failed(_), DONE]));
