@@ -46,6 +46,12 @@ pub trait Orchestrator: Any {
     /// Returns all records of a name, or `None` if the name does not exist.
     fn look_up(&mut self, name: &str, now: Duration, is_for_pod: bool) -> Option<Vec<Record>>;
 
+    /// Returns the agent whose machine gets a look-up, if the name server runs in pods. `placement` is a random number that is the same
+    /// for a whole run, and `choice` is one for this look-up.
+    fn name_server(&self, _placement: u64, _choice: u64, _now: Duration) -> Option<usize> {
+        None
+    }
+
     /// Returns another node and command for an operator's words, if these are not meant to run in their target.
     fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)>;
 

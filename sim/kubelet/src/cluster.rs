@@ -1,14 +1,14 @@
 //! Joins the parts of the cluster into the orchestrator of a world.
 
 use crate::api::{Mirror, Objects};
-use crate::control_plane::{API_SERVER, KUBECTL};
+use crate::control_plane::{API_SERVER, KUBECTL, PROCESSES};
 use crate::dns::Dns;
 use crate::installation::Installation;
 use crate::node::Kubelet;
 use crate::object::{Object, has_ended};
 use crate::services::Services;
 use crate::storage::Storage;
-use crate::{ServicePort, Settings, Slot, steps, view};
+use crate::{ServicePort, Settings, Slot, node_place, steps, view};
 use firedrill_binary::Command;
 use firedrill_binary::orchestration::{Attendance, KUBERNETES_STEP, Orchestrator, Record, Runtime};
 use serde_json::Value;
@@ -144,6 +144,11 @@ impl Cluster {
                 &std::mem::replace(shown_nodes, nodes.objects.clone()),
                 &nodes.objects,
             ));
+            for number in 1..=settings.nodes {
+                let name = node_place(number, 1).0;
+                let is_ready = nodes.all().any(|node| node.name() == name && node.is_ready());
+                self.dns.note_node(number, is_ready, runtime.now());
+            }
         }
         if self.pods.step(runtime) {
             all.extend(steps::of_pods(
@@ -188,6 +193,11 @@ impl Orchestrator for Cluster {
         });
         self.pods_use_dns |= is_for_pod && found.is_some() && !name.ends_with(".arpa");
         found
+    }
+
+    fn name_server(&self, placement: u64, choice: u64, now: Duration) -> Option<usize> {
+        let number = self.dns.node_for(self.settings(), placement, choice, now)?;
+        Some(self.settings().first_process + PROCESSES.len() + usize::from(number - 1))
     }
 
     fn attendance(&self) -> Vec<Attendance> {

@@ -1,5 +1,6 @@
 //! Answers look-ups as the plug-ins `kubernetes` and `cache` of CoreDNS do. No name outside the cluster exists.
 
+use crate::Settings;
 use crate::object::Object;
 use crate::services::{Services, address_of, host_of, number_of};
 use firedrill_binary::orchestration::{NAME_SERVER, Record};
@@ -8,13 +9,47 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+/// A pod tolerates a node that is not ready for this long by default. Its replacement then runs on another node.
+const EVICTION: Duration = Duration::from_secs(300);
+
 #[derive(Clone, Default)]
 pub(crate) struct Dns {
+    /// The time since which the control plane knows that a node is not ready, by the node's number.
+    unready_since: BTreeMap<u8, Duration>,
     /// The answers with the times at which they expire. A name without records does not exist, which is cached too.
     cache: BTreeMap<String, (Duration, Vec<Record>)>,
 }
 
 impl Dns {
+    pub(crate) fn note_node(&mut self, number: u8, is_ready: bool, now: Duration) {
+        match is_ready {
+            true => _ = self.unready_since.remove(&number),
+            false => _ = self.unready_since.entry(number).or_insert(now),
+        }
+    }
+
+    /// Returns the number of the node whose pod of CoreDNS gets a look-up, or `None` for a pod on none of the nodes that can be lost.
+    pub(crate) fn node_for(
+        &self,
+        settings: &Settings,
+        placement: u64,
+        choice: u64,
+        now: Duration,
+    ) -> Option<u8> {
+        let count = u64::from(settings.nodes);
+        let placed =
+            (0..count.min(settings.dns_pods.into())).map(|at| ((placement % count + at) % count) as u8 + 1);
+        let endpoint = |node: u8| match self.unready_since.get(&node).map(|since| now - *since) {
+            Some(time) if time >= EVICTION => Some(None),
+            Some(time) if time >= settings.proxy_delay => None,
+            _ => Some(Some(node)),
+        };
+        match &Vec::from_iter(placed.clone().filter_map(endpoint))[..] {
+            [] => placed.min(),
+            endpoints => endpoints[(choice % endpoints.len() as u64) as usize],
+        }
+    }
+
     pub(crate) fn look_up(
         &mut self,
         services: &Services,
@@ -108,6 +143,17 @@ mod tests {
         assert_eq!(records_of(&headless, "_web._tcp.db.default.svc.cluster.local"), [server]);
         assert_eq!(records_of(&headless, "0.1.244.10.in-addr.arpa"), [Record::Pointer(FIRST.to_owned())]);
         assert_eq!(records_of(&headless, "db-1.db.default.svc.cluster.local"), []);
+    }
+
+    #[test]
+    fn a_node_gets_look_ups_until_it_is_known_to_be_lost() {
+        let (mut dns, mut settings) =
+            (Dns::default(), Settings::new(0, (3, 3), Box::new(|_| Err(String::new()))));
+        assert_eq!(dns.node_for(&settings, 2, 0, SECOND), None);
+        (settings.dns_pods, settings.proxy_delay) = (2, SECOND);
+        dns.note_node(3, false, SECOND * 50);
+        let nodes = |at: u32| [0, 1].map(|choice| dns.node_for(&settings, 2, choice, SECOND * at));
+        assert_eq!([50, 51, 350].map(nodes), [[Some(3), Some(1)], [Some(1), Some(1)], [None, Some(1)]]);
     }
 
     #[test]

@@ -54,6 +54,8 @@ pub struct Settings {
     /// The time from a change of the endpoints until connections follow it.
     pub proxy_delay: Duration,
     pub dns_cache: Duration,
+    /// The number of pods of CoreDNS, each on another node. Without any, no lost node affects look-ups.
+    pub dns_pods: u8,
     /// The time that a volume needs to attach to a node. Without it, volumes are local to their node.
     pub attach_time: Option<Duration>,
     /// The names that a new slot must not have.
@@ -72,6 +74,7 @@ impl Settings {
             images,
             proxy_delay,
             dns_cache,
+            dns_pods: 0,
             attach_time,
             reserved_names,
             known_omissions,

@@ -12,6 +12,7 @@ fn wrong_hints_are_refused_before_anything_starts() {
     for (right, wrong, words) in [
         ("nodes: 2", "nodes: 0", "from 1 to 30 `nodes`"),
         ("nodes: 2", "node: 2", "store.yaml:7: firedrill/hints.node"),
+        ("nodes: 2", "dns_pods: no", "firedrill/hints.dns_pods is not valid"),
         ("firedrill/hints", "firedrill/nodes", "write the hints in `firedrill/hints`"),
     ] {
         folder.write("store.yaml", &STORE.replace(right, wrong));
@@ -139,5 +140,26 @@ fn a_late_probe_fails_only_when_its_children_have_closed_its_output() {
     let folder = single_pod("kubernetes-probe", &lines);
     let steps = [(1, "touch /tmp/sick"), (18, "[ -e /tmp/sick ]"), (30, "[ ! -e /tmp/sick ]")];
     folder.write("commands.json", &commands(&steps));
+    folder.says("run commands.json --real", 0, &["passed"]);
+}
+
+#[test]
+#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+fn some_look_ups_time_out_until_a_lost_node_is_marked() {
+    let lines = "      nodeSelector: {kubernetes.io/hostname: kube-node-1}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: hints, annotations: {firedrill/hints: '{nodes: 2}'}}}
+";
+    let folder = single_pod("kubernetes-names", lines);
+    let answers = |test: &str| {
+        let look_up = "RES_OPTIONS='timeout:1 attempts:1' getent ahostsv4 store.default.svc.cluster.local.";
+        format!("n=0; for _ in $(seq 16); do {look_up} && n=$((n + 1)); sleep 0.1; done; {test}")
+    };
+    let steps = [(3, &*answers("[ $n -gt 0 ] && [ $n -lt 16 ]")), (70, &*answers("[ $n = 16 ]"))];
+    let mut scenario: Value = serde_json::from_str(&commands(&steps)).unwrap();
+    let loss = json!({ "host_crash": { "target": "kube-node-2", "at": "1s" } });
+    scenario["faults"].as_array_mut().unwrap().insert(0, loss);
+    (scenario["heal_at"], scenario["duration"]) = (json!("75s"), json!("80s"));
+    folder.write("commands.json", &scenario.to_string());
     folder.says("run commands.json --real", 0, &["passed"]);
 }

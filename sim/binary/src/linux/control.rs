@@ -373,6 +373,10 @@ impl Linux {
         doomed.into_iter().for_each(|id| self.end_process(id, SIGKILL as i32));
     }
 
+    pub(crate) fn is_suspended(&self, host: HostIndex) -> bool {
+        !self.machines[usize::from(host.0)].suspended_by.is_empty()
+    }
+
     pub fn is_paused(&self, node: usize) -> bool {
         !self.nodes[node].paused_by.is_empty()
     }

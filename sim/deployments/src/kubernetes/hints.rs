@@ -10,6 +10,8 @@ use serde_json::{Map, Value, json};
 const HINTS: &str = "firedrill/hints";
 /// The settings of the system that hints can give.
 const OF_CLUSTER: [&str; 6] = ["control_plane", "nodes", "zones", "proxy_delay", "dns_cache", "attach_time"];
+/// Every run reads this hint from the manifests.
+const DNS_PODS: &str = "dns_pods";
 
 /// The hints of all objects, apart from those of pods.
 #[derive(Default)]
@@ -90,15 +92,25 @@ impl Hints {
             if fields.contains_key("host_address") {
                 return Err(format!("{place}: {HINTS}.host_address is only for Compose files: leave it out"));
             }
+            if fields.get(DNS_PODS).is_some_and(|count| count.as_u64().is_none()) {
+                return Err(format!("{place}: {HINTS}.{DNS_PODS} is not valid: write a number such as 2"));
+            }
             self.fields.extend(fields);
-            let of_project = self
-                .fields
-                .clone()
-                .into_iter()
-                .filter(|(key, _)| key != "ignore" && !OF_CLUSTER.contains(&key.as_str()));
+            let of_project =
+                self.fields.clone().into_iter().filter(|(key, _)| {
+                    key != "ignore" && key != DNS_PODS && !OF_CLUSTER.contains(&key.as_str())
+                });
             (self.project, self.place) = (ProjectHints::read(&of_project.collect(), place)?, place.clone());
         }
         Ok(())
+    }
+
+    /// kubeadm and most providers run two pods of CoreDNS.
+    pub(super) fn dns_pods(&self) -> u8 {
+        self.fields
+            .get(DNS_PODS)
+            .and_then(Value::as_u64)
+            .map_or(2, |count| count.try_into().unwrap_or(u8::MAX))
     }
 
     pub(super) fn applied_to(&self, config: &Config) -> Result<Config, String> {

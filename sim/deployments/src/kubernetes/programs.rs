@@ -73,7 +73,8 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
     };
     let mut programs: Vec<Program> = config.containers.iter().map(in_pod).collect();
     programs.extend(super::control_plane::programs(config, manifests)?);
-    let settings = settings(config);
+    let mut settings = settings(config);
+    settings.dns_pods = manifests.hints.dns_pods();
     let name_server = settings.process(API_SERVER);
     let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);
     orchestration.containers = (0..config.containers.len()).collect();

@@ -43,6 +43,8 @@ pub(super) struct Pods {
     /// The time of the next step, in nanoseconds.
     wakes_at: Option<u64>,
     random: ChaCha8Rng,
+    /// The seed of `random`. It also decides where the name server's pods run.
+    seed: u64,
     settings: Settings,
 }
 
@@ -64,7 +66,7 @@ impl Clone for Box<dyn Orchestrator> {
 
 impl Pods {
     pub(super) fn reseed(&mut self, seed: u64) {
-        self.random = stream(seed, PURPOSE_JITTER, 0, 0);
+        (self.random, self.seed) = (stream(seed, PURPOSE_JITTER, 0, 0), seed);
     }
 }
 
@@ -152,6 +154,7 @@ impl BinaryWorld {
             first_added: usize::MAX,
             wakes_at: None,
             random: stream(settings.seed, PURPOSE_JITTER, 0, 0),
+            seed: settings.seed,
             settings: settings.clone(),
         }));
         self.wake_orchestrator();

@@ -4,6 +4,7 @@ use crate::orchestration::Record;
 use crate::world::Shared;
 use crate::world::dns::{self, NO_ERROR, NO_SUCH_NAME, SERVER_FAILURE, TYPE_A, TYPE_PTR};
 use firedrill_contract::Random;
+use firedrill_simulator::trace::StableHasher;
 use firedrill_simulator::world::HostIndex;
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -16,16 +17,31 @@ const SILENCE: Duration = Duration::from_secs(10);
 type Reply<T> = (u8, Vec<T>, Duration);
 
 impl Shared {
+    /// Whether a look-up goes to a pod of the name server whose machine is lost, suspended or cut off.
+    fn meets_lost_name_server(&self, asker: HostIndex) -> bool {
+        let (Some(pods), now) = (&self.pods, Duration::from_nanos(self.linux.now())) else { return false };
+        // A resolver sends its questions for A and AAAA together from one socket, so both reach the same pod.
+        let choice = StableHasher::digest(&(pods.seed, asker.0, now.as_millis() as u64));
+        let placement = StableHasher::digest(&("name servers", pods.seed));
+        let agent = pods.orchestrator.as_ref().and_then(|it| it.name_server(placement, choice, now));
+        agent.map(|agent| self.members[agent].host).is_some_and(|host| {
+            !self.linux.has_power(host)
+                || self.linux.is_suspended(host)
+                || self.linux.net.is_cut((asker, host))
+        })
+    }
+
     /// Returns `None` if no answer comes.
     fn ask_orchestrator(&mut self, asker: HostIndex, name: &str) -> Option<Reply<Record>> {
         let member = self.members.iter().position(|member| member.name == name).map(|node| self.ip_of(node));
+        let mut is_silent = self.meets_lost_name_server(asker);
         let pods = self.pods.as_mut()?;
         let (machine, server) = (pods.machine_of(asker), &self.members[pods.name_server]);
         // The final reads must find each container, whatever the state of its Services.
         if let Some(ip) = member.filter(|_| machine == asker) {
             return Some((NO_ERROR, vec![Record::Address(ip)], Duration::ZERO));
         }
-        let (mut took, mut is_silent, mut fails) = (Duration::ZERO, false, false);
+        let (mut took, mut fails) = (Duration::ZERO, false);
         for host in [machine].into_iter().chain(pods.has_own_dns_fault(asker).then_some(asker)) {
             let (time, outage) = (self.names.look_up(host, "", &server.name).1, self.names.outage_of(host));
             (took, is_silent, fails) = (took.max(time), is_silent || outage.0, fails || outage.1);
