@@ -46,6 +46,12 @@ pub trait Orchestrator: Any {
     /// Returns all records of a name, or `None` if the name does not exist.
     fn look_up(&mut self, name: &str, now: Duration, is_for_pod: bool) -> Option<Vec<Record>>;
 
+    /// Returns the agent whose machine gets a look-up, if the name server runs in pods. `placement` is a random number that is the same
+    /// for a whole run, and `choice` is one for this look-up.
+    fn name_server(&self, _placement: u64, _choice: u64, _now: Duration) -> Option<usize> {
+        None
+    }
+
     /// Returns another node and command for an operator's words, if these are not meant to run in their target.
     fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)>;
 
@@ -191,6 +197,14 @@ pub trait Runtime {
     fn output(&self, node: usize, is_previous: bool) -> &Output;
 
     fn transfer(&mut self, handle: Handle) -> &mut Transfer;
+
+    /// Kills the first process of a command, and leaves its children and its handle.
+    fn kill_command(&mut self, _handle: Handle) {}
+
+    /// Whether a command, or a child that has outlived it, can still write to its output. No step follows when that changes.
+    fn has_open_output(&self, _handle: Handle) -> bool {
+        false
+    }
 
     /// Closes a connection or kills a command. The handle must not be used afterwards.
     fn close(&mut self, handle: Handle);

@@ -2,7 +2,8 @@
 //!
 //! The rules are those of the Compose specification and of its reference implementation, compose-go.
 
-use crate::values::{HINTS, respell};
+use crate::scalars::respell;
+use crate::values::HINTS;
 use firedrill_input::Error;
 use firedrill_input::dotenv::{self, Variables};
 use firedrill_input::interpolation::Interpolation;
@@ -25,12 +26,11 @@ const OVERRIDE_NAMES: [&str; 4] = [
     "docker-compose.override.yaml",
 ];
 
+const COMPATIBILITY: &str = "COMPOSE_COMPATIBILITY";
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// The keys whose value may be a mapping or a list of `NAME=value`.
-const LIST_OR_MAPPING: &str = "environment args labels annotations sysctls depends_on networks extra_hosts";
-/// The lists that a later file replaces. It appends to all others.
-const REPLACED: &str = "command entrypoint test";
+const LIST_OR_MAPPING: &str = "environment args labels annotations sysctls depends_on networks";
 
 /// What relative paths and variables mean in a file.
 struct Scope {
@@ -54,6 +54,8 @@ pub struct Loader<'a> {
     pub profiles: Vec<String>,
     /// The name of the project, if the ledger is exact.
     pub(crate) name: String,
+    /// `COMPOSE_COMPATIBILITY`, if the ledger is exact.
+    pub(crate) uses_underscores: bool,
 }
 
 impl<'a> Loader<'a> {
@@ -67,6 +69,7 @@ impl<'a> Loader<'a> {
             override_file: None,
             profiles: Vec::new(),
             name: String::new(),
+            uses_underscores: false,
         }
     }
 
@@ -91,6 +94,11 @@ impl<'a> Loader<'a> {
         if self.ledger.is_exact() {
             self.name = self.project_name(&documents, &scope)?;
             scope.variables.insert(PROJECT_NAME.to_owned(), self.name.clone());
+            // Drills list the variables that were looked up, and most projects have no use for this one.
+            if self.shell.contains_key(COMPATIBILITY) || scope.variables.contains_key(COMPATIBILITY) {
+                let value = self.lookup(&scope, COMPATIBILITY).unwrap_or_default();
+                self.uses_underscores = is_listed("1 t true y", &value.trim().to_lowercase());
+            }
         }
         let scope = Rc::new(scope);
         let profiles = self.lookup(&scope, "COMPOSE_PROFILES").unwrap_or_default();
@@ -216,12 +224,12 @@ impl<'a> Loader<'a> {
             let included = self.included(document.cursor().get("include"), scope, depth)?;
             for node in included.into_iter().chain([document]) {
                 match &mut project {
-                    Some(earlier) => merge(earlier, node, "", ""),
+                    Some(earlier) => merge(earlier, node, &[]),
                     None => project = Some(node),
                 }
             }
         }
-        project.iter_mut().for_each(|project| drop_resets(project, ""));
+        project.iter_mut().for_each(|project| drop_resets(project, &[]));
         Ok(project)
     }
 
@@ -231,14 +239,10 @@ impl<'a> Loader<'a> {
         check_depth(depth, &place)?;
         self.scopes.insert(place.file, scope.clone());
         if self.ledger.is_exact() {
-            respell(document, "");
+            services_of(document).into_iter().flat_map(BTreeMap::values_mut).for_each(respell);
         }
         self.interpolate(document, scope)?;
-        let Some(services) =
-            document.fields_mut().and_then(|fields| fields.get_mut("services")?.fields_mut())
-        else {
-            return Ok(());
-        };
+        let Some(services) = services_of(document) else { return Ok(()) };
         services.values_mut().try_for_each(|service| normalize(service, ""))?;
         let names: Vec<String> = services.keys().cloned().collect();
         names.iter().try_for_each(|name| self.extend(services, name, scope, depth))
@@ -340,7 +344,7 @@ impl<'a> Loader<'a> {
             let entry = own.entry.clone();
             // The service keeps its own entry, below which the copy stands.
             std::mem::swap(&mut own.entry, &mut extended.entry);
-            merge(&mut extended, own, "", name);
+            merge(&mut extended, own, &["services", name]);
             services.insert(name.to_owned(), Node { entry, ..extended });
         }
         Ok(())
@@ -352,10 +356,15 @@ pub(crate) fn absolute(path: &Path) -> PathBuf {
     normalized(&std::env::current_dir().unwrap_or_default().join(path))
 }
 
+fn services_of(document: &mut Node) -> Option<&mut BTreeMap<String, Node>> {
+    document.fields_mut()?.get_mut("services")?.fields_mut()
+}
+
 /// Gives each value that has a short and a long form the long one.
 fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
     let place = node.entry.place();
     node.value = match std::mem::replace(&mut node.value, Value::Null) {
+        Value::Map(fields) if key == "extra_hosts" => Value::List(host_entries(fields)),
         Value::List(items) if is_listed(LIST_OR_MAPPING, key) => {
             let mut fields = BTreeMap::new();
             for item in items {
@@ -391,26 +400,51 @@ fn normalize(node: &mut Node, key: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// Merges a later value into an earlier one. `key` is their key, and `parent` is the key above it.
-fn merge(earlier: &mut Node, later: Node, parent: &str, key: &str) {
+/// Turns a mapping of `extra_hosts` into a list of `NAME=ADDRESS`, because a name keeps the addresses of all files.
+fn host_entries(fields: BTreeMap<String, Node>) -> Vec<Node> {
+    let mut entries = Vec::new();
+    for (name, field) in fields.into_iter().filter(|(_, field)| field.tag.as_deref() != Some("reset")) {
+        let addresses = match field.value {
+            Value::List(items) => items,
+            _ => vec![field],
+        };
+        for address in addresses {
+            let text = format!("{name}={}", address.cursor().peek().unwrap_or_default());
+            entries.push(Node { value: Value::Scalar(text, Style::Quoted), ..address });
+        }
+    }
+    entries
+}
+
+/// Merges a later value into an earlier one. The rules depend on the whole `path` of keys, because a service or a network can have
+/// any name, such as `test`.
+fn merge(earlier: &mut Node, later: Node, path: &[&str]) {
     let is_replaced = later.tag.is_some()
         || earlier.tag.as_deref() == Some("reset")
-        || is_listed(REPLACED, key) && parent != "services";
+        || matches!(path, ["services", _, "command" | "entrypoint"] | ["services", _, "healthcheck", "test"]);
+    // A name without a value takes a variable from the shell, or makes a dependency an ordinary one.
+    let null_counts = matches!(
+        path,
+        ["services", _, "environment" | "depends_on", _] | ["services", _, "build", "args", _]
+    );
     match (&mut earlier.value, later.value) {
         (Value::Map(fields), Value::Map(more)) if !is_replaced => {
             [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
             for (name, node) in more {
                 match fields.get_mut(&name) {
-                    Some(field) => merge(field, node, key, &name),
+                    Some(field) => merge(field, node, &[path, &[&name]].concat()),
                     None => drop(fields.insert(name, node)),
                 }
             }
         }
         (Value::List(items), Value::List(more)) if !is_replaced => {
             [&earlier.entry, &later.entry].into_iter().for_each(|entry| entry.mark_used());
+            if let ["networks", _, "ipam", "config"] = path {
+                drop_replaced_pools(items, &more);
+            }
             items.extend(more);
         }
-        (_, Value::Null) if !is_replaced && !is_listed("environment args", parent) => later.entry.mark_used(),
+        (_, Value::Null) if !is_replaced && !null_counts => later.entry.mark_used(),
         (_, value) => {
             earlier.cursor().ignore(OVERRIDDEN);
             *earlier = Node { value, ..later };
@@ -418,14 +452,22 @@ fn merge(earlier: &mut Node, later: Node, parent: &str, key: &str) {
     }
 }
 
+/// A network keeps only those pools of addresses whose subnet the later file repeats.
+fn drop_replaced_pools(pools: &mut Vec<Node>, later: &[Node]) {
+    let subnets: BTreeSet<_> = later.iter().map(|pool| pool.cursor().get("subnet").peek()).collect();
+    for pool in pools.extract_if(.., |pool| !subnets.contains(&pool.cursor().get("subnet").peek())) {
+        pool.cursor().ignore(OVERRIDDEN);
+    }
+}
+
 /// Removes the values that are tagged `!reset`.
-fn drop_resets(node: &mut Node, key: &str) {
+fn drop_resets(node: &mut Node, path: &[&str]) {
     let Some(fields) = node.fields_mut() else { return };
     fields.retain(|name, field| {
         let is_reset = field.tag.as_deref() == Some("reset");
-        match (is_reset, key) {
-            (false, _) => drop_resets(field, name),
-            (true, "environment") => field.entry.reject("Compose resets one variable only if no list and no `extends` has set it; give the output of `docker compose config`"),
+        match (is_reset, path) {
+            (false, _) => drop_resets(field, &[path, &[name]].concat()),
+            (true, ["services", _, "environment"]) => field.entry.reject("Compose resets one variable only if no list and no `extends` has set it; give the output of `docker compose config`"),
             (true, _) => field.entry.ignore("`!reset` removes it"),
         }
         !is_reset

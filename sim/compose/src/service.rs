@@ -20,13 +20,12 @@ pub(crate) fn read(
     name: &str,
     node: Cursor<'_>,
 ) -> Result<Service, Error> {
-    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
-        return Err(
-            node.error("Compose refuses this name of a service", "use letters, digits, `.`, `_` and `-`")
-        );
-    }
+    check_kind(name, node)?;
     let is_built = node.get("build").is_map();
-    let image = text(node.get("image")).or_else(|| is_built.then(|| format!("{}-{name}", loader.name)));
+    let separators = if loader.uses_underscores { ['_', '-'] } else { ['-', '_'] };
+    let [usual, other] =
+        separators.map(|between| is_built.then(|| format!("{}{between}{name}", loader.name)));
+    let (image, other_image) = text(node.get("image")).map_or((usual, other), |named| (Some(named), None));
     let help = "check its indentation and its variables, or also give the file that it adds to";
     let mut service = Service {
         name: name.to_owned(),
@@ -34,6 +33,7 @@ pub(crate) fn read(
         places: node.fields().map(|(key, field)| (key.to_owned(), field.place().into())).collect(),
         image: image.ok_or_else(|| node.error("it has neither `image` nor `build`", help))?,
         is_built,
+        other_image,
         entrypoint: command(ledger, node.get("entrypoint"))?,
         command: command(ledger, node.get("command"))?,
         working_dir: text(node.get("working_dir")),
@@ -63,6 +63,21 @@ pub(crate) fn read(
     Ok(service)
 }
 
+fn check_kind(name: &str, node: Cursor<'_>) -> Result<(), Error> {
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
+        return Err(
+            node.error("Compose refuses this name of a service", "use letters, digits, `.`, `_` and `-`")
+        );
+    }
+    if node.get("provider").exists() {
+        let help = "in an override file, give the service an `image` and `provider: !reset`";
+        return Err(node
+            .get("provider")
+            .error("a provider runs outside the project, and cannot be simulated", help));
+    }
+    Ok(())
+}
+
 fn command(ledger: &Ledger, at: Cursor<'_>) -> Result<Option<Vec<String>>, Error> {
     let form = "a text or a list of texts, with quotes around a text that contains `: `";
     let command: Vec<String> = match at.text() {
@@ -83,14 +98,19 @@ fn add_environment(
     service: &mut Service,
 ) -> Result<(), Error> {
     let (mut variables, own) = (Variables::new(), node.get("environment"));
+    let mut files = Vec::new();
     for item in node.get("env_file").items() {
         let path = loader.path(item, item.text().or_else(|| item.get("path").text()).unwrap_or_default());
-        let is_required = flag(item.get("required"), true)?;
+        let is_raw = parsed(item.get("format"), "`raw`", |text| (text == "raw").then_some(()))?.is_some();
+        files.push((item, path, flag(item.get("required"), true)?, is_raw));
+    }
+    for (item, path, is_required, is_raw) in values::distinct(files, |(_, path, ..)| path.clone()) {
         if path.is_file() {
             let text = firedrill_input::text::read_referenced(ledger, &path)?;
             let lookup =
                 |name: &str| loader.variable(item, name).or_else(|| own.get(name).peek().map(str::to_owned));
-            dotenv::parse(ledger, &text, &Place::of(&path), &lookup, &mut variables)?;
+            let parse = if is_raw { dotenv::parse_raw } else { dotenv::parse };
+            parse(ledger, &text, &Place::of(&path), &lookup, &mut variables)?;
         } else if is_required {
             return Err(
                 item.error(&format!("{} is not here", path.display()), "add the file, or correct the path")
@@ -117,8 +137,7 @@ fn add_environment(
 
 fn add_rights(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     let capabilities = |key: &str| {
-        node.get(key)
-            .texts()
+        values::distinct_texts(node.get(key))
             .iter()
             .map(|name| name.to_uppercase().trim_start_matches("CAP_").to_owned())
             .collect()

@@ -185,6 +185,8 @@ fn what_compose_refuses_is_an_error_with_its_line() {
     for (keys, message) in [
         ("depends_on: [b]", "no service `b`"),
         ("links: [a]", "wait for each other: a"),
+        ("pid: 'service:a'", "wait for each other: a"),
+        ("provider: {type: cloud}", "cannot be simulated"),
         ("volumes: ['data:/data']", "`data` is not defined"),
         ("volumes: ['./a:data']", "absolute path"),
         ("volumes: ['$NONE:/data']", "variables are set"),
@@ -202,4 +204,61 @@ fn what_compose_refuses_is_an_error_with_its_line() {
         let error = with_files(&format!("services:\n  a: {{image: a, {keys}}}"), &[]).expect_err(keys);
         assert!(error.contains("compose.yaml:2: ") && error.contains(message), "{keys}: {error}");
     }
+}
+
+#[test]
+fn the_name_of_a_service_or_a_network_does_not_change_how_it_is_merged() {
+    let text = "services:
+  base: {image: db, environment: {BASE: kept}, depends_on: {other: {condition: service_healthy}}}
+  other: {image: db}
+  test: {extends: base, depends_on: [other], networks: {command: {aliases: [a]}}}
+networks: {command: }
+";
+    let later = "services: {test: {networks: {command: {aliases: [b]}}}}";
+    let project = honoured(text, &[("compose.override.yaml", later)]);
+    let test = project.service("test").expect("it is active");
+    assert_eq!(json!([test.environment, test.networks[0].aliases]), json!([{"BASE": "kept"}, ["a", "b"]]));
+    assert_eq!(test.depends_on[0].condition, Condition::Started);
+}
+
+#[test]
+fn a_later_file_adds_addresses_to_a_host_and_repeats_no_item() {
+    let text = "services:
+  db: {image: db, extra_hosts: [a=10.0.0.2, a=10.0.0.1], ports: ['80:80'], env_file: [a.env, b.env]}
+networks: {default: {ipam: {config: [{subnet: 10.1.0.0/24}]}}}
+";
+    let later = "services:
+  db: {extra_hosts: {a: [10.0.0.1, '::1']}, ports: ['80:80/tcp'], env_file: a.env}
+networks: {default: {ipam: {config: [{subnet: 10.2.0.0/24}]}}}
+";
+    let project = honoured(text, &[("compose.override.yaml", later), ("a.env", "A=a"), ("b.env", "A=b")]);
+    let db = &project.services[0];
+    assert_eq!(json!(db.extra_hosts), json!([["a", "10.0.0.2"], ["a", "10.0.0.1"], ["a", "::1"]]));
+    assert_eq!((db.ports.len(), &*db.environment["A"]), (1, "b"));
+    assert_eq!(project.networks["default"].subnet.map(|it| it.address), Some([10, 2, 0, 0].into()));
+}
+
+#[test]
+fn a_built_image_has_the_names_of_compose_and_of_podman_compose() {
+    for (variables, expected) in [
+        ("", ["myshop-db", "myshop_db", "myshop-db-1"]),
+        ("COMPOSE_COMPATIBILITY=true", ["myshop_db", "myshop-db", "myshop_db_1"]),
+    ] {
+        let project =
+            honoured("services: {db: {build: .}, web: {build: ., image: web}}", &[(".env", variables)]);
+        let [db, web] = &project.services[..] else { panic!("{project:?}") };
+        assert_eq!(json!([db.image, db.other_image, project.usual_container_name("db", 1)]), json!(expected));
+        assert_eq!(web.other_image, None);
+    }
+}
+
+#[test]
+fn files_of_variables_have_the_escapes_and_the_raw_format_of_compose() {
+    let text = "services: {db: {image: db, env_file: [a.env, {path: b.env, format: raw}]}}";
+    let project =
+        honoured(text, &[("a.env", "export\tA=\"\\v\\0101\""), ("b.env", "# b\nB='$TAG' # c\nTAG")]);
+    assert_eq!(
+        json!(project.services[0].environment),
+        json!({"A": "\x0bA", "B": "'$TAG' # c", "TAG": "7.0"})
+    );
 }

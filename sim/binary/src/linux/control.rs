@@ -360,12 +360,21 @@ impl Linux {
         }
     }
 
+    /// Whether any process still has the standard output or the standard error of a job.
+    pub(crate) fn has_open_output(&self, job: JobId) -> bool {
+        self.files.values().any(|file| matches!(file.kind, Kind::Output { job: own, .. } if own == job))
+    }
+
     /// Kills the processes of one job on a node, or of all its jobs.
     pub fn kill(&mut self, node: usize, job: Option<JobId>) {
         let processes = self.nodes[node].processes.values().copied();
         let doomed: Vec<ProcessId> =
             processes.filter(|id| job.is_none_or(|job| self.processes[*id].job == job)).collect();
         doomed.into_iter().for_each(|id| self.end_process(id, SIGKILL as i32));
+    }
+
+    pub(crate) fn is_suspended(&self, host: HostIndex) -> bool {
+        !self.machines[usize::from(host.0)].suspended_by.is_empty()
     }
 
     pub fn is_paused(&self, node: usize) -> bool {

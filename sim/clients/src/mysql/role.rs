@@ -22,7 +22,12 @@ impl Session {
     }
 
     pub(crate) async fn is_writable(&mut self) -> Result<bool> {
-        Ok(self.show("variables", "'read_only'").await?.get("read_only") == "OFF")
+        if self.show("variables", "'read_only'").await?.get("read_only") == "OFF" {
+            return Ok(true);
+        }
+        // MaxScale sends `show` to a replica, but a query with this function to the primary.
+        let rows = self.query("select @@read_only, last_insert_id()").await?.unwrap_or_default().rows;
+        Ok(rows.first().and_then(|row| row.first()).is_some_and(|value| value == "0" || value == "OFF"))
     }
 
     pub(crate) async fn role(&mut self) -> Result<Role> {
@@ -36,6 +41,14 @@ impl Session {
         } else {
             Ok(if is_writable { Role::Primary } else { Role::Replica })
         }
+    }
+
+    /// Returns true for a server without Galera too.
+    pub(super) async fn is_in_its_group(&mut self) -> Result<bool> {
+        let status =
+            self.show("status", "'wsrep_provider_name', 'wsrep_ready', 'wsrep_cluster_status'").await?;
+        Ok(status.get("wsrep_provider_name").is_empty()
+            || (status.get("wsrep_ready"), status.get("wsrep_cluster_status")) == ("ON", "Primary"))
     }
 
     /// All nodes of Galera accept writes. The first of the primary component counts as the primary, as it does for MaxScale.

@@ -8,7 +8,7 @@ use crate::{Action, Cause, Protocol, Reply, Request, Role, Settings};
 fn opened(name: &str) -> (Settings, Vec<Step>) {
     let (protocol, steps) = match name {
         "redis" => (Protocol::Redis, vec![accept("a:1")]),
-        "postgresql" => (Protocol::Postgresql, postgresql::session("a:1", "f")),
+        "postgresql" => (Protocol::Postgresql, vec![accept("a:1"), answer("", postgresql::welcome())]),
         "mysql" => (Protocol::Mysql, mysql::session("a:1", "OFF")),
         _ => (Protocol::Etcd, vec![accept("a:1")]),
     };
@@ -64,6 +64,23 @@ fn a_write_without_an_answer_is_unknown_and_one_without_a_connection_has_failed(
         panic!("the outcome is not unknown");
     };
     assert_eq!(failure.reason, "a:1: refused (57P01)");
+}
+
+#[test]
+fn a_deadlock_of_galera_fails_a_write_only_inside_the_primary_component() {
+    let deadlock = |status: Vec<u8>| {
+        after("mysql", write(), &[answer("insert", mysql::error(1, 1213)), answer("wsrep", status)])
+    };
+    let status = |component| {
+        mysql::rows(&[
+            &["wsrep_provider_name", "Galera"],
+            &["wsrep_ready", "ON"],
+            &["wsrep_cluster_status", component],
+        ])
+    };
+    assert!(matches!(deadlock(status("Primary")), End::Failed(_)));
+    assert!(matches!(deadlock(status("non-Primary")), End::Unknown(_)));
+    assert!(matches!(deadlock(Vec::new()), End::Unknown(_)));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 /// An engine whose store is `local.tar`, and whose registry is `remote.tar`.
 const ENGINE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")/.." && echo "$*" >> calls
+[ -p /dev/stdout ] && [ -p /dev/stderr ] || { echo "a snap cannot write to the cache" >&2; exit 1; }
 case $1 in
   image) [ -f local.tar ] && cksum local.tar || { echo "No such image" >&2; exit 1; } ;;
   save) cat local.tar ;;
@@ -61,6 +62,101 @@ fn only_a_missing_image_is_pulled_and_only_on_request() {
         assert_eq!(files(&machine.pulling(), "app"), "a=1");
         assert_eq!(machine.calls("pull --platform linux/amd64 docker.io/library/app:latest"), 2);
     }
+}
+
+/// Writes an index for linux/amd64 and linux/arm64 into the layout `x`, and returns its descriptor.
+fn two_platforms(machine: &Machine) -> Value {
+    let foreign = json!({"digest": Digest::of(b""), "platform": {"os": "linux", "architecture": "arm64"}});
+    let own = machine.manifest("x", "amd64", "a=1", <[u8]>::to_vec);
+    let mut index = machine.blob("x", json!({"manifests": [own, foreign]}).to_string());
+    index["annotations"] = json!({REF_NAME: "app"});
+    index
+}
+
+#[test]
+fn an_image_that_docker_exports_in_part_is_downloaded_by_its_digest() {
+    let parts = [config("amd64", &[layer("a=1")]), layer("a=1")].map(|bytes| Digest::of(&bytes));
+    for missing in &parts {
+        let machine = Machine::new();
+        let index = two_platforms(&machine);
+        let id = index["digest"].as_str().unwrap();
+        machine.write("x/index.json", json!({"manifests": [index]}).to_string());
+        let manifest = json!({"config": {"digest": parts[0]}, "layers": [{"digest": parts[1]}]});
+        machine.write("copy/manifest.json", manifest.to_string());
+        machine.write("copy/version", "Directory Transport Version: 1.1");
+        let start = "#!/bin/sh\ncd \"$(dirname \"$0\")/..\" && echo \"$*\" >> calls\n";
+        machine.write("docker", format!("{start}case $1 in image) echo {id} ;; save) tar cC x . ;; esac"));
+        machine.write("skopeo", format!("{start}for last; do :; done; cp copy/* \"${{last#dir:}}\""));
+        let blob = missing.digits();
+        machine.shell(&format!(
+            "cp x/blobs/sha256/* copy; rm x/blobs/sha256/{blob}; install -Dt bin docker skopeo"
+        ));
+        refuses(&machine.store(&[]), "app", "from docker is incomplete");
+        assert_eq!(files(&machine.pulling(), "app"), "a=1");
+        assert_eq!(
+            (machine.calls(&format!("docker://docker.io/library/app@{id}")), machine.calls("library/app:")),
+            (1, 0)
+        );
+        assert_eq!(files(&machine.store(&[]), "app"), "a=1");
+    }
+}
+
+#[test]
+fn a_signature_beside_an_exported_image_is_not_taken_for_it() {
+    for sign in ["subject", "type", "name"] {
+        let machine = Machine::with_engine("docker");
+        let (mut index, mut payload) = (two_platforms(&machine), machine.blob("x", "{}"));
+        if sign == "type" {
+            payload["mediaType"] = json!("application/vnd.dev.cosign.simplesigning.v1+json");
+        }
+        let config = machine.blob("x", config("", &[b"{}".to_vec()]));
+        let mut signature = machine.blob("x", json!({"config": config, "layers": [payload]}).to_string());
+        if sign == "subject" {
+            signature["annotations"] = json!({"io.containerd.manifest.subject": index["digest"]});
+        }
+        if sign != "name" {
+            index["annotations"].take();
+        }
+        machine.write("x/index.json", json!({"manifests": [index, signature]}).to_string());
+        machine.shell("tar cf local.tar -C x .");
+        assert_eq!(files(&machine.store(&[]), "app"), "a=1", "{sign}");
+    }
+}
+
+#[test]
+fn a_large_export_arrives_whole_although_a_helper_keeps_the_pipes_open() {
+    let machine = Machine::with_engine("docker");
+    let content = format!("a={}", "0123456789".repeat(100_000));
+    machine.write("local.tar", saved("app", &[layer(&content)]));
+    // The helper ends when the test removes its folder.
+    machine.write("engine", format!("{ENGINE}\nwhile [ -f calls ]; do sleep 0.1; done &"));
+    machine.shell("install engine bin/docker");
+    assert!(files(&machine.store(&[]), "app") == content);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn an_export_ends_when_firedrill_is_killed() {
+    const FOLDER: &str = "FIREDRILL_TEST_EXPORT";
+    if let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) {
+        let store = Store::new(&[], false).apart(Cache::at(&folder.join("cache")), folder.join("bin"));
+        return drop(store.image("app"));
+    }
+    let machine = Machine::with_engine("docker");
+    // The engine holds a named pipe open for as long as it runs, and leaves a file if it runs to its end.
+    let export = "exec 3> alive; sleep 10 3>&-; touch survived";
+    machine.write("engine", ENGINE.replace("cat local.tar", export));
+    machine.shell("install engine bin/docker; mkfifo alive; touch local.tar");
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command
+        .arg("an_export_ends_when_firedrill_is_killed")
+        .env(FOLDER, machine.path(""))
+        .stdout(Stdio::null());
+    let mut firedrill = command.spawn().unwrap();
+    let alive = fs::File::open(machine.path("alive")).unwrap();
+    firedrill.kill().and_then(|()| firedrill.wait()).unwrap();
+    std::io::read_to_string(alive).unwrap();
+    assert!(!machine.path("survived").exists());
 }
 
 struct Registry(Child);
