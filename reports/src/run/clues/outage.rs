@@ -89,7 +89,7 @@ impl Outage {
     }
 
     /// Returns the primary if it went away when the outage began, with the time and the way in which it did.
-    fn lost_primary<'a>(&self, scene: &'a Scene) -> Option<(&'a Lane, SimTime, Absence)> {
+    fn lost_primary<'a>(&self, scene: &'a Scene) -> Option<LostPrimary<'a>> {
         let lane = scene.primary(self.shard, self.from).filter(|_| !scene.has_equals(self.shard))?;
         let absence = lane
             .absences
@@ -182,7 +182,39 @@ impl Outage {
             let text = format!("No replica was promoted after {}: {}", time(self.from), because(&blocker));
             return vec![clue("no-failover", "", self.from, text, ABOUT)];
         }
-        let Some((old, lost_at, how)) = self.lost_primary(scene) else { return Vec::new() };
+        let lost = self.lost_primary(scene);
+        Vec::from_iter(lost.and_then(|lost| {
+            self.after_return(scene, log, lost).or_else(|| self.last_step(scene, log, lost))
+        }))
+    }
+
+    fn is_late(&self, at: SimTime) -> bool {
+        2 * at.0.saturating_sub(self.from.0) > self.length()
+    }
+
+    fn successor<'a>(
+        &self,
+        scene: &'a Scene,
+        (old, lost_at, _): LostPrimary<'_>,
+    ) -> Option<(&'a Lane, SimTime)> {
+        scene.successor(self.shard, old.node, lost_at).filter(|(_, at)| *at <= self.until)
+    }
+
+    /// Explains an outage that went on long after its primary had returned without a failover.
+    fn after_return(&self, scene: &Scene, log: &Log, lost: LostPrimary<'_>) -> Option<Clue> {
+        let back =
+            return_of(lost).filter(|at| !self.is_late(*at) && self.successor(scene, lost).is_none())?;
+        let text = format!(
+            "{}. It was back at {}, but clients could not write until {}",
+            loss_of(lost),
+            time(back),
+            self.end()
+        );
+        Some(self.with_complaint(scene, log, clue("after-return", &lost.0.name, back, text, ABOUT), back))
+    }
+
+    fn last_step(&self, scene: &Scene, log: &Log, primary: LostPrimary<'_>) -> Option<Clue> {
+        let ((old, lost_at, _), lost) = (primary, loss_of(primary));
         let step =
             |wanted: Mark| {
                 let is_about_old = |mark: &MarkAt| mark.about.is_none_or(|about| about == old.node);
@@ -190,27 +222,10 @@ impl Outage {
                     it.mark == wanted && it.at >= lost_at && it.at <= self.until && is_about_old(it)
                 })
             };
-        let is_late = |at: SimTime| 2 * at.0.saturating_sub(self.from.0) > self.length();
         let after = |at: SimTime| seconds(at.0.saturating_sub(lost_at.0) as f64 / 1e3);
-        let lost = format!("{} was {} from {} on", old.name, how.word(), time(lost_at));
-        let successor = scene.successor(self.shard, old.node, lost_at).filter(|(_, at)| *at <= self.until);
         let quoting = |mark: &MarkAt, clue: Clue| Clue { line: log.line_at(mark.by, mark.at), ..clue };
-        let back = old.absences.iter().find(|it| it.from == lost_at).map(|it| it.until);
-        if let (None, Some(back)) = (successor, back.filter(|at| !is_late(*at))) {
-            let text = format!(
-                "{lost}. It was back at {}, but clients could not write until {}",
-                time(back),
-                self.end()
-            );
-            return vec![self.with_complaint(
-                scene,
-                log,
-                clue("after-return", &old.name, back, text, ABOUT),
-                back,
-            )];
-        }
-        let found = match (successor, step(Mark::Suspected), step(Mark::Declared)) {
-            (Some((new, at)), ..) if !is_late(at) => {
+        Some(match (self.successor(scene, primary), step(Mark::Suspected), step(Mark::Declared)) {
+            (Some((new, at)), ..) if !self.is_late(at) => {
                 let text = format!(
                     "{} took over at {}, but clients could not write until {}",
                     new.name,
@@ -219,8 +234,8 @@ impl Outage {
                 );
                 self.with_complaint(scene, log, clue("after-failover", &new.name, at, text, ABOUT), at)
             }
-            (Some(_), Some(first), _) | (Some(_), None, Some(first)) if is_late(first.at) => {
-                let text = match back.filter(|back| *back < first.at) {
+            (Some(_), Some(first), _) | (Some(_), None, Some(first)) if self.is_late(first.at) => {
+                let text = match return_of(primary).filter(|back| *back < first.at) {
                     Some(back) => format!(
                         "{} was back at {} but took no writes, and {} suspected it only at {}",
                         old.name,
@@ -248,23 +263,20 @@ impl Outage {
                 );
                 quoting(first, clue("no-agreement", &scene.name(first.by), first.at, text, ABOUT))
             }
-            (None, _, declared) => {
-                let ready = scene
-                    .copies(self.shard)
-                    .into_iter()
-                    .filter(|lane| lane.node != old.node && self.absence(lane).is_none());
-                let ready = Vec::from_iter(ready.map(|lane| &lane.name));
-                if ready.is_empty() {
-                    return Vec::new();
-                }
-                let declared = declared
-                    .map(|it| format!(" and was declared down at {}", time(it.at)))
-                    .unwrap_or_default();
-                let text = format!("{lost}{declared}, but {} did not take over", listed(&ready));
-                clue("no-failover", &old.name, lost_at, text, ABOUT)
-            }
-        };
-        vec![found]
+            (None, _, declared) => return self.no_takeover(scene, primary, declared),
+        })
+    }
+
+    fn no_takeover(&self, scene: &Scene, lost: LostPrimary<'_>, declared: Option<&MarkAt>) -> Option<Clue> {
+        let ready = scene
+            .copies(self.shard)
+            .into_iter()
+            .filter(|lane| lane.node != lost.0.node && self.absence(lane).is_none());
+        let ready = Vec::from_iter(ready.map(|lane| &lane.name));
+        let declared =
+            declared.map(|it| format!(" and was declared down at {}", time(it.at))).unwrap_or_default();
+        let text = format!("{}{declared}, but {} did not take over", loss_of(lost), listed(&ready));
+        (!ready.is_empty()).then(|| clue("no-failover", &lost.0.name, lost.1, text, ABOUT))
     }
 
     /// Names the connection on which the clients waited, or the error that they got.
@@ -281,4 +293,15 @@ impl Outage {
         }
         clue
     }
+}
+
+/// A primary with the time and the kind of its loss.
+type LostPrimary<'a> = (&'a Lane, SimTime, Absence);
+
+fn loss_of((old, lost_at, how): LostPrimary<'_>) -> String {
+    format!("{} was {} from {} on", old.name, how.word(), time(lost_at))
+}
+
+fn return_of((old, lost_at, _): LostPrimary<'_>) -> Option<SimTime> {
+    old.absences.iter().find(|it| it.from == lost_at).map(|it| it.until)
 }
