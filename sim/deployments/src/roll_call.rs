@@ -168,7 +168,8 @@ fn questions_for_program(node: usize, port: u16, program: &Program) -> Vec<Quest
     let of_product = |product: &Product| {
         let port = if product.purpose == Purpose::Manager { product.port } else { port };
         let login = Login { user: String::new(), password: setting("requirepass ") };
-        let member = Member { node, port, login, group: setting("sentinel monitor "), ..Member::default() };
+        let (group, environment) = (setting("sentinel monitor "), launch.command.environment.clone());
+        let member = Member { node, port, login, group, environment, ..Member::default() };
         questions(product, &member).expect("a test checks the built-in folders")
     };
     products.into_values().flat_map(of_product).collect()
