@@ -211,6 +211,21 @@ secrets: {login: {file: login}}
 
     #[test]
     #[ignore = "needs the images of .ci/images"]
+    fn stopped_containers_release_their_addresses_and_give_no_route() {
+        let folder = project("compose-probes");
+        folder.write("compose.yaml", include_str!("compose/probes/compose.yaml"));
+        folder.run("new --from compose.yaml --real --out drills", 0);
+        folder.write("drills/probes.json", include_str!("compose/probes/probes.json"));
+        let seen = ["probe address: changed", "address of a stopped container: No route to host"];
+        assert!(
+            !folder
+                .says("replay drills/probes.json --real --seed 1 --logs", 0, &seen)
+                .contains("address: kept")
+        );
+    }
+
+    #[test]
+    #[ignore = "needs the images of .ci/images"]
     fn kept_drills_follow_the_file_and_cannot_pass_with_a_part_left_out() {
         let folder = project("compose-new");
         // The drills must find the Compose file even from a folder that is a link.

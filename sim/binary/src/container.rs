@@ -18,6 +18,8 @@ pub struct Container {
     /// The names that lead to it on each of its networks, in small letters. A reverse look-up gives the first one.
     pub networks: BTreeMap<String, Vec<String>>,
     pub prefix_length: u8,
+    /// Docker chooses its address, and may choose another at a restart.
+    pub has_dynamic_address: bool,
     /// The host's address in its network, unless it is on the host's own network.
     pub gateway: Option<std::net::Ipv4Addr>,
     /// The addresses of the host that lead to its TCP ports.
@@ -78,6 +80,7 @@ impl Container {
             stop_signal: 15,
             networks: BTreeMap::new(),
             prefix_length: 16,
+            has_dynamic_address: false,
             gateway: None,
             published: BTreeMap::new(),
             optional_dependencies: Vec::new(),

@@ -18,6 +18,8 @@ mod container;
 mod fingerprint;
 pub mod orchestration;
 mod program;
+#[doc(hidden)]
+pub mod real_time;
 pub mod roll_call;
 mod sandbox;
 mod snapshots;
@@ -65,6 +67,9 @@ pub struct Deployment {
     pub containers: BTreeMap<usize, Container>,
     /// Decides which pods run, and where.
     pub orchestration: Option<orchestration::Orchestration>,
+    /// Runs the containers in real time, in the place of the simulation.
+    #[doc(hidden)]
+    pub engine: Option<Box<dyn real_time::ContainerEngine>>,
     /// Decides when the containers are ready for the run.
     pub watcher: Option<Watcher>,
     /// The questions that a roll call asks. A watcher may replace them.

@@ -14,6 +14,8 @@ pub struct Findings {
     pub software: String,
     pub digests: BTreeMap<String, String>,
     pub passwords: BTreeSet<String>,
+    /// The processes of each container at the end of a survey.
+    pub(crate) processes: Vec<Vec<firedrill_binary::Running>>,
     pub(crate) survey: Option<compose::Survey>,
     pub(crate) survey_of_pods: Option<kubernetes::Survey>,
 }

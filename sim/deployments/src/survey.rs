@@ -24,6 +24,15 @@ impl compose::Config {
     pub fn surveyed(&self) -> Result<compose::Survey, String> {
         survey(&self.before_survey()?, |findings| findings.survey)
     }
+
+    /// Starts the project once, and returns the processes of each container when the cluster has formed.
+    ///
+    /// # Errors
+    /// Fails as [`surveyed`](Self::surveyed) does.
+    #[doc(hidden)]
+    pub fn processes(&self) -> Result<Vec<Vec<firedrill_binary::Running>>, String> {
+        survey(&self.before_survey()?, |findings| findings.survey.map(|_| findings.processes))
+    }
 }
 
 impl kubernetes::Config {

@@ -34,6 +34,13 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct JobId(u64);
 
+impl JobId {
+    /// Names a job that a real engine runs.
+    pub fn of_engine(ticket: u64) -> JobId {
+        JobId(1 << 63 | ticket)
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct Job {
     pub(super) leader: ProcessId,

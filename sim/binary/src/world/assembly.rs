@@ -3,6 +3,7 @@
 
 use super::models::{Models, ModelsOf};
 use super::programs::RealNode;
+use super::real_time::RealTime;
 use super::{BinaryWorld, Member, Shared, Task, built_in, dns, docker, images};
 use crate::linux::cpu::Cpu;
 use crate::linux::{Linux, NodeSpec};
@@ -151,7 +152,8 @@ impl Servers {
             }
             programs.insert(at, RealNode::new(program, additions.remove(&at).unwrap_or_default(), disk));
         }
-        let managed = |(at, container)| (at, docker::Managed::new(container, at, settings.seed));
+        let address = |at: usize| hosts[usize::from(members[at].host.0)].ip;
+        let managed = |(at, container)| (at, docker::Managed::new(container, at, address(at), settings.seed));
         let containers: docker::Containers = deployment.containers.into_iter().map(managed).collect();
         let docker_hosts = containers.keys().map(|at| members[*at].host).collect();
         let mut world = BinaryWorld {
@@ -163,6 +165,7 @@ impl Servers {
                 names,
                 containers,
                 pods: None,
+                real_time: deployment.engine.map(|engine| RealTime::new(engine).into()),
                 happenings: Vec::new(),
                 notes: settings.notes,
             },

@@ -254,11 +254,16 @@ impl BinaryWorld {
             self.shared.members.get(usize::from(from)).is_some_and(|it| it.class == NodeClass::Data)
         };
         let carried = self.shared.linux.net.carried();
+        let in_real_time = self.shared.real_time.iter().flat_map(|real| &real.carried);
+        let in_real_time = in_real_time
+            .filter(move |((_, to), _)| *to == client)
+            .map(|((from, _), bytes)| (*from as u16, *bytes));
         carried
             .filter(move |((from, to), _)| {
                 Self::node_of(*to) == Some(NodeIndex(client as u16)) && is_data(*from)
             })
             .map(|((from, _), bytes)| (from, bytes))
+            .chain(in_real_time.filter(move |(from, _)| is_data(*from)))
     }
 
     /// The address of the node that has answered the open operation, if only one has sent the client anything meanwhile.
@@ -417,7 +422,7 @@ impl BinaryWorld {
         let target = target.filter(|node| self.shared.linux.has_power(self.shared.members[*node].host));
         let target =
             target.filter(|node| self.takes_commands(*node)).map(|node| (node, self.on_node(node, command)));
-        match target.and_then(|(node, command)| self.shared.linux.start_job(node, &command, false).ok()) {
+        match target.and_then(|(node, command)| self.shared.start_command(node, &command).ok()) {
             Some(job) => {
                 self.jobs.insert(job, Purpose::Order);
                 self.orders.insert(job, order);

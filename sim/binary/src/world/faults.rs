@@ -7,6 +7,9 @@ use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, HostIndex};
 
 impl BinaryWorld {
     pub(super) fn inject(&mut self, fault: FaultId, action: &Action) {
+        if self.shared.real_time.is_some() && self.inject_in_real_time(fault, action) {
+            return;
+        }
         let (linux, names) = (&mut self.shared.linux, &mut self.shared.names);
         match action {
             Action::Kill(node) | Action::Terminate(node) | Action::Pause { node, .. }
@@ -28,7 +31,7 @@ impl BinaryWorld {
                     self.shared.announce_life(usize::from(node.0), Life::Paused);
                 }
             }
-            Action::Start { node, data } => self.start(usize::from(node.0), *data),
+            Action::Start { node, data } => self.start_in_any_order(usize::from(node.0), *data),
             Action::LoseHost(host) => {
                 if linux.lose_power(*host) {
                     linux.count_effect(fault);
@@ -54,6 +57,7 @@ impl BinaryWorld {
             Action::Readdress { host, to } => {
                 linux.net.readdress(*host, *to);
                 self.shared.hosts[usize::from(host.0)].ip = *to;
+                self.shared.fix_address(*host);
             }
             Action::HideNames(ip) => names.hide(fault, *ip),
             Action::PointNames { from, to } => names.point(*from, *to),
@@ -77,7 +81,9 @@ impl BinaryWorld {
         self.shared.forget_link_faults(fault);
         self.wake_orchestrator();
         self.update_hosts_files();
-        for node in self.shared.linux.heal(fault) {
+        let resumed = self.shared.linux.heal(fault);
+        self.heal_in_real_time(fault, &resumed);
+        for node in resumed {
             if self.shared.members[node].is_up {
                 self.shared.announce_life(node, Life::Resumed);
                 self.models.resume(&mut self.shared, node);
@@ -98,6 +104,9 @@ impl BinaryWorld {
         let host = self.shared.members[node].host;
         if self.shared.linux.boot(host) {
             self.name_servers.open(&mut self.shared.linux.net, host);
+        }
+        if self.shared.real_time.is_none() {
+            self.shared.take_lowest_address(node);
         }
         self.shared.announce_life(node, Life::Up);
         self.roll.see_start(node, self.shared.linux.now());

@@ -1,6 +1,6 @@
 //! The world that the harness drives. Real programs (`programs`) and models such as the load's clients (`models`) share the
 //! simulated Linux's network and clocks. `faults` maps the harness's actions onto them, and `docker` manages the programs that
-//! run in containers. `pods` lets an orchestrator manage them instead.
+//! run in containers. `pods` lets an orchestrator manage them instead, and `real_time` a real engine.
 
 mod assembly;
 mod built_in;
@@ -15,6 +15,7 @@ mod models;
 mod monitors;
 mod pods;
 mod programs;
+mod real_time;
 mod roll_call;
 mod snapshot;
 mod start;
@@ -69,6 +70,7 @@ struct Shared {
     names: Names,
     containers: docker::Containers,
     pods: Option<Box<pods::Pods>>,
+    real_time: Option<Box<real_time::RealTime>>,
     happenings: Vec<Happening>,
     /// Whether anyone reads notes.
     notes: bool,
@@ -79,6 +81,7 @@ struct Shared {
 enum Task {
     Alarm(u64),
     Start(usize),
+    StartWith(usize, Data),
     /// Starts a program again, unless something else has started it since it ended for this time.
     Restart {
         node: usize,
@@ -245,7 +248,9 @@ impl BinaryWorld {
 
     fn step_until(&mut self, alarm: Option<u64>) -> bool {
         let (next_task, linux) = (self.next_task(), &mut self.shared.linux);
-        if next_task.is_some_and(|at| at <= linux.now()) {
+        if self.shared.real_time.is_some() {
+            self.step_in_real_time(alarm);
+        } else if next_task.is_some_and(|at| at <= linux.now()) {
             let (_, task) = self.tasks.pop_first().expect("one is due");
             self.perform(task);
         } else if linux.run_slice(next_task.into_iter().chain(alarm).min()) {
@@ -265,6 +270,7 @@ impl BinaryWorld {
         match task {
             Task::Alarm(tag) => self.shared.happenings.push(Happening::Alarm(tag)),
             Task::Start(node) => self.start(node, Data::Kept),
+            Task::StartWith(node, data) => self.start(node, data),
             Task::Restart { node, starts } => {
                 if self.programs[&node].starts == starts
                     && self.shared.linux.has_power(self.shared.members[node].host)

@@ -4,6 +4,8 @@ use super::built_in::User;
 use super::{BinaryWorld, Purpose, Task, owner};
 use crate::Query;
 use crate::linux::JobId;
+use crate::real_time::{Order, Ticket};
+use firedrill_clients::Address;
 use firedrill_contract::{Mark, Observation, Role};
 use firedrill_simulator::shared::net::SocketId;
 use std::io::ErrorKind;
@@ -71,6 +73,12 @@ enum Way {
     /// The request is taken when it has been sent.
     Socket {
         socket: SocketId,
+        request: Option<Vec<u8>>,
+        is_complete: fn(&[u8]) -> bool,
+    },
+    /// The same through a real engine.
+    Stream {
+        ticket: Ticket,
         request: Option<Vec<u8>>,
         is_complete: fn(&[u8]) -> bool,
     },
@@ -157,6 +165,14 @@ impl BinaryWorld {
 
     fn pose(&mut self, key: Key, query: Query) -> Result<(), String> {
         let way = match query {
+            Query::Exchange { port, request, is_complete } if self.shared.real_time.is_some() => {
+                let to = Address { host: self.shared.present_ip(key.node).to_string(), port };
+                Way::Stream {
+                    ticket: self.shared.real_time().connect(None, to),
+                    request: Some(request),
+                    is_complete,
+                }
+            }
             Query::Exchange { port, request, is_complete } => {
                 let to = SocketAddr::from((self.shared.ip_of(key.node), port));
                 let net = &mut self.shared.linux.net;
@@ -171,7 +187,7 @@ impl BinaryWorld {
             }
             Query::Log => return Ok(()),
             Query::Command(command) => {
-                let started = self.shared.linux.start_job(key.node, &command, false);
+                let started = self.shared.start_command(key.node, &command);
                 let job = started.map_err(|error| format!("cannot run `{}`: {error}", command.program()))?;
                 self.jobs.insert(job, Purpose::Query(key));
                 Way::Job(job)
@@ -248,6 +264,30 @@ impl BinaryWorld {
         self.finish_query(key, Some(succeeded));
     }
 
+    pub(super) fn real_exchange_changed(&mut self, changed: Ticket) {
+        let is_it = |(_, asked): &(&Key, &mut Asked)| matches!(asked.way, Way::Stream { ticket, .. } if ticket == changed);
+        let Some((key, Asked { way: Way::Stream { request, is_complete, .. }, reply })) =
+            self.queries.iter_mut().find(is_it)
+        else {
+            return;
+        };
+        let real = self.shared.real_time();
+        let Some(stream) = real.streams.get_mut(&changed) else { return };
+        reply.append(&mut stream.input);
+        let succeeded = match stream.end {
+            _ if request.is_none() && (is_complete(reply) || reply.len() >= REPLY_MAX) => true,
+            Some(why) => why == ErrorKind::UnexpectedEof,
+            None => {
+                return request
+                    .take()
+                    .into_iter()
+                    .for_each(|bytes| real.engine.order(Order::Send(changed, bytes)));
+            }
+        };
+        let key = *key;
+        self.finish_query(key, Some(succeeded));
+    }
+
     /// A built-in client has got a reply, or has failed for this reason.
     pub(super) fn finish_role_query(&mut self, key: Key, reply: Result<String, String>) {
         let (Ok(text) | Err(text)) = &reply;
@@ -275,6 +315,7 @@ impl BinaryWorld {
         let Asked { way, reply } = self.queries.remove(&key)?;
         match way {
             Way::Socket { socket, .. } => self.shared.linux.net.close(socket),
+            Way::Stream { ticket, .. } => self.shared.real_time().close(ticket),
             Way::BuiltIn { has_answered: true } => {}
             Way::BuiltIn { has_answered: false } => self.stop_built_in(User::Monitor(key.of_all_rounds())),
             Way::Job(job) => {
@@ -331,7 +372,9 @@ impl BinaryWorld {
                     .filter(|(_, fact)| {
                         !(is_stale && matches!(fact, Observation::Mark { mark: Mark::Promoted, .. }))
                     })
-                    .for_each(|(shard, fact)| self.announce(key.node, shard, fact));
+                    .for_each(|(shard, fact)| {
+                        self.announce(key.node, shard, self.shared.with_identity(key.node, &reply, fact))
+                    });
             }
         }
         self.ask_later(key);

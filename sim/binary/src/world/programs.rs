@@ -149,7 +149,9 @@ impl BinaryWorld {
     }
 
     fn launch(&mut self, node: usize, launch: &Launch) -> std::io::Result<JobId> {
-        if self.is_container(node) {
+        if let Some(real) = &mut self.shared.real_time {
+            return Ok(JobId::of_engine(real.ticket()));
+        } else if self.is_container(node) {
             self.attach(node);
         }
         if self.has_sandbox(node) {
@@ -180,7 +182,7 @@ impl BinaryWorld {
         self.forget_sent(node);
         self.stop_built_in(super::built_in::User::Load(node));
         let Some(job) = self.real(node).job.take() else { return };
-        if self.is_container(node) {
+        if self.is_container(node) && self.shared.real_time.is_none() {
             self.detach(node);
         }
         if self.real(node).program.leaves_children {
@@ -250,7 +252,7 @@ impl BinaryWorld {
         (real.exit, real.ended_at) = (Some(exit), Some((real.ended_at.map_or(now, |(first, _)| first), now)));
         self.keep_start_line(node, &format!("[ended with {exit}]"));
         self.end(node, Life::Exited);
-        if is_container {
+        if is_container && self.shared.real_time.is_none() {
             self.container_ended(node, exit);
         } else if let Some(pause) = restart_after.filter(|_| !is_ending) {
             self.plan_after(pause, Task::Restart { node, starts });
@@ -302,7 +304,9 @@ impl BinaryWorld {
         }
         // Processes that outlive their program still write to its log, which then says nothing about the program.
         let facts = if self.real(node).job.is_some() { self.real(node).log.read(&line) } else { Vec::new() };
-        facts.into_iter().for_each(|(shard, fact)| self.announce(node, shard, fact));
+        facts.into_iter().for_each(|(shard, fact)| {
+            self.announce(node, shard, self.shared.with_identity(node, &line, fact))
+        });
         let real = self.real(node);
         let passes = |check: &Monitor<bool>| matches!(check.query, Query::Log) && (check.read)(true, &line);
         real.is_ready |= real.program.ready.as_ref().is_some_and(passes);

@@ -41,6 +41,7 @@ impl Snapshot {
                 names: shared.names.clone(),
                 containers: shared.containers.clone(),
                 pods: shared.pods.clone(),
+                real_time: None,
                 happenings: shared.happenings.clone(),
                 notes: shared.notes,
             },

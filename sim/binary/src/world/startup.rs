@@ -63,11 +63,17 @@ impl Startup for BinaryWorld {
     }
 
     fn running(&mut self, node: usize) -> Vec<Running> {
-        self.shared.linux.running(node)
+        match &mut self.shared.real_time {
+            Some(real) => real.engine.running(node),
+            None => self.shared.linux.running(node),
+        }
     }
 
     fn read_file(&mut self, node: usize, path: &str) -> Option<Vec<u8>> {
-        self.shared.linux.read_file(node, path)
+        match &mut self.shared.real_time {
+            Some(real) => real.engine.read_file(node, path),
+            None => self.shared.linux.read_file(node, path),
+        }
     }
 
     fn ask(&mut self, node: usize, query: Query) -> Option<(bool, String)> {

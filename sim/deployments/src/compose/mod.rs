@@ -6,6 +6,7 @@
 
 mod description;
 mod plan;
+mod real_time;
 mod start;
 mod survey;
 

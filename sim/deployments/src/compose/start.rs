@@ -49,11 +49,12 @@ pub(super) fn prepare(
     let passwords = plan.passwords().iter().map(str::to_owned).collect();
     findings.replace(Findings { digests: plan.digests(), passwords, ..Findings::default() });
     real.deployment.watcher = Some(Box::new(move |world| {
-        let Findings { software, passwords, survey, .. } = &mut *findings.borrow_mut();
+        let Findings { software, passwords, survey, processes, .. } = &mut *findings.borrow_mut();
         let mut watch = Watch::new(world, &subject, clients, passwords);
         let formation = watch.await_cluster()?;
         *software = watch.software(&formation);
         if !config.is_surveyed() {
+            *processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
             *survey = Some(Survey::new(&plan, &subject, &config, &formation, software));
             return Err(SURVEYED.to_owned());
         }

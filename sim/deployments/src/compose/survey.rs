@@ -131,8 +131,8 @@ fn stop_grace(service: &Service) -> Span {
 
 fn assumed(plan: &Plan) -> Vec<String> {
     let of_docker = [
-        "a container returns with its old address, and an operator starts it after a fault if no restart policy does",
-        "the look-up of a stopped container's name fails at once (Docker asks the host's name server, which can take seconds)",
+        "an operator starts a container that a fault has ended, if no restart policy does",
+        "the look-up of a stopped container's name fails at once (a host's slow name server can make it take seconds)",
     ];
     let guessed = plan.host_address.filter(|_| plan.hints.host_address.is_none()).map(|address| {
         format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)")

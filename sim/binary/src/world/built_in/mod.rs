@@ -9,10 +9,11 @@ mod roles;
 mod sockets;
 
 use super::{BinaryWorld, Task, monitors, owner};
+use crate::real_time::Ticket;
 use firedrill_clients::{Cause, Failure, Reply, Request, Settings};
 use firedrill_contract::{Random, stream};
 use firedrill_simulator::shared::net::SocketId;
-use sockets::Driver;
+use sockets::{Driver, Socket};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -73,7 +74,11 @@ impl BuiltIn {
     }
 
     pub(super) fn user_of(&self, socket: SocketId) -> Option<User> {
-        self.drivers.iter().find(|(_, driver)| driver.has(socket)).map(|(user, _)| *user)
+        self.drivers.iter().find(|(_, driver)| driver.has(Socket::Simulated(socket))).map(|(user, _)| *user)
+    }
+
+    pub(super) fn user_of_ticket(&self, ticket: Ticket) -> Option<User> {
+        self.drivers.iter().find(|(_, driver)| driver.has(Socket::Real(ticket))).map(|(user, _)| *user)
     }
 }
 

@@ -22,7 +22,7 @@ impl BinaryWorld {
             self.start_built_in(user, settings, (key.node, owner::MONITOR));
         }
         self.built_in.rounds.entry(user).or_insert((key, now)).0 = key;
-        let server = Address { host: self.shared.ip_of(key.node).to_string(), port };
+        let server = Address { host: self.shared.present_ip(key.node).to_string(), port };
         self.begin_request(user, Request::Role(server), now + patience.as_nanos() as u64);
     }
 

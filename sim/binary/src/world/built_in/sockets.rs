@@ -1,6 +1,8 @@
-//! Executes the effects of one built-in client on the simulated network, and reports what happens to its sockets.
+//! Executes the effects of one built-in client on the simulated network or through a real engine, and reports what happens to its sockets.
 
 use super::journaled::JournaledClient;
+use crate::real_time::{Order, Ticket};
+use crate::world::real_time::RealTime;
 use crate::world::{Shared, models};
 use firedrill_clients::{Address, ConnectionId, Effect, Event, Failure, Reply};
 use firedrill_contract::LookedUp;
@@ -22,9 +24,15 @@ pub(super) struct Driver {
     last_used: Option<ConnectionId>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Socket {
+    Simulated(SocketId),
+    Real(Ticket),
+}
+
 #[derive(Clone)]
 struct Link {
-    socket: SocketId,
+    socket: Socket,
     server: Address,
     stage: Stage,
     /// The bytes that the socket has not taken yet.
@@ -66,7 +74,7 @@ impl Driver {
         }
     }
 
-    pub(super) fn has(&self, socket: SocketId) -> bool {
+    pub(super) fn has(&self, socket: Socket) -> bool {
         self.links.values().any(|link| link.socket == socket)
     }
 
@@ -79,9 +87,7 @@ impl Driver {
         let (now, mut progress) = (world.linux.now(), Progress::default());
         loop {
             for (id, link) in &mut self.links {
-                if let Err(why) =
-                    link.serve(&mut world.linux.net, now, &mut |event| self.client.deliver(*id, event))
-                {
+                if let Err(why) = link.serve(world, now, &mut |event| self.client.deliver(*id, event)) {
                     link.stage = Stage::Ended;
                     self.client.deliver(*id, Event::Ended(why));
                 }
@@ -106,12 +112,7 @@ impl Driver {
     fn execute(&mut self, world: &mut Shared, effect: Effect) {
         match effect {
             Effect::Connect(id, to) => {
-                let (stage, net) = (resolve(world, self.node, &to), &mut world.linux.net);
-                let socket = net.tcp_socket(world.members[self.node].host, self.owner);
-                net.set_options(
-                    socket,
-                    Options { no_delay: true, user_timeout: self.user_timeout, ..Options::default() },
-                );
+                let (socket, stage) = self.open(world, &to);
                 self.links.insert(id, Link { socket, server: to, stage, output: Vec::new() });
                 self.last_used = Some(id);
             }
@@ -119,10 +120,22 @@ impl Driver {
                 self.last_used = Some(id);
                 self.links.get_mut(&id).into_iter().for_each(|link| link.output.extend(&bytes))
             }
-            Effect::Close(id) => {
-                self.links.remove(&id).into_iter().for_each(|link| link.close(&mut world.linux.net))
-            }
+            Effect::Close(id) => self.links.remove(&id).into_iter().for_each(|link| link.close(world)),
         }
+    }
+
+    fn open(&self, world: &mut Shared, to: &Address) -> (Socket, Stage) {
+        if let Some(real) = &mut world.real_time {
+            let client = Some(self.node).filter(|node| !world.containers.contains_key(node));
+            return (Socket::Real(real.connect(client, to.clone())), Stage::Connecting);
+        }
+        let (stage, net) = (resolve(world, self.node, to), &mut world.linux.net);
+        let socket = net.tcp_socket(world.members[self.node].host, self.owner);
+        net.set_options(
+            socket,
+            Options { no_delay: true, user_timeout: self.user_timeout, ..Options::default() },
+        );
+        (Socket::Simulated(socket), stage)
     }
 
     pub(super) fn close(mut self, world: &mut Shared) {
@@ -131,7 +144,7 @@ impl Driver {
                 self.links.get_mut(&id).into_iter().for_each(|link| link.output.extend(&farewell));
             }
         });
-        self.links.into_values().for_each(|link| link.close(&mut world.linux.net));
+        self.links.into_values().for_each(|link| link.close(world));
     }
 }
 
@@ -163,42 +176,84 @@ fn resolve(world: &mut Shared, node: usize, Address { host, port }: &Address) ->
 
 impl Link {
     /// Takes the connection as far as it can go now. An error ends it.
-    fn serve(&mut self, net: &mut Net, now: u64, tell: &mut dyn FnMut(Event<'_>)) -> Result<(), ErrorKind> {
+    fn serve(
+        &mut self,
+        world: &mut Shared,
+        now: u64,
+        tell: &mut dyn FnMut(Event<'_>),
+    ) -> Result<(), ErrorKind> {
+        let (socket, net) = match self.socket {
+            Socket::Simulated(socket) => (socket, &mut world.linux.net),
+            Socket::Real(ticket) => return self.serve_in_real_time(world.real_time(), ticket, tell),
+        };
         if let Stage::Resolving(until, address) = self.stage
             && until <= now
         {
-            net.connect(self.socket, address.ok_or(ErrorKind::NotFound)?)?;
+            net.connect(socket, address.ok_or(ErrorKind::NotFound)?)?;
             self.stage = Stage::Connecting;
         }
-        if matches!(self.stage, Stage::Connecting) && unless_blocked(net.connected(self.socket))?.is_some() {
+        if matches!(self.stage, Stage::Connecting) && unless_blocked(net.connected(socket))?.is_some() {
             self.stage = Stage::Open;
             tell(Event::Connected);
         }
         if !matches!(self.stage, Stage::Open) {
             return Ok(());
         }
-        while let Some(bytes) = unless_blocked(net.receive(self.socket))? {
+        while let Some(bytes) = unless_blocked(net.receive(socket))? {
             if bytes.is_empty() {
                 return Err(ErrorKind::UnexpectedEof);
             }
             tell(Event::Received(bytes));
-            net.consume(self.socket, usize::MAX);
+            net.consume(socket, usize::MAX);
         }
-        self.flush(net)
+        self.flush(net, socket)
     }
 
-    fn flush(&mut self, net: &mut Net) -> Result<(), ErrorKind> {
+    fn serve_in_real_time(
+        &mut self,
+        real: &mut RealTime,
+        ticket: Ticket,
+        tell: &mut dyn FnMut(Event<'_>),
+    ) -> Result<(), ErrorKind> {
+        let Some(stream) = real.streams.get_mut(&ticket) else { return Ok(()) };
+        if stream.is_connected && matches!(self.stage, Stage::Connecting) {
+            self.stage = Stage::Open;
+            tell(Event::Connected);
+        }
+        if !stream.input.is_empty() {
+            tell(Event::Received(&std::mem::take(&mut stream.input)));
+        }
+        stream.end.take().map_or(Ok(()), Err)?;
+        self.flush_in_real_time(real, ticket);
+        Ok(())
+    }
+
+    fn flush(&mut self, net: &mut Net, socket: SocketId) -> Result<(), ErrorKind> {
         if !self.output.is_empty() {
-            let taken = unless_blocked(net.send(self.socket, &self.output))?;
+            let taken = unless_blocked(net.send(socket, &self.output))?;
             self.output.drain(..taken.unwrap_or(0));
         }
         Ok(())
     }
 
-    fn close(mut self, net: &mut Net) {
-        // A farewell that cannot be sent is of no consequence.
-        let _ = self.flush(net);
-        net.close(self.socket);
+    fn flush_in_real_time(&mut self, real: &mut RealTime, ticket: Ticket) {
+        if matches!(self.stage, Stage::Open) && !self.output.is_empty() {
+            real.engine.order(Order::Send(ticket, std::mem::take(&mut self.output)));
+        }
+    }
+
+    fn close(mut self, world: &mut Shared) {
+        match self.socket {
+            Socket::Simulated(socket) => {
+                // A farewell that cannot be sent is of no consequence.
+                let _ = self.flush(&mut world.linux.net, socket);
+                world.linux.net.close(socket);
+            }
+            Socket::Real(ticket) => {
+                self.flush_in_real_time(world.real_time(), ticket);
+                world.real_time().close(ticket);
+            }
+        }
     }
 }
 

@@ -38,7 +38,9 @@ impl BinaryWorld {
     }
 
     pub(super) fn plan_health_check(&mut self, node: usize) {
-        if let Some((check, is_starting)) = self.health_check_of(node) {
+        if let Some((check, is_starting)) =
+            self.health_check_of(node).filter(|_| self.shared.real_time.is_none())
+        {
             self.plan_chore(
                 node,
                 if is_starting { check.start_interval } else { check.interval },
@@ -104,11 +106,23 @@ impl BinaryWorld {
             }
         }
         if health.verdict != before {
-            let note =
-                if health.verdict == Some(true) { "is healthy".to_owned() } else { health.complaint() };
-            self.announce(node, Shard(0), Observation::Note(note));
+            self.announce_health(node);
             self.start_due_containers();
         }
         self.plan_health_check(node);
+    }
+
+    fn announce_health(&mut self, node: usize) {
+        let health = &self.managed(node).health;
+        let note = if health.verdict == Some(true) { "is healthy".to_owned() } else { health.complaint() };
+        self.announce(node, Shard(0), Observation::Note(note));
+    }
+
+    /// A real engine has changed its verdict on a container.
+    pub(in crate::world) fn see_real_health(&mut self, node: usize, verdict: Result<(), String>) {
+        let health = &mut self.managed(node).health;
+        health.verdict = Some(verdict.is_ok());
+        health.last_failure = verdict.err().map(|output| format!("failed: {output}")).unwrap_or_default();
+        self.announce_health(node);
     }
 }

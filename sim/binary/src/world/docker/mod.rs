@@ -1,6 +1,7 @@
 //! Does for containers what Docker and Compose do: starts them in the order of their dependencies, and restarts them by their
-//! policies. `health` checks them, `network` gives them their names, and `ports` publishes them.
+//! policies. `health` checks them, `addresses` numbers them, `network` gives them their names, and `ports` publishes them.
 
+mod addresses;
 mod health;
 mod network;
 mod ports;
@@ -28,6 +29,8 @@ pub(super) struct Managed {
     pub(super) spec: Container,
     /// The time that its first start takes. It is taken when the dependencies allow that start.
     first_start: Option<Duration>,
+    /// Its first address, if a restart may give it another.
+    pub(super) identity: Option<std::net::Ipv4Addr>,
     /// Its names resolve.
     is_attached: bool,
     /// Its address answers no packet, although its machine may have power.
@@ -75,9 +78,10 @@ impl BackOff {
 }
 
 impl Managed {
-    pub(super) fn new(spec: Container, node: usize, seed: u64) -> Managed {
+    pub(super) fn new(spec: Container, node: usize, address: std::net::Ipv4Addr, seed: u64) -> Managed {
         let jitter = stream(seed, PURPOSE_STARTS, node as u32, 0).between(0, START_JITTER);
         Managed {
+            identity: spec.has_dynamic_address.then_some(address),
             spec,
             first_start: Some(Container::START_TIME + Duration::from_nanos(jitter)),
             is_attached: false,
@@ -143,6 +147,9 @@ impl BinaryWorld {
 
     /// Starts the containers whose dependencies allow it. The world ends if one never will, as `docker compose up` does.
     pub(super) fn start_due_containers(&mut self) {
+        if self.shared.real_time.is_some() {
+            return;
+        }
         let waiting = self.shared.containers.iter().filter(|(_, managed)| managed.first_start.is_some());
         for node in waiting.map(|(node, _)| *node).collect::<Vec<_>>() {
             let mut is_due = true;
@@ -206,6 +213,13 @@ impl BinaryWorld {
             self.plan_after(pause + Container::START_TIME, Task::Restart { node, starts });
         }
         self.start_due_containers();
+    }
+
+    /// A container of a real engine has ended, and that engine applies its policy.
+    pub(super) fn see_real_end(&mut self, node: usize, exit: Exit, restarts: bool) {
+        let (has_begun, managed) = (self.has_begun, self.managed(node));
+        (managed.exit, managed.is_finished, managed.health.verdict) = (Some(exit), !restarts, None);
+        managed.is_job = !restarts && !has_begun;
     }
 
     fn plan_chore(&mut self, node: usize, after: Duration, chore: Chore) {

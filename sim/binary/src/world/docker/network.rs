@@ -5,6 +5,7 @@ use super::{Chore, Managed};
 use crate::world::dns::address_in;
 use crate::world::{BinaryWorld, Shared};
 use firedrill_simulator::world::{FaultId, HostIndex};
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
@@ -63,7 +64,7 @@ impl Shared {
         // Faults know a container by the name of its node.
         let address = |node: usize| address_in(self.names.look_up(asker, zone, &self.members[node].name).0);
         let named = self.attached().filter(|node| self.is_called(*node, &name, asker));
-        (named.filter_map(address).collect(), self.names.look_up(asker, zone, "").1)
+        (named.filter_map(address).map(|ip| self.moved(ip)).collect(), self.names.look_up(asker, zone, "").1)
     }
 
     /// The answer to a reverse look-up.
@@ -128,6 +129,7 @@ impl BinaryWorld {
             self.shared.linux.net.power_on(host);
             self.name_servers.open(&mut self.shared.linux.net, host);
         }
+        self.shared.linux.net.return_to_link(host);
         self.managed(node).is_attached = true;
         self.managed(node).has_proxy = true;
         self.shared.publish_ports();
@@ -139,7 +141,8 @@ impl BinaryWorld {
         self.plan_chore(node, UNPLUG_AFTER, Chore::Unplug);
     }
 
-    /// Removes the network namespace of a stopped container, so that connections to it time out and are not refused.
+    /// Removes the network namespace of a stopped container, so that connections to it are not refused. They wait until their
+    /// machine has given up asking for it.
     pub(super) fn unplug(&mut self, node: usize) {
         let host = self.shared.members[node].host;
         self.managed(node).has_proxy = !self.shared.linux.net.is_running(host);
@@ -148,6 +151,15 @@ impl BinaryWorld {
             self.managed(node).is_unplugged = true;
             self.shared.linux.remove_added_addresses(host);
             self.shared.linux.net.lose_power(host);
+            let peers = self.peers_of(host);
+            self.shared.linux.net.leave_link(host, &peers);
         }
+    }
+
+    /// The machines that have sent anything to this one.
+    fn peers_of(&self, host: HostIndex) -> BTreeSet<HostIndex> {
+        let host_of = |owner| Some(self.shared.members.get(usize::from(Self::node_of(owner)?.0))?.host);
+        let received = self.shared.linux.net.carried().filter(|((_, to), _)| host_of(*to) == Some(host));
+        received.filter_map(|((from, _), _)| host_of(from)).collect()
     }
 }

@@ -42,6 +42,6 @@ impl Shared {
     /// Returns the address of the container behind a published port.
     pub(in crate::world) fn behind_port(&self, address: SocketAddrV4) -> Option<SocketAddrV4> {
         let (_, node, port) = self.published().find(|(at, ..)| *at == address)?;
-        Some(SocketAddrV4::new(self.ip_of(node), port))
+        Some(SocketAddrV4::new(self.identity_of(node), port))
     }
 }

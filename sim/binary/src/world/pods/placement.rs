@@ -58,7 +58,8 @@ impl Shared {
     /// The address by which the harness knows a node. That of a pod's container stays the same when the pod is replaced.
     pub(in crate::world) fn identity_of(&self, node: usize) -> Ipv4Addr {
         let of_slot = self.pods.as_ref().and_then(|pods| pods.identities.get(&self.members[node].host));
-        of_slot.copied().unwrap_or_else(|| self.ip_of(node))
+        let of_container = || self.containers.get(&node)?.identity;
+        of_slot.copied().or_else(of_container).unwrap_or_else(|| self.ip_of(node))
     }
 
     /// Translates an address that a server has logged for the harness.

@@ -127,6 +127,9 @@ impl Plan {
         container.stop_signal = signal_number(signal).ok_or_else(unknown)?;
         (container.networks, container.prefix_length) = (self.names_of(node), instance.prefix_length);
         (container.gateway, container.published) = (owner.gateway, self.published_by(node));
+        let networks = &owner.service.networks;
+        container.has_dynamic_address =
+            !networks.is_empty() && networks.iter().all(|it| it.address.is_none());
         self.add_resolver(&owner.service, &mut container);
         Ok(container)
     }

@@ -1,7 +1,8 @@
 //! Says which addresses a machine has, and where a packet for an address goes.
 //!
 //! A machine has its own IPv4 address, an IPv6 address that follows from it, and the addresses that programs have added. An
-//! address that was ever added is *floating*. Only those are looked up with ARP (`neighbours`), because all others never move.
+//! address that was ever added is *floating*. Only those are looked up with ARP (`neighbours`), because all others never move. The
+//! address of a stopped container also floats, until it returns.
 
 use super::Net;
 use crate::world::HostIndex;

@@ -8,7 +8,7 @@ use super::stream::Path;
 use super::{Event, Net, SocketId};
 use crate::world::HostIndex;
 use firedrill_contract::Random;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::io::ErrorKind;
 use std::net::Ipv4Addr;
 
@@ -99,6 +99,31 @@ impl Net {
     pub fn neighbours(&self, host: HostIndex) -> Vec<(Ipv4Addr, NeighbourState, Option<[u8; 6]>)> {
         let entries = self.host(host).neighbours.iter();
         entries.map(|(ip, entry)| (*ip, entry.state_at(self.now), entry.hardware)).collect()
+    }
+
+    /// Has the others look a machine's own address up with ARP while it is away, so that they end with "No route to host".
+    /// The `peers` have just spoken with it, and so send their packets in vain for some time first.
+    #[doc(hidden)]
+    pub fn leave_link(&mut self, host: HostIndex, peers: &BTreeSet<HostIndex>) {
+        let (ip, hardware) = (self.host(host).ip, self.hardware_address_of(host));
+        if self.floating.insert(ip) {
+            for peer in peers.iter().filter(|peer| **peer != host) {
+                self.note_neighbour(*peer, ip);
+                self.learn(*peer, ip, News { hardware, confirms: true, overrides: true });
+            }
+        }
+    }
+
+    /// Ends [`Net::leave_link`], and sends the packets that wait for the machine.
+    #[doc(hidden)]
+    pub fn return_to_link(&mut self, host: HostIndex) {
+        let (ip, hardware) = (self.host(host).ip, self.hardware_address_of(host));
+        if self.floating.remove(&ip) {
+            for peer in (0..self.hosts.len() as u16).map(HostIndex) {
+                self.learn(peer, ip, News { hardware, confirms: true, overrides: true });
+                self.host_mut(peer).neighbours.remove(&ip);
+            }
+        }
     }
 
     fn neighbour(&mut self, host: HostIndex, ip: Ipv4Addr) -> Option<&mut Neighbour> {

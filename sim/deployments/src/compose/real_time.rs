@@ -1,0 +1,60 @@
+//! Prepares a project whose containers a real engine runs. The engine chooses their addresses, and the rest is as in a simulated run.
+
+use super::plan::Plan;
+use super::{Config, Node, start};
+use crate::RealPrograms;
+use firedrill_binary::Running;
+use firedrill_contract::Ipv4Addr;
+use firedrill_servers::{Catalog, Purpose};
+use std::collections::BTreeMap;
+
+impl Config {
+    /// Returns the containers with the images that the files name now.
+    ///
+    /// # Errors
+    /// The files no longer fit the drills, or the containers reach each other through the host.
+    #[doc(hidden)]
+    pub fn containers_for_engine(&self) -> Result<Vec<Node>, String> {
+        let plan = Plan::read(self)?;
+        plan.check_against(self)?;
+        match plan.host_address {
+            None => Ok(plan.nodes()),
+            Some(host) => Err(format!(
+                "the containers reach each other through ports of the host {host}, and no port is published on Docker. Simulate with --real"
+            )),
+        }
+    }
+
+    /// Whether a process moves a floating address, as keepalived does.
+    #[doc(hidden)]
+    pub fn moves_addresses(process: &Running) -> bool {
+        Catalog::built_in().with_purpose(Purpose::FloatingAddress).any(|it| it.has_program(&process.program))
+    }
+
+    /// Returns the project with the addresses that its containers have got. One that never showed any gets one that nothing uses.
+    #[doc(hidden)]
+    pub fn at_addresses(&self, addresses: &[Option<Ipv4Addr>]) -> Config {
+        let mut config = self.clone();
+        for ((node, address), number) in config.containers.iter_mut().zip(addresses).zip(1..) {
+            node.address = address.unwrap_or(Ipv4Addr::new(192, 0, 2, number));
+        }
+        config
+    }
+
+    /// Returns the programs of a result of [`Config::at_addresses`], in a layout with this many processes.
+    ///
+    /// # Errors
+    /// A file or an image is missing or invalid.
+    #[doc(hidden)]
+    pub fn programs_for_engine(&self, processes: usize) -> Result<RealPrograms, String> {
+        let mut plan = Plan::read(self)?;
+        let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
+        plan.add_containers(&mut real.deployment)?;
+        plan.instances
+            .iter_mut()
+            .zip(&self.containers)
+            .for_each(|(instance, node)| instance.address = node.address);
+        start::prepare(plan, self, self.containers.len()..processes, &mut real)?;
+        Ok(real)
+    }
+}
