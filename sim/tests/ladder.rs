@@ -25,6 +25,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("libc", "simulator"),
     ("binary", "secrets contract driver checkers simulator clients images"),
     ("kubelet", "binary clients images"),
+    ("docker", "binary clients"),
     (
         "deployments",
         "secrets terms contract checkers reports input servers compose images clients simulator binary kubelet",
@@ -36,7 +37,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("import", "terms protocols reports gallery input servers compose systems scenario drills"),
     (
         "engine",
-        "secrets protocols node checkers reports gallery input images worlds libc binary deployments systems scenario",
+        "secrets protocols node checkers reports gallery input images worlds libc binary docker deployments systems scenario",
     ),
     ("calibration", "protocols checkers engine"),
     ("search", "protocols checkers reports input servers engine"),

@@ -18,6 +18,9 @@ pub struct Programs {
     /// The rules by which its disks lose data, as `ext4` or `strict`. It is empty in the results of earlier releases.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub disk_mode: String,
+    /// The real engine that ran the containers, as `Docker 28.2.2 with Compose 2.36.2`. It is empty for a simulated run.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub engine: String,
     /// What the run depends on beside its seed.
     pub fingerprints: Fingerprints,
     /// Why the run is no evidence, such as a system call that is not simulated.

@@ -266,7 +266,11 @@ impl Screen {
 fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
     let (s, mut table) = (&result.summary, Table::new(&["", ""]));
     if let Some(programs) = s.programs.as_ref().filter(|programs| !programs.software.is_empty()) {
-        table.row(["real programs", &format!("{}, in virtual time", programs.software)]);
+        let place = match programs.engine.as_str() {
+            "" => "in virtual time".to_owned(),
+            engine => format!("under {}", printable(engine)),
+        };
+        table.row(["real programs", &format!("{}, {place}", programs.software)]);
         if !programs.disk_mode.is_empty() {
             table.row(["disk mode", &programs.disk_mode]);
         }

@@ -98,6 +98,9 @@ enum Command {
     Exec(exec::Args),
     /// List or empty the cache of container images.
     Images(images::Args),
+    /// Relay connections inside a container of the backend docker.
+    #[command(name = crate::backends::docker::AGENT_COMMAND, hide = true)]
+    DockerAgent,
     /// Print a page of the manual.
     Manual(manual::Args),
     /// Print shell completions.
@@ -196,6 +199,9 @@ fn execute(cli: &Cli) -> Result<Exit, Failure> {
         Command::Export(args) => export::main(cli, args),
         Command::List(args) => list::main(cli, args),
         Command::Validate(args) => validate::main(cli, args),
+        Command::DockerAgent => {
+            crate::backends::docker::serve_as_agent().map(|()| Exit::Holds).map_err(Failure::Io)
+        }
         Command::Schema => {
             print!("{}", crate::scenario::schema());
             Ok(Exit::Holds)

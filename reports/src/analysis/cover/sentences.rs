@@ -131,6 +131,11 @@ fn method(campaign: &Campaign) -> String {
     if ran_on(&["tcp"]) {
         sentences.push("Real processes ran on one machine, in real time.".to_owned());
     }
+    let engines =
+        summaries(campaign).filter_map(|s| Some(&s.programs.as_ref()?.engine)).find(|it| !it.is_empty());
+    sentences.extend(
+        engines.map(|engine| format!("The containers ran on one machine, in real time, under {engine}.")),
+    );
     sentences.extend(confidence(campaign));
     sentences.join(" ")
 }

@@ -104,6 +104,16 @@ pub const TABLE: &[Row] = &[
 const ON_BINARY: [(&str, Ability); 1] =
     [("certificate expired, misnamed, rotated", Cannot("programs get no certificates"))];
 
+/// The faults that the backend `docker` can produce.
+const ON_DOCKER: [(&str, Ability); 6] = [
+    ("process killed (SIGKILL)", Approximated("the drill starts the container when its policy would")),
+    ("process asked to end (SIGTERM)", Exact),
+    ("host loses power", Approximated("the container is cut off and killed, and keeps its unsynced data")),
+    ("restart with data, without data", Exact),
+    ("process stopped (SIGSTOP)", Exact),
+    ("link cut, one way or both", Exact),
+];
+
 impl Row {
     /// What a backend makes of it.
     pub fn on(&self, backend: Backend) -> Ability {
@@ -111,6 +121,10 @@ impl Row {
             Backend::Kernel => self.kernel,
             Backend::Turmoil => self.turmoil,
             Backend::Tcp => self.tcp,
+            Backend::Docker => ON_DOCKER
+                .iter()
+                .find(|(fault, _)| *fault == self.fault)
+                .map_or(Cannot("Docker has no such fault"), |(_, ability)| *ability),
             Backend::Binary => ON_BINARY
                 .iter()
                 .find(|(fault, _)| *fault == self.fault)

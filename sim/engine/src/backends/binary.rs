@@ -317,6 +317,15 @@ impl Extras {
     }
 }
 
+/// Drives a started world to its end.
+pub(super) fn outcome_of(
+    world: Box<dyn ProgramWorld>,
+    run: (&Scenario, Setup<'_>, u64),
+    detail: &Detail,
+) -> Outcome {
+    complete(world, run, detail, &Extras::default()).outcome
+}
+
 fn complete(
     mut world: Box<dyn ProgramWorld + '_>,
     (scenario, setup, seed): (&Scenario, Setup<'_>, u64),

@@ -36,6 +36,8 @@ pub enum Backend {
     Tcp,
     /// Real, unmodified programs in virtual time, repeatable by seed.
     Binary,
+    /// The containers of a Compose file on this machine's Docker engine, in real time.
+    Docker,
 }
 
 impl Backend {
@@ -46,6 +48,7 @@ impl Backend {
             Backend::Turmoil => "turmoil",
             Backend::Tcp => "tcp",
             Backend::Binary => "binary",
+            Backend::Docker => "docker",
         }
     }
 
@@ -53,8 +56,14 @@ impl Backend {
     pub fn repeats(self) -> bool {
         match self {
             Backend::Kernel | Backend::Turmoil | Backend::Binary => true,
-            Backend::Tcp => false,
+            Backend::Tcp | Backend::Docker => false,
         }
+    }
+
+    /// Whether it runs the user's own programs, and records their logs.
+    #[doc(hidden)]
+    pub fn has_programs(self) -> bool {
+        matches!(self, Backend::Binary | Backend::Docker)
     }
 
     /// Checks whether this backend can run a scenario.
@@ -71,17 +80,19 @@ impl Backend {
         }
         let hides_own_name =
             |fault: &Fault| matches!(fault, Fault::Dns(dns) if dns.harm == DnsHarm::OwnNameMissing);
-        if scenario.system.needs_real_programs() {
+        if scenario.system.needs_real_programs() && self != Backend::Docker {
             let no_model = || "it has real programs and no model: add --real".to_owned();
             return if self == Backend::Binary { super::binary::can_run(scenario) } else { Err(no_model()) };
         }
-        let Some(has_wire) = scenario.system.accept(HasWire) else {
+        let Some(has_wire) = scenario.system.accept(HasWire).or((self == Backend::Docker).then_some(false))
+        else {
             return Err(
                 "own code is drilled from a test of its crate: see `firedrill manual own-servers`".to_owned()
             );
         };
         match self {
             Backend::Binary => super::binary::can_run(scenario),
+            Backend::Docker => super::docker::can_run(scenario),
             _ if scenario.disk.mode != crate::scenario::DiskMode::Ext4 => {
                 Err("`disk.mode` needs real programs on simulated disks: add --real".to_owned())
             }
@@ -148,6 +159,7 @@ impl Backend {
         match self {
             Backend::Kernel => crate::run::run(scenario, seed, detail),
             Backend::Binary => super::binary::run(scenario, seed, detail),
+            Backend::Docker => super::docker::run(scenario, seed, detail),
             Backend::Turmoil => {
                 super::turmoil::run(scenario, seed, detail).expect("the caller asked whether it is supported")
             }

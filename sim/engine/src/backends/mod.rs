@@ -1,5 +1,5 @@
 //! Provides the backends other than the kernel. [`binary`] runs real programs in virtual time, [`turmoil`] runs the
-//! production driver on a simulated byte-stream network, and [`tcp`] runs real processes in real time.
+//! production driver on a simulated byte-stream network, [`tcp`] runs real processes in real time, and [`docker`] real containers.
 //!
 //! The same harness drives every world. All worlds produce the same kind of records, and the same checkers evaluate
 //! them.
@@ -7,6 +7,7 @@
 pub mod abilities;
 pub mod binary;
 mod choose;
+pub mod docker;
 #[doc(hidden)]
 pub mod images;
 #[doc(hidden)]

@@ -1,7 +1,6 @@
 //! Finds the reasons why the runs of a scenario may prove nothing, such as a fault without effect or a program that crashed.
 
 use super::Job;
-use crate::backends::Backend;
 use crate::faults::Fault;
 use crate::run::crashes::is_deliberate;
 use crate::scenario::{Scenario, shortened};
@@ -291,7 +290,7 @@ fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
     let scenario = &job.loaded.scenario;
     let wanted = scenario.min_runs.filter(|_| job.own_seeds).unwrap_or(0);
     let is_covered =
-        |entry: &&String| job.backend == Backend::Binary && scenario.system.real_servers_cover(entry);
+        |entry: &&String| job.backend.has_programs() && scenario.system.real_servers_cover(entry);
     let not_simulated: Vec<&str> =
         scenario.not_simulated.iter().filter(|entry| !is_covered(entry)).map(String::as_str).collect();
     // An entry for a release has its own next step. To remove it would let another release pass in its place.

@@ -49,7 +49,7 @@ pub(super) fn run_with_line(job: &Job, seed: u64, detail: run::Detail) -> (run::
     let scenario = &job.loaded.scenario;
     let _run = tracing::info_span!("run", scenario = scenario.name, seed).entered();
     // The clues of a run come from the logs of its programs.
-    let notes = detail.notes || job.backend == Backend::Binary;
+    let notes = detail.notes || job.backend.has_programs();
     let detail = run::Detail { notes: notes || tracing::enabled!(tracing::Level::DEBUG), ..detail };
     let (outcome, programs_cpu) = run_timed(job, seed, &detail);
     let line = line_from(job, seed, &outcome, run::measure(scenario, &outcome.records));
@@ -93,7 +93,7 @@ pub fn line_until_broken(job: &Job, seed: u64) -> RunLine {
     let (outcome, programs_cpu) = run_timed(
         job,
         seed,
-        &run::Detail { watch: true, notes: job.backend == Backend::Binary, ..run::Detail::default() },
+        &run::Detail { watch: true, notes: job.backend.has_programs(), ..run::Detail::default() },
     );
     let mut measurement = run::measure(scenario, &outcome.records);
     if outcome.records.end.0 < scenario.duration.micros() && measurement.problems().is_empty() {

@@ -134,7 +134,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
 
 /// Prints what the nodes of a service have logged, in the order of time.
 fn print_logs(job: &Job, seed: u64, wanted: Option<&str>) -> Result<Exit, Failure> {
-    if job.backend != Backend::Binary {
+    if !job.backend.has_programs() {
         return Err(Failure::Usage("--logs needs real programs in virtual time: add --real".to_owned()));
     }
     let scenario = &job.loaded.scenario;

@@ -2,7 +2,6 @@
 
 use super::images::ImageArgs;
 use super::real::{BackendArgs, check_host, warn_once};
-use crate::backends::Backend;
 use crate::campaign::Setup;
 use crate::cli::Failure;
 use crate::scenario::{Loaded, Scenario, Span};
@@ -181,7 +180,7 @@ fn check(first: &str, names: &[String], real: &BackendArgs) -> Result<(), Failur
     if !Path::new(first).exists() {
         return Err(Failure::Missing(format!("cannot read {file}: no such file")));
     }
-    if real.backend() != Backend::Binary {
+    if !real.backend().has_programs() {
         return Err(Failure::Usage(format!(
             "{file} is no scenario, and containers start only if the command line asks for them\n  \
              help: if it is a Compose file or has manifests, add --real to test its containers in the simulation\n  \

@@ -139,6 +139,7 @@ pub(crate) fn say(line: &str) {
 /// Says how far a run is, as `etcd/leader-killed seed 1: workload, 12.3 s of 60 s simulated`.
 fn described(run: &Activity) -> String {
     let time = format!("{:.1} s", run.time.as_secs_f64());
+    let simulated = if crate::backends::docker::is_busy() { "" } else { " simulated" };
     let what = match &run.phase {
         Phase::Preparing => "preparing the machines".to_owned(),
         Phase::Command(command) => format!("running `{command}`, {time} simulated"),
@@ -146,12 +147,12 @@ fn described(run: &Activity) -> String {
         Phase::Starting(nodes) => {
             let mut names = nodes[..nodes.len().min(NAMED_MAX)].join(", ");
             names.extend((nodes.len() > NAMED_MAX).then(|| format!(" and {} more", nodes.len() - NAMED_MAX)));
-            format!("start-up, {time} simulated; not ready yet: {names}")
+            format!("start-up, {time}{simulated}; not ready yet: {names}")
         }
         Phase::Running if run.time <= run.duration => {
-            format!("workload, {time} of {} s simulated", run.duration.as_secs_f64())
+            format!("workload, {time} of {} s{simulated}", run.duration.as_secs_f64())
         }
-        Phase::Running => format!("settling and final reads, {time} simulated"),
+        Phase::Running => format!("settling and final reads, {time}{simulated}"),
         Phase::Checking => "checking the history".to_owned(),
     };
     let name = if run.name.is_empty() { String::new() } else { format!("{}: ", run.name) };

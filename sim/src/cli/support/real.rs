@@ -57,7 +57,7 @@ impl BackendArgs {
                 Some(("backend", name)) => {
                     let unknown = |_| {
                         Failure::Usage(format!(
-                            "`{name}` is no backend: write kernel, binary, turmoil or tcp"
+                            "`{name}` is no backend: write kernel, binary, docker, turmoil or tcp"
                         ))
                     };
                     own.backend = Some(Backend::from_str(name, true).map_err(unknown)?);
@@ -97,7 +97,7 @@ impl BackendArgs {
     /// Writes the program into a scenario, so that results and capsules name it.
     pub(crate) fn put_into(&self, loaded: &mut Loaded) -> Result<(), Failure> {
         let before = loaded.scenario.system.clone();
-        if self.backend() == Backend::Binary {
+        if self.backend().has_programs() {
             check_host()?;
         } else if !self.with.is_empty() && self.chosen().is_none() {
             return Err(Failure::Usage("--with needs real programs: add --real".to_owned()));
@@ -120,6 +120,11 @@ impl BackendArgs {
                 {
                     loaded.scenario.system.run(&path);
                 }
+            }
+            (Backend::Docker, Some(_)) => {
+                return Err(Failure::Usage(
+                    "Docker runs the programs of its images: leave out --run".to_owned(),
+                ));
             }
             (other, Some(_)) => {
                 let what = format!(
@@ -154,7 +159,7 @@ impl BackendArgs {
     }
 
     fn renew_digests(&self, loaded: &mut Loaded, since: &str) {
-        if self.backend() == Backend::Binary {
+        if self.backend().has_programs() {
             self.images.apply();
             compose::renew_digests(loaded, since);
         }
@@ -181,7 +186,7 @@ impl BackendArgs {
     /// Refuses to repeat stored runs of real programs unless the command line asks for real programs too.
     pub(crate) fn must_allow(&self, stored: Backend, scenario: &Scenario, what: &str) -> Result<(), Failure> {
         let starts_programs =
-            stored == Backend::Binary || stored == Backend::Tcp && scenario.system.program().is_some();
+            stored.has_programs() || stored == Backend::Tcp && scenario.system.program().is_some();
         if self.chosen() == Some(stored) || !starts_programs {
             return Ok(());
         }
@@ -250,7 +255,13 @@ pub(crate) fn tell_changes<'a>(programs: impl Iterator<Item = &'a Programs>) {
 /// Fails if the processes of a run in real time could not be started, for example because a server rejected its
 /// configuration. Further seeds would only wait for the same error.
 pub(crate) fn must_have_started(line: &firedrill_reports::result::RunLine) -> Result<(), Failure> {
-    match line.measurement.problems().first().filter(|_| line.backend == Backend::Tcp.name()) {
+    let has_no_containers = line.backend == Backend::Docker.name() && line.sim_seconds == 0.0;
+    match line
+        .measurement
+        .problems()
+        .first()
+        .filter(|_| has_no_containers || line.backend == Backend::Tcp.name())
+    {
         Some(problem) => {
             Err(Failure::Node(std::io::Error::other(format!("real processes cannot run: {problem}"))))
         }

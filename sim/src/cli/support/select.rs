@@ -246,13 +246,17 @@ pub(crate) fn has_model(job: &Job) -> bool {
 
 /// Returns the jobs that their backend can run. The other jobs are reported on stderr and skipped.
 pub(crate) fn supported(jobs: Vec<Job>) -> Result<Vec<Job>, Failure> {
+    let is_needed = |job: &Job| match job.backend {
+        Backend::Docker => crate::backends::docker::why_unfit(&job.loaded.scenario).is_none(),
+        other => other == Backend::Binary && !has_model(job),
+    };
     let (mut kept, mut reasons) = (Vec::new(), Vec::new());
     for job in jobs {
         match job.backend.supports(&job.loaded.scenario) {
             Ok(()) => kept.push(job),
             // No other backend can run this scenario, so skipping it would let a CI job pass although its programs are
             // missing.
-            Err(why) if job.backend == Backend::Binary && !has_model(&job) => {
+            Err(why) if is_needed(&job) => {
                 return Err(Failure::Usage(format!("{}: {why}", job.loaded.scenario.name)));
             }
             Err(why) => reasons.push(format!("{}: skipped, {why}", job.loaded.scenario.name)),

@@ -18,6 +18,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 const REPETITION_WITHIN: Duration = Duration::from_millis(500);
 /// How long a command without results waits for its programs to end and for their files to be removed.
 const CLEAN_UP_WITHIN: Duration = Duration::from_millis(1_500);
+const DOCKER_WITHIN: Duration = Duration::from_secs(30);
 
 /// What has been asked for so far.
 #[derive(Debug, Default)]
@@ -68,6 +69,10 @@ fn hear(number: u8) {
         return progress::say("interrupted: keeping the finished runs; press Ctrl-C again to quit now");
     }
     while (!activity::all().is_empty() || !children().is_empty()) && first.elapsed() < CLEAN_UP_WITHIN {
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    // Docker needs some seconds to remove containers, and a second signal cannot arrive while this one is handled.
+    while crate::backends::docker::is_busy() && first.elapsed() < DOCKER_WITHIN {
         std::thread::sleep(Duration::from_millis(10));
     }
     crate::backends::binary::drop_snapshots();

@@ -100,7 +100,7 @@ fn machines(config: &Config) -> String {
         (names.len() > 1).then(|| listed(&names))
     };
     match distinct(config.containers.iter().filter_map(|node| together(node.machine.as_ref()?))).join("; ") {
-        none if none.is_empty() => "Each container ran on a machine of its own.".to_owned(),
+        none if none.is_empty() => "Each container counted as a machine of its own.".to_owned(),
         shared => format!("These shared a machine: {shared}. Any other container had a machine of its own."),
     }
 }

@@ -7,8 +7,15 @@ use crate::faults::{Direction, Fault};
 use crate::scenario::{Scenario, Span};
 use firedrill_reports::text::number;
 
+const ON_DOCKER: &str = "On Docker, a power loss is approximated: the container is cut off and killed, but keeps the data that it has not \
+    synced. The drill starts a killed container when its restart policy would. Other work on this machine lengthens all times.";
+
 pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
-    let simulated = || jobs.iter().filter(|job| job.backend != Backend::Tcp).map(|job| &job.loaded.scenario);
+    let simulated = || {
+        jobs.iter()
+            .filter(|job| ![Backend::Tcp, Backend::Docker].contains(&job.backend))
+            .map(|job| &job.loaded.scenario)
+    };
     let hardware = distinct(simulated().map(hardware));
     let hardware = match hardware.as_slice() {
         [] | [_] => hardware,
@@ -33,13 +40,14 @@ pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
         }
         false => "",
     };
-    distinct(clients.into_iter().chain(hardware).chain([network, machines, end].map(str::to_owned)))
+    let docker = if jobs.iter().any(|job| job.backend == Backend::Docker) { ON_DOCKER } else { "" };
+    distinct(clients.into_iter().chain(hardware).chain([docker, network, machines, end].map(str::to_owned)))
 }
 
 /// Whether a model meets a fault whose effect on Linux comes from lost acknowledgements.
 fn needs_acknowledgements(job: &Job) -> bool {
     const HEAVY_LOSS_PPM: u32 = 200_000;
-    job.backend != Backend::Binary
+    !job.backend.has_programs()
         && job.loaded.scenario.faults.iter().any(|fault| match fault {
             Fault::Cut(cut) => cut.direction != Direction::Both,
             Fault::Slow(slow) => slow.loss.ppm >= HEAVY_LOSS_PPM,

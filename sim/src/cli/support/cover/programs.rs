@@ -83,7 +83,7 @@ fn process((name, process): (&String, &Process)) -> String {
 
 /// Adds what applies only to the scenarios that run on real programs.
 pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
-    for scenario in jobs.iter().filter(|job| job.backend == Backend::Binary).map(|job| &job.loaded.scenario) {
+    for scenario in jobs.iter().filter(|job| job.backend.has_programs()).map(|job| &job.loaded.scenario) {
         cover.servers.extend(servers::files(&scenario.system));
         cover
             .without_roles

@@ -1,0 +1,151 @@
+//! Runs the drills of a Compose project on the local Docker engine, in real time. The crate `firedrill-docker` runs the containers,
+//! and the world of the backend `binary` observes them.
+
+#[doc(hidden)]
+pub use firedrill_docker::{AGENT_COMMAND, is_busy, serve_as_agent};
+
+use super::masking;
+use crate::faults::Fault;
+use crate::run::{Detail, Outcome, Setup, kernel_settings};
+use crate::scenario::{DiskMode, Scenario, Workload, layout_of, logs};
+use crate::systems::compose::Config;
+use crate::systems::{RealPrograms, SIMULATED, SystemConfig};
+use crate::world::{Data, Point};
+use firedrill_binary::{Running, Start, Values};
+use firedrill_docker::{Container, Request};
+use firedrill_secrets::run::mask;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+/// Returns why Docker cannot produce what a scenario describes. Such a scenario is skipped.
+pub fn why_unfit(scenario: &Scenario) -> Option<String> {
+    let of_fault = |fault: &Fault| match fault {
+        _ if fault.readdresses() || fault.needs_names().is_some() => {
+            Some("Docker manages addresses and names itself".to_owned())
+        }
+        Fault::Pause(pause) if pause.hold_outputs => {
+            Some("Docker cannot pause a program just before it sends".to_owned())
+        }
+        Fault::Crash(_)
+        | Fault::HostCrash(_)
+        | Fault::Pause(_)
+        | Fault::Cut(_)
+        | Fault::Terminate(_)
+        | Fault::Command(_) => None,
+        other => Some(format!("Docker cannot produce the fault `{}`", other.kind())),
+    };
+    let is_simulated = scenario.disk.mode != DiskMode::Ext4
+        || scenario.network.mtu.is_some()
+        || logs::awaited_points(scenario).any(|point| point != Point::Logged);
+    let simulated = is_simulated
+        .then(|| "`disk.mode`, `network.mtu` and faults at system calls need the simulation".to_owned());
+    let has_cut = scenario.faults.iter().any(|fault| matches!(fault, Fault::Cut(_)));
+    let floats = || {
+        (has_cut && moves_addresses(scenario))
+            .then(|| "a cut on Docker does not stop a floating address".to_owned())
+    };
+    scenario.faults.iter().find_map(of_fault).or(simulated).or_else(floats)
+}
+
+/// A project that does not start counts as having no such program, because its run will say what is wrong.
+fn moves_addresses(scenario: &Scenario) -> bool {
+    config_of(scenario).is_ok_and(|config| {
+        processes_of(config).is_ok_and(|all| all.iter().flatten().any(Config::moves_addresses))
+    })
+}
+
+fn config_of(scenario: &Scenario) -> Result<&Config, String> {
+    match &scenario.system {
+        SystemConfig::Compose(config) => Ok(config),
+        _ => Err("the backend docker runs only the drills of a Compose file".to_owned()),
+    }
+}
+
+fn request_of(config: &Config) -> Result<Request, String> {
+    let container = |node: crate::systems::compose::Node| Container {
+        node: node.name,
+        service: node.service,
+        image: node.image,
+        processes: Vec::new(),
+    };
+    // The shell takes precedence over files of variables, which Compose no longer reads when it starts the copy.
+    let of_files = config.used_variables().into_iter().filter(|(name, _)| std::env::var_os(name).is_none());
+    Ok(Request {
+        files: config.files.clone(),
+        env_files: config.env_files.clone(),
+        profiles: config.profiles.clone(),
+        variables: of_files
+            .filter_map(|(name, value)| Some((name, value?)))
+            .chain(config.variables.clone())
+            .collect(),
+        containers: config.containers_for_engine()?.into_iter().map(container).collect(),
+        clients: 0,
+        program: std::env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?,
+    })
+}
+
+/// Checks the engine, the project and the scenario, and creates nothing.
+pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
+    let config = config_of(scenario)?;
+    why_unfit(scenario).map_or(Ok(()), Err)?;
+    let start = Start { ip: [0; 4].into(), is_first: true, is_replaced: false, data: Data::Kept };
+    let programs = super::binary::programs_of(scenario)?.deployment.programs;
+    if programs.values().any(|it| it.is_client && !(it.launch)(&start).command.words.is_empty()) {
+        return Err("its client is a program of this machine, and only built-in clients run on Docker. Simulate with --real".to_owned());
+    }
+    let _masking = masking::begin(scenario);
+    request_of(config).and_then(|request| firedrill_docker::check(&request)).map_err(|why| mask(&why))
+}
+
+/// Returns the processes of each container in a simulated start, which is made once for each project.
+fn processes_of(config: &Config) -> Result<Vec<Vec<Running>>, String> {
+    static KNOWN: Mutex<BTreeMap<String, Vec<Vec<Running>>>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let key = serde_json::to_string(config).expect("settings are plain data");
+    if !known.contains_key(&key) {
+        known.insert(key.clone(), config.processes()?);
+    }
+    Ok(known[&key].clone())
+}
+
+/// Runs one seed, which chooses the times of the faults and the operations. If the containers cannot be started, the records say why.
+pub fn run(scenario: &Scenario, seed: u64, detail: &Detail) -> Outcome {
+    let processes = config_of(scenario).and_then(processes_of);
+    let _listed = super::stoppable::begin(scenario, seed);
+    let _masking = masking::begin(scenario);
+    let mut outcome =
+        processes.and_then(|it| attempt(scenario, seed, detail, it)).unwrap_or_else(super::not_started);
+    masking::apply(scenario, &mut outcome);
+    outcome
+}
+
+fn attempt(
+    scenario: &Scenario,
+    seed: u64,
+    detail: &Detail,
+    processes: Vec<Vec<Running>>,
+) -> Result<Outcome, String> {
+    let planned = config_of(scenario)?;
+    // Compose may quote the project when it fails.
+    super::binary::programs_of(scenario)?.findings.borrow().mask_passwords();
+    let mut request = request_of(planned)?;
+    request.clients = layout_of(scenario, planned, SIMULATED).processes.len() - request.containers.len();
+    request.containers.iter_mut().zip(processes).for_each(|(container, own)| container.processes = own);
+    let engine = firedrill_docker::start(&request)?;
+    let (config, releases) = (planned.at_addresses(&engine.addresses()), engine.releases().to_owned());
+    let layout = layout_of(scenario, &config, SIMULATED);
+    let RealPrograms { mut deployment, findings, .. } = config.programs_for_engine(layout.processes.len())?;
+    let are_lists = matches!(scenario.workload, Workload::Append(_) | Workload::Queue(_));
+    deployment.values = Values { are_lists, bytes: scenario.workload.load().value.0 as usize };
+    deployment.engine = Some(Box::new(engine));
+    let setup = Setup::new(scenario, &config, &layout).watched(detail.watch);
+    let settings = kernel_settings(scenario, &layout, seed, detail);
+    let world =
+        firedrill_binary::start(layout, &settings, None, deployment).map_err(|error| error.to_string())?;
+    findings.borrow().mask_passwords();
+    let mut outcome = super::binary::outcome_of(world, (scenario, setup, seed), detail);
+    let (programs, findings) = (outcome.records.programs.get_or_insert_default(), findings.take());
+    (programs.software, programs.engine) = (findings.software, releases);
+    programs.fingerprints.files.extend(findings.digests);
+    Ok(outcome)
+}
