@@ -80,7 +80,8 @@ mod tests {
     fn the_help_shows_every_command_once() {
         let mut command = command();
         let help = command.render_help().to_string();
-        for name in command.get_subcommands().map(Command::get_name).filter(|name| *name != "help") {
+        let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
+        for name in shown.map(Command::get_name).filter(|name| *name != "help") {
             assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}: {help}");
         }
     }

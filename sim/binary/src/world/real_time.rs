@@ -106,6 +106,13 @@ impl BinaryWorld {
         news.into_iter().for_each(|news| self.take_news(news));
     }
 
+    /// Returns `None` without an engine. Its answer takes real time, which must not count against the next request.
+    pub(super) fn ask_engine<T>(&mut self, ask: impl FnOnce(&mut dyn ContainerEngine) -> T) -> Option<T> {
+        let answer = ask(&mut *self.shared.real_time.as_mut()?.engine);
+        self.follow_real_clock();
+        Some(answer)
+    }
+
     fn follow_real_clock(&mut self) -> u64 {
         let now = self.shared.real_time().engine.now().as_nanos() as u64;
         self.shared.linux.advance(now);

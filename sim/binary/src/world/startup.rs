@@ -63,17 +63,12 @@ impl Startup for BinaryWorld {
     }
 
     fn running(&mut self, node: usize) -> Vec<Running> {
-        match &mut self.shared.real_time {
-            Some(real) => real.engine.running(node),
-            None => self.shared.linux.running(node),
-        }
+        self.ask_engine(|engine| engine.running(node)).unwrap_or_else(|| self.shared.linux.running(node))
     }
 
     fn read_file(&mut self, node: usize, path: &str) -> Option<Vec<u8>> {
-        match &mut self.shared.real_time {
-            Some(real) => real.engine.read_file(node, path),
-            None => self.shared.linux.read_file(node, path),
-        }
+        self.ask_engine(|engine| engine.read_file(node, path))
+            .unwrap_or_else(|| self.shared.linux.read_file(node, path))
     }
 
     fn ask(&mut self, node: usize, query: Query) -> Option<(bool, String)> {
