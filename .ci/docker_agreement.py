@@ -13,14 +13,15 @@ Scenario = dict[str, Any]
 
 
 def scenarios(folder: Path) -> dict[str, Scenario]:
-    return {it["name"]: it for it in json.loads((folder / "summary.json").read_text())["scenarios"]}
+    """Leaves out the drills that an interrupt has kept from running."""
+    return {it["name"]: it for it in json.loads((folder / "summary.json").read_text())["scenarios"] if it["runs"] > 0}
 
 
 def seconds(scenario: Scenario) -> float | None:
     """Returns the recovery time or the write gap, whichever the drill limits."""
     for expectation in scenario["expectations"]:
         if expectation["expect"].startswith(("rto.max", "write_gap.max")) and expectation["measured"] is not None:
-            return float(expectation["measured"]) / 1000
+            return float(expectation["measured"]) // 10 / 100
     return None
 
 
