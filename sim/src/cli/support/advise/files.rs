@@ -241,5 +241,19 @@ fn excerpts(lines: [String; 2]) -> [String; 2] {
     let start = before.iter().zip(&after).take_while(|(a, b)| a == b).count();
     let end =
         before[start..].iter().rev().zip(after[start..].iter().rev()).take_while(|(a, b)| a == b).count();
+    // Words that are only inserted need their successors, or the old text might be empty and look like a new line.
+    let end = if start + end == before.len() { end.saturating_sub(2) } else { end };
     [before, after].map(|words| words[start.saturating_sub(2)..words.len() - end].join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn words_at_the_start_of_a_long_line_are_shown_with_their_successors() {
+        let old = format!("--save 60{}", " --other 1".repeat(10));
+        assert_eq!(
+            super::excerpts([old.clone(), format!("--new 1 {old}")]),
+            ["--save 60", "--new 1 --save 60"]
+        );
+    }
 }
