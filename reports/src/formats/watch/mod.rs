@@ -51,7 +51,7 @@ pub(crate) fn page_in_report(s: &ScenarioSummary, run: &StoredRun) -> String {
     page_with_cause(&s.name, &s.story, run, (&broken, &expect), &cause.unwrap_or_default())
 }
 
-/// The same, with the sentences that explain the run's failure.
+/// Renders the page with the sentences that explain the run's failure.
 #[doc(hidden)]
 pub fn page_with_cause(
     title: &str,

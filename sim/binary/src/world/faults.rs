@@ -7,9 +7,6 @@ use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, HostIndex};
 
 impl BinaryWorld {
     pub(super) fn inject(&mut self, fault: FaultId, action: &Action) {
-        if self.shared.real_time.is_some() && self.inject_in_real_time(fault, action) {
-            return;
-        }
         let (linux, names) = (&mut self.shared.linux, &mut self.shared.names);
         match action {
             Action::Kill(node) | Action::Terminate(node) | Action::Pause { node, .. }

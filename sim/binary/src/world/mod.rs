@@ -419,7 +419,9 @@ impl World for BinaryWorld {
         self.shared.trace("fault", fault.0 as usize, &format!("{action:?}"));
         self.has_had_fault = true;
         self.roll.see_fault(self.shared.linux.now());
-        self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
+        if self.shared.real_time.is_none() || !self.inject_in_real_time(fault, action) {
+            self.among_pods(fault, action).iter().for_each(|action| self.inject(fault, action));
+        }
         self.handle_events();
     }
 

@@ -76,7 +76,7 @@ enum Way {
         request: Option<Vec<u8>>,
         is_complete: fn(&[u8]) -> bool,
     },
-    /// The same through a real engine.
+    /// The exchange goes through a real engine.
     Stream {
         ticket: Ticket,
         request: Option<Vec<u8>>,

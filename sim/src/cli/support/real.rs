@@ -134,16 +134,7 @@ impl BackendArgs {
                 return Err(Failure::Usage(what));
             }
         }
-        for name in &self.with {
-            let is_known = ["redis-py", "ioredis"].contains(&name.as_str()) || name.ends_with("haproxy");
-            if self.backend() != Backend::Binary || !is_known || !loaded.scenario.system.run_with(name) {
-                let rule = "in virtual time, Sentinel systems run with redis-py, ioredis and haproxy, and clusters with the first two";
-                return Err(Failure::Usage(format!(
-                    "{} cannot run with `{name}`: {rule}",
-                    loaded.scenario.name
-                )));
-            }
-        }
+        self.add_companions(loaded)?;
         if self.backend() == Backend::Binary && loaded.scenario.system.remove_quirks() {
             let name = printable(&loaded.scenario.name);
             eprintln!(
@@ -155,6 +146,20 @@ impl BackendArgs {
             loaded.renew_text();
         }
         self.other_release(&loaded.scenario).into_iter().for_each(warn_once);
+        Ok(())
+    }
+
+    fn add_companions(&self, loaded: &mut Loaded) -> Result<(), Failure> {
+        for name in &self.with {
+            let is_known = ["redis-py", "ioredis"].contains(&name.as_str()) || name.ends_with("haproxy");
+            if self.backend() != Backend::Binary || !is_known || !loaded.scenario.system.run_with(name) {
+                let rule = "in virtual time, Sentinel systems run with redis-py, ioredis and haproxy, and clusters with the first two";
+                return Err(Failure::Usage(format!(
+                    "{} cannot run with `{name}`: {rule}",
+                    loaded.scenario.name
+                )));
+            }
+        }
         Ok(())
     }
 
