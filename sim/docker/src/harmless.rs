@@ -75,8 +75,9 @@ pub(crate) fn rewrite(original: &Value, request: &Request, name: &str) -> Result
     Ok(project)
 }
 
-/// The engine would ask the host's name servers for every name that is no container. Without those it gives no answer at all, unless
-/// `ndots` is set and the name has no dot. So the name of a stopped container fails at once, as it does on a usual host.
+/// Takes the host's name servers away from a container, because the engine would pass every unknown name on to them.
+/// The engine then leaves such a look-up unanswered, unless `ndots` is set and the name has no dot. With that option, the name of a
+/// stopped container fails at once, as it does on a usual host.
 fn keep_look_ups_inside(service: &mut Map<String, Value>) {
     let options =
         service.get("dns_opt").into_iter().flat_map(items).filter(|it| !text(it).starts_with("ndots"));

@@ -2,7 +2,7 @@
 //!
 //! Both tools use a descendant of libyaml. It ignores the indentation inside brackets and quotes, accepts a tab after a colon and a
 //! comment without a space before it, and knows the escape `\'`. The ports of libyaml to Rust are no substitute, because they refuse
-//! what Compose has added since, such as `[::1]`. No rewrite changes a value or the number of a line.
+//! the forms that Compose has added since, such as `[::1]`. No rewrite changes a value or the number of a line.
 
 use crate::limits;
 
