@@ -54,7 +54,9 @@ def on_paper(page: Path) -> None:
         pages = len(re.findall(rb"/Type\s*/Page\b", browser.print_a4()))
         check(pages == 2, "the summary prints on two pages", pages)
         browser.click(".cover td a")
-        check(browser.run("document.querySelector('.engineers').open"), "a scenario's link opens the details")
+        address = browser.run("location.pathname")
+        has_timeline = address.endswith(".timeline.html") and browser.run("document.querySelector('svg, canvas') !== null")
+        check(has_timeline, "a scenario's link leads to its timeline", address)
 
 
 def on_a_phone(page: Path) -> None:
