@@ -40,6 +40,11 @@ fn is_registry(text: &str) -> bool {
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-:[]".contains(letter))
 }
 
+/// Whether a name is written without its registry, as `redis:7` and `bitnami/redis` are.
+pub(crate) fn is_short(text: &str) -> bool {
+    !text.split_once('/').is_some_and(|(first, _)| is_registry(first))
+}
+
 impl Reference {
     pub(crate) fn parse(text: &str) -> Option<Reference> {
         if let Some(id) = Digest::parse(text).or_else(|| Digest::from_digits(text)) {

@@ -15,6 +15,8 @@ const NAMED_MAX: usize = 6;
 
 pub(crate) struct Search<'a> {
     pub(crate) wanted: &'a Reference,
+    /// The user has written the name without a registry.
+    pub(crate) is_short: bool,
     pub(crate) cache: &'a Cache,
     pub(crate) progress: Progress,
     /// The answers of Docker, Podman and skopeo.
@@ -41,9 +43,14 @@ enum Fit {
 }
 
 impl<'a> Search<'a> {
-    pub(crate) fn new(wanted: &'a Reference, cache: &'a Cache, progress: Progress) -> Search<'a> {
+    pub(crate) fn new(
+        wanted: &'a Reference,
+        is_short: bool,
+        cache: &'a Cache,
+        progress: Progress,
+    ) -> Search<'a> {
         let (answers, unusable, skipped, seen) = Default::default();
-        Search { wanted, cache, progress, answers, unusable, skipped, seen }
+        Search { wanted, is_short, cache, progress, answers, unusable, skipped, seen }
     }
 
     pub(crate) fn in_path(&mut self, path: &Path) -> Result<Option<(Found, Parts)>, Error> {

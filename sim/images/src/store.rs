@@ -7,9 +7,9 @@ use crate::config::Document;
 use crate::digest::{Digest, verified};
 use crate::error::{invalid, quoted};
 use crate::layer::{Layer, Usage};
-use crate::reference::{Reference, Version};
+use crate::reference::{self, Reference, Version};
 use crate::search::Search;
-use crate::tools::{ENGINES, Tool};
+use crate::tools::{ENGINES, Stored, Tool};
 use crate::{Error, Image, Progress, streams, tree};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -80,7 +80,7 @@ impl Store {
         if let Some(id) = memory.names.get(&key) {
             return Ok(memory.images[id].clone());
         }
-        let mut search = Search::new(&key.1, cache, self.progress);
+        let mut search = Search::new(&key.1, reference::is_short(reference), cache, self.progress);
         let mut sources = [Store::in_paths, Store::installed, Store::pulled].into_iter();
         let found = sources.find_map(|source| source(self, &mut search, &mut memory).transpose());
         let (id, engine_id) = found.ok_or_else(|| search.failure(self.pulls))??;
@@ -135,13 +135,15 @@ impl Store {
             return Ok(cached);
         }
         for engine in self.tools(&ENGINES, search.cache) {
-            match engine.id_of(search.wanted) {
-                Ok(id) if cached.as_ref().is_some_and(|(_, known)| known.as_ref() == Some(&id)) => {
+            match engine.look_up(search.wanted, search.is_short) {
+                Ok(Stored { id, .. })
+                    if cached.as_ref().is_some_and(|(_, known)| known.as_ref() == Some(&id)) =>
+                {
                     return Ok(cached);
                 }
-                Ok(id) => match memory.export(search, &engine, search.wanted, &id) {
-                    Ok(exported) => return Ok(Some((exported, Some(id)))),
-                    Err(error) => _ = search.unusable.get_or_insert((id, error)),
+                Ok(stored) => match memory.export(search, &engine, &stored) {
+                    Ok(exported) => return Ok(Some((exported, Some(stored.id)))),
+                    Err(error) => _ = search.unusable.get_or_insert((stored.id, error)),
                 },
                 Err(error) => search.answers.push(format!("{}: {error}", engine.name)),
             }
@@ -157,10 +159,10 @@ impl Store {
         search.answers.clear();
         for engine in self.tools(&ENGINES, search.cache) {
             let Some(source) = search.download() else { return Ok(None) };
-            match engine.pull(&source).and_then(|()| engine.id_of(&source)) {
-                Ok(id) => match memory.export(search, &engine, &source, &id) {
-                    Ok(exported) => return Ok(Some((exported, search.unusable_id().or(Some(id))))),
-                    Err(error) => _ = search.unusable.get_or_insert((id, error)),
+            match engine.pull(&source).and_then(|()| engine.look_up(&source, false)) {
+                Ok(stored) => match memory.export(search, &engine, &stored) {
+                    Ok(exported) => return Ok(Some((exported, search.unusable_id().or(Some(stored.id))))),
+                    Err(error) => _ = search.unusable.get_or_insert((stored.id, error)),
                 },
                 Err(error) => search.answers.push(format!("{} cannot pull it: {error}", engine.name)),
             }
@@ -195,17 +197,11 @@ impl Memory {
         Ok(())
     }
 
-    fn export(
-        &mut self,
-        search: &Search,
-        engine: &Tool,
-        name: &Reference,
-        engine_id: &str,
-    ) -> Result<Digest, Error> {
-        match Digest::parse(engine_id).or_else(|| Digest::from_digits(engine_id)) {
+    fn export(&mut self, search: &Search, engine: &Tool, stored: &Stored) -> Result<Digest, Error> {
+        match Digest::parse(&stored.id).or_else(|| Digest::from_digits(&stored.id)) {
             Some(id) if self.load(search.cache, &id) => Ok(id),
             _ => {
-                let bundle = engine.save(name).map_err(|error| search.unreadable(engine.name, &error))?;
+                let bundle = engine.save(stored).map_err(|error| search.unreadable(engine.name, &error))?;
                 self.import(search, &bundle, engine.name)
             }
         }

@@ -3,7 +3,7 @@
 use crate::Progress;
 use crate::bundle::Bundle;
 use crate::cache::Cache;
-use crate::reference::Reference;
+use crate::reference::{Reference, Version};
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
@@ -27,6 +27,13 @@ pub(crate) struct Tool<'a> {
     program: PathBuf,
     cache: &'a Cache,
     progress: Progress,
+}
+
+/// An image in the store of an engine.
+pub(crate) struct Stored {
+    /// The name under which the engine has found the image.
+    name: String,
+    pub(crate) id: String,
 }
 
 /// Ends the program if the wait for it is cancelled.
@@ -151,19 +158,25 @@ impl<'a> Tool<'a> {
         Err(io::Error::other(last_line(messages)?.unwrap_or_else(|| status.to_string())))
     }
 
-    /// Asks an engine for its id of an image. The short name lets Podman find its own builds, which are in `localhost/`.
-    pub(crate) fn id_of(&self, image: &Reference) -> io::Result<String> {
-        let arguments = ["image", "inspect", "--format", "{{.Id}}", &image.to_string()];
-        Ok(last_line(self.run(&arguments, &format!("looking for {image}"), ANSWER_WITHIN)?)?
-            .unwrap_or_default())
+    /// Asks an engine for an image. `is_short` says that the user has written its name without a registry.
+    pub(crate) fn look_up(&self, image: &Reference, is_short: bool) -> io::Result<Stored> {
+        let inspect = |name: String| {
+            let arguments = ["image", "inspect", "--format", "{{.Id}}", &name];
+            let answer = self.run(&arguments, &format!("looking for {image}"), ANSWER_WITHIN)?;
+            Ok(Stored { id: last_line(answer)?.unwrap_or_default(), name })
+        };
+        if !is_short || !matches!(image.version, Version::Tag(_)) {
+            inspect(image.full())
+        } else if self.name == "podman" {
+            // Podman would take `bitnami/redis:7` for the short name `redis:7`. Its own builds are in `localhost/`.
+            inspect(format!("localhost/{image}")).or_else(|_| inspect(image.full()))
+        } else {
+            inspect(image.to_string())
+        }
     }
 
-    pub(crate) fn save(&self, image: &Reference) -> io::Result<Bundle> {
-        Bundle::archive(self.run(
-            &["save", &image.to_string()],
-            &format!("exporting {image}"),
-            Duration::MAX,
-        )?)
+    pub(crate) fn save(&self, Stored { name, .. }: &Stored) -> io::Result<Bundle> {
+        Bundle::archive(self.run(&["save", name], &format!("exporting {name}"), Duration::MAX)?)
     }
 
     /// Has an engine download an image into its store.

@@ -44,11 +44,32 @@ fn an_image_is_exported_again_only_after_it_was_rebuilt() {
         for (content, exports) in [("a=1", 1), ("a=1", 1), ("a=2", 2)] {
             machine.write("local.tar", saved("app", &[layer(content)]));
             assert_eq!(files(&machine.store(&[]), "app"), content);
-            assert_eq!(machine.calls("save app:latest"), exports);
+            assert_eq!(machine.calls("save "), exports);
         }
         fs::remove_file(machine.path("local.tar")).unwrap();
         assert_eq!(files(&machine.store(&[]), "app"), "a=2");
     }
+}
+
+#[test]
+fn podman_does_not_give_an_image_of_another_repository() {
+    // Like Podman, this script takes any image whose name ends with the one that it is asked for.
+    const PODMAN: &str = r#"#!/bin/sh
+cd "$(dirname "$0")/.." && for name; do :; done
+file=$(find store -path "*/$name" | head -n 1)
+[ -n "$file" ] || { echo "image not known" >&2; exit 1; }
+case $1 in image) cksum "$file" ;; save) cat "$file" ;; esac"#;
+    let machine = Machine::new();
+    machine.write("engine", PODMAN);
+    machine.shell("mkdir bin; install engine bin/podman");
+    let add = |name: &str, content| machine.write(&format!("store/{name}"), saved("app", &[layer(content)]));
+    add("docker.io/bitnami/app:1", "a=bitnami");
+    refuses(&machine.store(&[]), "app:1", "podman: image not known");
+    add("docker.io/library/app:1", "a=hub");
+    assert_eq!(files(&machine.store(&[]), "app:1"), "a=hub");
+    add("localhost/app:1", "a=built");
+    assert_eq!(files(&machine.store(&[]), "app:1"), "a=built");
+    assert_eq!(files(&machine.store(&[]), "docker.io/library/app:1"), "a=hub");
 }
 
 #[test]
