@@ -8,13 +8,17 @@ use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// The kubelet lists its containers this often (`genericPlegRelistPeriod`), and learns only then that one has ended.
-const RELIST: Duration = SECOND;
+/// The kubelet lists its containers this often (`genericPlegRelistPeriod`), and learns only then that one has started or ended.
+pub(super) const RELIST: Duration = SECOND;
 /// A container gets this much time after its signal, even if its hook has used up the grace period (`minimumGracePeriodInSeconds`).
 const GRACE_MIN: Duration = Duration::from_secs(2);
 /// The limits of the back-off, and the time after which it begins anew (`pkg/kubelet/kubelet.go`).
 const BACK_OFF: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs(300)];
 const STABLE_AFTER: Duration = Duration::from_secs(600);
+/// During a back-off, the kubelet looks at the pod again only after this time (`backOffPeriod`). It adds up to half as much, and
+/// up to a second until its next tick.
+const RETRY: Duration = Duration::from_secs(10);
+const RETRY_JITTER: Duration = Duration::from_secs(6);
 /// containerd reports this code for a container that a reboot has ended.
 const UNKNOWN_EXIT: u8 = 255;
 
@@ -36,6 +40,8 @@ pub(super) struct Container {
     last: Option<(u8, Duration)>,
     pub(super) starts: u64,
     back_off: BackOff,
+    restart: Restart,
+    pub(super) listed: Listed,
     startup: Probe,
     liveness: Probe,
     pub(super) readiness: Probe,
@@ -49,6 +55,33 @@ struct Life {
     hook: Option<Handler>,
     /// The time at which it has ended, and that at which the kubelet notices this.
     end: Option<(Duration, Duration)>,
+    /// The kubelet stops it for a probe or a new image, and starts the next life before it lists its containers again.
+    is_replaced: bool,
+}
+
+/// What the kubelet has seen of a container in its last list. The pod's status and the probes follow this, and not the process.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) struct Listed {
+    starts: u64,
+    /// The start of the life that runs.
+    began: Option<Duration>,
+    last: Option<(u8, Duration)>,
+    is_backing_off: bool,
+}
+
+impl Listed {
+    pub(super) fn has_run(&self) -> bool {
+        self.began.is_some() || self.last.is_some()
+    }
+}
+
+#[derive(Clone, Default)]
+struct Restart {
+    at: Duration,
+    /// The kubelet's first look at the pod that finds the back-off still in force.
+    refused_at: Option<Duration>,
+    /// The end of a life that the restart adds to the back-off.
+    counted_end: Option<Duration>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -75,6 +108,28 @@ impl BackOff {
         if end.saturating_sub(self.1) > STABLE_AFTER { Duration::ZERO } else { self.0 }
     }
 
+    /// Plans the restart after a life that has ended at `end`. `jitter` returns a random time up to its argument.
+    fn restart_after(
+        &self,
+        end: Duration,
+        now: Duration,
+        mut jitter: impl FnMut(Duration) -> Duration,
+    ) -> Restart {
+        let (mut restart, expiry) =
+            (Restart { at: now, refused_at: None, counted_end: Some(end) }, end + self.pause_after(end));
+        while restart.at < expiry {
+            restart.at += RETRY + jitter(RETRY_JITTER);
+            restart.refused_at = restart.refused_at.or(Some(restart.at).filter(|at| *at < expiry));
+        }
+        restart
+    }
+
+    /// The kubelet's list still shows a replaced container as running, so `doBackOff` measures from the end of the life before it.
+    fn replacement(&self, earlier_end: Option<Duration>, now: Duration) -> Option<Restart> {
+        let is_free = earlier_end.is_none_or(|end| end + self.pause_after(end) <= now);
+        is_free.then_some(Restart { at: now, refused_at: None, counted_end: earlier_end })
+    }
+
     fn count_restart(&mut self, end: Duration, now: Duration) {
         *self = BackOff((self.pause_after(end) * 2).clamp(BACK_OFF[0], BACK_OFF[1]), now);
     }
@@ -93,14 +148,18 @@ impl Container {
         let earlier = statuses.find(|it| it.name() == spec.name() && it.id().is_some());
         let code =
             |status: view::ContainerStatus<'_>| status.exit_code().map_or(UNKNOWN_EXIT, |code| code as u8);
+        let last = earlier.filter(|_| pod.restart_policy() != "Always").map(|status| (code(status), now));
+        let starts = earlier.and_then(view::ContainerStatus::restarts).map_or(0, |count| count + 1);
         Container {
             kind,
             index,
             node: 0,
             life: None,
-            last: earlier.filter(|_| pod.restart_policy() != "Always").map(|status| (code(status), now)),
-            starts: earlier.and_then(view::ContainerStatus::restarts).map_or(0, |count| count + 1),
+            last,
+            starts,
             back_off: BackOff::default(),
+            restart: Restart { counted_end: earlier.map(|_| now), ..Restart::default() },
+            listed: Listed { starts, last, ..Listed::default() },
             startup: Probe::new(STARTUP, spec.startup_probe(), now),
             liveness: Probe::new(LIVENESS, spec.liveness_probe(), now),
             readiness: Probe::new(READINESS, spec.readiness_probe(), now),
@@ -133,7 +192,25 @@ impl Container {
     }
 
     fn has_started(&self) -> bool {
-        self.life.as_ref().is_some_and(|life| life.stage != Stage::PostStart) && self.startup.passes()
+        self.listed.began.is_some() && self.startup.passes()
+    }
+
+    /// Returns what a list of the containers would show now.
+    pub(super) fn listing(&self, runtime: &mut dyn Runtime) -> Listed {
+        Listed {
+            starts: self.starts,
+            began: self.life.as_ref().map(|life| life.began),
+            last: self.last,
+            is_backing_off: self.restart.refused_at.is_some_and(|at| is_due(runtime, at)),
+        }
+    }
+
+    pub(super) fn list(&mut self, runtime: &mut dyn Runtime) {
+        if self.listed.starts != self.starts {
+            // The probe's first result makes the kubelet look at the pod again, as soon as it has a newer list.
+            self.readiness.trigger_at(runtime.now() + RELIST);
+        }
+        self.listed = self.listing(runtime);
     }
 
     pub(super) fn is_ready(&self) -> bool {
@@ -160,12 +237,12 @@ impl Container {
         !self.is_running()
             && !self.has_finished(pod)
             && !runtime.state(self.node).is_held
-            && self.last.is_none_or(|(_, end)| is_due(runtime, end + self.back_off.pause_after(end)))
+            && is_due(runtime, self.restart.at)
     }
 
     pub(super) fn begin_life(&mut self, pod: &Value, now: Duration) {
-        if self.starts > 0 {
-            self.back_off.count_restart(self.last.map_or(now, |(_, end)| end), now);
+        if let Some(end) = std::mem::take(&mut self.restart).counted_end {
+            self.back_off.count_restart(end, now);
         }
         self.life = Some(Life {
             began: now,
@@ -173,6 +250,7 @@ impl Container {
             stage: Stage::PostStart,
             hook: None,
             end: None,
+            is_replaced: false,
         });
         self.starts += 1;
         [&mut self.startup, &mut self.liveness, &mut self.readiness]
@@ -212,6 +290,7 @@ impl Container {
             .or_else(|| self.probe(place, spec, is_deleted));
         if let Some((why, grace)) = failure {
             place.runtime.note(self.node, format!("the kubelet stops it, because {why}"));
+            self.life.iter_mut().for_each(|life| life.is_replaced = life.stage == Stage::Running);
             self.stop(place.runtime, grace.unwrap_or(view::Pod(place.pod).grace_period()), false);
         }
     }
@@ -225,9 +304,17 @@ impl Container {
         let longest = if matches!(life.stage, Stage::Signalled { .. }) { Duration::ZERO } else { RELIST };
         let (end, noticed) = *life.end.get_or_insert_with(|| (now, now + runtime.jitter(longest)));
         if is_due(runtime, noticed) {
+            let was_stopped = !matches!(life.stage, Stage::PostStart | Stage::Running);
+            let replacement =
+                self.back_off.replacement(self.last.map(|(_, end)| end), now).filter(|_| life.is_replaced);
+            self.restart = replacement
+                .unwrap_or_else(|| self.back_off.restart_after(end, now, |most| runtime.jitter(most)));
             self.close(runtime);
             self.last = Some((crate::exit_code(exit), end));
-            if let pause @ 1.. = self.back_off.pause_after(end).as_secs() {
+            if !was_stopped {
+                self.list(runtime);
+            }
+            if let pause @ 1.. = (self.restart.at - now).as_secs() {
                 runtime.note(self.node, format!("a restart must wait {pause} s (CrashLoopBackOff)"));
             }
         }
@@ -284,7 +371,8 @@ impl Container {
         spec: view::Container<'_>,
         is_deleted: bool,
     ) -> Option<(String, Option<Duration>)> {
-        let stage = self.life.as_ref().map(|life| life.stage).filter(|stage| *stage != Stage::PostStart)?;
+        let stage =
+            self.life.as_ref().map(|life| life.stage).filter(|_| self.listed.starts == self.starts)?;
         let may_stop = stage == Stage::Running && !is_deleted;
         if may_stop && !self.startup.passes() {
             self.startup.step(place, self.node, spec);
@@ -320,24 +408,26 @@ impl Container {
 
     /// Returns its entry in the status of a pod, which may be ending.
     pub(super) fn status(&self, pod: &Value, is_ending: bool) -> Value {
-        let ended = self.last.map(|(code, end)| {
+        let Listed { starts, began, last, is_backing_off } = self.listed;
+        let has_init = view::Pod(pod).containers().count() > view::Pod(pod).main_containers().len();
+        let ended = last.map(|(code, end)| {
             json!({ "terminated": { "exitCode": code, "reason": if code == 0 { "Completed" } else { "Error" }, "finishedAt": timestamp(end) } })
         });
         let waiting = |reason: &str| json!({ "waiting": { "reason": reason } });
-        let (state, last_state) = match (&self.life, ended) {
-            (Some(life), ended) => (json!({ "running": { "startedAt": timestamp(life.began) } }), ended),
-            (None, Some(ended)) if is_ending || self.has_finished(pod) => (ended, None),
+        let (state, last_state) = match (began, ended) {
+            (Some(began), ended) => (json!({ "running": { "startedAt": timestamp(began) } }), ended),
+            (None, Some(ended)) if is_ending || !is_backing_off || self.has_finished(pod) => (ended, None),
             (None, ended @ Some(_)) => (waiting("CrashLoopBackOff"), ended),
-            (None, None) => (waiting("ContainerCreating"), None),
+            (None, None) => (waiting(if has_init { "PodInitializing" } else { "ContainerCreating" }), None),
         };
         json!({
             "name": self.spec(pod).name(),
             "image": self.spec(pod).image(),
             "imageID": self.spec(pod).image(),
-            "containerID": (self.starts > 0).then(|| format!("firedrill://{}-{}-{}", pod.uid(), self.index, self.starts)),
+            "containerID": (starts > 0).then(|| format!("firedrill://{}-{}-{starts}", pod.uid(), self.index)),
             "ready": self.is_ready(),
             "started": self.has_started(),
-            "restartCount": self.starts.saturating_sub(1),
+            "restartCount": starts.saturating_sub(1),
             "state": state,
             "lastState": last_state,
         })
@@ -361,5 +451,28 @@ mod tests {
             [1, 1, 1, 1, 1, 1, 1, 600, 601, 1].map(pause_after_running),
             [0, 10, 20, 40, 80, 160, 300, 300, 0, 10]
         );
+    }
+
+    #[test]
+    fn a_restart_waits_for_the_first_look_after_its_pause() {
+        let restart = |pause: u32| {
+            let restart =
+                BackOff(SECOND * pause, Duration::ZERO)
+                    .restart_after(Duration::ZERO, SECOND, |most| most / 2);
+            (restart.at.as_secs(), restart.refused_at.map(|at| at.as_secs()))
+        };
+        assert_eq!([0, 10, 20, 40].map(restart), [(1, None), (14, None), (27, Some(14)), (40, Some(14))]);
+    }
+
+    #[test]
+    fn a_container_that_fails_its_probe_restarts_at_once_while_it_outlives_the_pause() {
+        let (mut back_off, mut earlier_end) = (BackOff::default(), None);
+        let is_immediate = |life: u32| {
+            let now = SECOND * 12 * life;
+            let restart = back_off.replacement(earlier_end.replace(now), now);
+            restart.iter().flat_map(|it| it.counted_end).for_each(|end| back_off.count_restart(end, now));
+            restart.is_some()
+        };
+        assert_eq!([1, 2, 3, 4].map(is_immediate), [true, true, true, false]);
     }
 }

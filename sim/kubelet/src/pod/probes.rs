@@ -16,8 +16,9 @@ pub(super) struct Probe {
     field: &'static str,
     /// It is null if the container has no such probe, which then always passes.
     spec: Value,
-    /// The ticker runs from the pod's admission on, whatever the container does.
+    /// The ticker runs from the pod's admission on, whatever the container does. Only a trigger sets it anew.
     next_tick: Duration,
+    next_trigger: Option<Duration>,
     /// The end of the initial delay.
     not_before: Duration,
     /// The probe has not had a step since the container started, or since a change of the pod has triggered it.
@@ -48,6 +49,10 @@ impl Probe {
         self.is_new |= !self.passes();
     }
 
+    pub(super) fn trigger_at(&mut self, time: Duration) {
+        self.next_trigger = Some(time);
+    }
+
     pub(super) fn passes(&self) -> bool {
         self.spec.is_null() || self.verdict == Some(true)
     }
@@ -76,9 +81,15 @@ impl Probe {
     }
 
     fn is_due(&mut self, runtime: &mut dyn Runtime) -> bool {
+        if self.next_trigger.take_if(|at| is_due(runtime, *at)).is_some() {
+            self.trigger();
+        }
         let (now, is_new) = (runtime.now(), std::mem::take(&mut self.is_new));
         // Earlier ticks found no started container. But its start triggers the readiness probe at once (`UpdatePodStatus`).
         let is_triggered = if is_new { self.field == READINESS } else { self.next_tick <= now };
+        if is_new && is_triggered {
+            self.next_tick = now;
+        }
         while is_due(runtime, self.next_tick) {
             self.next_tick += self.spec().period().max(SECOND);
         }

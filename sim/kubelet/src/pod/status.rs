@@ -1,11 +1,13 @@
 //! Reports the status of a pod to the API server, and completes the deletion of a pod whose containers have ended.
 
-use super::container::{Container, Kind};
+use super::container::{Container, Kind, Listed, RELIST};
 use super::{Context, Pod};
 use crate::api::{Client, INVALID};
 use crate::object::{Object, has_ended, timestamp};
-use crate::view;
+use crate::{is_due, view};
+use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
+use std::time::Duration;
 
 /// A status is also invalid for a moment when a new pod has taken the name. If it stays so, the fault is ours.
 const REJECTIONS_MAX: u32 = 20;
@@ -15,6 +17,9 @@ pub(super) struct Reporter {
     pub(super) client: Client,
     /// The status that was sent last, unless that has failed.
     sent: Option<Summary>,
+    /// The time of the list that will show the latest changes of the containers.
+    lists_at: Option<Duration>,
+    deletes_at: Option<Duration>,
     has_deleted: bool,
     rejections: u32,
 }
@@ -25,15 +30,28 @@ struct Summary {
     phase: &'static str,
     /// The values of [`CONDITIONS`].
     conditions: [bool; 4],
-    /// Whether each container runs, lets the next one start, and is ready.
-    containers: Vec<[bool; 3]>,
+    /// The state of each container, and whether it lets the next one start and is ready.
+    containers: Vec<(Listed, [bool; 2])>,
 }
 
 const CONDITIONS: [&str; 4] = ["Ready", "ContainersReady", "Initialized", "PodReadyToStartContainers"];
 
 impl Reporter {
     pub(super) fn new(kubelet: usize) -> Reporter {
-        Reporter { client: Client::new(kubelet), sent: None, has_deleted: false, rejections: 0 }
+        Reporter {
+            client: Client::new(kubelet),
+            sent: None,
+            lists_at: None,
+            deletes_at: None,
+            has_deleted: false,
+            rejections: 0,
+        }
+    }
+
+    /// The kubelet finishes with an ended pod after its next list of containers (`SyncTerminatedPod`).
+    fn has_cleaned_up(&mut self, runtime: &mut dyn Runtime) -> bool {
+        let at = *self.deletes_at.get_or_insert_with(|| runtime.now() + runtime.jitter(RELIST));
+        is_due(runtime, at)
     }
 
     /// The node controller marks the pods of a silent node as not ready, which the kubelet must take back.
@@ -43,7 +61,32 @@ impl Reporter {
 }
 
 impl Pod {
+    /// Lets the kubelet see the changes of the containers. Its worker for the pod reads no list while it starts or stops one of them.
+    fn list_containers(&mut self, runtime: &mut dyn Runtime) {
+        let is_busy = self.is_ending()
+            || self.next_start.is_some_and(|at| at > runtime.now())
+            || self.containers.iter().any(Container::blocks_pod);
+        let has_changed = self.containers.iter().any(|it| it.listing(runtime) != it.listed);
+        let lists_at = &mut self.reporter.lists_at;
+        // The worker reads the state of a pod that it has ended without waiting for a list.
+        let is_listed = match self.slot {
+            _ if !has_changed => false,
+            None => true,
+            Some(_) if is_busy => false,
+            Some(_) => {
+                let at = *lists_at.get_or_insert_with(|| runtime.now() + runtime.jitter(RELIST));
+                is_due(runtime, at)
+            }
+        };
+        lists_at.take_if(|_| is_listed || is_busy || !has_changed);
+        if is_listed {
+            self.containers.iter_mut().for_each(|it| it.list(runtime));
+            runtime.wake_at(runtime.now());
+        }
+    }
+
     pub(super) fn report(&mut self, context: &mut Context<'_>) {
+        self.list_containers(context.runtime);
         let (runtime, reporter) = (&mut *context.runtime, &mut self.reporter);
         if let Some(reply) = reporter.client.take_reply(runtime).filter(|reply| !reply.is_success()) {
             (reporter.sent, reporter.has_deleted) = (None, false);
@@ -71,6 +114,7 @@ impl Pod {
             self.reporter.sent = Some(summary);
         } else if pod.is_deleted()
             && self.slot.is_none()
+            && self.reporter.has_cleaned_up(runtime)
             && !std::mem::replace(&mut self.reporter.has_deleted, true)
         {
             self.reporter.client.send(
@@ -87,7 +131,7 @@ impl Pod {
         let phase = match self.slot.is_none() && self.is_ending() {
             true if self.of_kind(Kind::Main).all(Container::has_succeeded) => "Succeeded",
             true => "Failed",
-            false if self.of_kind(Kind::Main).all(Container::has_run) || pod.phase() == "Running" => {
+            false if self.of_kind(Kind::Main).all(|it| it.listed.has_run()) || pod.phase() == "Running" => {
                 "Running"
             }
             false => "Pending",
@@ -101,7 +145,7 @@ impl Pod {
             containers: self
                 .containers
                 .iter()
-                .map(|it| [it.is_running(), it.lets_next_start(), it.is_ready()])
+                .map(|it| (it.listed, [it.lets_next_start(), it.is_ready()]))
                 .collect(),
         }
     }
@@ -130,7 +174,7 @@ impl Pod {
             "containerStatuses": containers(true),
         });
         // The kubelet learns the address from its next list of containers, and so not before one of them runs.
-        if let Some(ip) = self.address.filter(|_| self.containers.iter().any(Container::has_run)) {
+        if let Some(ip) = self.address.filter(|_| self.containers.iter().any(|it| it.listed.has_run())) {
             (status["podIP"], status["podIPs"]) = (json!(ip), json!([{ "ip": ip }, { "$patch": "replace" }]));
         }
         status
