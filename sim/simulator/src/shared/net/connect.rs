@@ -161,7 +161,9 @@ impl Net {
         }
         match self.next_hop(own, to) {
             Hop::Known(host) => {
-                if let Some(at) = self.arrival((own, host), HEADER_BYTES) {
+                if self.passes_filters((own, host), Protocol::Tcp, to)
+                    && let Some(at) = self.arrival((own, host), HEADER_BYTES)
+                {
                     self.schedule(at, Event::Syn { from: id, host, sent: self.now });
                 }
             }

@@ -126,6 +126,11 @@ impl Net {
     }
 
     fn carry(&mut self, socket: SocketId, own: HostIndex, host: HostIndex, datagram: &Datagram) {
+        if datagram.protocol == Protocol::Udp
+            && !self.admits_datagram((own, host), datagram.from, datagram.to)
+        {
+            return;
+        }
         for at in self.datagram_arrivals(own, host, datagram.bytes.len()) {
             self.schedule(at, Event::Datagram { socket, host, datagram: Box::new(datagram.clone()) });
         }

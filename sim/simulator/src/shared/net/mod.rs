@@ -8,13 +8,14 @@
 //! `segments` and `timers` carry their decisions out. All times are microseconds of true time.
 //!
 //! `addresses` decides where a packet goes. For an address that can move, it asks the machine's cache of `neighbours`, which
-//! learns from the ARP packets in `frames`.
+//! learns from the ARP packets in `frames`. A machine's `filter` can drop new connections and datagrams.
 
 mod addresses;
 mod closing;
 mod congestion;
 mod connect;
 mod datagram;
+mod filter;
 mod frames;
 mod listing;
 mod neighbours;
@@ -30,6 +31,7 @@ mod translation;
 
 pub use addresses::{PREFIX, host_bits};
 pub use datagram::Datagram;
+pub use filter::{Dropped, Filter, Permit};
 pub use listing::{Listed, TcpState};
 pub use neighbours::NeighbourState;
 pub use sockets::{IpOptions, Keepalive, Options, Protocol, Readiness};
@@ -88,6 +90,9 @@ struct Host {
     added: Vec<(Ipv4Addr, u8)>,
     allows_nonlocal_binds: bool,
     translations: Translations,
+    filter: Filter,
+    /// The source and the destination of the datagrams that it has sent through a filter.
+    flows: BTreeSet<(SocketAddr, SocketAddr)>,
     /// The address from which translated connections seem to come.
     proxy_address: Option<Ipv4Addr>,
     neighbours: BTreeMap<Ipv4Addr, neighbours::Neighbour>,
@@ -160,6 +165,7 @@ pub struct Net {
     services: BTreeMap<SocketAddr, HostIndex>,
     /// All addresses that a program has ever added to a machine.
     floating: BTreeSet<Ipv4Addr>,
+    dropped: BTreeSet<Dropped>,
     sockets: SlotMap<SocketId, Socket>,
     events: BTreeMap<EventKey, Event>,
     scheduled: u64,
@@ -205,6 +211,7 @@ impl Net {
             hosts: Vec::new(),
             services: BTreeMap::new(),
             floating: BTreeSet::new(),
+            dropped: BTreeSet::new(),
             sockets: SlotMap::with_key(),
             events: BTreeMap::new(),
             scheduled: 0,
@@ -231,6 +238,8 @@ impl Net {
             added: Vec::new(),
             allows_nonlocal_binds: false,
             translations: Translations::default(),
+            filter: Filter::default(),
+            flows: BTreeSet::new(),
             proxy_address: None,
             neighbours: BTreeMap::new(),
             addressing: 0,
@@ -425,6 +434,7 @@ impl Net {
         machine.overdue.clear();
         machine.added.clear();
         machine.neighbours.clear();
+        machine.flows.clear();
         machine.allows_nonlocal_binds = false;
         self.events
             .retain(|_, event| !matches!(event, Event::Segment(segment) if segment.path.hosts.0 == host));

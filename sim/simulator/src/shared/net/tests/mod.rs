@@ -2,6 +2,7 @@
 
 mod acknowledgements;
 mod closing;
+mod filter;
 mod floating;
 mod random;
 
