@@ -24,6 +24,7 @@ pub mod roll_call;
 mod sandbox;
 mod snapshots;
 mod startup;
+mod sysctls;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod branching;

@@ -30,6 +30,8 @@ pub struct Sandbox {
     /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. They are not enforced.
     pub memory_limit: Option<u64>,
     pub cpu_limit: Option<u32>,
+    /// The names and values of kernel settings. Each must pass [`Sandbox::simulates_sysctl`].
+    pub sysctls: Vec<(String, String)>,
 }
 
 #[derive(Clone, Debug)]
@@ -80,6 +82,11 @@ impl Sandbox {
         Sandbox::new(Image::new(String::new(), Default::default(), root).into(), String::new())
     }
 
+    /// Whether a kernel setting, such as `net.core.somaxconn`, can have this value.
+    pub fn simulates_sysctl(name: &str, value: &str) -> bool {
+        crate::sysctls::is_simulated(&crate::sysctls::path_of(name), value)
+    }
+
     /// A sandbox with the image's user and working directory, and without mounts.
     pub fn new(image: Arc<Image>, host_name: String) -> Sandbox {
         Sandbox {
@@ -96,6 +103,7 @@ impl Sandbox {
             project_owner: None,
             memory_limit: None,
             cpu_limit: None,
+            sysctls: Vec::new(),
             image,
         }
     }

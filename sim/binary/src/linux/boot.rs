@@ -13,6 +13,7 @@ impl Linux {
     pub fn lose_power(&mut self, host: HostIndex) -> bool {
         self.remove_added_addresses(host);
         self.net.lose_power(host);
+        self.forget_settings(host);
         let machine = &mut self.machines[usize::from(host.0)];
         machine.tune(self.now);
         let had_power = std::mem::replace(&mut machine.has_power, false);
@@ -49,6 +50,12 @@ impl Linux {
                 node.pid_at_boot - PID_JITTER + node.random.between(0, 2 * PID_JITTER as u64) as i32;
         }
         true
+    }
+
+    /// Gives a host without processes the new namespaces of a pod on this machine.
+    pub fn begin_pod(&mut self, host: HostIndex, machine: HostIndex) {
+        self.pod_machines.insert(host, machine);
+        self.forget_settings(host);
     }
 
     pub fn has_power(&self, host: HostIndex) -> bool {

@@ -137,6 +137,8 @@ impl Linux {
             nodes,
             stores,
             volumes: BTreeMap::new(),
+            sysctls: BTreeMap::new(),
+            pod_machines: BTreeMap::new(),
             processes: Default::default(),
             threads: Default::default(),
             files: Default::default(),

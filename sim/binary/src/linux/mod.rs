@@ -107,6 +107,10 @@ pub struct Linux {
     stores: Stores,
     /// The root of each volume and bind mount of the containers.
     volumes: BTreeMap<container::VolumeName, InodeId>,
+    /// The settings below `/proc/sys` that have been changed, by their hosts and paths.
+    sysctls: BTreeMap<(HostIndex, &'static str), String>,
+    /// The machine on which each host runs that is a pod.
+    pod_machines: BTreeMap<HostIndex, HostIndex>,
     processes: SlotMap<ProcessId, Process>,
     threads: SlotMap<ThreadId, Thread>,
     files: SlotMap<FileId, OpenFile>,

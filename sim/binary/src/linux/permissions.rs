@@ -48,12 +48,8 @@ impl Linux {
             (Target::Open(file, mode), Some(own)) => {
                 self.files.get(*file).map_or(Ok(()), |it| own.check(it.owner, *mode, wanted))
             }
-            (Target::Proc(path), Some(_))
-                if wanted & W_OK != 0
-                    && path.starts_with("/sys/")
-                    && !self.may_change_network(self.processes[process].node, path) =>
-            {
-                Err(Errno::ROFS)
+            (Target::Proc(path), Some(_)) if wanted & W_OK != 0 && path.starts_with("/sys/") => {
+                self.check_setting(process, path)
             }
             _ => Ok(()),
         }

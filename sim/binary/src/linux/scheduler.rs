@@ -255,9 +255,12 @@ impl Linux {
             .processes
             .get(call.process)
             .map(|process| String::from_utf8_lossy(&process.name).into_owned());
-        let advice = name.map(|name| {
-            format!(". If it can do without, add \"{name}\" to `accept_refusals` of the system `programs` or of `x-firedrill`")
-        });
+        let hints = match self.pod_machines.contains_key(&self.nodes[call.node].host) {
+            true => "the annotation `firedrill/hints`",
+            false => "the system `programs` or of `x-firedrill`",
+        };
+        let advice = name
+            .map(|name| format!(". If it can do without, add \"{name}\" to `accept_refusals` of {hints}"));
         let (program, advice) = (program.unwrap_or_default(), advice.unwrap_or_default());
         self.report_problem(format!("{program} uses {what}, which is not simulated{advice}"));
     }

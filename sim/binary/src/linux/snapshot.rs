@@ -156,6 +156,8 @@ impl Linux {
             nodes: self.nodes.clone(),
             stores: self.stores.clone(),
             volumes: self.volumes.clone(),
+            sysctls: self.sysctls.clone(),
+            pod_machines: self.pod_machines.clone(),
             files: self.files.clone(),
             pipes: self.pipes.clone(),
             discarded: self.discarded.clone(),

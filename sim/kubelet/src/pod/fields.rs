@@ -2,6 +2,7 @@
 
 use crate::object::Object;
 use crate::view;
+use firedrill_binary::Sandbox;
 use serde_json::Value;
 
 /// For each part of a pod, the fields that the kubelet or the control plane honours, or that cannot affect a failover.
@@ -25,7 +26,7 @@ const KNOWN: [(&str, &str); 12] = [
         "security",
         "allowPrivilegeEscalation appArmorProfile capabilities fsGroup fsGroupChangePolicy privileged procMount readOnlyRootFilesystem \
          runAsGroup runAsNonRoot runAsUser seccompProfile seLinuxChangePolicy seLinuxOptions supplementalGroups \
-         supplementalGroupsPolicy=Merge windowsOptions",
+         supplementalGroupsPolicy=Merge sysctls windowsOptions",
     ),
     ("dns", "options searches"),
     ("variable", "name value valueFrom:variable configMapKeyRef fieldRef resourceFieldRef secretKeyRef"),
@@ -49,6 +50,9 @@ const KNOWN: [(&str, &str); 12] = [
 pub(super) fn omissions(pod: &Value) -> Vec<String> {
     let mut paths = Vec::new();
     search(&pod["spec"], "pod", "spec", &mut paths);
+    if view::Pod(pod).sysctls().any(|it| !Sandbox::simulates_sysctl(it.name(), it.value())) {
+        paths.push("spec.securityContext.sysctls".to_owned());
+    }
     let first = view::Pod(pod).containers().next().map_or("", view::Container::name);
     paths.iter().map(|path| format!("`{path}` of the pods with the container {first}")).collect()
 }
@@ -86,5 +90,16 @@ mod tests {
         let paths =
             ["spec.containers[db].livenessProbe.httpGet.host", "spec.hostNetwork", "spec.volumes[b].nfs"];
         assert_eq!(omissions(&pod), paths.map(|path| format!("`{path}` of the pods with the container db")));
+    }
+
+    #[test]
+    fn only_a_sysctl_whose_effect_is_missing_is_reported() {
+        let count = |(name, value): (&str, &str)| {
+            let context = serde_json::json!({ "sysctls": [{ "name": name, "value": value }] });
+            omissions(&serde_json::json!({ "spec": { "securityContext": context } })).len()
+        };
+        let retries = "net.ipv4.tcp_retries2";
+        let all = [("net.core.somaxconn", "9"), (retries, "15"), (retries, "5"), ("net.ipv4.tcp_ecn", "1")];
+        assert_eq!(all.map(count), [0, 0, 1, 1]);
     }
 }

@@ -36,6 +36,7 @@ impl Pod {
             full.filter(|_| view::Pod(&pod).has_full_hostname()).unwrap_or(short),
         );
         apply_security(&mut sandbox, view::Pod(&pod).security(), container.security())?;
+        apply_namespaces(&mut sandbox, view::Pod(&pod));
         sandbox.working_directory =
             container.working_directory().map_or(sandbox.working_directory, str::to_owned);
         sandbox.memory_limit = thousandths(container.memory_limit()).map(|it| it / 1_000);
@@ -118,6 +119,11 @@ fn apply_security(
     sandbox.no_new_privileges = own.allows_escalation() == Some(false);
     sandbox.has_read_only_root = own.has_read_only_root();
     Ok(())
+}
+
+fn apply_namespaces(sandbox: &mut Sandbox, pod: view::Pod<'_>) {
+    let simulated = pod.sysctls().filter(|it| Sandbox::simulates_sysctl(it.name(), it.value()));
+    sandbox.sysctls = simulated.map(|it| (it.name().to_owned(), it.value().to_owned())).collect();
 }
 
 /// Returns the host name of a pod, and its full name if it has a subdomain.

@@ -24,6 +24,7 @@ views! {
         service_account: &'a str = ["spec", "serviceAccountName"],
         enables_service_links: Option<bool> = ["spec", "enableServiceLinks"],
         security: Security<'a> = ["spec", "securityContext"],
+        sysctls: List<'a, Sysctl<'a>> = ["spec", "securityContext", "sysctls"],
         hostname: Option<&'a str> = ["spec", "hostname"],
         subdomain: Option<&'a str> = ["spec", "subdomain"],
         has_full_hostname: bool = ["spec", "setHostnameAsFQDN"],
@@ -46,6 +47,11 @@ views! {
 
     ReadinessGate {
         condition: &'a str = ["conditionType"],
+    }
+
+    Sysctl {
+        name: &'a str = ["name"],
+        value: &'a str = ["value"],
     }
 
     HostAlias {

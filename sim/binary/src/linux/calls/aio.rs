@@ -11,6 +11,7 @@ use crate::linux::files::{COUNTER_MAX, Kind};
 use crate::linux::table::cases;
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux, ProcessId};
+use crate::sysctls::AIO_REQUESTS;
 use linux_raw_sys::general::{MAP_ANONYMOUS, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use rustix::io::Errno;
 use std::collections::{BTreeMap, VecDeque};
@@ -25,8 +26,6 @@ const POLL: u16 = 5;
 const PREADV: u16 = 7;
 const PWRITEV: u16 = 8;
 const FLAG_RESFD: u32 = 1;
-/// The default of `fs.aio-max-nr`.
-pub const AIO_REQUESTS_MAX: u32 = 65_536;
 /// A stuck disk is asked again after this many nanoseconds.
 const STUCK_CHECK: u64 = 10_000_000;
 
@@ -64,7 +63,8 @@ impl Linux {
         }
         let processes = self.nodes[call.node].processes.values();
         let contexts = processes.flat_map(|id| self.processes[*id].aio.contexts.values());
-        if size > AIO_REQUESTS_MAX - contexts.map(|context| context.size).sum::<u32>() {
+        let limit = self.setting(call.node, AIO_REQUESTS).and_then(|it| it.parse().ok()).unwrap_or(u32::MAX);
+        if size > limit.saturating_sub(contexts.map(|context| context.size).sum()) {
             return Err(Errno::AGAIN.into());
         }
         // Libraries look for a ring of events at a context's address. Without its magic number, they make the system call.

@@ -219,16 +219,24 @@ impl Linux {
             }
             Kind::Device(Device::Full, _) => return Err(Errno::NOSPC.into()),
             Kind::Device(..) => buffers.len(),
-            Kind::Text { target: Target::Proc(ref path), .. } if self.may_change_network(call.node, path) => {
-                self.change_network(call.node, &buffers.read(CHUNK)?).map(|()| buffers.len())?
-            }
-            Kind::Text { .. } => {
-                self.meet(cases::WRITE_TO_PROC);
-                buffers.len()
+            Kind::Text { ref target, .. } => {
+                let target = target.clone();
+                self.write_to_proc(call.node, &target, &buffers.read(CHUNK)?).map(|()| buffers.len())?
             }
             _ => return Err(Errno::INVAL.into()),
         };
         Ok(length as u64)
+    }
+
+    fn write_to_proc(&mut self, node: usize, target: &Target, bytes: &[u8]) -> Result<(), Halt> {
+        match target {
+            Target::Proc(path) if self.may_change_network(node, path) => self.change_network(node, bytes)?,
+            Target::Proc(path) if path.starts_with("/sys/") => {
+                self.change_setting(node, path, &String::from_utf8_lossy(bytes))?
+            }
+            _ => self.meet(cases::WRITE_TO_PROC),
+        }
+        Ok(())
     }
 
     /// A transfer with `O_DIRECT` must consist of whole sectors.

@@ -91,6 +91,9 @@ impl Linux {
                     Some(ProcEntry::Directory) => S_IFDIR | 0o555,
                     Some(ProcEntry::Link(_) | ProcEntry::Descriptor(_)) => S_IFLNK | 0o777,
                     _ if self.may_change_network(call.node, path) => S_IFREG | 0o644,
+                    _ if self.is_container(call.node) && crate::sysctls::find(path).is_some() => {
+                        S_IFREG | 0o644
+                    }
                     Some(ProcEntry::File) | None => S_IFREG | 0o444,
                 };
                 other(mode, xxhash_rust::xxh3::xxh3_64(path.as_bytes()) >> 33)

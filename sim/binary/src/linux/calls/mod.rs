@@ -46,7 +46,7 @@ mod users;
 mod waits;
 mod watched;
 
-pub use aio::{AIO_REQUESTS_MAX, AioContexts};
+pub use aio::AioContexts;
 pub use inotify::{Inotify, Watches};
 pub use mappings::SharedMapping;
 pub use memory::Segment;

@@ -260,11 +260,8 @@ impl Linux {
     }
 
     fn open_proc(&mut self, call: &Call, name: String, flags: u32) -> Result<Kind, Errno> {
-        if flags & O_ACCMODE != O_RDONLY
-            && name.starts_with("/sys/")
-            && !self.may_change_network(call.node, &name)
-        {
-            return Err(if self.is_container(call.node) { Errno::ROFS } else { Errno::ACCESS });
+        if flags & O_ACCMODE != O_RDONLY && name.starts_with("/sys/") {
+            self.check_setting(call.process, &name)?;
         }
         self.meet(cases::FILE_OF_PROC);
         Ok(Kind::Text { bytes: self.proc_text(call.process, &name), target: Target::Proc(name), offset: 0 })

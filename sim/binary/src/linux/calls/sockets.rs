@@ -109,6 +109,9 @@ impl Linux {
         let mut options = IpOptions::default();
         options.is_ipv6 = is_ipv6;
         let socket = self.net.open(self.nodes[call.node].host, call.node as u16, protocol, options);
+        if protocol == Protocol::Tcp {
+            self.apply_keepalive(call.node, socket);
+        }
         Ok(if protocol == Protocol::Tcp { Kind::Tcp(socket) } else { Kind::Datagram(socket) })
     }
 

@@ -77,6 +77,7 @@ impl Linux {
             self.stores[node].tree.set_mode(journal, self.disk_mode);
         }
         self.mount_all(node)?;
+        self.apply_settings(node)?;
         self.nodes[node].last_pid = 0;
         self.spawn(node, command, false)
     }

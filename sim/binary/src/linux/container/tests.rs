@@ -225,3 +225,23 @@ fn the_place_of_an_images_files_changes_no_digest_and_needs_no_fingerprint() {
     assert_eq!(first, digest(&"b".repeat(200), 1));
     assert_ne!(first, digest("c", 2));
 }
+
+#[test]
+fn only_root_in_a_privileged_container_changes_settings_and_its_machine_keeps_some() {
+    let privileged = Sandbox { added_capabilities: vec!["ALL".into()], ..sandbox(&[]) };
+    let sysctls = vec![("net.ipv4.tcp_keepalive_time".into(), "60".into())];
+    let others = [Sandbox { sysctls, ..sandbox(&[]) }, Sandbox { user: "7".into(), ..privileged.clone() }];
+    let (mut linux, _) = started([privileged, others[0].clone(), others[1].clone()], 1);
+    let write = "echo 262144 > /proc/sys/vm/max_map_count && echo 9 > /proc/sys/net/core/somaxconn";
+    let read =
+        "for f in vm/max_map_count net/core/somaxconn net/ipv4/tcp_keepalive_time; do cat /proc/sys/$f; done";
+    linux.begin_pod(HostIndex(0), HostIndex(1));
+    assert!(shell(&mut linux, 1, write).ends_with("Read-only file system"));
+    assert!(shell(&mut linux, 2, write).ends_with("Permission denied"));
+    assert_eq!(shell(&mut linux, 0, write), "");
+    assert_eq!(shell(&mut linux, 0, "echo x 2>&- > /proc/sys/vm/max_map_count; echo $?"), "1");
+    let all = [0, 1, 2].map(|node| shell(&mut linux, node, read));
+    assert_eq!(all, ["262144 9 7200", "262144 4096 60", "1677720 4096 7200"]);
+    linux.lose_power(HostIndex(1));
+    assert_eq!(shell(&mut linux, 0, read), "1677720 9 7200");
+}

@@ -14,6 +14,7 @@ mod locks;
 mod mounts;
 pub mod proc;
 pub mod proc_net;
+mod proc_sys;
 mod resolve;
 mod space;
 mod stores;

@@ -3,7 +3,6 @@
 use super::Target;
 use crate::guest::layout::{SHARED, STACK_SIZE, STACK_TOP};
 use crate::guest::range_of_mapping;
-use crate::linux::calls::AIO_REQUESTS_MAX;
 use crate::linux::credentials::{Credentials, Ids, Owner};
 use crate::linux::processes::Process;
 use crate::linux::{CPUS, FileId, KERNEL_RELEASE, Linux, MEMORY_BYTES, ProcessId, SECOND};
@@ -30,23 +29,10 @@ const FIXED: &[(&str, &str)] = &[
     ("/filesystems", "\text4\nnodev\tproc\nnodev\ttmpfs\n"),
     ("/loadavg", "0.00 0.00 0.00 1/1 1\n"),
     ("/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
-    ("/sys/fs/file-max", "1048576\n"),
     ("/sys/fs/file-nr", "1024\t0\t1048576\n"),
-    ("/sys/fs/inotify/max_queued_events", "16384\n"),
-    ("/sys/fs/nr_open", "1048576\n"),
     ("/sys/kernel/cap_last_cap", "40\n"),
-    ("/sys/kernel/core_pattern", "core\n"),
     ("/sys/kernel/ngroups_max", "65536\n"),
     ("/sys/kernel/ostype", "Linux\n"),
-    ("/sys/kernel/pid_max", "4194304\n"),
-    ("/sys/kernel/sem", "32000\t1024000000\t500\t32000\n"),
-    ("/sys/kernel/threads-max", "65536\n"),
-    ("/sys/net/core/somaxconn", "4096\n"),
-    ("/sys/net/ipv4/ip_local_port_range", "32768\t60999\n"),
-    ("/sys/vm/max_map_count", "1677720\n"),
-    ("/sys/vm/overcommit_memory", "1\n"),
-    ("/sys/vm/swappiness", "0\n"),
-    ("/sys/vm/zone_reclaim_mode", "0\n"),
     ("/vmstat", "pgfault 0\npgmajfault 0\n"),
 ];
 /// The names and units of the resources, in the order of their numbers.
@@ -68,12 +54,11 @@ const LIMITS: [(&str, &str); 16] = [
     ("realtime priority", ""),
     ("realtime timeout", "us"),
 ];
-const COMPUTED: [&str; 11] = [
+const COMPUTED: [&str; 10] = [
     "/cpuinfo",
     "/meminfo",
     "/mounts",
     "/stat",
-    "/sys/fs/aio-max-nr",
     "/sys/kernel/hostname",
     "/sys/kernel/osrelease",
     "/sys/kernel/random/boot_id",
@@ -100,7 +85,12 @@ const PAGES: u64 = 2_560;
 
 /// The files that belong to no process.
 fn files() -> impl Iterator<Item = &'static str> {
-    FIXED.iter().map(|(name, _)| *name).chain(COMPUTED).chain(super::proc_net::FILES)
+    FIXED
+        .iter()
+        .chain(crate::sysctls::SETTINGS)
+        .map(|(name, _)| *name)
+        .chain(COMPUTED)
+        .chain(super::proc_net::FILES)
 }
 
 fn uuid(random: &[u8]) -> String {
@@ -235,6 +225,9 @@ impl Linux {
             return self.process_text(process, rest);
         }
         let node = self.processes[reader].node;
+        if let Some(value) = self.setting(node, path) {
+            return format!("{value}\n").into_bytes();
+        }
         let uptime = self.monotonic(node) / SECOND;
         let (total, free) = (MEMORY_BYTES >> 10, (MEMORY_BYTES >> 10) * 3 / 4);
         let text = match path {
@@ -257,7 +250,6 @@ impl Linux {
                     self.machine_of(node).wall_offset() / SECOND as i64
                 )
             }
-            "/sys/fs/aio-max-nr" => format!("{AIO_REQUESTS_MAX}\n"),
             "/sys/kernel/hostname" => format!("{}\n", self.host_name(node)),
             "/sys/kernel/osrelease" => format!("{KERNEL_RELEASE}\n"),
             "/sys/kernel/random/boot_id" => uuid(&self.machine_of(node).boot_id),

@@ -50,6 +50,9 @@ cases! {
     LARGE_READ_OF_DEVICE "a request for more than 4 MiB of zeros or random bytes" approximate("It returns 4 MiB.");
     FILE_OF_PROC "a file of /proc" approximate("It has only the fields that servers commonly read, and most figures are fixed.");
     WRITE_TO_PROC "a write to a file of the process in /proc" approximate("It succeeds, and changes nothing.");
+    WRITE_TO_SETTING "a write to /proc/sys in a privileged container" approximate(
+        "The value reads back. Only `aio-max-nr`, `ip_nonlocal_bind` and, for new sockets, the three of `tcp_keepalive` have an effect."
+    );
     CONTROL_MESSAGE "a control message other than files, a source address, a hop limit and a traffic class" approximate("The data is sent without it.");
     UNIX_BUFFER "a buffer size of a Unix socket" approximate("The buffer always holds 208 KiB.");
     UNSENT_BYTES "TIOCOUTQ of a socket other than TCP" approximate("The answer is always zero.");
@@ -109,6 +112,7 @@ cases! {
     ROUTING_CHANGE "a change of links, routes, rules or neighbours" MISSING;
     OTHER_ROUTING_QUERY "a routing query about something other than links, addresses, routes and neighbours" MISSING;
     NAMED_DATAGRAMS "a Unix datagram socket with a name" MISSING;
+    TCP_RETRIES "a change of tcp_retries2 or tcp_syn_retries" MISSING;
     WHITEOUT "RENAME_WHITEOUT" MISSING;
     DIRECTORY_IN_PROC "a working directory in /proc" MISSING;
     PARTIAL_SHARING "a clone with namespaces, or one that is neither a thread, a fork nor a vfork" MISSING;

@@ -129,6 +129,7 @@ impl BinaryWorld {
         let (translations, is_known) =
             (pods.translations.get(&machine).cloned(), pods.identities.contains_key(&host));
         self.shared.linux.boot(host);
+        self.shared.linux.begin_pod(host, machine);
         let net = &mut self.shared.linux.net;
         net.lose_power(host);
         net.readdress(host, ip);
