@@ -24,6 +24,8 @@ pub struct Sandbox {
     pub has_read_only_root: bool,
     /// Process 1 is an init that passes signals on to the command and reaps orphans, as with `docker run --init`.
     pub has_init: bool,
+    /// The containers of the machine share their process ids, and process 1 is a `pause` with this user and group. It excludes `has_init`.
+    pub pause_owner: Option<(u32, u32)>,
     pub mounts: Vec<Mount>,
     /// The host's user who owns the project. If it is known, files in bind mounts keep any owner other than that user and root.
     pub project_owner: Option<u32>,
@@ -99,6 +101,7 @@ impl Sandbox {
             no_new_privileges: false,
             has_read_only_root: false,
             has_init: false,
+            pause_owner: None,
             mounts: Vec::new(),
             project_owner: None,
             memory_limit: None,

@@ -55,6 +55,7 @@ impl Linux {
     /// Gives a host without processes the new namespaces of a pod on this machine.
     pub fn begin_pod(&mut self, host: HostIndex, machine: HostIndex) {
         self.pod_machines.insert(host, machine);
+        self.end_pause(host);
         self.forget_settings(host);
     }
 

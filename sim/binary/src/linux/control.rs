@@ -35,6 +35,9 @@ use std::time::Duration;
 pub struct JobId(u64);
 
 impl JobId {
+    /// Stands in for the job of a process that the world has not started.
+    pub(super) const NONE: JobId = JobId(0);
+
     /// Names a job that a real engine runs.
     pub fn of_engine(ticket: u64) -> JobId {
         JobId(1 << 63 | ticket)
@@ -139,6 +142,7 @@ impl Linux {
             volumes: BTreeMap::new(),
             sysctls: BTreeMap::new(),
             pod_machines: BTreeMap::new(),
+            shared_ids: BTreeMap::new(),
             processes: Default::default(),
             threads: Default::default(),
             files: Default::default(),
@@ -246,7 +250,7 @@ impl Linux {
     /// Starts a program. Its standard input stays open for [`Linux::write_input`] if `keeps_input`, and is empty otherwise.
     /// In a container, it does what `docker exec` does.
     pub fn start_job(&mut self, node: usize, command: &Command, keeps_input: bool) -> io::Result<JobId> {
-        if self.is_container(node) && self.process_numbered(node, 1).is_none() {
+        if self.is_container(node) && self.first_process(node).is_none() {
             return Err(io::Error::other("the container is not running"));
         }
         self.spawn(node, command, keeps_input)

@@ -111,6 +111,8 @@ pub struct Linux {
     sysctls: BTreeMap<(HostIndex, &'static str), String>,
     /// The machine on which each host runs that is a pod.
     pod_machines: BTreeMap<HostIndex, HostIndex>,
+    /// The pods whose containers share their process ids.
+    shared_ids: BTreeMap<HostIndex, container::SharedIds>,
     processes: SlotMap<ProcessId, Process>,
     threads: SlotMap<ThreadId, Thread>,
     files: SlotMap<FileId, OpenFile>,

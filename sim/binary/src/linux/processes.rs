@@ -219,18 +219,24 @@ impl Process {
 }
 
 impl Linux {
+    pub(super) fn last_pid(&mut self, node: usize) -> &mut i32 {
+        let node = &mut self.nodes[node];
+        self.shared_ids.get_mut(&node.host).map_or(&mut node.last_pid, |shared| &mut shared.last_pid)
+    }
+
     pub(super) fn next_pid(&mut self, node: usize) -> i32 {
-        self.nodes[node].last_pid += 1;
-        self.nodes[node].last_pid
+        let last = self.last_pid(node);
+        *last += 1;
+        *last
     }
 
     pub(super) fn process_numbered(&self, node: usize, pid: i32) -> Option<ProcessId> {
-        self.nodes[node].processes.get(&pid).copied()
+        let found = self.nodes_seen_by(node).find_map(|it| it.processes.get(&pid).copied());
+        found.or_else(|| self.pause_of(node).filter(|_| pid == 1))
     }
 
     pub(super) fn thread_numbered(&self, node: usize, tid: i32) -> Option<ThreadId> {
-        let threads =
-            self.nodes[node].processes.values().flat_map(|process| &self.processes[*process].threads);
+        let threads = self.processes_seen_by(node).flat_map(|process| &self.processes[process].threads);
         threads.copied().find(|thread| self.threads[*thread].tid == tid)
     }
 
@@ -355,7 +361,7 @@ impl Linux {
         folders.into_iter().for_each(|folder| self.stores[node].tree.release(folder));
         timers.values().for_each(|timer| self.cancel_timer(node, timer.interval.next));
         self.undo_semaphores(id);
-        if self.processes[id].pid == 1 {
+        if self.first_process(node) == Some(id) {
             self.end_container(node);
         }
         self.orphan_children(id);
@@ -394,7 +400,9 @@ impl Linux {
     fn tell_parent(&mut self, id: ProcessId, status: i32) {
         let Process { parent, exit_signal, .. } = self.processes[id];
         let (sender, Some(parent)) = (self.processes[id].sender(), parent) else { return self.reap(id) };
-        if self.is_built_in_init(parent) {
+        if self.is_pause(parent) {
+            return self.reap(id);
+        } else if self.is_built_in_init(parent) {
             return self.reap_for_init(parent, id, status);
         }
         let action = self.processes[parent].actions[SIGCHLD as usize];

@@ -158,6 +158,7 @@ impl Linux {
             volumes: self.volumes.clone(),
             sysctls: self.sysctls.clone(),
             pod_machines: self.pod_machines.clone(),
+            shared_ids: self.shared_ids.clone(),
             files: self.files.clone(),
             pipes: self.pipes.clone(),
             discarded: self.discarded.clone(),

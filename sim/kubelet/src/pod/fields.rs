@@ -13,8 +13,8 @@ const KNOWN: [(&str, &str); 12] = [
         "affinity automountServiceAccountToken containers:container dnsConfig:dns dnsPolicy=ClusterFirst dnsPolicy=ClusterFirstWithHostNet \
          enableServiceLinks hostAliases hostname hostUsers imagePullSecrets initContainers:container nodeName nodeSelector os overhead \
          preemptionPolicy priority priorityClassName readinessGates resources restartPolicy schedulerName schedulingGates \
-         securityContext:security serviceAccount serviceAccountName setHostnameAsFQDN subdomain terminationGracePeriodSeconds \
-         tolerations topologySpreadConstraints volumes:volume",
+         securityContext:security serviceAccount serviceAccountName setHostnameAsFQDN shareProcessNamespace subdomain \
+         terminationGracePeriodSeconds tolerations topologySpreadConstraints volumes:volume",
     ),
     (
         "container",
@@ -83,7 +83,7 @@ mod tests {
         let probe = |key: &str| serde_json::json!({ "httpGet": { "port": 1, key: "a" } });
         let pod = serde_json::json!({ "spec": {
             "hostNetwork": true,
-            "shareProcessNamespace": false,
+            "hostPID": false,
             "containers": [{ "name": "db", "livenessProbe": probe("host"), "readinessProbe": probe("path") }],
             "volumes": [{ "name": "a", "emptyDir": {} }, { "name": "b", "nfs": {} }],
         } });

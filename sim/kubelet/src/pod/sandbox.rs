@@ -12,6 +12,9 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::Path;
 
+/// The user and the group of the image `pause`, unless the pod names others.
+const PAUSE_USER: u32 = 65_535;
+
 impl Pod {
     pub(super) fn create_container(&mut self, at: usize, context: &mut Context<'_>) -> Result<(), String> {
         let (pod, node) = (self.object.clone(), self.containers[at].node);
@@ -124,6 +127,9 @@ fn apply_security(
 fn apply_namespaces(sandbox: &mut Sandbox, pod: view::Pod<'_>) {
     let simulated = pod.sysctls().filter(|it| Sandbox::simulates_sysctl(it.name(), it.value()));
     sandbox.sysctls = simulated.map(|it| (it.name().to_owned(), it.value().to_owned())).collect();
+    let (user, group) = (pod.security().user(), pod.security().group());
+    let owner = user.map_or((PAUSE_USER, PAUSE_USER), |user| (user as u32, group.unwrap_or(0) as u32));
+    sandbox.pause_owner = pod.shares_processes().then_some(owner);
 }
 
 /// Returns the host name of a pod, and its full name if it has a subdomain.

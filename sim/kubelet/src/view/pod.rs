@@ -25,6 +25,7 @@ views! {
         enables_service_links: Option<bool> = ["spec", "enableServiceLinks"],
         security: Security<'a> = ["spec", "securityContext"],
         sysctls: List<'a, Sysctl<'a>> = ["spec", "securityContext", "sysctls"],
+        shares_processes: bool = ["spec", "shareProcessNamespace"],
         hostname: Option<&'a str> = ["spec", "hostname"],
         subdomain: Option<&'a str> = ["spec", "subdomain"],
         has_full_hostname: bool = ["spec", "setHostnameAsFQDN"],

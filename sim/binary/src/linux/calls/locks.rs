@@ -96,10 +96,10 @@ impl Linux {
             return request;
         };
         let pid = match owner {
-            LockOwner::Process(holder) if self.processes[holder].node == call.node => {
+            LockOwner::Process(holder) if self.share_ids(self.processes[holder].node, call.node) => {
                 self.processes[holder].pid
             }
-            // A process of another container has no id here.
+            // A process of another container has no id here, unless their pod shares the ids.
             LockOwner::Process(_) => 0,
             _ => -1,
         };

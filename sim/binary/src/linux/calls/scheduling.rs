@@ -91,7 +91,7 @@ impl Linux {
     /// The threads that `getpriority` and `setpriority` mean. There is at least one.
     fn threads_meant(&self, call: &Call, kind: u32, id: i32) -> Result<Vec<ThreadId>, Errno> {
         let group = if id == 0 { self.processes[call.process].group } else { id };
-        let processes = self.nodes[call.node].processes.values().map(|process| &self.processes[*process]);
+        let processes = self.processes_seen_by(call.node).map(|process| &self.processes[process]);
         let threads: Vec<ThreadId> = match kind {
             PRIO_PROCESS => vec![self.thread_or_own(call, id)?],
             PRIO_PGRP => processes.filter(|it| it.group == group).flat_map(|it| it.threads.clone()).collect(),

@@ -124,8 +124,7 @@ impl Linux {
             -1 => *id != call.process && self.processes[*id].pid != 1,
             _ => self.processes[*id].group == target.wrapping_neg(),
         };
-        let mut receivers: Vec<ProcessId> =
-            self.nodes[call.node].processes.values().copied().filter(is_meant).collect();
+        let mut receivers: Vec<ProcessId> = self.processes_seen_by(call.node).filter(is_meant).collect();
         if receivers.is_empty() {
             return Err(Errno::SRCH.into());
         }

@@ -149,9 +149,10 @@ impl Linux {
             .input
             .into_iter()
             .for_each(|pipe| self.pipes[pipe].refuses_writes = self.files[id].socket.read_shut);
-        // A process of another container has no id here.
+        // A process of another container has no id here, unless their pod shares the ids.
         let node = self.files[listener].node;
-        let seen = |peer: Sender| Sender { pid: if node == call.node { peer.pid } else { 0 }, ..peer };
+        let has_id = self.share_ids(node, call.node);
+        let seen = |peer: Sender| Sender { pid: if has_id { peer.pid } else { 0 }, ..peer };
         let server = UnixSocket {
             peer: seen(server.peer),
             path: listener_path.clone(),

@@ -3,10 +3,12 @@
 mod accounts;
 mod file_systems;
 mod pod_volumes;
+mod shared_ids;
 #[cfg(test)]
 mod tests;
 
 pub use file_systems::VolumeName;
+pub(super) use shared_ids::SharedIds;
 
 use super::credentials::ALL_CAPABILITIES;
 use super::exec::Exec;
@@ -34,6 +36,8 @@ pub(super) struct Container {
     in_memory: Vec<InodeId>,
     /// The files of [`Linux::put_file`], by their paths.
     given: BTreeMap<String, Mounted>,
+    /// The id of the process with which the container ends. It is 1 unless the pod shares its ids.
+    first_pid: i32,
 }
 
 impl Container {
@@ -43,6 +47,7 @@ impl Container {
             lasting: Vec::new(),
             in_memory: Vec::new(),
             given: BTreeMap::new(),
+            first_pid: 1,
         }
     }
 }
@@ -69,7 +74,12 @@ impl Linux {
         self.sandbox(node).map_or(&self.machine_of(node).name, |sandbox| &sandbox.host_name)
     }
 
-    /// Starts process 1. The writable layer and the volumes are as the last run of the container has left them.
+    /// The process that was started with a container, until it is gone.
+    pub(super) fn first_process(&self, node: usize) -> Option<ProcessId> {
+        self.nodes[node].processes.get(&self.nodes[node].container.as_ref()?.first_pid).copied()
+    }
+
+    /// Starts the first process. The writable layer and the volumes are as the last run of the container has left them.
     pub fn start_container(&mut self, node: usize, command: &Command) -> io::Result<JobId> {
         self.kill(node, None);
         self.forget_shared_memory(node);
@@ -78,7 +88,9 @@ impl Linux {
         }
         self.mount_all(node)?;
         self.apply_settings(node)?;
+        self.start_pause(node);
         self.nodes[node].last_pid = 0;
+        self.container(node).first_pid = *self.last_pid(node) + 1;
         self.spawn(node, command, false)
     }
 
@@ -146,6 +158,10 @@ impl Linux {
     /// Whether a signal for process 1 needs no delivery: its own container cannot kill or stop it, and the built-in init passes
     /// signals on.
     pub(super) fn intercepts_for_init(&mut self, id: ProcessId, info: SignalInfo) -> bool {
+        if self.is_pause(id) {
+            self.signal_pause(id, info.signal);
+            return true;
+        }
         let (is_futile, is_built_in) = (UNBLOCKABLE & bit(info.signal) != 0, self.is_built_in_init(id));
         if is_built_in
             && !is_futile
@@ -161,7 +177,7 @@ impl Linux {
         is_futile || is_built_in
     }
 
-    /// Process 1 has ended. Added addresses go with the network namespace, unless another node of the machine still runs in it.
+    /// The first process has ended. Added addresses go with the network namespace, unless another node of the machine still runs in it.
     pub(super) fn end_container(&mut self, node: usize) {
         self.kill(node, None);
         let host = self.nodes[node].host;

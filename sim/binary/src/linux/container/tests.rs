@@ -245,3 +245,43 @@ fn only_root_in_a_privileged_container_changes_settings_and_its_machine_keeps_so
     linux.lose_power(HostIndex(1));
     assert_eq!(shell(&mut linux, 0, read), "1677720 9 7200");
 }
+
+/// Two containers of one pod that share their process ids. Their first processes have the ids 2 and 3.
+fn started_pod() -> (Linux, [JobId; 2]) {
+    let (mut linux, _) = started([sandbox(&[]), sandbox(&[])], 1);
+    [0, 1].into_iter().for_each(|node| linux.kill(node, None));
+    linux.nodes[1].host = HostIndex(0);
+    let jobs = [0, 1].map(|node| {
+        linux.replace_container(node, Sandbox { pause_owner: Some((9, 9)), ..sandbox(&[]) });
+        start(&mut linux, node)
+    });
+    (linux, jobs)
+}
+
+#[test]
+fn containers_that_share_ids_see_and_signal_each_other_and_end_separately() {
+    let (mut linux, _) = started_pod();
+    assert_eq!(
+        shell(&mut linux, 1, "cat /proc/[123]/comm; [ -x /proc/2/exe ] && echo $$"),
+        "pause sleep sleep 4"
+    );
+    shell(&mut linux, 0, "sleep 500 & sleep 0.1 &");
+    let orphans = "sleep 1; cat /proc/[0-9]*/stat > /all; grep -c ') S 1 ' /all; grep -c ') Z ' /all";
+    assert_eq!(shell(&mut linux, 1, orphans), "1 0");
+    // Process 1 of a container would ignore this signal.
+    assert_eq!(shell(&mut linux, 1, "kill -HUP 2; kill -KILL 1; cat /proc/[123]/comm"), "pause sleep");
+    assert!(linux.nodes[0].processes.is_empty());
+    assert!(linux.start_job(0, &Command::new(["true"]), false).is_err());
+    start(&mut linux, 0);
+    assert_eq!(shell(&mut linux, 0, "[ ! -e /proc/2 ] && cat /proc/3/comm"), "sleep");
+}
+
+#[test]
+fn an_end_of_the_pause_or_a_visit_of_another_root_is_a_problem() {
+    for (script, words) in [("kill 1", "ends process 1"), ("ls /proc/2/root/", "another container")] {
+        let (mut linux, _) = started_pod();
+        let job = linux.start_job(1, &Command::new(["sh", "-c", script]), false).unwrap();
+        linux.run_job(job, SECOND, &mut |_, _| {});
+        assert!(linux.problems().concat().contains(words), "{script}");
+    }
+}

@@ -25,6 +25,7 @@ pub use content::Content;
 pub use folder::RunFolder;
 pub use locks::{Lock, LockOwner, Locks};
 pub use mounts::{Format, Mounted, Mounts};
+pub use proc::ProcEntry;
 pub use resolve::{Follow, Resolved, Restrictions, Target};
 pub use space::Space;
 pub use stores::Stores;

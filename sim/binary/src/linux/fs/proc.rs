@@ -137,7 +137,11 @@ fn names_below(path: &str) -> impl Iterator<Item = &'static str> {
 
 impl Linux {
     /// The process that a path below `/proc` is about, and the rest of the path. A thread shows its process.
-    fn proc_subject<'a>(&self, reader: ProcessId, path: &'a str) -> Option<(ProcessId, &'a str)> {
+    pub(in crate::linux) fn proc_subject<'a>(
+        &self,
+        reader: ProcessId,
+        path: &'a str,
+    ) -> Option<(ProcessId, &'a str)> {
         let path = path.strip_prefix('/')?;
         let (number, rest) = path.split_once('/').unwrap_or((path, ""));
         let process = self.process_numbered(self.processes[reader].node, number.parse().ok()?)?;
@@ -197,8 +201,8 @@ impl Linux {
         }
         let mut names: Vec<String> = names_below(path).map(str::to_owned).collect();
         if path.is_empty() {
-            let pids = self.nodes[self.processes[reader].node].processes.keys();
-            names.extend(pids.map(i32::to_string).chain(["self".to_owned()]));
+            let pids = self.processes_seen_by(self.processes[reader].node).map(|id| self.processes[id].pid);
+            names.extend(pids.map(|pid| pid.to_string()).chain(["self".to_owned()]));
         }
         names.sort_unstable();
         names.dedup();
@@ -207,6 +211,9 @@ impl Linux {
 
     fn process_entry(&self, id: ProcessId, path: &str) -> Option<ProcEntry> {
         let process = &self.processes[id];
+        if let Some(link) = self.is_pause(id).then(|| Linux::link_of_pause(path)).flatten() {
+            return Some(link);
+        }
         Some(match path {
             "" | "fd" | "task" => ProcEntry::Directory,
             "exe" => ProcEntry::Link(process.executable.clone()),
@@ -313,7 +320,7 @@ impl Linux {
 
     /// The arguments as they are in the process's memory, where it may have replaced them by a title.
     fn command_line(&self, id: ProcessId) -> Vec<u8> {
-        if self.is_built_in_init(id) {
+        if self.is_built_in_init(id) || self.is_pause(id) {
             return terminated(&self.processes[id].started_with.arguments);
         }
         let (address, length) = self.processes[id].arguments;

@@ -111,7 +111,10 @@ impl Linux {
             let follows = !is_last || wants_directory || matches!(follow, Follow::Yes | Follow::ToCreate);
             let Some(target) = found.target.as_ref().filter(|_| follows) else { continue };
             self.check_inspection(process, target)?;
-            if let Target::Proc(path) = target
+            if let Some(foreign) = self.follow_foreign_link(process, target)? {
+                limits.check_link(target)?;
+                found.target = Some(foreign);
+            } else if let Target::Proc(path) = target
                 && let Some(ProcEntry::Descriptor(file)) = self.proc_entry(process, path)
             {
                 limits.check_link(target)?;
