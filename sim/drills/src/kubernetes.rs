@@ -49,6 +49,7 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
         config.images = inputs.images.iter().map(|path| change(path).display().to_string()).collect();
     };
     let mut config = Config::default();
+    config.namespace.clone_from(&inputs.namespace);
     set_paths(&mut config, staging.path(), &Path::to_owned);
     let mut survey = config.surveyed().map_err(Error::BadInput)?;
     let out = without_links(&inputs.out);

@@ -2,6 +2,7 @@
 
 use crate::folder::record::{RECORD, Record, seen_from};
 use crate::servers;
+use firedrill_deployments::kubernetes::check_namespace;
 use firedrill_input::Error;
 use firedrill_input::text::normalized;
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ pub struct Request {
     pub forget_options: bool,
     pub real: bool,
     pub images: Vec<PathBuf>,
+    pub namespace: Option<String>,
 }
 
 impl Request {
@@ -52,6 +54,7 @@ impl Request {
             }
             all.version = all.version.or_else(|| record.version.clone());
             all.chart = all.chart.or_else(|| record.chart.clone());
+            all.namespace = all.namespace.or_else(|| record.namespace.clone());
             if all.profiles.is_empty() {
                 all.profiles.clone_from(&record.profiles);
             }
@@ -73,6 +76,7 @@ impl Request {
                  help: leave them out, and adapt the description that it writes".to_owned(),
             ));
         }
+        all.check_namespace()?;
         if all.from.is_empty() && all.system.is_none() {
             let why = match record {
                 Some(_) => "was imported from a pipe".to_owned(),
@@ -87,6 +91,16 @@ impl Request {
             return Err(Error::Usage("--rto must be between 1ms and 1h".to_owned()));
         }
         Ok(all)
+    }
+
+    fn check_namespace(&self) -> Result<(), Error> {
+        let Some(name) = &self.namespace else { return Ok(()) };
+        if self.system.is_some() {
+            return Err(Error::Usage(
+                "--namespace needs manifests and --real\n  help: leave it out".to_owned(),
+            ));
+        }
+        check_namespace(name).map_err(|why| Error::Usage(format!("--namespace: {why}")))
     }
 
     /// Returns a record of these options, without the generated files.
@@ -104,6 +118,7 @@ impl Request {
             profiles: self.profiles.clone(),
             env_files: self.env_files.iter().map(|path| seen_from(&self.out, path)).collect(),
             images: self.images.iter().map(|path| seen_from(&self.out, path)).collect(),
+            namespace: self.namespace.clone(),
             rto_ms: self.rto.map(millis),
             rpo_ms: self.rpo.map(millis),
             ..Record::default()

@@ -26,7 +26,11 @@ pub fn import(options: &Options) -> Result<Report, Error> {
 fn read(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
     let sorted = sorted::sort(ledger, request)?;
     let documents = &sorted.documents;
-    if let Some(files) = documents.files_to_run(request)? {
+    let files = documents.files_to_run(request)?;
+    if request.namespace.is_some() && (files.is_some() || !request.real || documents.resources.is_empty()) {
+        return Err(Error::Usage("--namespace needs manifests and --real\n  help: leave it out".to_owned()));
+    }
+    if let Some(files) = files {
         return firedrill_drills::compose::draft(ledger, files, sorted.env_files, request);
     }
     if request.real && !documents.resources.is_empty() {

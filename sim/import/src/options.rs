@@ -70,6 +70,8 @@ pub struct Options {
     pub real: bool,
     /// The places in which those drills look for images.
     pub images: Vec<PathBuf>,
+    /// With `real`: the namespace of the objects of manifests that name none.
+    pub namespace: Option<String>,
 }
 
 impl Options {
@@ -91,13 +93,14 @@ impl Options {
             forget_options,
             real,
             images,
+            namespace,
         } = self.clone();
         (request.from, request.system, request.out, request.prefix) = (from, system, out, prefix);
         (request.version, request.chart) = (version.map(|it| it.text), chart.map(|it| it.text));
         (request.rto, request.rpo, request.update, request.forget_options) =
             (rto, rpo, update, forget_options);
         (request.profiles, request.env_files, request.environment) = (profiles, env_files, environment);
-        (request.real, request.images) = (real, images);
+        (request.real, request.images, request.namespace) = (real, images, namespace);
         request
     }
 }

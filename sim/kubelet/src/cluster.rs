@@ -181,13 +181,11 @@ impl Orchestrator for Cluster {
     }
 
     fn look_up(&mut self, name: &str, now: Duration, is_for_pod: bool) -> Option<Vec<Record>> {
-        // The clients have no search list of their own, and count as pods of the default namespace.
-        let endings: &[&str] = if is_for_pod {
-            &[""]
-        } else {
-            &["", ".default.svc.cluster.local", ".svc.cluster.local", ".cluster.local"]
-        };
+        // The clients have no search list of their own, and count as pods of the namespace that the user has chosen.
         let Common { services, settings, .. } = &self.common;
+        let own = format!(".{}.svc.cluster.local", settings.namespace);
+        let endings: &[&str] =
+            if is_for_pod { &[""] } else { &["", &own, ".svc.cluster.local", ".cluster.local"] };
         let found = endings.iter().find_map(|ending| {
             self.dns.look_up(services, &format!("{name}{ending}"), now, settings.dns_cache)
         });

@@ -71,7 +71,12 @@ pub fn arguments(process: &str, kinds: &BTreeSet<&str>) -> Vec<String> {
 
 /// Returns the files that each process has from the beginning.
 pub fn files() -> Vec<(String, Vec<u8>)> {
-    let config = json!({
+    files_in(None)
+}
+
+/// As [`files`], with a namespace for `kubectl`. Unlike its option `--namespace`, this lets objects name other namespaces.
+pub fn files_in(namespace: Option<&str>) -> Vec<(String, Vec<u8>)> {
+    let mut config = json!({
         "apiVersion": "v1",
         "kind": "Config",
         "clusters": [{ "name": "firedrill", "cluster": { "server": format!("https://{ADDRESS}:6443"), "certificate-authority": CERTIFICATE } }],
@@ -79,6 +84,9 @@ pub fn files() -> Vec<(String, Vec<u8>)> {
         "contexts": [{ "name": "firedrill", "context": { "cluster": "firedrill", "user": "admin" } }],
         "current-context": "firedrill",
     });
+    if let Some(namespace) = namespace {
+        config["contexts"][0]["context"]["namespace"] = namespace.into();
+    }
     let all = [
         ("/data/.kube/config", config.to_string()),
         ("/data/tokens.csv", format!("{TOKEN},admin,1,system:masters\n")),

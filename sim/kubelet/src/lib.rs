@@ -50,6 +50,8 @@ pub struct Settings {
     pub first_process: usize,
     pub nodes: u8,
     pub zones: u8,
+    /// The namespace from which the clients look names up.
+    pub namespace: String,
     pub images: Images,
     /// The time from a change of the endpoints until connections follow it.
     pub proxy_delay: Duration,
@@ -71,6 +73,7 @@ impl Settings {
             first_process,
             nodes,
             zones,
+            namespace: "default".to_owned(),
             images,
             proxy_delay,
             dns_cache,

@@ -46,7 +46,7 @@ fn program(name: &str, arguments: Vec<String>, of_image: Option<PathBuf>) -> Res
         command.environment = search_path;
         // Only one thread runs at a time, so further processors would only look for work.
         command.environment.insert("GOMAXPROCS".to_owned(), "1".to_owned());
-        Program { files: control_plane::files(), ..Program::new(command) }
+        Program::new(command)
     };
     if let Some(file) = of_image {
         let command = Command::new([name.to_owned()].into_iter().chain(arguments));
@@ -73,6 +73,7 @@ pub(super) fn programs(config: &Config, manifests: &Manifests) -> Result<Vec<Pro
     let of_process = |process| {
         let name = control_plane::program(process);
         let mut program = program(name, control_plane::arguments(process, &kinds), files.remove(name))?;
+        program.files.splice(0..0, control_plane::files_in(config.namespace.as_deref()));
         program
             .files
             .extend((process == KUBECTL).then(|| (MANIFESTS.to_owned(), manifests.applied_text().into())));

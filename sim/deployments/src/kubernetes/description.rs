@@ -12,6 +12,9 @@ settings! {
     pub struct Config {
         /// The manifests, in the order of `kubectl apply -f`.
         files: Vec<String> = Vec::new(),
+        /// The namespace of the objects that name none, and of the clients. Without one, it is `default`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        namespace: Option<String> = None,
         /// The places in which images are sought, after those of `--images`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         images: Vec<String> = Vec::new(),

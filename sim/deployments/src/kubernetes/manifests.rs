@@ -23,6 +23,8 @@ const WITHOUT_EFFECT: [(&str, &str); 3] = [
 pub(super) struct Manifests {
     /// The documents that are applied.
     documents: Vec<Document>,
+    /// The namespace of the objects that name none.
+    namespace: String,
     pub(super) hints: Hints,
     pub(super) catalog: Catalog,
     pub(super) passwords: Passwords,
@@ -111,7 +113,8 @@ fn find<'a>(value: &'a Value, name: &str, found: &mut BTreeSet<&'a str>) {
 
 impl Manifests {
     pub(super) fn read(config: &Config) -> Result<Manifests, String> {
-        let (ledger, mut manifests) = (Ledger::default(), Manifests::default());
+        let ledger = Ledger::default();
+        let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };
         let result = config.files.iter().try_for_each(|file| manifests.add_file(&ledger, Path::new(file)));
         manifests.passwords = ledger.secrets().passwords();
         result.map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
@@ -149,6 +152,15 @@ impl Manifests {
         self.documents.iter().map(|document| &document.object)
     }
 
+    /// Returns the texts of the documents that are no Secrets.
+    pub(super) fn public_texts(&self) -> impl Iterator<Item = &str> {
+        self.documents.iter().filter(|it| !it.is_secret()).map(|it| &*it.text)
+    }
+
+    pub(super) fn namespace_of<'a>(&'a self, object: &'a Value) -> &'a str {
+        object["metadata"]["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(&self.namespace)
+    }
+
     /// Returns the workloads that should have a pod as soon as they are applied.
     pub(super) fn workloads(&self) -> impl Iterator<Item = &Value> {
         self.objects().filter(|it| {
@@ -181,7 +193,7 @@ impl Manifests {
             )
         };
         let namespaces: BTreeSet<&str> =
-            self.objects().map(Object::namespace).filter(|name| *name != "default").collect();
+            self.objects().map(|it| self.namespace_of(it)).filter(|name| *name != "default").collect();
         let namespaces = namespaces
             .into_iter()
             .map(|name| json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name } }));
@@ -202,7 +214,7 @@ impl Manifests {
 
     /// A password could be guessed from a digest that included the Secrets.
     pub(super) fn digest(&self) -> String {
-        let text: String = self.documents.iter().filter(|it| !it.is_secret()).map(|it| &*it.text).collect();
+        let text: String = self.public_texts().collect();
         format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
     }
 }

@@ -8,6 +8,7 @@ mod control_plane;
 mod description;
 mod hints;
 mod manifests;
+mod namespace;
 mod programs;
 mod services;
 mod start;
@@ -16,6 +17,8 @@ mod survey;
 pub use description::{Config, Container};
 #[doc(hidden)]
 pub use manifests::{reason_to_skip, separate_secrets};
+#[doc(hidden)]
+pub use namespace::check_namespace;
 pub use survey::{PodFacts, SeenPod, Survey};
 
 use super::discovery::nodes::{NodeRole, shard_with};
@@ -45,6 +48,10 @@ impl Config {
         let config = Manifests::read(self)?.hints.applied_to(self)?;
         config.check_size()?;
         Ok(Config { containers: Vec::new(), shards: Vec::new(), service: None, ..config })
+    }
+
+    fn namespace(&self) -> &str {
+        self.namespace.as_deref().unwrap_or("default")
     }
 
     fn is_surveyed(&self) -> bool {
@@ -149,7 +156,13 @@ impl RealSystem for Config {
             || self.containers.len().max(self.shards.len()) > CONTAINERS_MAX
             || self.containers.iter().any(lacks_shard);
         let what = "the system `kubernetes` needs its `files` and `containers` as `firedrill new --from FILE --real` writes them";
-        is_wrong.then(|| what.to_owned()).into_iter().chain(self.check_size().err()).collect()
+        let of_namespace = self.namespace.as_deref().and_then(|name| check_namespace(name).err());
+        is_wrong
+            .then(|| what.to_owned())
+            .into_iter()
+            .chain(self.check_size().err())
+            .chain(of_namespace)
+            .collect()
     }
 
     fn voters(&self) -> Option<Voters> {

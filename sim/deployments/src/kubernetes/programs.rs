@@ -56,6 +56,7 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
 fn settings(config: &Config) -> Settings {
     let mut settings = Settings::new(config.containers.len(), (config.nodes, config.zones), images(config));
     (settings.proxy_delay, settings.dns_cache) = (config.proxy_delay.0, config.dns_cache.0);
+    config.namespace().clone_into(&mut settings.namespace);
     settings.attach_time = config.attach_time.map(|time| time.0);
     settings.known_omissions = config.is_surveyed().then(|| config.omissions.clone());
     let numbered = (1..=100)

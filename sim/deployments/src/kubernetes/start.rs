@@ -1,7 +1,7 @@
 //! Waits until the pods are ready, and then lets the discovery find their servers.
 
 use super::manifests::Manifests;
-use super::{Config, Container, Survey, hints, identity_of, programs, services};
+use super::{Config, Container, Survey, hints, identity_of, namespace, programs, services};
 use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
@@ -59,6 +59,7 @@ pub(super) fn prepare(
         passwords,
         ..Findings::default()
     });
+    let misplaced = namespace::misplaced_service(&manifests);
     let watcher = move |world: &mut dyn Startup| {
         let Findings { software, passwords, survey_of_pods, .. } = &mut *findings.borrow_mut();
         let not_ready = await_pods(world, &manifests, &config)?;
@@ -83,9 +84,18 @@ pub(super) fn prepare(
         watch.direct_clients(&formation);
         Ok(())
     };
-    real.deployment.watcher =
-        Some(Box::new(move |world| watcher(world).map_err(|why: String| hints::reworded(&why))));
+    real.deployment.watcher = Some(Box::new(move |world| {
+        watcher(world).map_err(|why: String| explained(&why, misplaced.into_iter().collect()))
+    }));
     Ok(())
+}
+
+/// Puts the likely causes of a failed start before its message, which ends with the last lines of a container.
+fn explained(why: &str, causes: Vec<String>) -> String {
+    match why == SURVEYED || causes.is_empty() {
+        true => hints::reworded(why),
+        false => format!("{}. The start has failed: {}", causes.join(". Also, "), hints::reworded(why)),
+    }
 }
 
 /// Adds to a survey what only the manifests tell, and the reason why a pod is not ready.
@@ -101,6 +111,7 @@ fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>)
             .has_hooks()
             .then(|| "the hooks of `helm install` are applied together with the other objects".to_owned()),
     );
+    survey.warnings.splice(0..0, namespace::misplaced_service(manifests));
     survey.config.starts_degraded |= not_ready.is_some();
     survey.warnings.extend(not_ready.and_then(|why| why.split(". Its last").next()).map(str::to_owned));
     (survey.config.digests, survey.left_out) =

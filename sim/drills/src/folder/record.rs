@@ -33,6 +33,8 @@ pub(crate) struct Record {
     pub env_files: Vec<PathBuf>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub images: Vec<PathBuf>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
     pub rto_ms: Option<u64>,
     pub rpo_ms: Option<u64>,
     pub assumed_recovery_ms: Option<u64>,

@@ -27,6 +27,9 @@ pub(crate) struct ImportArgs {
     /// File with variables for a Compose project. Default: the .env beside the Compose file.
     #[arg(long, value_name = "FILE")]
     env_file: Vec<PathBuf>,
+    /// Namespace of the objects of manifests that name none, as in `helm install --namespace`. Default: default.
+    #[arg(long, value_name = "NAME")]
+    namespace: Option<String>,
     /// Recovery time objective, such as 10s: the longest time until a write succeeds again and is kept. Default: what the settings need.
     #[arg(long, value_name = "TIME")]
     rto: Option<Span>,
@@ -47,6 +50,7 @@ impl ImportArgs {
         options.rpo = self.rpo.map(|time| time.0);
         options.profiles.clone_from(&self.profile);
         options.env_files.clone_from(&self.env_file);
+        options.namespace.clone_from(&self.namespace);
         options.environment = environment();
         if options.real {
             check_host()?;
@@ -129,7 +133,7 @@ impl ComposeArgs {
     fn among_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
         match names {
             _ if self.import != ImportArgs::default() => Err(Failure::Usage(
-                "--rto, --rpo, --profile and --env-file need a Compose file or manifests\n  \
+                "--rto, --rpo, --profile, --env-file and --namespace need a Compose file or manifests\n  \
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
@@ -159,10 +163,11 @@ impl ComposeArgs {
 
     /// The same options for another invocation of this program.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        let ImportArgs { profile, env_file, rto, rpo } = &self.import;
+        let ImportArgs { profile, env_file, namespace, rto, rpo } = &self.import;
         let mut all: Vec<String> = self.drill.iter().map(|name| format!("--drill={name}")).collect();
         all.extend(profile.iter().map(|name| format!("--profile={name}")));
         all.extend(env_file.iter().map(|path| format!("--env-file={}", path.display())));
+        all.extend(namespace.iter().map(|name| format!("--namespace={name}")));
         all.extend(rto.map(|time| format!("--rto={time}")));
         all.extend(rpo.map(|time| format!("--rpo={time}")));
         all
