@@ -20,6 +20,7 @@ mod installation;
 mod node;
 pub mod object;
 mod pod;
+pub mod selector;
 mod server;
 mod services;
 mod slots;
@@ -37,6 +38,7 @@ pub use storage::storage_class;
 use firedrill_binary::Exit;
 use firedrill_binary::orchestration::Runtime;
 use firedrill_images::Image;
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,6 +54,8 @@ pub struct Settings {
     pub zones: u8,
     /// The namespace from which the clients look names up.
     pub namespace: String,
+    /// Further labels of the nodes, which get the values of each in turns.
+    pub node_labels: BTreeMap<String, Vec<String>>,
     pub images: Images,
     /// The time from a change of the endpoints until connections follow it.
     pub proxy_delay: Duration,
@@ -74,6 +78,7 @@ impl Settings {
             nodes,
             zones,
             namespace: "default".to_owned(),
+            node_labels: BTreeMap::new(),
             images,
             proxy_delay,
             dns_cache,
@@ -98,6 +103,19 @@ pub fn node_place(number: u8, zones: u8) -> (String, String, Ipv4Addr) {
         format!("zone-{}", (number - 1) % zones.max(1) + 1),
         Ipv4Addr::new(10, 0, 1, number),
     )
+}
+
+/// The labels that a node has in every cluster.
+pub fn standard_labels(number: u8, zones: u8) -> BTreeMap<String, String> {
+    let (name, zone, _) = node_place(number, zones);
+    let all = [
+        ("kubernetes.io/hostname", &*name),
+        ("kubernetes.io/os", "linux"),
+        ("kubernetes.io/arch", "amd64"),
+        ("topology.kubernetes.io/region", "here"),
+        ("topology.kubernetes.io/zone", &zone),
+    ];
+    all.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
 }
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -6,7 +6,7 @@ use crate::control_plane::PROCESSES;
 use crate::object::{Object, timestamp};
 use crate::pod::{Context, Pod};
 use crate::server::Server;
-use crate::{Settings, node_place};
+use crate::{Settings, node_place, standard_labels};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -30,7 +30,7 @@ pub(crate) struct Machine {
     pub(crate) name: String,
     pub(crate) address: Ipv4Addr,
     pub(crate) power_losses: u32,
-    zone: String,
+    labels: BTreeMap<String, String>,
     pod_networks: u32,
 }
 
@@ -63,17 +63,22 @@ pub(crate) struct Kubelet {
 
 impl Kubelet {
     pub(crate) fn new(settings: &Settings, number: u8) -> Kubelet {
-        let ((name, zone, address), process) = (
+        let ((name, _, address), process) = (
             node_place(number, settings.zones),
             settings.first_process + PROCESSES.len() + usize::from(number - 1),
         );
+        let mut labels = standard_labels(number, settings.zones);
+        for (key, values) in &settings.node_labels {
+            let value = values.iter().cycle().nth(usize::from(number - 1));
+            labels.extend(value.map(|value| (key.clone(), value.clone())));
+        }
         Kubelet {
             client: Client::new(process),
             heartbeat: Heartbeat::Register,
             bound: Mirror::new(process, "/api/v1/pods", &format!("fieldSelector=spec.nodeName%3D{name}")),
             pods: BTreeMap::new(),
             server: Server::default(),
-            machine: Machine { process, name, address, power_losses: 0, zone, pod_networks: 0 },
+            machine: Machine { process, name, address, power_losses: 0, labels, pod_networks: 0 },
         }
     }
 
@@ -141,7 +146,7 @@ impl Kubelet {
     }
 
     fn request(&self, now: &str) -> (&'static str, String, Value) {
-        let Machine { name, zone, address, .. } = &self.machine;
+        let Machine { name, labels, address, .. } = &self.machine;
         let lease = json!({ "metadata": { "name": name }, "spec": { "holderIdentity": name, "leaseDurationSeconds": 40, "renewTime": now } });
         let condition = |kind: &str| {
             let status = if kind == "Ready" { "True" } else { "False" };
@@ -152,13 +157,6 @@ impl Kubelet {
             "allocatable": capacity(),
             "addresses": [{ "type": "InternalIP", "address": address }],
             "conditions": (["Ready", "MemoryPressure", "DiskPressure", "PIDPressure"].map(condition)),
-        });
-        let labels = json!({
-            "kubernetes.io/hostname": name,
-            "kubernetes.io/os": "linux",
-            "kubernetes.io/arch": "amd64",
-            "topology.kubernetes.io/region": "here",
-            "topology.kubernetes.io/zone": zone,
         });
         match self.heartbeat {
             Heartbeat::Register => (

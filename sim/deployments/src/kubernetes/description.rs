@@ -28,6 +28,9 @@ settings! {
         nodes: u8 = 3,
         /// The number of zones, which get the nodes in turns.
         zones: u8 = 3,
+        /// Further labels of the nodes, which get the values of each in turns. The labels that pods select are added here.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        node_labels: BTreeMap<String, Vec<String>> = BTreeMap::new(),
         /// The time from a change of a Service's endpoints until new connections follow it.
         proxy_delay: Span = Span::millis(500),
         /// The time for which the name server repeats an answer.

@@ -9,7 +9,8 @@ use serde_json::{Map, Value, json};
 
 const HINTS: &str = "firedrill/hints";
 /// The settings of the system that hints can give.
-const OF_CLUSTER: [&str; 6] = ["control_plane", "nodes", "zones", "proxy_delay", "dns_cache", "attach_time"];
+const OF_CLUSTER: [&str; 7] =
+    ["control_plane", "nodes", "zones", "node_labels", "proxy_delay", "dns_cache", "attach_time"];
 /// Every run reads this hint from the manifests.
 const DNS_PODS: &str = "dns_pods";
 

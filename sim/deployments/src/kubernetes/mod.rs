@@ -9,6 +9,7 @@ mod description;
 mod hints;
 mod manifests;
 mod namespace;
+mod node_labels;
 mod programs;
 mod services;
 mod start;
@@ -45,8 +46,10 @@ fn identity_of(slot: &Slot) -> Ipv4Addr {
 impl Config {
     /// Returns the system without containers, and with the size of the cluster that the hints ask for.
     pub(crate) fn before_survey(&self) -> Result<Config, String> {
-        let config = Manifests::read(self)?.hints.applied_to(self)?;
+        let manifests = Manifests::read(self)?;
+        let mut config = manifests.hints.applied_to(self)?;
         config.check_size()?;
+        config.node_labels = node_labels::chosen(&config, manifests.objects())?;
         Ok(Config { containers: Vec::new(), shards: Vec::new(), service: None, ..config })
     }
 

@@ -57,6 +57,7 @@ fn settings(config: &Config) -> Settings {
     let mut settings = Settings::new(config.containers.len(), (config.nodes, config.zones), images(config));
     (settings.proxy_delay, settings.dns_cache) = (config.proxy_delay.0, config.dns_cache.0);
     config.namespace().clone_into(&mut settings.namespace);
+    settings.node_labels.clone_from(&config.node_labels);
     settings.attach_time = config.attach_time.map(|time| time.0);
     settings.known_omissions = config.is_surveyed().then(|| config.omissions.clone());
     let numbered = (1..=100)

@@ -1,7 +1,7 @@
 //! Waits until the pods are ready, and then lets the discovery find their servers.
 
 use super::manifests::Manifests;
-use super::{Config, Container, Survey, hints, identity_of, namespace, programs, services};
+use super::{Config, Container, Survey, hints, identity_of, namespace, node_labels, programs, services};
 use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
@@ -178,8 +178,9 @@ fn await_pods(
         if now > START_WITHIN.min(progress_at + PATIENCE) {
             let details =
                 if let Some(node) = node { world.explanation(node) } else { failed_creation(world) };
+            let advice = if why.contains("node affinity/selector") { node_labels::ADVICE } else { "" };
             let message =
-                format!("{} s after the start of the cluster, {what} {why}{details}", now.as_secs());
+                format!("{} s after the start of the cluster, {what} {why}{details}{advice}", now.as_secs());
             let may_go_on = is_only_unready(&why) && (config.starts_degraded || !config.is_surveyed());
             return if may_go_on { Ok(Some(message)) } else { Err(message) };
         }

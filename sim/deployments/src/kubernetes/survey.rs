@@ -1,7 +1,7 @@
 //! Puts what the first start of the manifests has shown into a description and into words.
 
 use super::hints::reworded;
-use super::{Config, Container};
+use super::{Config, Container, node_labels};
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
@@ -127,7 +127,9 @@ impl Survey {
             software: software.to_owned(),
             choices: for_manifests(summary::choices(subject, &nodes, formation)),
             warnings: for_manifests(summary::warnings(subject, &nodes, formation)),
-            assumed: for_manifests([assumed(&config), summary::assumed(formation)].concat()),
+            assumed: for_manifests(
+                [assumed(&config), node_labels::in_words(&config), summary::assumed(formation)].concat(),
+            ),
             left_out: Vec::new(),
             profile: summary::profile(subject, formation, software),
             pods: pod_facts(cluster, &nodes, formation.primary),
