@@ -22,6 +22,16 @@ fn wrong_hints_are_refused_before_anything_starts() {
 }
 
 #[test]
+fn one_error_names_all_missing_images() {
+    let folder = Folder::new("kubernetes-images");
+    let pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: 'firedrill.test/none:2'}]}}";
+    let set = include_str!("single.yaml").replace("redis:7", "firedrill.test/none:1");
+    folder.write("pods.yaml", &format!("{set}---\n{pod}\n"));
+    let words = "2 images are missing: firedrill.test/none:1, firedrill.test/none:2";
+    folder.says("new --from pods.yaml --real --out drills", 65, &[words]);
+}
+
+#[test]
 fn a_fault_that_would_bypass_the_kubelet_is_refused() {
     let folder = Folder::new("kubernetes-faults");
     let system =

@@ -146,6 +146,7 @@ impl RealSystem for Config {
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
         let manifests = Manifests::read(self)?;
+        programs::check_images(self, &manifests)?;
         let mut real = programs::of(self, &manifests)?;
         let clients = real.deployment.programs.len()..layout.processes.len();
         start::prepare(manifests, self, clients, &mut real)?;

@@ -27,13 +27,42 @@ pub(super) fn images(config: &Config) -> Images {
     Box::new(move |name| store.image(replaced(&config, name)).map_err(|error| error.to_string()))
 }
 
-/// Fails before the control plane starts if the image of a workload is missing.
-pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap<String, String>, String> {
-    let written = manifests
+fn images_of_workloads(manifests: &Manifests) -> impl Iterator<Item = &str> {
+    manifests
         .workloads()
         .flat_map(|it| containers_of(&it["spec"]["template"]))
         .filter_map(|it| it["image"].as_str())
-        .chain(config.control_plane.iter().map(String::as_str));
+}
+
+/// Fails with the names of all images that are missing, so that the user can fetch them at once.
+pub(super) fn check_images(config: &Config, manifests: &Manifests) -> Result<(), String> {
+    let store = crate::images::store(&Vec::from_iter(config.images.iter().map(PathBuf::from)));
+    let others = manifests.objects().filter(|it| it["kind"] == "DaemonSet" || it["kind"] == "Job");
+    let others =
+        others.map(|it| &it["spec"]["template"]).chain(manifests.objects().filter(|it| it["kind"] == "Pod"));
+    // These may start no pod. After the first start, that is known.
+    let has_run =
+        |image: &&str| !config.is_surveyed() || config.containers.iter().any(|it| it.image == *image);
+    let others = others.flat_map(containers_of).filter_map(|it| it["image"].as_str()).filter(has_run);
+    let names = images_of_workloads(manifests).chain(others);
+    let names: BTreeSet<&str> =
+        names.chain(config.control_plane.iter().map(String::as_str)).map(|it| replaced(config, it)).collect();
+    let (missing, errors): (Vec<&str>, Vec<_>) = names
+        .into_iter()
+        .filter_map(|name| Some((name, store.image(name).err().filter(|error| error.is_missing())?)))
+        .unzip();
+    match &errors[..] {
+        [] => Ok(()),
+        [error] => Err(error.to_string()),
+        [first, ..] => {
+            Err(format!("{} images are missing: {}\n  {first}", missing.len(), missing.join(", ")))
+        }
+    }
+}
+
+/// Fails if the image of a workload is missing.
+pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap<String, String>, String> {
+    let written = images_of_workloads(manifests).chain(config.control_plane.iter().map(String::as_str));
     let (written, find): (BTreeSet<&str>, _) = (written.collect(), images(config));
     // An operator chooses its images itself. If the manifests have changed, those of the first start may be gone.
     let seen: BTreeSet<&str> = config.containers.iter().map(|it| &*it.image).collect();
