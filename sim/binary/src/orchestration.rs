@@ -5,7 +5,7 @@
 
 use crate::{Command, Exit, Sandbox};
 pub use firedrill_checkers::record::KUBERNETES_STEP;
-pub use firedrill_simulator::shared::net::Translations;
+pub use firedrill_simulator::shared::net::{Dropped, Filter, Permit, Protocol, Translations};
 use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
@@ -18,6 +18,9 @@ pub const EPOCH: Duration = Duration::from_micros(firedrill_simulator::kernel::c
 
 /// The address of the name server on every host.
 pub const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 53);
+
+/// The address at which filters see the name server, whose pods have none of their own.
+pub const NAME_SERVER_POD: Ipv4Addr = Ipv4Addr::new(10, 244, 0, 53);
 
 /// With an orchestrator, the world starts only the clients by itself.
 #[non_exhaustive]
@@ -223,6 +226,14 @@ pub trait Runtime {
 
     /// Gives these translations to the machines that have a link to a node. Returns whether all machines have one.
     fn distribute(&mut self, from: usize, translations: &Translations) -> bool;
+
+    /// Limits the connections and datagrams of a slot, including its look-ups, until it is placed again.
+    fn set_filter(&mut self, _slot: usize, _filter: Filter) {}
+
+    /// Returns the traffic that filters have dropped since the last call. No step follows when they drop some.
+    fn take_dropped(&mut self) -> Vec<Dropped> {
+        Vec::new()
+    }
 
     /// Creates the volume that [`crate::Source::Volume`] names, unless it exists. `slot` is any slot.
     fn create_volume(&mut self, slot: usize, name: &str, mode_and_group: (u32, u32), is_in_memory: bool);

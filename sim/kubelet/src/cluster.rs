@@ -6,6 +6,7 @@ use crate::dns::Dns;
 use crate::installation::Installation;
 use crate::node::Kubelet;
 use crate::object::{Object, has_ended};
+use crate::policies::Policies;
 use crate::services::Services;
 use crate::storage::Storage;
 use crate::{ServicePort, Settings, Slot, node_place, steps, view};
@@ -24,6 +25,7 @@ pub struct Cluster {
     dns: Dns,
     pods_use_dns: bool,
     pods: Mirror,
+    policies: Policies,
     /// The pods and the nodes as the timeline has shown them last.
     shown: [Objects; 2],
     /// The power losses of the control plane's machine, after each of which the watches begin again.
@@ -62,6 +64,7 @@ impl Cluster {
             dns: Dns::default(),
             pods_use_dns: false,
             pods: Mirror::new(from, "/api/v1/pods", ""),
+            policies: Policies::new(from),
             shown: Default::default(),
             power_losses: 0,
             common: Common {
@@ -99,6 +102,16 @@ impl Cluster {
         &self.common.omissions
     }
 
+    /// Returns a sentence for each kind of traffic that network policies have blocked, either of the clients or of all others.
+    pub fn blocked_traffic(&self, is_of_clients: bool) -> impl Iterator<Item = &str> {
+        self.policies.blocks.iter().filter(move |(own, _)| *own == is_of_clients).map(|(_, text)| &**text)
+    }
+
+    /// Whether any network policy exists.
+    pub fn has_policies(&self) -> bool {
+        self.policies.policies.all().next().is_some()
+    }
+
     /// Whether a pod has found a name in the DNS.
     pub fn pods_use_dns(&self) -> bool {
         self.pods_use_dns
@@ -133,6 +146,7 @@ impl Cluster {
         if std::mem::replace(&mut self.power_losses, power_losses) != power_losses {
             [&mut self.pods, &mut *nodes, &mut services.services, &mut services.slices, &mut storage.claims]
                 .into_iter()
+                .chain([&mut self.policies.policies, &mut self.policies.namespaces])
                 .for_each(|it| it.close(runtime));
         }
         if !runtime.state(settings.process(KUBECTL)).is_running {
@@ -177,6 +191,11 @@ impl Orchestrator for Cluster {
         if self.installation.has_api_server() {
             self.follow_api_server(runtime);
             self.kubelets.iter_mut().for_each(|kubelet| kubelet.step(runtime, &mut self.common));
+            let Common { settings, slots, .. } = &self.common;
+            if settings.has_policies {
+                self.policies.step(runtime, settings, slots);
+                self.common.omit(runtime, self.policies.omissions());
+            }
         }
     }
 

@@ -3,7 +3,8 @@
 //!
 //! - `installation` starts the control plane and applies the manifests, and `api` is the client of the API server.
 //! - `node` is the kubelet of one node, and `pod` runs one pod in one of the `slots`. `server` answers `exec` and `logs`, over `tls`.
-//! - `services` does the work of kube-proxy, `dns` that of CoreDNS, and `storage` that of a volume provisioner.
+//! - `services` does the work of kube-proxy, `dns` that of CoreDNS, `policies` that of a network plug-in, and `storage` that of a
+//!   volume provisioner.
 //! - `view` gives the fields of a pod their types.
 //! - `steps` reports the decisions of the control plane in the timeline, and `cluster` joins all parts.
 //!
@@ -20,6 +21,7 @@ mod installation;
 mod node;
 pub mod object;
 mod pod;
+mod policies;
 pub mod selector;
 mod server;
 mod services;
@@ -40,8 +42,13 @@ use firedrill_binary::orchestration::Runtime;
 use firedrill_images::Image;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// The addresses of the clients. They are in the network of the pods, because servers often admit no others.
+pub const CLIENTS: RangeInclusive<Ipv4Addr> =
+    Ipv4Addr::new(10, 244, 128, 2)..=Ipv4Addr::new(10, 244, 255, 254);
 
 /// Finds an image by its name, or says how to provide it.
 pub type Images = Box<dyn Fn(&str) -> Result<Arc<Image>, String>>;
@@ -64,6 +71,8 @@ pub struct Settings {
     pub dns_pods: u8,
     /// The time that a volume needs to attach to a node. Without it, volumes are local to their node.
     pub attach_time: Option<Duration>,
+    /// Whether the cluster may get network policies. Without any, it saves two watches.
+    pub has_policies: bool,
     /// The names that a new slot must not have.
     pub reserved_names: Vec<String>,
     /// The omissions that the survey has reported. It is `None` in the survey itself, which also adds all slots.
@@ -83,6 +92,7 @@ impl Settings {
             proxy_delay,
             dns_cache,
             dns_pods: 0,
+            has_policies: false,
             attach_time,
             reserved_names,
             known_omissions,

@@ -5,6 +5,7 @@ use crate::{Settings, view};
 use firedrill_binary::orchestration::Runtime;
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -30,6 +31,8 @@ pub struct Slot {
     pub start_time: Option<Duration>,
     pub ready_time: Option<Duration>,
     pub(crate) is_taken: bool,
+    /// The addresses of its pod and of that pod's node, while the pod has a network.
+    pub(crate) addresses: Option<(Ipv4Addr, Ipv4Addr)>,
 }
 
 impl Slot {

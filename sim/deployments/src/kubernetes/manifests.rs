@@ -13,11 +13,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The objects that the API server accepts, but on which nothing acts in this cluster.
-const WITHOUT_EFFECT: [(&str, &str); 3] = [
-    ("NetworkPolicy", "it is not enforced"),
-    ("Ingress", "the clients run inside the cluster"),
-    ("HorizontalPodAutoscaler", "no load is measured"),
-];
+const WITHOUT_EFFECT: [(&str, &str); 2] =
+    [("Ingress", "the clients run inside the cluster"), ("HorizontalPodAutoscaler", "no load is measured")];
 
 #[derive(Default)]
 pub(super) struct Manifests {
@@ -206,8 +203,12 @@ impl Manifests {
         let mut text =
             as_text(namespaces.chain([storage_class("firedrill", true)]).chain(classes).chain(priorities));
         // The order must not depend on whether the Secrets have a file of their own.
-        for is_secret in [true, false] {
-            text.extend(self.documents.iter().filter(|it| it.is_secret() == is_secret).map(|it| &*it.text));
+        // As with Helm, the policies exist before any pod, whose first connections would otherwise escape them.
+        let rank = |it: &Document| {
+            if it.is_secret() { 0 } else { 2 - u8::from(it.object["kind"] == "NetworkPolicy") }
+        };
+        for turn in 0..3 {
+            text.extend(self.documents.iter().filter(|it| rank(it) == turn).map(|it| &*it.text));
         }
         text
     }

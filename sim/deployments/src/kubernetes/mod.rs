@@ -29,7 +29,7 @@ use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_contract::units::Span;
 use firedrill_contract::{Ipv4Addr, Key, Shard};
 use firedrill_kubelet::control_plane::{ADDRESS, API_SERVER, PROCESSES};
-use firedrill_kubelet::{Slot, node_place};
+use firedrill_kubelet::{CLIENTS, Slot, node_place};
 use firedrill_simulator::layout::{Builder, Client, Network, NoModel, no_model};
 use firedrill_simulator::world::{Layout, Resolution};
 use manifests::Manifests;
@@ -130,12 +130,10 @@ impl RealSystem for Config {
         clients.iter().for_each(|client| build.client(client, "clients", "here", no_model));
         build.shards(self.shards.len().max(1) as u16);
         let mut layout = build.build();
-        // The clients are in the network of the pods, because servers often admit no others.
-        let of_clients = (Ipv4Addr::new(10, 244, 128, 2).to_bits()..).map(Ipv4Addr::from);
         layout
             .hosts
             .iter_mut()
-            .zip(addresses.into_iter().chain(of_clients))
+            .zip(addresses.into_iter().chain(CLIENTS))
             .for_each(|(host, address)| host.ip = address);
         layout
     }

@@ -106,6 +106,10 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
     programs.extend(super::control_plane::programs(config, manifests)?);
     let mut settings = settings(config);
     settings.dns_pods = manifests.hints.dns_pods();
+    // An operator may create objects of any kind.
+    settings.has_policies = manifests
+        .objects()
+        .any(|it| it["kind"] == "NetworkPolicy" || it["kind"] == "CustomResourceDefinition");
     let name_server = settings.process(API_SERVER);
     let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);
     orchestration.containers = (0..config.containers.len()).collect();

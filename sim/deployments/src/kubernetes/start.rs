@@ -77,6 +77,7 @@ pub(super) fn prepare(
                 &formation,
                 software,
             ));
+            survey.warnings.splice(0..0, blocked_traffic(cluster_of(watch.world), &[false]));
             complete(survey, &manifests, not_ready.as_deref())?;
             return Err(SURVEYED.to_owned());
         }
@@ -85,7 +86,12 @@ pub(super) fn prepare(
         Ok(())
     };
     real.deployment.watcher = Some(Box::new(move |world| {
-        watcher(world).map_err(|why: String| explained(&why, misplaced.into_iter().collect()))
+        watcher(world).map_err(|why: String| {
+            explained(
+                &why,
+                misplaced.into_iter().chain(blocked_traffic(cluster_of(world), &[true, false])).collect(),
+            )
+        })
     }));
     Ok(())
 }
@@ -96,6 +102,18 @@ fn explained(why: &str, causes: Vec<String>) -> String {
         true => hints::reworded(why),
         false => format!("{}. The start has failed: {}", causes.join(". Also, "), hints::reworded(why)),
     }
+}
+
+/// Says what network policies have blocked, with the next step. `origins` says for each origin whether it is the clients.
+fn blocked_traffic(cluster: &Cluster, origins: &[bool]) -> Option<String> {
+    const SHOWN_MAX: usize = 2;
+    let all = Vec::from_iter(origins.iter().flat_map(|it| cluster.blocked_traffic(*it).take(SHOWN_MAX)));
+    (!all.is_empty()).then(|| {
+        format!(
+            "{}. If that traffic is needed, add a rule for it, or leave the policy out with the annotation `firedrill/hints: \"{{ignore: true}}\"`",
+            all.join("; ")
+        )
+    })
 }
 
 /// Adds to a survey what only the manifests tell, and the reason why a pod is not ready.

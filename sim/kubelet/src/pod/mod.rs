@@ -250,6 +250,7 @@ impl Pod {
         let Some(slot) = self.slot.map(|at| &mut context.common.slots[at]) else { return };
         let age = context.runtime.now() - self.admitted_at;
         slot.pod = self.object.clone();
+        slot.addresses = self.address.map(|address| (address, context.machine.address));
         slot.start_time =
             slot.start_time.or(self.of_kind(Kind::Main).all(Container::is_running).then_some(age));
         slot.ready_time = slot.ready_time.or(self.object.is_ready().then_some(age));
@@ -257,7 +258,7 @@ impl Pod {
 
     fn release_slot(&mut self, context: &mut Context<'_>) {
         if let Some(slot) = self.slot.take().map(|at| &mut context.common.slots[at]) {
-            slot.is_taken = false;
+            (slot.is_taken, slot.addresses) = (false, None);
             context.runtime.vacate(slot.first_node);
             // The successor may have had its turn in this step already.
             context.runtime.wake_at(context.runtime.now());

@@ -1,6 +1,6 @@
 //! Passes look-ups on to the orchestrator, unless a fault keeps them from its name server.
 
-use crate::orchestration::Record;
+use crate::orchestration::{NAME_SERVER_POD, Protocol, Record};
 use crate::world::Shared;
 use crate::world::dns::{self, NO_ERROR, NO_SUCH_NAME, SERVER_FAILURE, TYPE_A, TYPE_PTR};
 use firedrill_contract::Random;
@@ -46,7 +46,8 @@ impl Shared {
             let (time, outage) = (self.names.look_up(host, "", &server.name).1, self.names.outage_of(host));
             (took, is_silent, fails) = (took.max(time), is_silent || outage.0, fails || outage.1);
         }
-        if is_silent || self.linux.net.is_cut((asker, server.host)) {
+        let is_let_out = self.linux.net.lets_out(asker, Protocol::Udp, (NAME_SERVER_POD, 53).into());
+        if is_silent || !is_let_out || self.linux.net.is_cut((asker, server.host)) {
             return None;
         } else if fails {
             return Some((SERVER_FAILURE, Vec::new(), took));

@@ -1,7 +1,7 @@
 //! Lets each pod share the power, the links and the translations of the machine on which it runs now.
 
 use super::Pods;
-use crate::orchestration::Translations;
+use crate::orchestration::{Filter, Translations};
 use crate::world::{BinaryWorld, Shared};
 use firedrill_checkers::record::NodeIndex;
 use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex, Pair};
@@ -135,6 +135,7 @@ impl BinaryWorld {
         net.readdress(host, ip);
         net.power_on(host);
         net.set_translations(host, translations.unwrap_or_default());
+        net.set_filter(host, Filter::default());
         self.name_servers.open(net, host);
         self.shared.hosts[usize::from(host.0)].ip = ip;
         self.shared.renew_link_faults();

@@ -2,7 +2,9 @@
 
 use super::PodContainer;
 use crate::linux::NodeSpec;
-use crate::orchestration::{Handle, NodeState, Output, Runtime, Transfer, Translations, VolumeFile};
+use crate::orchestration::{
+    Dropped, Filter, Handle, NodeState, Output, Runtime, Transfer, Translations, VolumeFile,
+};
 use crate::world::programs::RealNode;
 use crate::world::{BinaryWorld, Member};
 use crate::{Additions, Command, Program, Sandbox};
@@ -168,6 +170,14 @@ impl Runtime for BinaryWorld {
 
     fn distribute(&mut self, from: usize, translations: &Translations) -> bool {
         self.shared.distribute(self.shared.members[from].host, translations)
+    }
+
+    fn set_filter(&mut self, slot: usize, filter: Filter) {
+        self.shared.linux.net.set_filter(self.shared.members[slot].host, filter);
+    }
+
+    fn take_dropped(&mut self) -> Vec<Dropped> {
+        self.shared.linux.net.take_dropped()
     }
 
     fn create_volume(&mut self, slot: usize, name: &str, mode_and_group: (u32, u32), is_in_memory: bool) {
