@@ -9,7 +9,7 @@ pub use firedrill_simulator::shared::net::{Dropped, Filter, Permit, Protocol, Tr
 use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -32,11 +32,20 @@ pub struct Orchestration {
     pub agents: BTreeSet<usize>,
     /// A machine that is cut off from this node gets no answers to its look-ups.
     pub name_server: usize,
+    /// With a node here, the clients and the probes are outside the cluster, and so are the requests that a watcher sends from that node.
+    /// The final reads stay inside.
+    pub outside: Option<usize>,
 }
 
 impl Orchestration {
     pub fn new(orchestrator: Box<dyn Orchestrator>, name_server: usize) -> Orchestration {
-        Orchestration { orchestrator, containers: BTreeSet::new(), agents: BTreeSet::new(), name_server }
+        Orchestration {
+            orchestrator,
+            containers: BTreeSet::new(),
+            agents: BTreeSet::new(),
+            name_server,
+            outside: None,
+        }
     }
 }
 
@@ -226,6 +235,9 @@ pub trait Runtime {
 
     /// Gives these translations to the machines that have a link to a node. Returns whether all machines have one.
     fn distribute(&mut self, from: usize, translations: &Translations) -> bool;
+
+    /// Says which translated addresses are node ports or load balancers.
+    fn set_entrances(&mut self, _addresses: BTreeSet<SocketAddr>) {}
 
     /// Limits the connections and datagrams of a slot, including its look-ups, until it is placed again.
     fn set_filter(&mut self, _slot: usize, _filter: Filter) {}

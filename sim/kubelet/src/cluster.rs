@@ -173,7 +173,7 @@ impl Cluster {
         all.extend(steps::of_routes(&services.step(runtime, settings), &self.pods));
         all.into_iter().for_each(|step| runtime.note(api_server, format!("{KUBERNETES_STEP}{step}")));
         storage.step(runtime, settings);
-        let omissions = services.omissions().collect();
+        let omissions = services.omissions(settings.has_outside_clients).collect();
         self.common.omit(runtime, omissions);
     }
 }

@@ -73,6 +73,8 @@ pub struct Settings {
     pub attach_time: Option<Duration>,
     /// Whether the cluster may get network policies. Without any, it saves two watches.
     pub has_policies: bool,
+    /// Whether the clients can reach only node ports and load balancers.
+    pub has_outside_clients: bool,
     /// The names that a new slot must not have.
     pub reserved_names: Vec<String>,
     /// The omissions that the survey has reported. It is `None` in the survey itself, which also adds all slots.
@@ -92,6 +94,7 @@ impl Settings {
             proxy_delay,
             dns_cache,
             dns_pods: 0,
+            has_outside_clients: false,
             has_policies: false,
             attach_time,
             reserved_names,

@@ -1,11 +1,11 @@
 //! Follows Services and their EndpointSlices, and routes connections to cluster addresses as kube-proxy does.
 
-use crate::api::Mirror;
+use crate::api::{Client, Mirror};
 use crate::control_plane::API_SERVER;
 use crate::object::Object;
-use crate::{SECOND, Settings, is_due};
+use crate::{SECOND, Settings, is_due, node_place};
 use firedrill_binary::orchestration::{Runtime, Translations};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::{BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::time::Duration;
@@ -22,6 +22,18 @@ pub struct ServicePort {
     /// The selector names one pod, so the Service cannot follow a failover.
     pub is_for_one_pod: bool,
     pub backends: BTreeSet<SocketAddrV4>,
+    /// The address of its load balancer.
+    pub balancer: Option<Ipv4Addr>,
+    pub node_port: Option<u16>,
+}
+
+impl ServicePort {
+    /// The addresses that lead to it from outside a cluster with this many nodes. That of a load balancer comes first.
+    pub fn entrances(&self, nodes: u8) -> impl Iterator<Item = SocketAddrV4> {
+        let of_nodes =
+            (1..=nodes).filter_map(|at| Some(SocketAddrV4::new(node_place(at, 1).2, self.node_port?)));
+        self.balancer.map(|ip| SocketAddrV4::new(ip, self.port)).into_iter().chain(of_nodes)
+    }
 }
 
 #[derive(Clone)]
@@ -33,6 +45,8 @@ pub(crate) struct Services {
     coming: VecDeque<(Duration, BTreeSet<ServicePort>)>,
     /// The time of the next attempt to reach the machines that lack the routes.
     distributes_at: Option<Duration>,
+    /// It reports the addresses of load balancers, as the controller of a cloud does.
+    client: Client,
 }
 
 pub(crate) fn host_of(service: &Value) -> String {
@@ -41,6 +55,12 @@ pub(crate) fn host_of(service: &Value) -> String {
 
 pub(crate) fn address_of(service: &Value) -> Option<Ipv4Addr> {
     service["spec"]["clusterIP"].text().parse().ok()
+}
+
+/// A load balancer has the address that its Service asks for, or else one in the range for tests of networks (RFC 2544).
+fn balancer_of(service: &Value) -> Option<Ipv4Addr> {
+    let [.., high, low] = address_of(service).filter(|_| service["spec"]["type"] == "LoadBalancer")?.octets();
+    Some(service["spec"]["loadBalancerIP"].text().parse().unwrap_or(Ipv4Addr::new(198, 18, high, low)))
 }
 
 pub(crate) fn number_of(port: &Value) -> Option<u16> {
@@ -55,6 +75,7 @@ impl Services {
             routes: BTreeSet::new(),
             coming: VecDeque::new(),
             distributes_at: None,
+            client: Client::new(from),
         }
     }
 
@@ -90,6 +111,8 @@ impl Services {
             host: host_of(service),
             port: number_of(port).filter(|_| port["protocol"] == "TCP")?,
             address,
+            balancer: balancer_of(service),
+            node_port: port["nodePort"].as_u64().and_then(|number| number.try_into().ok()),
             is_for_one_pod: ["statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"]
                 .iter()
                 .any(|key| selector[key].is_string()),
@@ -122,27 +145,48 @@ impl Services {
             (self.routes, self.distributes_at) = (routes, Some(at));
         }
         while self.distributes_at.is_some_and(|at| is_due(runtime, at)) {
-            let translation = |it: &ServicePort| {
-                Some((
-                    SocketAddr::from((it.address?, it.port)),
-                    it.backends.iter().map(|to| (*to).into()).collect(),
-                ))
-            };
-            let translations = Translations::new(self.routes.iter().filter_map(translation).collect());
+            let entrances = self.routes.iter().flat_map(|route| route.entrances(settings.nodes));
+            runtime.set_entrances(entrances.map(SocketAddr::V4).collect());
+            let translations = self.translations(settings.nodes);
             let is_complete = runtime.distribute(settings.process(API_SERVER), &translations);
             self.distributes_at = (!is_complete).then(|| runtime.now() + SECOND);
         }
+        self.report_balancers(runtime);
         changed
     }
 
+    fn translations(&self, nodes: u8) -> Translations {
+        let all = self.routes.iter().flat_map(|route| {
+            let own = route.address.map(|ip| SocketAddrV4::new(ip, route.port));
+            let backends = || route.backends.iter().copied().map(SocketAddr::V4).collect();
+            own.into_iter().chain(route.entrances(nodes)).map(move |address| (address.into(), backends()))
+        });
+        Translations::new(all.collect())
+    }
+
+    fn report_balancers(&mut self, runtime: &mut dyn Runtime) {
+        self.client.take_reply(runtime);
+        let mut unreported =
+            self.services.all().filter(|it| it["status"]["loadBalancer"]["ingress"].is_null());
+        if let Some((service, ip)) = unreported.find_map(|it| Some((it, balancer_of(it)?)))
+            && self.client.is_free(runtime)
+        {
+            let path =
+                format!("/api/v1/namespaces/{}/services/{}/status", service.namespace(), service.name());
+            let status = json!({ "status": { "loadBalancer": { "ingress": [{ "ip": ip }] } } });
+            self.client.send(runtime, "PATCH", &path, &status);
+        }
+    }
+
     /// The fields of Services that could affect a failover, and that the routes do not follow.
-    pub(crate) fn omissions(&self) -> impl Iterator<Item = String> {
-        self.services.all().flat_map(|service| {
+    pub(crate) fn omissions(&self, has_outside_clients: bool) -> impl Iterator<Item = String> {
+        self.services.all().flat_map(move |service| {
             let spec = &service["spec"];
             let has_datagrams = spec["ports"].items().iter().any(|port| port["protocol"] != "TCP");
             let fields = [
                 ("`sessionAffinity`", spec["sessionAffinity"] == "ClientIP"),
                 ("`internalTrafficPolicy`", spec["internalTrafficPolicy"] == "Local"),
+                ("`externalTrafficPolicy`", spec["externalTrafficPolicy"] == "Local" && has_outside_clients),
                 ("`trafficDistribution`", spec["trafficDistribution"].is_string()),
                 ("`externalIPs`", spec["externalIPs"].is_array()),
                 (
@@ -160,7 +204,6 @@ impl Services {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use serde_json::json;
 
     /// A Service `db` whose port 80 leads to port 8080 of the pods db-0 and so on, which have these conditions.
     pub(crate) fn services(cluster_ip: &str, conditions: &[Value]) -> Services {

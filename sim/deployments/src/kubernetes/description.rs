@@ -43,6 +43,9 @@ settings! {
         /// The Service and the port to which the clients connect. Without one, they connect to the pods.
         #[serde(skip_serializing_if = "Option::is_none")]
         service: Option<String> = None,
+        /// Whether the clients are outside the cluster, and so reach only node ports and load balancers.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        outside_clients: bool = false,
         /// For each shard of a Redis or Valkey cluster, its ranges of slots.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         shards: Vec<Vec<[u16; 2]>> = Vec::new(),

@@ -9,8 +9,16 @@ use serde_json::{Map, Value, json};
 
 const HINTS: &str = "firedrill/hints";
 /// The settings of the system that hints can give.
-const OF_CLUSTER: [&str; 7] =
-    ["control_plane", "nodes", "zones", "node_labels", "proxy_delay", "dns_cache", "attach_time"];
+const OF_CLUSTER: [&str; 8] = [
+    "control_plane",
+    "nodes",
+    "zones",
+    "node_labels",
+    "proxy_delay",
+    "dns_cache",
+    "attach_time",
+    "outside_clients",
+];
 /// Every run reads this hint from the manifests.
 const DNS_PODS: &str = "dns_pods";
 

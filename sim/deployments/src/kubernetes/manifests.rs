@@ -13,8 +13,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The objects that the API server accepts, but on which nothing acts in this cluster.
-const WITHOUT_EFFECT: [(&str, &str); 2] =
-    [("Ingress", "the clients run inside the cluster"), ("HorizontalPodAutoscaler", "no load is measured")];
+const WITHOUT_EFFECT: [(&str, &str); 2] = [
+    ("Ingress", "the clients use no ingress controller"),
+    ("HorizontalPodAutoscaler", "no load is measured"),
+];
 
 #[derive(Default)]
 pub(super) struct Manifests {

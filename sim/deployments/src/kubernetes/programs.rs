@@ -6,7 +6,7 @@ use crate::RealPrograms;
 use crate::redis_text::with_notes;
 use firedrill_binary::orchestration::Orchestration;
 use firedrill_binary::{Command, Program};
-use firedrill_kubelet::control_plane::{API_SERVER, PROCESSES};
+use firedrill_kubelet::control_plane::{API_SERVER, KUBECTL, PROCESSES};
 use firedrill_kubelet::object::containers_of;
 use firedrill_kubelet::{Cluster, Images, Settings, node_place};
 use firedrill_simulator::view::WORDS;
@@ -87,6 +87,7 @@ fn settings(config: &Config) -> Settings {
     (settings.proxy_delay, settings.dns_cache) = (config.proxy_delay.0, config.dns_cache.0);
     config.namespace().clone_into(&mut settings.namespace);
     settings.node_labels.clone_from(&config.node_labels);
+    settings.has_outside_clients = config.outside_clients;
     settings.attach_time = config.attach_time.map(|time| time.0);
     settings.known_omissions = config.is_surveyed().then(|| config.omissions.clone());
     let numbered = (1..=100)
@@ -111,7 +112,9 @@ pub(super) fn of(config: &Config, manifests: &Manifests) -> Result<RealPrograms,
         .objects()
         .any(|it| it["kind"] == "NetworkPolicy" || it["kind"] == "CustomResourceDefinition");
     let name_server = settings.process(API_SERVER);
+    let outside = config.outside_clients.then(|| settings.process(KUBECTL));
     let mut orchestration = Orchestration::new(Box::new(Cluster::new(settings, config.slots())), name_server);
+    orchestration.outside = outside;
     orchestration.containers = (0..config.containers.len()).collect();
     orchestration.agents = (programs.len()..).take(config.nodes.into()).collect();
     programs.extend(orchestration.agents.iter().map(|_| Program::new(Command::default())));

@@ -5,7 +5,8 @@ use super::start::{ROUND, cluster_of};
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::nodes::NodeRole;
 use crate::discovery::watch::{Formation, Route, Server, Watch};
-use firedrill_clients::Address;
+use firedrill_clients::{Action, Address, Failure, Operation, Request, Settings};
+use firedrill_kubelet::control_plane::KUBECTL;
 use firedrill_kubelet::object::Object;
 use firedrill_kubelet::{Cluster, ServicePort};
 use serde_json::Value;
@@ -32,6 +33,10 @@ pub(super) fn names_of(cluster: &Cluster, pod: &Value) -> Vec<String> {
         .collect()
 }
 
+fn is_exposed(route: &ServicePort) -> bool {
+    route.balancer.is_some() || route.node_port.is_some()
+}
+
 /// Returns a port that leads to exactly these servers, if possible at a cluster address.
 fn leading_to(cluster: &Cluster, servers: &[Server]) -> Option<ServicePort> {
     let address = |server: &Server| {
@@ -48,6 +53,7 @@ fn leading_to(cluster: &Cluster, servers: &[Server]) -> Option<ServicePort> {
         .routes()
         .iter()
         .filter(|route| route.backends == wanted && (is_only_pinned || !route.is_for_one_pod))
+        .filter(|route| !cluster.settings().has_outside_clients || is_exposed(route))
         .min_by_key(|route| (route.is_for_one_pod, route.address.is_none()))
         .cloned()
 }
@@ -73,6 +79,42 @@ fn name_of(route: &ServicePort) -> String {
     )
 }
 
+/// Each attempt may reach another pod, so a client makes as many as it would with the addresses of the pods.
+fn addresses_of(route: &ServicePort, config: &Config) -> Vec<Address> {
+    if !config.outside_clients {
+        return vec![Address { host: route.host.clone(), port: route.port }; route.backends.len()];
+    }
+    let entrances = route.entrances(config.nodes).take(if route.balancer.is_some() { 1 } else { usize::MAX });
+    let all = Vec::from_iter(entrances.map(|it| Address { host: it.ip().to_string(), port: it.port() }));
+    all.iter().cycle().take(all.len().max(route.backends.len())).cloned().collect()
+}
+
+/// Writes once from where the clients will be.
+fn write(watch: &mut Watch<'_>, client: &Settings, config: &Config) -> Result<(), Failure> {
+    watch.write(client)?;
+    if !config.outside_clients {
+        return Ok(());
+    }
+    let write = Operation { key: "firedrill-outside".to_owned(), action: Action::Write("1".to_owned()) };
+    let from = cluster_of(watch.world).settings().process(KUBECTL);
+    watch.world.request(from, client.clone(), Request::Perform(write)).map(drop).map_err(|mut failure| {
+        failure.reason += ". The write succeeds from inside the cluster, so a server names an address that only pods can reach. Let it \
+            announce a node port or a load balancer, or leave out the hint `outside_clients`";
+        failure
+    })
+}
+
+/// Returns the assumption about the place of the clients, if a Service leaves a choice.
+pub(super) fn place_of_clients(cluster: &Cluster, config: &Config) -> Option<String> {
+    let is_chosen = |route: &&ServicePort| config.service.as_ref() == Some(&name_of(route));
+    match config.outside_clients {
+        true => Some("the clients are outside the cluster, and a load balancer sends their connections straight to the pods".to_owned()),
+        false => cluster.routes().iter().filter(is_chosen).any(is_exposed).then(|| {
+            "the clients are inside the cluster, although their Service is open to the outside (the hint `outside_clients` moves them)".to_owned()
+        }),
+    }
+}
+
 /// Sends the clients through the Service that the survey has chosen, or chooses one in the survey itself.
 pub(super) fn choose(
     watch: &mut Watch<'_>,
@@ -96,18 +138,20 @@ pub(super) fn choose(
             None => usual_port(cluster, formation),
         };
         let (Some(route), Some(client)) = (found, &mut formation.client) else { continue };
-        // Each attempt may reach another pod, so a client makes as many as it would with the addresses of the pods.
-        client.servers = vec![Address { host: route.host.clone(), port: route.port }; route.backends.len()];
+        client.servers = addresses_of(&route, config);
         let name = formation.service.insert(name_of(&route));
-        let Err(why) = watch.write(client) else { return Ok(()) };
+        let Err(why) = write(watch, client, config) else { return Ok(()) };
         failure = Some(format!("clients cannot write through the Service {name}: {}", why.reason));
     }
     let missing = config
         .service
         .as_ref()
         .map(|name| format!("the Service {name} leads to no pod. If it has changed, {HOW_TO_UPDATE}"));
+    let closed = config.outside_clients.then(|| {
+        "no Service of the type NodePort or LoadBalancer leads to the servers that clients need: add one, or leave out the hint `outside_clients`".to_owned()
+    });
     formation.bypassed.push(
         "no Service leads to the servers that clients need, so they connect to the pods themselves (`x-firedrill: {client: {protocol: NAME, servers: [SERVICE:PORT]}}` names one)".to_owned(),
     );
-    failure.or(missing).map_or(Ok(()), Err)
+    failure.or(missing).or(closed).map_or(Ok(()), Err)
 }

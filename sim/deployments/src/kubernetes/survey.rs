@@ -1,7 +1,7 @@
 //! Puts what the first start of the manifests has shown into a description and into words.
 
 use super::hints::reworded;
-use super::{Config, Container, node_labels};
+use super::{Config, Container, node_labels, services};
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
@@ -122,16 +122,17 @@ impl Survey {
         };
         // The slots are in the order in which their pods happened to start.
         config.containers.compact_sort_by_key(|container| container.pod.clone());
-        let of_policies = Vec::from_iter(cluster.has_policies().then(|| {
+        let mut of_network = Vec::from_iter(cluster.has_policies().then(|| {
             "network policies are enforced, and admit the clients to each port that a rule opens to any peer".to_owned()
         }));
+        of_network.extend(services::place_of_clients(cluster, &config));
         let for_manifests = |texts: Vec<String>| texts.iter().map(|text| reworded(text)).collect();
         Survey {
             software: software.to_owned(),
             choices: for_manifests(summary::choices(subject, &nodes, formation)),
             warnings: for_manifests(summary::warnings(subject, &nodes, formation)),
             assumed: for_manifests(
-                [assumed(&config), node_labels::in_words(&config), of_policies, summary::assumed(formation)]
+                [assumed(&config), node_labels::in_words(&config), of_network, summary::assumed(formation)]
                     .concat(),
             ),
             left_out: Vec::new(),

@@ -13,7 +13,7 @@ use firedrill_contract::{ChaCha8Rng, stream};
 use firedrill_simulator::kernel::Settings;
 use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex};
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 const PURPOSE_JITTER: u16 = 73;
 
@@ -24,12 +24,15 @@ pub(super) struct Pods {
     containers: BTreeMap<usize, PodContainer>,
     agents: BTreeSet<usize>,
     name_server: usize,
+    outside: Option<usize>,
     /// The machine of each slot, unless the slot is empty.
     slots: BTreeMap<HostIndex, Option<HostIndex>>,
     /// The address by which the harness knows each slot of the layout.
     identities: BTreeMap<HostIndex, Ipv4Addr>,
     /// The slot that last had each address, or that last was the only backend of it.
     holders: BTreeMap<Ipv4Addr, HostIndex>,
+    /// The backend that last was the only one of each node port.
+    node_ports: BTreeMap<SocketAddr, SocketAddr>,
     /// The faults of links between machines, which must follow the pods.
     link_faults: Vec<(FaultId, Action)>,
     /// The pods that a fault of links or look-ups has struck without their machines. Their successors are spared.
@@ -133,7 +136,7 @@ impl Shared {
 
 impl BinaryWorld {
     pub(super) fn hand_over_to(&mut self, orchestration: Orchestration, settings: &Settings) {
-        let Orchestration { orchestrator, containers, agents, name_server } = orchestration;
+        let Orchestration { orchestrator, containers, agents, name_server, outside } = orchestration;
         let shared = &mut self.shared;
         let identities: BTreeMap<_, _> =
             containers.iter().map(|node| (shared.members[*node].host, shared.ip_of(*node))).collect();
@@ -142,9 +145,11 @@ impl BinaryWorld {
             containers: containers.into_iter().map(|node| (node, PodContainer::default())).collect(),
             agents,
             name_server,
+            outside,
             slots: identities.keys().map(|host| (*host, None)).collect(),
             identities,
             holders: BTreeMap::new(),
+            node_ports: BTreeMap::new(),
             link_faults: Vec::new(),
             struck_alone: BTreeSet::new(),
             translations: BTreeMap::new(),
@@ -157,6 +162,7 @@ impl BinaryWorld {
             seed: settings.seed,
             settings: settings.clone(),
         }));
+        shared.keep_clients_outside();
         self.wake_orchestrator();
     }
 

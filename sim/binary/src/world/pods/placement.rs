@@ -2,10 +2,10 @@
 
 use super::Pods;
 use crate::orchestration::{Filter, Translations};
-use crate::world::{BinaryWorld, Shared};
-use firedrill_checkers::record::NodeIndex;
+use crate::world::{BinaryWorld, Shared, owner};
+use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_simulator::world::{Action, FaultId, Happening, HostIndex, Pair};
-use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
 
 impl Pods {
     /// A host that is no occupied slot is its own machine.
@@ -64,6 +64,10 @@ impl Shared {
 
     /// Translates an address that a server has logged for the harness.
     pub(in crate::world) fn identity_at(&self, address: SocketAddrV4) -> SocketAddrV4 {
+        let address = match self.pods.as_ref().and_then(|pods| pods.node_ports.get(&address.into())) {
+            Some(SocketAddr::V4(backend)) => *backend,
+            _ => address,
+        };
         let of_slot =
             self.pods.as_ref().and_then(|pods| pods.identities.get(pods.holders.get(address.ip())?));
         of_slot
@@ -97,6 +101,20 @@ impl Shared {
         let Some(pods) = &self.pods else { return };
         let from = self.members[pods.name_server].host;
         self.distribute(from, &pods.translations.get(&from).cloned().unwrap_or_default());
+        self.keep_clients_outside();
+    }
+
+    /// Monitors and roll calls may use the machine of a client too, so only the sockets of the load are outside.
+    pub(super) fn keep_clients_outside(&mut self) {
+        let Some(watcher) = self.pods.as_ref().and_then(|pods| pods.outside) else { return };
+        for (node, member) in self.members.iter().enumerate() {
+            if matches!(member.class, NodeClass::Client | NodeClass::Probe) {
+                let (address, net) = (self.linux.net.address_of(member.host), &mut self.linux.net);
+                net.keep_outside(member.host, node as u16, address);
+                net.keep_outside(member.host, owner::MODEL | node as u16, address);
+                net.keep_outside(self.members[watcher].host, owner::MONITOR, address);
+            }
+        }
     }
 
     pub(super) fn distribute(&mut self, from: HostIndex, translations: &Translations) -> bool {
@@ -113,7 +131,11 @@ impl Shared {
         }
         for (address, backends) in translations.iter() {
             if let (IpAddr::V4(ip), [backend]) = (address.ip(), &backends[..]) {
-                pods.holders.extend(net.host_at(backend.ip()).map(|slot| (ip, slot)));
+                // The ports of a machine lead to different pods.
+                match net.host_at(address.ip()) {
+                    Some(_) => _ = pods.node_ports.insert(*address, *backend),
+                    None => pods.holders.extend(net.host_at(backend.ip()).map(|slot| (ip, slot))),
+                }
             }
         }
         is_complete

@@ -11,7 +11,8 @@ use crate::{Additions, Command, Program, Sandbox};
 use firedrill_checkers::record::{Life, NodeClass, SimTime};
 use firedrill_contract::{Observation, Random, Shard};
 use firedrill_simulator::world::{Data, Host, HostIndex};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::time::Duration;
 
 impl Runtime for BinaryWorld {
@@ -170,6 +171,10 @@ impl Runtime for BinaryWorld {
 
     fn distribute(&mut self, from: usize, translations: &Translations) -> bool {
         self.shared.distribute(self.shared.members[from].host, translations)
+    }
+
+    fn set_entrances(&mut self, addresses: BTreeSet<SocketAddr>) {
+        self.shared.linux.net.set_entrances(addresses);
     }
 
     fn set_filter(&mut self, slot: usize, filter: Filter) {

@@ -127,7 +127,12 @@ impl Net {
 
     fn path(&self, hosts: (HostIndex, HostIndex), ips: [IpAddr; 2]) -> Path {
         let ips = ips.map(|ip| if let IpAddr::V4(ip) = ip { ip } else { Ipv4Addr::UNSPECIFIED }).into();
-        Path { hosts, addressing: (self.host(hosts.0).addressing, self.host(hosts.1).addressing), ips }
+        Path {
+            hosts,
+            addressing: (self.host(hosts.0).addressing, self.host(hosts.1).addressing),
+            ips,
+            relay: None,
+        }
     }
 
     /// The socket's machine and the address that it dials, while it waits for an answer.
@@ -161,7 +166,9 @@ impl Net {
         }
         match self.next_hop(own, to) {
             Hop::Known(host) => {
-                if self.passes_filters((own, host), Protocol::Tcp, to)
+                if self
+                    .way_in(id, host)
+                    .is_some_and(|from| self.passes_filters((own, host), Protocol::Tcp, from, to))
                     && let Some(at) = self.arrival((own, host), HEADER_BYTES)
                 {
                     self.schedule(at, Event::Syn { from: id, host, sent: self.now });
@@ -212,6 +219,7 @@ impl Net {
         if let Some(accepted) = accepted {
             let (path, window) =
                 (self.path((origin, host), [source.ip(), to.ip()]), self.options(accepted).receive_buffer);
+            let path = Path { relay: self.relay_of(from), ..path };
             let stream = self.stream_mut(from).expect("the socket is dialling");
             (stream.peer, stream.path) = (Some(accepted), Some(path));
             self.schedule(answered, Event::SynAck { from: accepted, to: from, window, round_trip });
@@ -239,7 +247,8 @@ impl Net {
         let own = if self.holds(host, to.ip()) { to.ip() } else { self.address_of(host) };
         let (local, remote) =
             (Some(SocketAddr::new(own, to.port())), Some(self.apparent_source(host, from, source)));
-        let mut stream = Stream::between(from, self.path((host, origin), [own, source.ip()]));
+        let path = Path { relay: self.relay_of(from), ..self.path((host, origin), [own, source.ip()]) };
+        let mut stream = Stream::between(from, path);
         (stream.last_arrival, stream.was_accepted) = (answered, true);
         let state = State::Stream(Box::new(stream));
         let accepted = self.sockets.insert(Socket {

@@ -74,13 +74,18 @@ impl Net {
     }
 
     /// Whether both filters let one machine begin to talk to the other.
-    pub(super) fn passes_filters(&mut self, (own, other): Pair, protocol: Protocol, to: SocketAddr) -> bool {
+    pub(super) fn passes_filters(
+        &mut self,
+        (own, other): Pair,
+        protocol: Protocol,
+        from: IpAddr,
+        to: SocketAddr,
+    ) -> bool {
         if own == other {
             return true;
         } else if !self.lets_out(own, protocol, to) {
             return false;
         }
-        let from = self.address_of(own);
         let is_allowed = self.host(other).filter.allows(true, from, protocol, to.port());
         if !is_allowed {
             self.dropped.insert(Dropped { from, to, is_inbound: true });
@@ -94,7 +99,7 @@ impl Net {
         if is_open(own) && is_open(other) || self.host(other).flows.contains(&(to, from)) {
             return true;
         }
-        let passes = self.passes_filters((own, other), Protocol::Udp, to);
+        let passes = self.passes_filters((own, other), Protocol::Udp, self.address_of(own), to);
         self.host_mut(own).flows.extend(passes.then_some((from, to)));
         passes
     }

@@ -8,13 +8,15 @@
 //! `segments` and `timers` carry their decisions out. All times are microseconds of true time.
 //!
 //! `addresses` decides where a packet goes. For an address that can move, it asks the machine's cache of `neighbours`, which
-//! learns from the ARP packets in `frames`. A machine's `filter` can drop new connections and datagrams.
+//! learns from the ARP packets in `frames`. A machine's `filter` can drop new connections and datagrams, and
+//! `entrances` are the ways into a cluster.
 
 mod addresses;
 mod closing;
 mod congestion;
 mod connect;
 mod datagram;
+mod entrances;
 mod filter;
 mod frames;
 mod listing;
@@ -166,6 +168,9 @@ pub struct Net {
     /// All addresses that a program has ever added to a machine.
     floating: BTreeSet<Ipv4Addr>,
     dropped: BTreeSet<Dropped>,
+    entrances: BTreeSet<SocketAddr>,
+    /// The machines and the owners of the sockets outside the cluster, with the addresses at which filters see them.
+    outsiders: BTreeMap<(HostIndex, u16), std::net::IpAddr>,
     sockets: SlotMap<SocketId, Socket>,
     events: BTreeMap<EventKey, Event>,
     scheduled: u64,
@@ -212,6 +217,8 @@ impl Net {
             services: BTreeMap::new(),
             floating: BTreeSet::new(),
             dropped: BTreeSet::new(),
+            entrances: BTreeSet::new(),
+            outsiders: BTreeMap::new(),
             sockets: SlotMap::with_key(),
             events: BTreeMap::new(),
             scheduled: 0,
@@ -461,9 +468,12 @@ impl Net {
     /// Boots a machine, or resumes a suspended one.
     pub fn power_on(&mut self, host: HostIndex) {
         let machine = self.host_mut(host);
-        machine.power = Power::On;
+        let has_booted = std::mem::replace(&mut machine.power, Power::On) == Power::Off;
         for event in std::mem::take(&mut machine.overdue) {
             self.schedule(self.now, event);
+        }
+        if has_booted && !self.entrances.is_empty() {
+            self.reset_relayed(host);
         }
     }
 

@@ -38,10 +38,12 @@ pub(super) enum Content {
 }
 
 impl Net {
-    /// The machines of a connection, unless one of them has moved to another address or the sending one does not run.
-    fn hosts_of(&self, Path { hosts, addressing, ips }: Path) -> Option<Pair> {
+    /// The machines of a connection, unless one of them has moved to another address, the sending one does not run, or their relay fails.
+    fn hosts_of(&self, Path { hosts, addressing, ips, relay }: Path) -> Option<Pair> {
         let has_moved = addressing != (self.host(hosts.0).addressing, self.host(hosts.1).addressing);
-        (!has_moved && self.is_running(hosts.0) && !self.lacks(hosts.0, ips.0.into())).then_some(hosts)
+        let is_relayed = relay.is_none_or(|relay| self.relays(relay, hosts));
+        (!has_moved && is_relayed && self.is_running(hosts.0) && !self.lacks(hosts.0, ips.0.into()))
+            .then_some(hosts)
     }
 
     /// The path that a connection's next packet takes. A floating address may lead to another machine than it did at first.

@@ -26,6 +26,8 @@ pub(super) struct Path {
     pub(super) addressing: (u32, u32),
     /// The addresses of both ends, which matter if one of them floats. They are unspecified for IPv6.
     pub(super) ips: (Ipv4Addr, Ipv4Addr),
+    /// The machine whose node port the connection uses.
+    pub(super) relay: Option<crate::world::HostIndex>,
 }
 
 impl Path {
@@ -34,6 +36,7 @@ impl Path {
             hosts: (self.hosts.1, self.hosts.0),
             addressing: (self.addressing.1, self.addressing.0),
             ips: (self.ips.1, self.ips.0),
+            ..self
         }
     }
 

@@ -24,7 +24,8 @@ impl Net {
     /// The address that a machine sees for a socket which dials it from `source`.
     pub(super) fn apparent_source(&self, host: HostIndex, from: SocketId, source: SocketAddr) -> SocketAddr {
         let is_translated = |_: &_| self.stream(from).is_some_and(|stream| stream.backend.is_some());
-        self.host(host).proxy_address.filter(is_translated).map_or(source, |ip| (ip, source.port()).into())
+        let proxy = self.host(host).proxy_address.filter(is_translated).map(Into::into);
+        self.entrance_of(from).or(proxy).map_or(source, |ip| (ip, source.port()).into())
     }
 
     /// Whether a fault cuts the link between two machines in either direction. Asking is no effect of that fault.

@@ -2,6 +2,7 @@
 
 mod acknowledgements;
 mod closing;
+mod entrances;
 mod filter;
 mod floating;
 mod random;
