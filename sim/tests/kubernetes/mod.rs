@@ -173,3 +173,37 @@ fn some_look_ups_time_out_until_a_lost_node_is_marked() {
     folder.write("commands.json", &scenario.to_string());
     folder.says("run commands.json --real", 0, &["passed"]);
 }
+
+#[test]
+#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+fn a_pod_gets_its_namespace_labels_sysctls_shared_processes_and_policies() {
+    let folder = Folder::new("kubernetes-settings");
+    folder.write("pod.yaml", include_str!("settings.yaml"));
+    let words = ["the Service store.shop:6379", "labels pool=databases", "clients are outside"];
+    folder.says("new --from pod.yaml --real --namespace shop --out drills", 0, &words);
+    assert!(folder.read("drills/import.lock").contains(r#""namespace": "shop""#));
+    let look_up = "RES_OPTIONS='timeout:1 attempts:1' getent ahostsv4 store.shop.svc.cluster.local.";
+    let steps = [
+        (1, "[ $(cat /proc/sys/vm/max_map_count):$(cat /proc/sys/net/ipv4/tcp_keepalive_time) = 262144:60 ]"),
+        (
+            2,
+            "[ $(cat /proc/1/comm) = pause ] && kill -HUP $(cat /data/pid) && sleep 1 && [ -e /data/reloaded ]",
+        ),
+        (4, "timeout 1 redis-cli -h $KUBERNETES_SERVICE_HOST -p 443 ping; [ $? = 124 ]"),
+        (6, look_up),
+        (7, "kubectl get service store | grep ' 198.18.' && kubectl delete networkpolicy names"),
+        (10, &format!("! {look_up}")),
+    ];
+    folder.write("commands.json", &commands(&steps));
+    folder.says("run commands.json --real", 0, &["passed"]);
+}
+
+#[test]
+#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+fn a_policy_that_admits_no_peer_stops_the_start() {
+    let folder = Folder::new("kubernetes-policy");
+    let policy = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}}}";
+    folder.write("pod.yaml", &format!("{}---\n{policy}\n", include_str!("single.yaml")));
+    let words = "the NetworkPolicy deny blocks ingress from the clients to port 6379 of store-0";
+    folder.says("new --from pod.yaml --real --out drills", 65, &[words]);
+}
