@@ -191,9 +191,8 @@ impl Orchestrator for Cluster {
         if self.installation.has_api_server() {
             self.follow_api_server(runtime);
             self.kubelets.iter_mut().for_each(|kubelet| kubelet.step(runtime, &mut self.common));
-            let Common { settings, slots, .. } = &self.common;
-            if settings.has_policies {
-                self.policies.step(runtime, settings, slots);
+            if self.common.settings.has_policies {
+                self.policies.step(runtime, &self.common);
                 self.common.omit(runtime, self.policies.omissions());
             }
         }

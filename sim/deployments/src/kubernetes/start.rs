@@ -85,19 +85,15 @@ pub(super) fn prepare(
         watch.direct_clients(&formation);
         Ok(())
     };
-    real.deployment.watcher = Some(Box::new(move |world| {
-        watcher(world).map_err(|why: String| {
-            explained(
-                &why,
-                misplaced.into_iter().chain(blocked_traffic(cluster_of(world), &[true, false])).collect(),
-            )
-        })
-    }));
+    real.deployment.watcher =
+        Some(Box::new(move |world| watcher(world).map_err(|why: String| explained(&why, misplaced, world))));
     Ok(())
 }
 
 /// Puts the likely causes of a failed start before its message, which ends with the last lines of a container.
-fn explained(why: &str, causes: Vec<String>) -> String {
+fn explained(why: &str, misplaced: Option<String>, world: &dyn Startup) -> String {
+    let blocked = blocked_traffic(cluster_of(world), &[true, false]);
+    let causes = Vec::from_iter(misplaced.into_iter().chain(blocked));
     match why == SURVEYED || causes.is_empty() {
         true => hints::reworded(why),
         false => format!("{}. The start has failed: {}", causes.join(". Also, "), hints::reworded(why)),

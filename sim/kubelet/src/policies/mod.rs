@@ -3,14 +3,15 @@
 mod rules;
 
 use crate::api::Mirror;
+use crate::cluster::Common;
 use crate::control_plane::{ADDRESS, API_SERVER};
 use crate::object::Object;
-use crate::{CLIENTS, Settings, Slot};
+use crate::{CLIENTS, Slot};
 use firedrill_binary::orchestration::{Dropped, KUBERNETES_STEP, NAME_SERVER_POD, Runtime};
 use rules::{Endpoint, Rules};
 use serde_json::json;
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
 
 /// A scan of ports must not fill the timeline.
@@ -22,6 +23,7 @@ pub(crate) struct Policies {
     pub(crate) namespaces: Mirror,
     /// The pods from which the present filters were computed. The name server is the last one.
     endpoints: Vec<Endpoint>,
+    entrances: BTreeSet<Ipv4Addr>,
     /// A sentence for each kind of traffic that was dropped, after whether the clients had sent it.
     pub(crate) blocks: BTreeSet<(bool, String)>,
 }
@@ -42,17 +44,19 @@ impl Policies {
             policies: Mirror::new(from, "/apis/networking.k8s.io/v1/networkpolicies", ""),
             namespaces: Mirror::new(from, "/api/v1/namespaces", ""),
             endpoints: vec![name_server()],
+            entrances: BTreeSet::new(),
             blocks: BTreeSet::new(),
         }
     }
 
     fn rules(&self) -> Rules<'_> {
         let (policies, namespaces) = (self.policies.all().collect(), self.namespaces.all().collect());
-        Rules { policies, namespaces, endpoints: &self.endpoints }
+        Rules { policies, namespaces, endpoints: &self.endpoints, entrances: &self.entrances }
     }
 
     /// Must follow the steps of the kubelets, so that a new pod has its filter before its first container starts.
-    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, settings: &Settings, slots: &[Slot]) {
+    pub(crate) fn step(&mut self, runtime: &mut dyn Runtime, common: &Common) {
+        let Common { settings, slots, services, .. } = common;
         for dropped in runtime.take_dropped() {
             if let Some(block) = self.explain(dropped).filter(|_| self.blocks.len() < BLOCKS_MAX)
                 && self.blocks.insert(block.clone())
@@ -66,7 +70,12 @@ impl Policies {
             && placed().zip(&self.endpoints).all(|((slot, (address, _)), known)| {
                 Rc::ptr_eq(&slot.pod, &known.pod) && address == known.address
             });
-        if self.policies.step(runtime) | self.namespaces.step(runtime) || !has_same_pods {
+        let routes = services.routes.iter().filter(|_| settings.has_outside_clients);
+        let entrances: BTreeSet<Ipv4Addr> =
+            routes.flat_map(|it| it.entrances(settings.nodes)).map(|it| *it.ip()).collect();
+        let is_same = has_same_pods && self.entrances == entrances;
+        if self.policies.step(runtime) | self.namespaces.step(runtime) || !is_same {
+            self.entrances = entrances;
             let endpoint = |(slot, (address, node_address)): (&Slot, _)| Endpoint {
                 pod: slot.pod.clone(),
                 address,

@@ -5,6 +5,7 @@ use crate::object::{Object, containers_of};
 use crate::selector::selects;
 use firedrill_binary::orchestration::{Filter, Permit, Protocol};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
@@ -26,6 +27,8 @@ pub(super) struct Rules<'a> {
     pub(super) policies: Vec<&'a Value>,
     pub(super) namespaces: Vec<&'a Value>,
     pub(super) endpoints: &'a [Endpoint],
+    /// The node ports and load balancers through which the clients come, if they are outside the cluster.
+    pub(super) entrances: &'a BTreeSet<Ipv4Addr>,
 }
 
 /// Returns the first and the last address of a network of IPv4.
@@ -104,8 +107,8 @@ impl<'a> Rules<'a> {
         let pods = self.endpoints.iter().filter(is_meant).map(|it| (it.address..=it.address, &*it.pod));
         let blocks = peers.iter().flat_map(|peer| addresses_in(&peer["ipBlock"]));
         // The clients stand for an application, which is not in the manifests and so has no labels that a rule could select.
-        let others =
-            blocks.chain(peers.is_empty().then_some(EVERYWHERE)).chain(is_inbound.then_some(CLIENTS));
+        let clients = self.entrances.iter().map(|ip| *ip..=*ip).chain([CLIENTS]).filter(|_| is_inbound);
+        let others = blocks.chain(peers.is_empty().then_some(EVERYWHERE)).chain(clients);
         let permits = |(addresses, peer): (Addresses, &Value)| {
             let ports = ports_of(rule, if is_inbound { pod } else { peer }).into_iter();
             ports.map(move |(protocol, ports)| Permit::new(addresses.clone(), protocol, ports))
@@ -151,7 +154,9 @@ mod tests {
         let policy =
             json!({ "spec": { "podSelector": selector, "policyTypes": [kind], kind.to_lowercase(): rules } });
         let shop = json!({ "metadata": { "name": "shop", "labels": { "team": "a" } } });
-        let rules = Rules { policies: vec![&policy], namespaces: vec![&shop], endpoints: &endpoints };
+        let entrances = &[Ipv4Addr::new(198, 18, 0, 1)].into();
+        let rules =
+            Rules { policies: vec![&policy], namespaces: vec![&shop], endpoints: &endpoints, entrances };
         assert_eq!(rules.filter_of(&endpoints[1]), Filter::default());
         rules.filter_of(&endpoints[0])
     }
@@ -177,6 +182,7 @@ mod tests {
         let ports = |ip| [7_001, 82, 83].map(|port| allows(&filter, true, (ip, port)));
         let expected = [[true, false, false], [false, true, false], [true, true, false]];
         assert_eq!(["10.244.1.2", "10.244.1.3", CLIENT].map(ports), expected);
+        assert_eq!(ports("198.18.0.1"), ports(CLIENT));
     }
 
     #[test]
