@@ -269,7 +269,10 @@ fn containers_that_share_ids_see_and_signal_each_other_and_end_separately() {
     let orphans = "sleep 1; cat /proc/[0-9]*/stat > /all; grep -c ') S 1 ' /all; grep -c ') Z ' /all";
     assert_eq!(shell(&mut linux, 1, orphans), "1 0");
     // Process 1 of a container would ignore this signal.
-    assert_eq!(shell(&mut linux, 1, "kill -HUP 2; kill -KILL 1; cat /proc/[123]/comm"), "pause sleep");
+    assert_eq!(
+        shell(&mut linux, 1, "kill -HUP 2; kill -KILL 1; sleep 1; cat /proc/[123]/comm"),
+        "pause sleep"
+    );
     assert!(linux.nodes[0].processes.is_empty());
     assert!(linux.start_job(0, &Command::new(["true"]), false).is_err());
     start(&mut linux, 0);
