@@ -25,6 +25,12 @@ impl Client {
         Client { router: Some(Router::new(settings, io.clone())), io, task: None }
     }
 
+    /// Sets the time since 1970 at which the driver's count begins. Certificates are checked against it.
+    pub fn with_date(self, date: Duration) -> Client {
+        self.io.0.borrow_mut().date = date;
+        self
+    }
+
     /// Begins a request. Its operation is never sent after the deadline, but the answer may come later.
     ///
     /// # Panics

@@ -31,7 +31,7 @@ impl Session {
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {
-        let (link, login) = (Link::open(io, to).await?, &settings.login);
+        let (link, login) = (Link::open(io, to, &settings.login).await?, &settings.login);
         let reads_own_copy =
             purpose == Purpose::Inspection || matches!(settings.protocol, crate::Protocol::EtcdSerializable);
         let mut session = Session { link, token: None, reads_own_copy };

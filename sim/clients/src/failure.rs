@@ -1,6 +1,6 @@
 //! Describes why a request has not succeeded.
 
-use crate::Address;
+use crate::{Action, Address};
 
 pub(crate) type Result<T> = std::result::Result<T, Failure>;
 
@@ -48,6 +48,11 @@ impl Failure {
     /// A reply that does not follow the protocol, which usually means that the port belongs to another kind of server.
     pub(crate) fn garbled(protocol: &str) -> Failure {
         Cause::Denied.because(format!("the reply is not in the protocol of {protocol}"))
+    }
+
+    pub(crate) fn needs_workload(workload: &str, action: &Action) -> Failure {
+        Cause::Mistake
+            .because(format!("its protocol has no `{}`: use the workload `{workload}`", action.name()))
     }
 
     pub(crate) fn at(self, server: &Address) -> Failure {

@@ -1,7 +1,8 @@
 //! Connects the protocols' async code with the driver, through buffers that both can reach.
 
-use crate::Address;
-use crate::failure::{Cause, Failure, Result};
+use crate::failure::{Cause, Failure, Result, text};
+use crate::tls::Channel;
+use crate::{Address, Login};
 use sha2::{Digest, Sha256};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -37,6 +38,8 @@ pub enum Event<'a> {
 #[derive(Default)]
 pub(crate) struct State {
     pub(crate) now: Duration,
+    /// The time since 1970 at which `now` was zero.
+    pub(crate) date: Duration,
     /// When the current request runs out of time.
     pub(crate) deadline: Duration,
     /// When the current wait ends without success.
@@ -55,6 +58,9 @@ struct Stream {
     is_connected: bool,
     input: Vec<u8>,
     end: Option<ErrorKind>,
+    channel: Option<Channel>,
+    /// The reason why TLS has ended the connection.
+    refusal: Option<String>,
 }
 
 #[derive(Clone)]
@@ -67,11 +73,20 @@ impl Io {
 
     pub(crate) fn deliver(&self, id: ConnectionId, event: Event<'_>) {
         let mut state = self.0.borrow_mut();
-        let Some(stream) = state.streams.get_mut(&id) else { return };
-        match event {
-            Event::Connected => stream.is_connected = true,
-            Event::Received(bytes) => stream.input.extend_from_slice(bytes),
-            Event::Ended(why) => _ = stream.end.get_or_insert(why),
+        let State { streams, effects, .. } = &mut *state;
+        let Some(stream) = streams.get_mut(&id) else { return };
+        match (event, &mut stream.channel) {
+            (Event::Connected, _) => stream.is_connected = true,
+            (Event::Received(bytes), None) => stream.input.extend_from_slice(bytes),
+            (Event::Received(bytes), Some(channel)) => {
+                if let Err(why) = channel.decrypt(bytes, &mut stream.input) {
+                    stream.refusal.get_or_insert(why);
+                    stream.end.get_or_insert(ErrorKind::InvalidData);
+                }
+                let due = channel.encrypt(&[]);
+                effects.extend((!due.is_empty()).then_some(Effect::Send(id, due)));
+            }
+            (Event::Ended(why), _) => _ = stream.end.get_or_insert(why),
         }
     }
 
@@ -102,8 +117,19 @@ impl Io {
         }
     }
 
-    /// Opens a connection. `farewell` is sent when it is closed, so that the server does not log an error.
-    pub(crate) async fn connect(&self, to: &Address, farewell: &'static [u8]) -> Result<Connection> {
+    /// Opens a connection, with TLS if the login has it. `farewell` is sent when it is closed, so that the server does not log an error.
+    pub(crate) async fn connect(
+        &self,
+        to: &Address,
+        farewell: &'static [u8],
+        login: &Login,
+    ) -> Result<Connection> {
+        let connection = self.connect_plainly(to, farewell).await?;
+        connection.secure(to, login).await.map(|()| connection)
+    }
+
+    /// Opens a connection for a protocol that begins before TLS does.
+    pub(crate) async fn connect_plainly(&self, to: &Address, farewell: &'static [u8]) -> Result<Connection> {
         let id = {
             let mut state = self.0.borrow_mut();
             state.connections += 1;
@@ -133,12 +159,44 @@ impl Connection {
             let stream = state.streams.get_mut(&self.id).expect("a stream lives as long as its connection");
             match (attempt(stream), stream.end) {
                 (Some(found), _) => Poll::Ready(Ok(found)),
-                (None, Some(why)) => Poll::Ready(Err(ended(why))),
+                (None, Some(why)) => Poll::Ready(Err(match &stream.refusal {
+                    Some(refusal) => Cause::Denied.because(refusal),
+                    None => ended(why),
+                })),
                 (None, None) if is_late => Poll::Ready(Err(Cause::Outage.because("no answer in time"))),
                 (None, None) => Poll::Pending,
             }
         })
         .await
+    }
+
+    /// Goes on with TLS if the login has it.
+    pub(crate) async fn secure(&self, to: &Address, login: &Login) -> Result<()> {
+        let Some(tls) = &login.tls else { return Ok(()) };
+        let now = self.io.0.borrow().date + self.io.0.borrow().now;
+        let channel = Channel::new(tls, &to.host, now).map_err(|why| Cause::Mistake.because(why))?;
+        self.io.0.borrow_mut().streams.entry(self.id).or_default().channel = Some(channel);
+        self.send(Vec::new());
+        self.wait(|stream| stream.channel.as_ref().is_some_and(Channel::is_ready).then_some(())).await
+    }
+
+    /// Ends the following waits after this time at the latest, and returns their former limit.
+    pub(crate) fn shorten_wait(&self, span: Duration) -> Option<Duration> {
+        let mut state = self.io.0.borrow_mut();
+        let limit = state.limit.unwrap_or(Duration::MAX).min(state.now + span);
+        state.limit.replace(limit)
+    }
+
+    pub(crate) fn restore_wait(&self, limit: Option<Duration>) {
+        self.io.0.borrow_mut().limit = limit;
+    }
+
+    pub(crate) fn nonce(&self) -> [u8; 32] {
+        self.io.nonce()
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.io.0.borrow().streams[&self.id].end.is_none()
     }
 
     /// Whether a request can be sent. A server that speaks without being asked is about to close the connection.
@@ -148,7 +206,10 @@ impl Connection {
     }
 
     pub(crate) fn send(&self, bytes: Vec<u8>) {
-        self.io.0.borrow_mut().effects.push(Effect::Send(self.id, bytes));
+        let mut state = self.io.0.borrow_mut();
+        let channel = state.streams.get_mut(&self.id).and_then(|stream| stream.channel.as_mut());
+        let bytes = channel.map(|channel| channel.encrypt(&bytes)).unwrap_or(bytes);
+        state.effects.push(Effect::Send(self.id, bytes));
     }
 
     /// Must precede the message that carries out an operation. It fails after the deadline, because the driver has by then
@@ -178,21 +239,29 @@ impl Connection {
         self.read(|input| Some((input.get(..length)?.to_vec(), length))).await
     }
 
-    pub(crate) async fn read_to_end(&self) -> Result<Vec<u8>> {
-        let is_complete = |stream: &Stream| stream.end == Some(ErrorKind::UnexpectedEof);
+    pub(crate) async fn read_line(&self) -> Result<String> {
+        let parse = |input: &[u8]| {
+            let end = memchr::memchr(b'\n', input)?;
+            Some((text(&input[..end]).trim_end().to_owned(), end + 1))
+        };
+        self.read(parse).await
+    }
+
+    /// Reads until the server closes the connection, or until the input is `enough`.
+    pub(crate) async fn read_until(&self, enough: fn(&[u8]) -> bool) -> Result<Vec<u8>> {
+        let is_complete =
+            |stream: &Stream| stream.end == Some(ErrorKind::UnexpectedEof) || enough(&stream.input);
         self.wait(|stream| is_complete(stream).then(|| std::mem::take(&mut stream.input))).await
     }
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        let mut state = self.io.0.borrow_mut();
-        let stream = state.streams.remove(&self.id);
-        if stream.is_some_and(|stream| stream.is_connected && stream.end.is_none())
-            && !self.farewell.is_empty()
-        {
-            state.effects.push(Effect::Send(self.id, self.farewell.to_vec()));
+        if self.is_open() && self.io.0.borrow().streams[&self.id].is_connected && !self.farewell.is_empty() {
+            self.send(self.farewell.to_vec());
         }
+        let mut state = self.io.0.borrow_mut();
+        state.streams.remove(&self.id);
         state.effects.push(Effect::Close(self.id));
     }
 }

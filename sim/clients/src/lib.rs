@@ -1,4 +1,4 @@
-//! Clients for Redis, PostgreSQL, MySQL, etcd and HTTP that have no I/O, clock or randomness of their own.
+//! Clients for databases, queues and HTTP that have no I/O, clock or randomness of their own.
 //!
 //! A [`Client`] carries out one [`Request`] at a time. Its driver calls [`Client::poll`], executes the [`Effect`]s, and
 //! reports [`Event`]s. The backend `binary` does so on the simulated network, and the tests do so on real sockets.
@@ -9,19 +9,26 @@
 
 #![forbid(unsafe_code)]
 
+mod amqp;
+mod bolt;
 mod client;
+mod consul;
 mod etcd;
 mod failure;
 pub mod http;
 mod io;
+mod mongodb;
 mod mysql;
+mod nats;
 mod operation;
 mod postgresql;
 mod redis;
 mod router;
+mod scram;
 mod session;
 mod settings;
 mod sql;
+pub mod tls;
 mod zookeeper;
 
 #[cfg(test)]
@@ -32,4 +39,5 @@ pub use failure::{Cause, Failure};
 pub use io::{ConnectionId, Effect, Event};
 pub use operation::{Action, Operation, Reply, Request, Role};
 pub use redis::cluster::slot_of;
+pub use redis::graph::GRAPH;
 pub use settings::{Address, Login, Protocol, Settings};

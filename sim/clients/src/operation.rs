@@ -10,6 +10,9 @@ pub enum Request {
     ReadAt(Address, Operation),
     /// Logs in at this server, and asks for its role.
     Role(Address),
+    /// Sends these bytes over a new connection, and reads until the function accepts the reply or the connection ends. The reply is
+    /// a value.
+    Exchange(Address, Vec<u8>, fn(&[u8]) -> bool),
 }
 
 #[derive(Clone, Debug)]
@@ -82,9 +85,14 @@ pub enum Role {
     Replica,
     /// A server that serves no data, for example because it has no quorum or is still loading.
     Candidate,
+    /// A member that holds no data, but decides on failovers.
+    Arbiter,
+    /// A member that holds no data, and passes requests on.
+    Relay,
 }
 
 impl Role {
+    /// The roles of the members that hold data.
     pub const ALL: [Role; 4] = [Role::Primary, Role::ReadOnlyPrimary, Role::Replica, Role::Candidate];
 
     /// The event of a description that means the same.
@@ -94,6 +102,8 @@ impl Role {
             Role::ReadOnlyPrimary => "refuses_writes",
             Role::Replica => "replica",
             Role::Candidate => "candidate",
+            Role::Arbiter => "arbiter",
+            Role::Relay => "relay",
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Chooses the server for each request as the protocol's usual library does, and keeps the sessions.
 
-use crate::failure::{Cause, Failure, Redirect, Result};
+use crate::failure::{Cause, Failure, Redirect, Result, text};
 use crate::io::Io;
 use crate::redis::{self, Slots};
 use crate::session::{Purpose, Session};
-use crate::{Address, Login, Operation, Protocol, Reply, Request, Settings};
+use crate::{Address, Login, Operation, Protocol, Reply, Request, Settings, bolt, zookeeper};
 use std::collections::BTreeMap;
 
 /// An operation is sent this many times at most, after redirects and expired logins.
@@ -19,6 +19,8 @@ pub(crate) struct Router {
     current: Option<Address>,
     /// The map of a Redis Cluster. It is empty until it is needed, and after a failure.
     slots: Slots,
+    /// The routers of Bolt's last table.
+    routers: Vec<Address>,
 }
 
 fn place(server: &Address, purpose: Purpose) -> (Address, bool) {
@@ -27,7 +29,14 @@ fn place(server: &Address, purpose: Purpose) -> (Address, bool) {
 
 impl Router {
     pub(crate) fn new(settings: Settings, io: Io) -> Router {
-        Router { settings, io, sessions: BTreeMap::new(), current: None, slots: Slots::default() }
+        Router {
+            settings,
+            io,
+            sessions: BTreeMap::new(),
+            current: None,
+            slots: Slots::default(),
+            routers: Vec::new(),
+        }
     }
 
     pub(crate) async fn answer(&mut self, request: &Request) -> Result<Reply> {
@@ -35,10 +44,20 @@ impl Router {
             Request::Perform(operation) => self.perform(operation, None).await,
             Request::ReadAt(server, operation) => self.perform(operation, Some(server)).await,
             Request::Role(server) => self.role(server).await,
+            Request::Exchange(server, bytes, is_complete) => {
+                self.io.allow_answer(false);
+                let connection = self.io.connect(server, b"", &self.settings.login).await?;
+                connection.send(bytes.clone());
+                Ok(Reply::Value(Some(text(&connection.read_until(*is_complete).await?))))
+            }
         }
     }
 
     async fn role(&mut self, server: &Address) -> Result<Reply> {
+        if let Protocol::Zookeeper { .. } = self.settings.protocol {
+            self.io.allow_answer(false);
+            return Ok(Reply::Role(zookeeper::role(&self.io, server, &self.settings.login).await?, None));
+        }
         let mut session = self.take_session(server, Purpose::Inspection).await?;
         self.io.allow_answer(false);
         let role = session.role().await?;
@@ -49,7 +68,12 @@ impl Router {
     async fn take_session(&mut self, server: &Address, purpose: Purpose) -> Result<Session> {
         match self.sessions.remove(&place(server, purpose)).filter(Session::is_usable) {
             Some(session) => Ok(session),
-            None => Session::open(&self.io, &self.settings, server, purpose).await,
+            None => {
+                let other =
+                    self.settings.login.for_copies.as_deref().filter(|_| purpose == Purpose::Inspection);
+                let other = other.map(|login| Settings { login: login.clone(), ..self.settings.clone() });
+                Session::open(&self.io, other.as_ref().unwrap_or(&self.settings), server, purpose).await
+            }
         }
     }
 
@@ -132,6 +156,7 @@ impl Router {
                 let server = self.ask_sentinels(&group, &login).await?;
                 self.join_primary(&server).await.map(|()| server)?
             }
+            Protocol::BoltRouting => self.ask_routers().await?,
             _ => self.search_primary().await?,
         };
         Ok(self.current.insert(server).clone())
@@ -179,6 +204,29 @@ impl Router {
                     return Ok(primary);
                 }
                 Err(failure) => failures.push(failure.at(&sentinel)),
+            }
+        }
+        Err(Failure::of_all(failures))
+    }
+
+    /// As the official drivers do, it asks the routers of its last table before the servers that it was given. A router that fails goes last.
+    async fn ask_routers(&mut self) -> Result<Address> {
+        let given = self.settings.servers.iter().filter(|server| !self.routers.contains(server));
+        let (all, mut failures) = (Vec::from_iter(self.routers.iter().chain(given).cloned()), Vec::new());
+        for router in all {
+            self.io.allow_login();
+            let table =
+                async { bolt::Session::open(&self.io, &self.settings.login, &router).await?.table().await };
+            match table.await {
+                Ok(bolt::Table { mut writers, routers }) if !writers.is_empty() => {
+                    self.routers = routers;
+                    return Ok(writers.remove(0));
+                }
+                Ok(_) => failures.push(Cause::Outage.because("its routing table has no writer").at(&router)),
+                Err(failure) => {
+                    self.routers.sort_by_key(|other| *other == router);
+                    failures.push(failure.at(&router));
+                }
             }
         }
         Err(Failure::of_all(failures))

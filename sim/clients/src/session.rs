@@ -3,7 +3,8 @@
 use crate::failure::{Cause, Redirect, Result};
 use crate::io::Io;
 use crate::{
-    Address, Operation, Protocol, Reply, Settings, etcd, http, mysql, postgresql, redis, sql, zookeeper,
+    Address, Operation, Protocol, Reply, Role, Settings, amqp, bolt, consul, etcd, http, mongodb, mysql,
+    nats, postgresql, redis, sql, zookeeper,
 };
 
 /// A connection to one server, after the login.
@@ -14,6 +15,11 @@ pub(crate) enum Session {
     Etcd(etcd::Session),
     Http(http::Session),
     Zookeeper(zookeeper::Session),
+    Mongodb(mongodb::Session),
+    Nats(nats::Session),
+    Amqp(amqp::Session),
+    Consul(consul::Session),
+    Bolt(bolt::Session),
 }
 
 /// What a session is opened for.
@@ -42,13 +48,20 @@ impl Session {
             }
             Protocol::Mysql => Session::Mysql(mysql::Session::open(io, settings, to).await?),
             Protocol::Zookeeper { syncs } => Session::Zookeeper(
-                zookeeper::Session::open(io, to, *syncs && purpose == Purpose::Work).await?,
+                zookeeper::Session::open(io, to, &settings.login, *syncs && purpose == Purpose::Work).await?,
             ),
             Protocol::Etcd | Protocol::EtcdSerializable => {
                 Session::Etcd(etcd::Session::open(io, settings, to, purpose).await?)
             }
             Protocol::Http(api) => {
                 Session::Http(http::Session::open(io, (api, &settings.login), to, purpose).await?)
+            }
+            Protocol::Mongodb => Session::Mongodb(mongodb::Session::open(io, settings, to, purpose).await?),
+            Protocol::Nats => Session::Nats(nats::Session::open(io, settings, to).await?),
+            Protocol::Amqp => Session::Amqp(amqp::Session::open(io, settings, to).await?),
+            Protocol::Consul => Session::Consul(consul::Session::open(io, settings, to, purpose).await?),
+            Protocol::Bolt | Protocol::BoltRouting => {
+                Session::Bolt(bolt::Session::open(io, &settings.login, to).await?)
             }
         })
     }
@@ -61,6 +74,12 @@ impl Session {
             Session::Zookeeper(session) => session.connection.is_usable(),
             Session::Etcd(session) => session.link.is_usable(),
             Session::Http(session) => session.link.is_usable(),
+            Session::Mongodb(session) => session.connection.is_usable(),
+            // NATS sends pings and news of its cluster without being asked.
+            Session::Nats(session) => session.connection.is_open(),
+            Session::Amqp(session) => session.connection.is_usable(),
+            Session::Consul(session) => session.link.is_usable(),
+            Session::Bolt(session) => session.connection.is_usable(),
         }
     }
 
@@ -70,8 +89,11 @@ impl Session {
             Session::Redis(session) => session.is_primary().await,
             Session::Postgresql(session) => session.takes_writes().await,
             Session::Mysql(session) => session.is_writable().await,
-            // These servers pass writes on to their leader.
-            Session::Etcd(_) | Session::Http(_) | Session::Zookeeper(_) => Ok(true),
+            Session::Mongodb(_) | Session::Bolt(_) => {
+                Ok(matches!(self.role().await?, Reply::Role(Role::Primary, _)))
+            }
+            // The other servers pass writes on to their leader.
+            _ => Ok(true),
         }
     }
 
@@ -82,9 +104,13 @@ impl Session {
             Session::Mysql(session) => Ok(Reply::Role(session.role().await?, None)),
             Session::Etcd(session) => session.role().await,
             Session::Http(_) => Err(Cause::Mistake.because("HTTP has no request for a role")),
-            Session::Zookeeper(_) => {
-                Err(Cause::Mistake.because("a session of ZooKeeper has no request for a role"))
-            }
+            Session::Mongodb(session) => session.role().await,
+            Session::Nats(session) => session.role().await,
+            Session::Consul(session) => session.role().await,
+            Session::Bolt(session) => Ok(Reply::Role(session.role().await?, None)),
+            // Only the login is checked.
+            Session::Amqp(_) => Ok(Reply::Done),
+            Session::Zookeeper(_) => unreachable!("the router asks ZooKeeper without a session"),
         }
     }
 
@@ -99,6 +125,11 @@ impl Session {
             Session::Mysql(session) => sql::perform(session, operation).await,
             Session::Zookeeper(session) => session.perform(operation).await,
             Session::Etcd(session) => session.perform(operation).await,
+            Session::Mongodb(session) => session.perform(operation).await,
+            Session::Nats(session) => session.perform(operation).await,
+            Session::Amqp(session) => session.perform(operation).await,
+            Session::Consul(session) => session.perform(operation).await,
+            Session::Bolt(session) => session.perform(operation).await,
             Session::Http(session) => session.perform(operation, redirect).await,
         }
     }

@@ -1,6 +1,7 @@
 //! Describes a client's protocol, servers and login.
 
 use crate::http::Api;
+use crate::tls::Tls;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -8,10 +9,11 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct Settings {
     pub protocol: Protocol,
-    /// The servers in the order in which they are tried. For [`Protocol::RedisSentinel`] they are the sentinels.
+    /// The servers in the order in which they are tried. For [`Protocol::RedisSentinel`] they are the sentinels, and for
+    /// [`Protocol::BoltRouting`] the routers.
     pub servers: Vec<Address>,
     pub login: Login,
-    /// The database of PostgreSQL or MySQL, or the number of a Redis database. An empty text selects the default.
+    /// The database, the virtual host of RabbitMQ, or for Redis a number or [`crate::GRAPH`] with a name. An empty text selects the default.
     pub database: String,
     /// The client waits for an answer without a time limit, and so does not give up its connection.
     pub keeps_sessions: bool,
@@ -44,6 +46,14 @@ pub enum Protocol {
         /// Each operation begins with a `sync`.
         syncs: bool,
     },
+    Mongodb,
+    Nats,
+    /// RabbitMQ, which tells no role.
+    Amqp,
+    Consul,
+    Bolt,
+    /// Bolt, with the servers of a routing table.
+    BoltRouting,
 }
 
 /// An empty user selects the protocol's default. The type has no `Debug`, so that no log can show a password.
@@ -51,6 +61,10 @@ pub enum Protocol {
 pub struct Login {
     pub user: String,
     pub password: String,
+    /// The connection is encrypted.
+    pub tls: Option<Tls>,
+    /// The login at the data nodes themselves, if they do not take that of the way to them.
+    pub for_copies: Option<Arc<Login>>,
 }
 
 impl Login {

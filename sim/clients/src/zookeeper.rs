@@ -2,7 +2,7 @@
 
 use crate::failure::{Cause, Failure, Result, text};
 use crate::io::{Connection, Io};
-use crate::{Action, Address, Operation, Reply};
+use crate::{Action, Address, Login, Operation, Reply, Role};
 
 const SESSION_MILLIS: i32 = 10_000;
 /// The request `closeSession` with its length.
@@ -40,9 +40,30 @@ fn number_at(bytes: &[u8], at: usize) -> Result<i32> {
     bytes.get(at..).and_then(<[u8]>::first_chunk).map(|it| i32::from_be_bytes(*it)).ok_or_else(garbled)
 }
 
+/// Asks with the first of three commands that the server allows. They need no session.
+pub(crate) async fn role(io: &Io, to: &Address, login: &Login) -> Result<Role> {
+    for command in ["srvr", "mntr", "stat"] {
+        let connection = io.connect(to, b"", login).await?;
+        connection.send(command.into());
+        let reply = text(&connection.read_until(|_| false).await?);
+        let mode = |line: &str| {
+            Some(line.strip_prefix("Mode:").or(line.strip_prefix("zk_server_state"))?.trim().to_owned())
+        };
+        match reply.lines().find_map(mode).as_deref() {
+            Some("leader" | "standalone") => return Ok(Role::Primary),
+            Some("follower" | "observer") => return Ok(Role::Replica),
+            Some(_) => return Ok(Role::Candidate),
+            None if reply.contains("not currently serving") => return Ok(Role::Candidate),
+            None if reply.contains("whitelist") => {}
+            None => return Err(garbled()),
+        }
+    }
+    Err(Cause::Mistake.because("`4lw.commands.whitelist` allows none of `srvr`, `mntr` and `stat`"))
+}
+
 impl Session {
-    pub(crate) async fn open(io: &Io, to: &Address, syncs: bool) -> Result<Session> {
-        let session = Session { connection: io.connect(to, FAREWELL).await?, requests: 0, syncs };
+    pub(crate) async fn open(io: &Io, to: &Address, login: &Login, syncs: bool) -> Result<Session> {
+        let session = Session { connection: io.connect(to, FAREWELL, login).await?, requests: 0, syncs };
         // A new session has zeros for the protocol's version, the last transaction, its id, its password and `readOnly`.
         let request = [&[0; 12][..], &SESSION_MILLIS.to_be_bytes(), &[0; 8], &with_length(&[0; 16]), &[0]];
         match number_at(&session.exchange(&request.concat()).await?, 4)? {

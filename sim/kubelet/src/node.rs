@@ -140,7 +140,7 @@ impl Kubelet {
             };
         }
         if self.client.is_free(runtime) {
-            let (method, path, body) = self.request(&timestamp(runtime.now()));
+            let (method, path, body) = self.request(&timestamp(runtime.date() + runtime.now()));
             self.client.send(runtime, method, &path, &body);
         }
     }

@@ -1,7 +1,6 @@
 //! Reads Kubernetes objects as JSON. The API server has validated them and filled in their defaults.
 
 use base64::Engine;
-use firedrill_binary::orchestration::EPOCH;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -88,9 +87,9 @@ pub fn data_of(object: &Value) -> BTreeMap<String, Vec<u8>> {
     decoded.chain(object[plain].fields().map(|(key, value)| (key.clone(), value.text().into()))).collect()
 }
 
-/// Formats a time of the world. Leases need the microseconds, and other fields accept them.
+/// Formats a time since 1970. Leases need the microseconds, and other fields accept them.
 pub(crate) fn timestamp(time: Duration) -> String {
-    (chrono::DateTime::UNIX_EPOCH + (EPOCH + time)).to_rfc3339_opts(chrono::SecondsFormat::Micros, true)
+    (chrono::DateTime::UNIX_EPOCH + time).to_rfc3339_opts(chrono::SecondsFormat::Micros, true)
 }
 
 /// Reads a quantity such as `500m` or `2Gi`, in thousandths.

@@ -1,9 +1,9 @@
-//! Exchanges messages of HTTP/1.1 over one connection, without TLS.
+//! Exchanges messages of HTTP/1.1 over one connection.
 
 use super::wire::{self, HTTP_1_1};
-use crate::Address;
 use crate::failure::{Failure, Result, text};
 use crate::io::{Connection, Io};
+use crate::{Address, Login};
 
 /// A request. `Host` and `Content-Length` are added when it is sent.
 #[derive(Clone, Default)]
@@ -52,8 +52,8 @@ fn garbled() -> Failure {
 }
 
 impl Link {
-    pub(crate) async fn open(io: &Io, to: &Address) -> Result<Link> {
-        Ok(Link { connection: io.connect(to, b"").await?, server: to.clone(), is_closing: false })
+    pub(crate) async fn open(io: &Io, to: &Address, login: &Login) -> Result<Link> {
+        Ok(Link { connection: io.connect(to, b"", login).await?, server: to.clone(), is_closing: false })
     }
 
     pub(crate) fn is_usable(&self) -> bool {
@@ -78,19 +78,11 @@ impl Link {
         Ok(response)
     }
 
-    async fn line(&self) -> Result<String> {
-        let parse = |input: &[u8]| {
-            let end = input.iter().position(|byte| *byte == b'\n')?;
-            Some((text(&input[..end]).trim_end().to_owned(), end + 1))
-        };
-        self.connection.read(parse).await
-    }
-
     /// Reads fields up to the empty line that ends them.
     async fn fields(&self) -> Result<Vec<(String, String)>> {
         let mut fields = Vec::new();
         loop {
-            let line = self.line().await?;
+            let line = self.connection.read_line().await?;
             if line.is_empty() {
                 return Ok(fields);
             }
@@ -100,7 +92,7 @@ impl Link {
     }
 
     async fn head(&mut self) -> Result<Response> {
-        let line = self.line().await?;
+        let line = self.connection.read_line().await?;
         let status = line.strip_prefix("HTTP/1.").and_then(|rest| rest.split(' ').nth(1)?.parse().ok());
         let (status, headers) = (status.ok_or_else(garbled)?, self.fields().await?);
         let response = Response { status, headers, body: String::new() };
@@ -117,20 +109,20 @@ impl Link {
         }
         match response.header("content-length") {
             Some(length) => self.connection.read_exact(length.parse().map_err(|_| garbled())?).await,
-            None => self.connection.read_to_end().await,
+            None => self.connection.read_until(|_| false).await,
         }
     }
 
     async fn chunks(&self) -> Result<Vec<u8>> {
         let mut body = Vec::new();
         loop {
-            let line = self.line().await?;
+            let line = self.connection.read_line().await?;
             let digits = line.split(';').next().unwrap_or_default().trim();
             match usize::from_str_radix(digits, 16).map_err(|_| garbled())? {
                 0 => return self.fields().await.map(|_trailers| body),
                 length => body.extend(self.connection.read_exact(length).await?),
             }
-            self.line().await?;
+            self.connection.read_line().await?;
         }
     }
 }

@@ -30,13 +30,18 @@ impl Session {
         to: &Address,
         purpose: Purpose,
     ) -> Result<Session> {
-        Ok(Session { link: Link::open(io, to).await?, api: api.clone(), login: login.clone(), purpose })
+        Ok(Session {
+            link: Link::open(io, to, login).await?,
+            api: api.clone(),
+            login: login.clone(),
+            purpose,
+        })
     }
 
     fn message(&self, endpoint: &Endpoint, operation: &Operation) -> Result<Message> {
         let node = (self.purpose == Purpose::Inspection).then_some(self.link.server.host.as_str());
         let mut message = (endpoint.render)(operation, node).map_err(|why| Cause::Mistake.because(why))?;
-        let Login { user, password } = &self.login;
+        let Login { user, password, .. } = &self.login;
         if !(user.is_empty() && password.is_empty() || message.has_header("authorization")) {
             let credentials = BASE64.encode(format!("{user}:{password}"));
             message.headers.push(("Authorization".to_owned(), format!("Basic {credentials}")));
@@ -79,15 +84,18 @@ impl Session {
     fn redirect(&self, response: &Response, action: &Action) -> Option<Failure> {
         let statuses: &[u16] = if action.is_write() { &[307, 308] } else { &[301, 302, 303, 307, 308] };
         let location = response.header("location").filter(|_| statuses.contains(&response.status))?;
-        let (to, path) = match location.strip_prefix("http://") {
+        let (scheme, port) = if self.login.tls.is_some() { ("https://", 443) } else { ("http://", 80) };
+        let (to, path) = match location.strip_prefix(scheme) {
             Some(rest) => {
                 let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-                let to = host.parse().or_else(|_| format!("{host}:80").parse()).ok()?;
+                let to = host.parse().or_else(|_| format!("{host}:{port}").parse()).ok()?;
                 (to, if path.is_empty() { "/" } else { path })
             }
             None if location.starts_with('/') => (self.link.server.clone(), location),
             None => {
-                return Some(Cause::Denied.because("the server redirects to an address without `http://`"));
+                return Some(
+                    Cause::Denied.because(format!("the server redirects to an address without `{scheme}`")),
+                );
             }
         };
         self.link.connection.rule_out_effect();

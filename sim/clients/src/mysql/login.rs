@@ -2,8 +2,8 @@
 
 use super::rsa::PublicKey;
 use super::{Session, garbled, refusal};
-use crate::Login;
 use crate::failure::{Cause, Result, text};
+use crate::{Address, Login};
 use sha1::Sha1;
 use sha2::{Digest, Sha256};
 
@@ -11,6 +11,7 @@ const NATIVE: &str = "mysql_native_password";
 const CACHING: &str = "caching_sha2_password";
 /// `LONG_PASSWORD`, `FOUND_ROWS`, `PROTOCOL_41`, `TRANSACTIONS`, `SECURE_CONNECTION` and `PLUGIN_AUTH`.
 const CAPABILITIES: u32 = 1 | 1 << 1 | 1 << 9 | 1 << 13 | 1 << 15 | 1 << 19;
+const SSL: u32 = 1 << 11;
 const UTF8MB4: u8 = 45;
 const SALT_LENGTH: usize = 20;
 
@@ -20,13 +21,24 @@ struct Challenge {
     salt: Vec<u8>,
 }
 
-pub(super) async fn log_in(session: &mut Session, login: &Login, nonce: [u8; 32]) -> Result<()> {
+pub(super) async fn log_in(
+    session: &mut Session,
+    to: &Address,
+    login: &Login,
+    nonce: [u8; 32],
+) -> Result<()> {
     let (password, greeting) = (login.password.as_bytes(), session.receive().await?);
     if greeting.first() == Some(&0xff) {
         return Err(refusal(&greeting).into());
     }
     let mut challenge = Challenge::in_greeting(&greeting).ok_or_else(garbled)?;
-    session.send(&challenge.first_response(login.user_or("root"), password)?);
+    let abilities = if login.tls.is_some() { CAPABILITIES | SSL } else { CAPABILITIES };
+    let header = [&abilities.to_le_bytes()[..], &(1_u32 << 30).to_le_bytes(), &[UTF8MB4], &[0; 23]].concat();
+    if login.tls.is_some() {
+        session.send(&header);
+        session.connection.secure(to, login).await?;
+    }
+    session.send(&challenge.first_response(&header, login.user_or("root"), password)?);
     loop {
         let packet = session.receive().await?;
         match packet.as_slice() {
@@ -38,6 +50,7 @@ pub(super) async fn log_in(session: &mut Session, login: &Login, nonce: [u8; 32]
             }
             // The server has found the password in its cache, and its OK packet follows.
             [1, 3] => {}
+            [1, 4] if login.tls.is_some() => session.send(&[password, b"\0"].concat()),
             // The server needs the password itself, so the client asks for the key with which to encrypt it.
             [1, 4] => session.send(&[2]),
             [1, pem @ ..] => {
@@ -69,11 +82,9 @@ impl Challenge {
         }
     }
 
-    fn first_response(&self, user: &str, password: &[u8]) -> Result<Vec<u8>> {
-        let (proof, packet_max) = (self.proof(password)?, (1_u32 << 30).to_le_bytes());
-        let header = [&CAPABILITIES.to_le_bytes()[..], &packet_max, &[UTF8MB4], &[0; 23]].concat();
-        Ok([&header, user.as_bytes(), &[0, proof.len() as u8], &proof, self.plugin.as_bytes(), b"\0"]
-            .concat())
+    fn first_response(&self, header: &[u8], user: &str, password: &[u8]) -> Result<Vec<u8>> {
+        let proof = self.proof(password)?;
+        Ok([header, user.as_bytes(), &[0, proof.len() as u8], &proof, self.plugin.as_bytes(), b"\0"].concat())
     }
 
     fn proof(&self, password: &[u8]) -> Result<Vec<u8>> {

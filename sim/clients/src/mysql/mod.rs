@@ -1,4 +1,4 @@
-//! Speaks the protocol of MySQL and MariaDB, with text queries and without TLS.
+//! Speaks the protocol of MySQL and MariaDB, with text queries.
 
 mod login;
 mod role;
@@ -31,8 +31,8 @@ impl Session {
     pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
         let name = if settings.database.is_empty() { "firedrill" } else { &settings.database };
         let database = format!("`{}`", name.replace('`', "``"));
-        let mut session = Session { connection: io.connect(to, QUIT).await?, database, sequence: 0 };
-        login::log_in(&mut session, &settings.login, io.nonce()).await?;
+        let mut session = Session { connection: io.connect_plainly(to, QUIT).await?, database, sequence: 0 };
+        login::log_in(&mut session, to, &settings.login, io.nonce()).await?;
         // A library sets this too, because a server can have another default.
         session.query("set autocommit = 1").await??;
         Ok(session)

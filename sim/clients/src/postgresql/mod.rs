@@ -1,12 +1,12 @@
-//! Speaks version 3.0 of PostgreSQL's protocol, with simple queries and without TLS.
+//! Speaks version 3.0 of PostgreSQL's protocol, with simple queries.
 
 pub(crate) mod login;
 
-use crate::failure::{Failure, Result, text};
+use crate::failure::{Cause, Failure, Result, text};
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
 use crate::sql::{Answer, Database, Kind, Refusal, Rows};
-use crate::{Address, Role, Settings};
+use crate::{Address, Login, Role, Settings};
 
 const TERMINATE: &[u8] = b"X\0\0\0\x04";
 /// The database that every installation has.
@@ -26,6 +26,18 @@ fn garbled() -> Failure {
     Failure::garbled("PostgreSQL")
 }
 
+async fn connect(io: &Io, to: &Address, login: &Login) -> Result<Connection> {
+    const SSL_REQUEST: &[u8] = b"\0\0\0\x08\x04\xd2\x16\x2f";
+    let connection = io.connect_plainly(to, TERMINATE).await?;
+    if login.tls.is_some() {
+        connection.send(SSL_REQUEST.to_vec());
+        if connection.read_exact(1).await? != b"S" {
+            return Err(Cause::Denied.because("the server offers no TLS"));
+        }
+    }
+    connection.secure(to, login).await.map(|()| connection)
+}
+
 impl Session {
     pub(crate) async fn open(
         io: &Io,
@@ -36,7 +48,8 @@ impl Session {
         let database = if settings.database.is_empty() { DEFAULT_DATABASE } else { &settings.database };
         let open = async |database: &str| -> Result<std::result::Result<Session, Refusal>> {
             io.allow_login();
-            let mut session = Session { connection: io.connect(to, TERMINATE).await?, read_only: [None; 2] };
+            let mut session =
+                Session { connection: connect(io, to, &settings.login).await?, read_only: [None; 2] };
             Ok(login::log_in(&mut session, &settings.login, database, io.nonce()).await?.map(|_| session))
         };
         match open(database).await? {

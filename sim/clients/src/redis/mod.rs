@@ -1,6 +1,7 @@
 //! Speaks RESP2 with a data node or a sentinel of Redis or Valkey.
 
 pub(crate) mod cluster;
+pub(crate) mod graph;
 
 pub(crate) use cluster::Slots;
 
@@ -23,6 +24,7 @@ pub(crate) struct Session {
     pub(crate) connection: Connection,
     server: Address,
     follows_redirects: bool,
+    graph: Option<String>,
 }
 
 fn garbled() -> Failure {
@@ -55,8 +57,8 @@ pub(crate) async fn primary_by_sentinel(
 
 impl Session {
     async fn open(io: &Io, login: &Login, to: &Address) -> Result<Session> {
-        let connection = io.connect(to, b"").await?;
-        let session = Session { connection, server: to.clone(), follows_redirects: false };
+        let connection = io.connect(to, b"", login).await?;
+        let session = Session { connection, server: to.clone(), follows_redirects: false, graph: None };
         match (login.user.as_str(), login.password.as_str()) {
             ("", "") => {}
             ("", password) => _ = session.set_up(&["AUTH", password]).await?,
@@ -73,7 +75,10 @@ impl Session {
     ) -> Result<Session> {
         let mut session = Session::open(io, &settings.login, to).await?;
         session.follows_redirects = matches!(settings.protocol, Protocol::RedisCluster);
-        if !settings.database.is_empty() {
+        let graph = settings.database.strip_prefix(graph::GRAPH);
+        // A graph lies in one slot, so the other shards of a cluster would get no load.
+        session.graph = graph.filter(|_| !session.follows_redirects).map(str::to_owned);
+        if !settings.database.is_empty() && graph.is_none() {
             session.set_up(&["SELECT", &settings.database]).await?;
         }
         // Without this command, a replica in a cluster redirects reads to its primary.
@@ -124,6 +129,9 @@ impl Session {
     }
 
     pub(crate) async fn perform(&self, operation: &Operation, redirect: Option<&Redirect>) -> Result<Reply> {
+        if let Some(graph) = &self.graph {
+            return self.perform_in_graph(graph, operation).await;
+        }
         let (key, action) = (operation.key.as_str(), &operation.action);
         let words = match action {
             Action::Append(value) => vec!["RPUSH", key, value],

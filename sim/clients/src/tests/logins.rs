@@ -4,7 +4,7 @@ use super::script::postgresql::{error, message};
 use super::script::{End, Step, accept, answer, end, mysql, response};
 use super::{login, settings, write};
 use crate::mysql::rsa::PublicKey;
-use crate::postgresql::login::scram_response;
+use crate::scram;
 use crate::{Cause, Protocol, Reply, Settings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 
@@ -30,10 +30,11 @@ fn denial(protocol: Protocol, script: &[Step]) -> String {
 fn scram_gives_the_example_of_rfc_7677() {
     let nonce = "rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0";
     let challenge = format!("r={nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
-    let (last, signature) = scram_response("pencil", "n=user,r=rOprNGfwEbeRWgbNEkqO", &challenge).unwrap();
+    let (last, signature) =
+        scram::response::<sha2::Sha256>("pencil", "n=user,r=rOprNGfwEbeRWgbNEkqO", &challenge).unwrap();
     assert_eq!(last, format!("c=biws,r={nonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="));
     assert_eq!(signature, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
-    assert_eq!(scram_response("pencil", "n=user,r=other", &challenge), None);
+    assert_eq!(scram::response::<sha2::Sha256>("pencil", "n=user,r=other", &challenge), None);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests the clients against scripted servers, and in ignored tests against the real ones beside their real libraries.
 
+mod brokers;
 mod http;
 mod logins;
 mod outcomes;
@@ -15,7 +16,7 @@ fn settings(protocol: Protocol, servers: &[&str]) -> Settings {
 }
 
 fn login(user: &str, password: &str) -> Login {
-    Login { user: user.to_owned(), password: password.to_owned() }
+    Login { user: user.to_owned(), password: password.to_owned(), ..Login::default() }
 }
 
 fn operation(action: Action) -> Operation {

@@ -89,7 +89,8 @@ impl Stage {
 
     /// A piece without bytes closes the connection.
     fn react(&mut self, effect: Effect, pieces: &mut VecDeque<(ConnectionId, Option<Vec<u8>>)>) {
-        const FAREWELLS: [&[u8]; 2] = [b"X\0\0\0\x04", b"\x01\0\0\0\x01"];
+        const FAREWELLS: [&[u8]; 4] =
+            [b"X\0\0\0\x04", b"\x01\0\0\0\x01", crate::amqp::FAREWELL, crate::bolt::GOODBYE];
         let (id, seen) = match effect {
             Effect::Close(_) => return,
             Effect::Send(_, bytes) if FAREWELLS.contains(&bytes.as_slice()) => return,

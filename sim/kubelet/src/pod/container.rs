@@ -407,15 +407,15 @@ impl Container {
     }
 
     /// Returns its entry in the status of a pod, which may be ending.
-    pub(super) fn status(&self, pod: &Value, is_ending: bool) -> Value {
+    pub(super) fn status(&self, pod: &Value, is_ending: bool, date: Duration) -> Value {
         let Listed { starts, began, last, is_backing_off } = self.listed;
         let has_init = view::Pod(pod).containers().count() > view::Pod(pod).main_containers().len();
         let ended = last.map(|(code, end)| {
-            json!({ "terminated": { "exitCode": code, "reason": if code == 0 { "Completed" } else { "Error" }, "finishedAt": timestamp(end) } })
+            json!({ "terminated": { "exitCode": code, "reason": if code == 0 { "Completed" } else { "Error" }, "finishedAt": timestamp(date + end) } })
         });
         let waiting = |reason: &str| json!({ "waiting": { "reason": reason } });
         let (state, last_state) = match (began, ended) {
-            (Some(began), ended) => (json!({ "running": { "startedAt": timestamp(began) } }), ended),
+            (Some(began), ended) => (json!({ "running": { "startedAt": timestamp(date + began) } }), ended),
             (None, Some(ended)) if is_ending || !is_backing_off || self.has_finished(pod) => (ended, None),
             (None, ended @ Some(_)) => (waiting("CrashLoopBackOff"), ended),
             (None, None) => (waiting(if has_init { "PodInitializing" } else { "ContainerCreating" }), None),

@@ -27,7 +27,7 @@ use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The times that the runtime is assumed to need for the network of a pod, and for each container. Up to half as much is added.
+/// The times that containerd needs for the network of a pod, and for each container. Up to half as much is added.
 const NETWORK_TIME: Duration = Duration::from_millis(600);
 const CONTAINER_TIME: Duration = Duration::from_millis(200);
 /// The runtime removes the network this long after the containers have ended, so their last packets leave.

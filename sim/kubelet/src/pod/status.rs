@@ -151,7 +151,8 @@ impl Pod {
     }
 
     fn status(&self, summary: &Summary, context: &Context<'_>) -> Value {
-        let (pod, now) = (view::Pod(&self.object), timestamp(context.runtime.now()));
+        let date = context.runtime.date();
+        let (pod, now) = (view::Pod(&self.object), timestamp(date + context.runtime.now()));
         let condition = |(kind, holds): (&str, bool)| {
             let (status, before) = (if holds { "True" } else { "False" }, pod.condition(kind));
             let since = if before.status() == status { before.last_transition() } else { Some(now.as_str()) };
@@ -161,7 +162,7 @@ impl Pod {
             self.containers
                 .iter()
                 .filter(|it| (it.kind == Kind::Main) == are_main)
-                .map(|it| it.status(&self.object, self.is_ending()))
+                .map(|it| it.status(&self.object, self.is_ending(), date))
                 .collect()
         };
         let mut status = json!({

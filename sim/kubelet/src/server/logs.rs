@@ -3,7 +3,7 @@
 use super::{Refusal, Request};
 use crate::SECOND;
 use crate::object::timestamp;
-use firedrill_binary::orchestration::{EPOCH, Runtime};
+use firedrill_binary::orchestration::Runtime;
 use std::time::Duration;
 
 #[derive(Clone)]
@@ -31,7 +31,7 @@ impl Logs {
         }
         let seconds = |count: u64| Duration::from_secs(count);
         let time = request.values("sinceTime").flat_map(chrono::DateTime::parse_from_rfc3339).next();
-        let since = time.map(|time| seconds(time.timestamp().max(0) as u64).saturating_sub(EPOCH));
+        let since = time.map(|time| seconds(time.timestamp().max(0) as u64).saturating_sub(runtime.date()));
         let ago =
             request.number("sinceSeconds").map(|count| runtime.now().saturating_sub(seconds(count as u64)));
         output.extend(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: text/plain\r\nTransfer-Encoding: chunked\r\n\r\n");
@@ -53,7 +53,8 @@ impl Logs {
     pub(super) fn step(&mut self, runtime: &mut dyn Runtime, output: &mut Vec<u8>) -> bool {
         let (log, mut text) = (runtime.output(self.node, self.is_previous), Vec::new());
         for (time, line) in log.lines_from(self.next_line).filter(|(time, _)| *time >= self.since) {
-            let prefix = if self.shows_times { timestamp(*time) + " " } else { String::new() };
+            let prefix =
+                if self.shows_times { timestamp(runtime.date() + *time) + " " } else { String::new() };
             text.extend(format!("{prefix}{line}\n").bytes());
         }
         text.truncate(self.bytes_left);

@@ -26,12 +26,27 @@ pub fn be_alone(
     data: PathBuf,
     tls: Option<PathBuf>,
 ) -> io::Result<()> {
-    struct RunNode<'a>(&'a str, u8, PathBuf, Option<PathBuf>);
+    be_alone_in(scenario, name, [127, network], data, tls)
+}
+
+/// As [`be_alone`], with addresses that begin with these two bytes.
+///
+/// # Errors
+/// The system has no such process, or the machine lacks its address.
+#[doc(hidden)]
+pub fn be_alone_in(
+    scenario: &Scenario,
+    name: &str,
+    network: [u8; 2],
+    data: PathBuf,
+    tls: Option<PathBuf>,
+) -> io::Result<()> {
+    struct RunNode<'a>(&'a str, [u8; 2], PathBuf, Option<PathBuf>);
     impl Visit for RunNode<'_> {
         type Out = io::Result<()>;
         fn visit<T: SystemUnderTest>(self, system: &T) -> io::Result<()> {
             let RunNode(name, network, data, tls) = self;
-            let layout = system.layout([127, network], &[]);
+            let layout = system.layout(network, &[]);
             let wire = system.wire().ok_or_else(no_wire)?;
             let process = layout.processes.iter().find(|process| process.name == name);
             let process = process.ok_or_else(|| io::Error::other(format!("there is no process {name}")))?;

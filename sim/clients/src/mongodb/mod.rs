@@ -1,0 +1,167 @@
+//! Speaks the protocol of MongoDB 3.6 and later. A key is one document with an array. The server's default concerns apply, as they do
+//! for an application that names none.
+
+mod bson;
+
+use crate::failure::{Cause, Failure, Result};
+use crate::io::{Connection, Io};
+use crate::session::Purpose;
+use crate::{Action, Address, Login, Operation, Reply, Role, Settings, scram};
+use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
+use serde_json::{Value, json};
+
+const OP_MSG: u32 = 2013;
+/// A server sends no longer message.
+const MESSAGE_MAX: usize = 48_000_000;
+const COLLECTION: &str = "firedrill";
+
+const UNAUTHORIZED: i64 = 13;
+const AUTHENTICATION_FAILED: i64 = 18;
+const DUPLICATE_KEY: i64 = 11_000;
+
+pub(crate) struct Session {
+    pub(crate) connection: Connection,
+    database: String,
+    purpose: Purpose,
+}
+
+fn garbled() -> Failure {
+    Failure::garbled("MongoDB")
+}
+
+fn failure(error: &Value) -> Failure {
+    let cause = match error["code"].as_i64() {
+        Some(UNAUTHORIZED | AUTHENTICATION_FAILED) => Cause::Denied,
+        _ => Cause::Outage,
+    };
+    cause.because(format!("{} ({})", error["errmsg"].as_str().unwrap_or_default(), error["code"]))
+}
+
+impl Session {
+    pub(crate) async fn open(
+        io: &Io,
+        settings: &Settings,
+        to: &Address,
+        purpose: Purpose,
+    ) -> Result<Session> {
+        let (login, connection) = (&settings.login, io.connect(to, b"", &settings.login).await?);
+        let database = if settings.database.is_empty() { COLLECTION } else { &settings.database };
+        let session = Session { connection, database: database.to_owned(), purpose };
+        // An arbiter knows no users.
+        if session.hello().await?["arbiterOnly"] == true {
+            return Ok(session);
+        }
+        if !login.password.is_empty() {
+            match session.log_in("admin", login, io.nonce()).await {
+                Err(it) if it.cause == Cause::Denied => session.log_in(database, login, io.nonce()).await?,
+                other => other?,
+            }
+        } else if purpose == Purpose::Inspection {
+            // The query for the role needs no login, so it would not show that one is missing.
+            let denial = session.find("firedrill-ready").await.err().filter(|it| it.cause == Cause::Denied);
+            denial.map_or(Ok(()), Err)?;
+        }
+        Ok(session)
+    }
+
+    /// Runs the command with this name and value, whose other fields are in `options`.
+    async fn call(&self, database: &str, (name, value): (&str, Value), mut options: Value) -> Result<Value> {
+        options["$db"] = database.into();
+        let options = options.as_object().into_iter().flatten().map(|(name, value)| (&**name, value));
+        let body = bson::document([(name, &value)].into_iter().chain(options));
+        // The header has the length, the request's id, the id that it answers, its kind and its flags.
+        let header = [21 + body.len() as u32, 1, 0, OP_MSG, 0].map(u32::to_le_bytes).concat();
+        self.connection.send([&header[..], &[0], &body].concat());
+        let length = self.connection.read_exact(4).await?.first_chunk().map(|it| u32::from_le_bytes(*it));
+        let length = length.map(|it| it as usize).filter(|it| (26..=MESSAGE_MAX).contains(it));
+        let message = self.connection.read_exact(length.ok_or_else(garbled)? - 4).await?;
+        let reply = bson::parse(&message[17..]).ok_or_else(garbled)?;
+        if reply["ok"] == 1 { Ok(reply) } else { Err(failure(&reply)) }
+    }
+
+    /// Every release knows the older name of `hello`.
+    async fn hello(&self) -> Result<Value> {
+        self.call("admin", ("isMaster", 1.into()), json!({})).await
+    }
+
+    async fn log_in(&self, source: &str, login: &Login, nonce: [u8; 32]) -> Result<()> {
+        let (user, password) = (login.user_or("root"), &login.password);
+        let asked = json!({ "saslSupportedMechs": format!("{source}.{user}") });
+        let offered = self.call("admin", ("isMaster", 1.into()), asked).await?["saslSupportedMechs"].take();
+        let is_old = offered == json!(["SCRAM-SHA-1"]);
+        let first =
+            format!("n={},r={}", user.replace('=', "=3D").replace(',', "=2C"), BASE64.encode(&nonce[..24]));
+        let start = json!({
+            "mechanism": if is_old { "SCRAM-SHA-1" } else { "SCRAM-SHA-256" },
+            "payload": { bson::BINARY: format!("n,,{first}") },
+        });
+        let mut reply = self.call(source, ("saslStart", 1.into()), start).await?;
+        let challenge = reply["payload"].as_str().unwrap_or_default();
+        let response = match is_old {
+            true => {
+                let digest = scram::md5_in_hex(format!("{user}:mongo:{password}").as_bytes());
+                scram::response::<sha1::Sha1>(&digest, &first, challenge)
+            }
+            false => scram::response::<sha2::Sha256>(password, &first, challenge),
+        };
+        // The server ends the exchange only after a further, empty message.
+        for payload in [response.ok_or_else(garbled)?.0, String::new()] {
+            if reply["done"] != true {
+                let next = json!({ "conversationId": reply["conversationId"], "payload": { bson::BINARY: payload } });
+                reply = self.call(source, ("saslContinue", 1.into()), next).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn find(&self, key: &str) -> Result<Vec<String>> {
+        let mut options = json!({ "filter": { "_id": key } });
+        if self.purpose == Purpose::Inspection {
+            options["$readPreference"] = json!({ "mode": "nearest" });
+        }
+        let reply = self.call(&self.database, ("find", COLLECTION.into()), options).await?;
+        let values = reply["cursor"]["firstBatch"][0]["v"].as_array().into_iter().flatten();
+        values.map(|value| value.as_str().map(str::to_owned).ok_or_else(garbled)).collect()
+    }
+
+    pub(crate) async fn perform(&self, Operation { key, action }: &Operation) -> Result<Reply> {
+        self.connection.begin_operation(action.is_write())?;
+        let set = |value: &str| json!({ "$set": { "v": [value] } });
+        let update = match action {
+            Action::Read | Action::ReadList => return Ok(action.found(self.find(key).await?)),
+            Action::Append(value) => {
+                json!({ "q": { "_id": key }, "u": { "$push": { "v": value } }, "upsert": true })
+            }
+            Action::Write(value) => json!({ "q": { "_id": key }, "u": set(value), "upsert": true }),
+            Action::Cas { expected: Some(old), value } => {
+                json!({ "q": { "_id": key, "v": [old] }, "u": set(value) })
+            }
+            Action::Cas { expected: None, value } => {
+                json!({ "q": { "_id": key, "v": { "$exists": false } }, "u": set(value), "upsert": true })
+            }
+            Action::Remove => json!({ "q": { "_id": key }, "u": { "$unset": { "v": "" } } }),
+        };
+        let reply =
+            self.call(&self.database, ("update", COLLECTION.into()), json!({ "updates": [update] })).await;
+        // After any other error, a primary that steps down may have applied the write.
+        if reply.as_ref().is_err_and(|failure| failure.reason.ends_with(&format!("({UNAUTHORIZED})"))) {
+            self.connection.rule_out_effect();
+        }
+        let reply = reply?;
+        match (&reply["writeErrors"][0], &reply["writeConcernError"]) {
+            (Value::Null, Value::Null) => Ok(action.written(reply["n"] != 0)),
+            (error, _) if error["code"] == DUPLICATE_KEY && matches!(action, Action::Cas { .. }) => {
+                Ok(Reply::Mismatch)
+            }
+            (Value::Null, error) | (error, _) => Err(failure(error)),
+        }
+    }
+
+    pub(crate) async fn role(&self) -> Result<Reply> {
+        let hello = self.hello().await?;
+        let roles =
+            [("ismaster", Role::Primary), ("secondary", Role::Replica), ("arbiterOnly", Role::Arbiter)];
+        let role = roles.into_iter().find(|(field, _)| hello[field] == true);
+        Ok(Reply::Role(role.map_or(Role::Candidate, |(_, role)| role), hello["electionId"].as_u64()))
+    }
+}

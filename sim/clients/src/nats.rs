@@ -1,0 +1,187 @@
+//! Speaks the protocol of NATS. All keys are subjects of one stream of JetStream, whose leader counts as the primary.
+
+use crate::failure::{Cause, Failure, Result, text};
+use crate::io::{Connection, Io};
+use crate::{Action, Address, Operation, Reply, Role, Settings};
+use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
+use serde_json::{Value, json};
+use std::time::Duration;
+
+const STREAM: &str = "firedrill";
+const COPIES_MAX: usize = 3;
+/// A stream without a leader answers no question.
+const INFO_WITHIN: Duration = Duration::from_millis(500);
+/// The server's own limit is 64 MB.
+const MESSAGE_MAX: usize = 64 << 20;
+
+const NO_MESSAGE: i64 = 10_037;
+const NO_ACCOUNT: i64 = 10_039;
+const NO_STREAM: i64 = 10_059;
+
+pub(crate) struct Session {
+    pub(crate) connection: Connection,
+    /// The server's greeting.
+    info: Value,
+    inbox: String,
+    requests: u64,
+    copies: usize,
+}
+
+fn garbled() -> Failure {
+    Failure::garbled("NATS")
+}
+
+fn checked(reply: Option<Value>) -> Result<Value> {
+    let reply = reply.ok_or_else(|| Cause::Outage.because("no server of JetStream responds"))?;
+    let Some(description) = reply["error"]["description"].as_str() else { return Ok(reply) };
+    Err(if reply["error"]["err_code"] == NO_ACCOUNT { Cause::Denied } else { Cause::Outage }
+        .because(description))
+}
+
+impl Session {
+    pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
+        let (login, connection) = (&settings.login, io.connect_plainly(to, b"").await?);
+        let greeting = connection.read_line().await?;
+        let info: Value = greeting
+            .strip_prefix("INFO ")
+            .and_then(|it| serde_json::from_str(it).ok())
+            .ok_or_else(garbled)?;
+        if info["tls_required"] == true && login.tls.is_none() {
+            return Err(Cause::Denied.because("the server demands TLS"));
+        }
+        connection.secure(to, login).await?;
+        let mut options = json!({ "verbose": false, "headers": true, "no_responders": true });
+        match (&*login.user, &*login.password) {
+            (_, "") => {}
+            ("", token) => options["auth_token"] = token.into(),
+            (user, password) => (options["user"], options["pass"]) = (user.into(), password.into()),
+        }
+        let inbox = format!("_INBOX.{}", crate::scram::md5_in_hex(&io.nonce()));
+        connection.send(format!("CONNECT {options}\r\nSUB {inbox}.* 1\r\nPING\r\n").into_bytes());
+        // A single address of a cluster may be that of a proxy.
+        let is_unknown = settings.servers.len() == 1 && info["cluster"].is_string();
+        let announced = info["connect_urls"].as_array().map_or(COPIES_MAX, Vec::len);
+        let copies = if is_unknown { announced } else { settings.servers.len() }.clamp(1, COPIES_MAX);
+        let session = Session { connection, info, inbox, requests: 0, copies };
+        while session.next_line().await? != "PONG" {}
+        Ok(session)
+    }
+
+    async fn next_line(&self) -> Result<String> {
+        let line = self.connection.read_line().await?;
+        if line == "PING" {
+            self.connection.send(b"PONG\r\n".to_vec());
+        }
+        match line.strip_prefix("-ERR ").map(|error| error.trim_matches('\'')) {
+            Some(error) if error.contains("Violation") => Err(Cause::Denied.because(error)),
+            Some(error) => Err(Cause::Outage.because(error)),
+            None => Ok(line),
+        }
+    }
+
+    /// Returns `None` if the server knows that nothing listens to the subject.
+    async fn request(&mut self, subject: &str, body: &str) -> Result<Option<Value>> {
+        self.requests += 1;
+        let inbox = format!("{}.{}", self.inbox, self.requests);
+        self.connection.send(format!("PUB {subject} {inbox} {}\r\n{body}\r\n", body.len()).into_bytes());
+        loop {
+            let line = self.next_line().await?;
+            let [kind @ ("MSG" | "HMSG"), to, .., length] = line.split(' ').collect::<Vec<_>>()[..] else {
+                continue;
+            };
+            let length = length.parse::<usize>().ok().filter(|it| *it <= MESSAGE_MAX).ok_or_else(garbled)?;
+            let message = self.connection.read_exact(length + 2).await?;
+            match kind {
+                _ if to != inbox => {}
+                "HMSG" => return Ok(None),
+                _ => return serde_json::from_slice(&message).map(Some).map_err(|_| garbled()),
+            }
+        }
+    }
+
+    /// Returns null if no answer comes soon.
+    async fn stream_info(&mut self) -> Result<Value> {
+        let limit = self.connection.shorten_wait(INFO_WITHIN);
+        let reply = self.request(&format!("$JS.API.STREAM.INFO.{STREAM}"), "").await;
+        self.connection.restore_wait(limit);
+        match reply {
+            Err(failure) if failure.cause == Cause::Outage && self.connection.is_open() => Ok(Value::Null),
+            reply => Ok(reply?.unwrap_or_default()),
+        }
+    }
+
+    async fn publish(&mut self, subject: &str, value: &str) -> Result<Option<Value>> {
+        self.connection.begin_operation(true)?;
+        let reply = self.request(subject, value).await?;
+        if reply.is_none() {
+            self.connection.rule_out_effect();
+        }
+        Ok(reply)
+    }
+
+    async fn append(&mut self, subject: &str, value: &str) -> Result<Reply> {
+        let mut reply = self.publish(subject, value).await?;
+        if reply.is_none()
+            && [NO_STREAM, NO_ACCOUNT]
+                .map(Value::from)
+                .contains(&self.stream_info().await?["error"]["err_code"])
+        {
+            let stream =
+                json!({ "name": STREAM, "subjects": [format!("{STREAM}.>")], "num_replicas": self.copies });
+            checked(self.request(&format!("$JS.API.STREAM.CREATE.{STREAM}"), &stream.to_string()).await?)?;
+            reply = self.publish(subject, value).await?;
+        }
+        checked(reply).map(|_| Reply::Done)
+    }
+
+    /// Returns the value and the number of the message that the query selects.
+    async fn message(&mut self, query: Value) -> Result<Option<(String, u64)>> {
+        let reply = self.request(&format!("$JS.API.STREAM.MSG.GET.{STREAM}"), &query.to_string()).await?;
+        let is_absent =
+            |reply: &Value| [NO_MESSAGE, NO_STREAM].map(Value::from).contains(&reply["error"]["err_code"]);
+        if reply.as_ref().is_some_and(is_absent) {
+            return Ok(None);
+        }
+        let message = checked(reply)?["message"].take();
+        let value = message["data"].as_str().and_then(|data| BASE64.decode(data).ok());
+        value.map(|value| text(&value)).zip(message["seq"].as_u64()).map(Some).ok_or_else(garbled)
+    }
+
+    pub(crate) async fn perform(&mut self, Operation { key, action }: &Operation) -> Result<Reply> {
+        let (subject, mut values, mut next) = (format!("{STREAM}.{key}"), Vec::new(), 1);
+        self.connection.begin_operation(false)?;
+        match action {
+            Action::Append(value) | Action::Write(value) => return self.append(&subject, value).await,
+            Action::Read => {
+                values.extend(self.message(json!({ "last_by_subj": subject })).await?.map(|it| it.0))
+            }
+            Action::ReadList => {
+                while let Some((value, at)) =
+                    self.message(json!({ "seq": next, "next_by_subj": subject })).await?
+                {
+                    values.push(value);
+                    next = at + 1;
+                }
+            }
+            _ => return Err(Failure::needs_workload("queue", action)),
+        }
+        Ok(action.found(values))
+    }
+
+    pub(crate) async fn role(&mut self) -> Result<Reply> {
+        if self.info["jetstream"] != true {
+            return Ok(Reply::Role(Role::Relay, None));
+        }
+        let info = self.stream_info().await?;
+        if info["error"]["err_code"] == NO_ACCOUNT {
+            checked(Some(info.clone()))?;
+        }
+        let role = match &info["cluster"]["leader"] {
+            Value::Null if info["config"].is_object() && self.info["cluster"].is_null() => Role::Primary,
+            Value::Null => Role::Candidate,
+            leader if *leader == self.info["server_name"] => Role::Primary,
+            _ => Role::Replica,
+        };
+        Ok(Reply::Role(role, None))
+    }
+}

@@ -1,0 +1,63 @@
+//! Tests the outcomes that the clients of NATS, RabbitMQ and Bolt draw from unusual replies.
+
+use super::script::{End, Step, accept, answer, end};
+use super::{operation, settings};
+use crate::{Action, Cause, Protocol, Reply, Request};
+
+fn append() -> Request {
+    Request::Perform(operation(Action::Append("7".to_owned())))
+}
+
+fn method(class: u8, method: u8, arguments: &[u8]) -> Vec<u8> {
+    [&[1, 0, 1, 0, 0, 0, 4 + arguments.len() as u8, 0, class, 0, method], arguments, &[0xce]].concat()
+}
+
+#[test]
+fn rabbitmq_must_confirm_a_message_that_it_has_routed() {
+    let after = |steps: &[Step]| {
+        let opening = [
+            accept("a:1"),
+            answer("AMQP", method(10, 10, &[])),
+            answer("guest", method(10, 30, &[0, 0, 0, 2, 0, 0, 0, 60])),
+            answer("", ""),
+            answer("/", method(10, 41, &[])),
+            answer("", method(20, 11, &[])),
+            answer("", method(85, 11, &[])),
+        ];
+        end(&settings(Protocol::Amqp, &["a:1"]), append(), &[&opening, steps].concat())
+    };
+    assert_eq!(after(&[answer("k1 7", method(60, 80, &[]))]), End::Ok(Reply::Done));
+    assert!(matches!(after(&[Step::Last("k1 7", method(60, 120, &[]))]), End::Unknown(_)));
+    // The server also confirms a message that it has returned.
+    let returned = [method(60, 50, &[]), method(60, 80, &[])].concat();
+    assert!(matches!(after(&[answer("k1 7", returned), Step::Last("quorum", Vec::new())]), End::Failed(_)));
+}
+
+#[test]
+fn nats_says_when_it_demands_tls_or_refuses_a_login() {
+    let denial = |steps: &[Step]| match end(&settings(Protocol::Nats, &["a:1"]), append(), steps) {
+        End::Failed(failure) if failure.cause == Cause::Denied => failure.reason,
+        other => panic!("{other:?}"),
+    };
+    let greeting = |info: &str| Step::Accept("a:1", format!("INFO {info}\r\n").into_bytes());
+    assert_eq!(denial(&[greeting(r#"{"tls_required":true}"#)]), "a:1: the server demands TLS");
+    let refusal = answer("CONNECT", "-ERR 'Authorization Violation'\r\n");
+    assert_eq!(denial(&[greeting("{}"), refusal]), "a:1: Authorization Violation");
+}
+
+#[test]
+fn bolt_connects_to_the_writer_of_the_table_even_if_that_is_out_of_reach() {
+    let success = |fields: &[u8]| [&[0, 2 + fields.len() as u8, 0xb1, 0x70], fields, &[0, 0]].concat();
+    let table = b"\xa1\x82rt\xa1\x87servers\x91\xa2\x89addresses\x91\x88inside:2\x84role\x85WRITE";
+    let steps = [
+        accept("a:1"),
+        answer("", [0, 0, 4, 4]),
+        answer("basic", success(b"\xa0")),
+        Step::Last("a:1", success(table)),
+        Step::Refuse("inside:2"),
+    ];
+    let End::Failed(failure) = end(&settings(Protocol::BoltRouting, &["a:1"]), append(), &steps) else {
+        panic!()
+    };
+    assert_eq!(failure.reason, "inside:2: connection refused");
+}
