@@ -31,6 +31,12 @@ pub struct Container {
     pub resolver_lines: Vec<String>,
     /// An empty text means that its host name has no domain.
     pub domain: String,
+    /// The time from the decision to start it until its process runs.
+    pub start_time: Duration,
+    /// The time that the host's name server needs to say that it does not know a name.
+    pub failed_look_up: Duration,
+    /// The container whose network it shares.
+    pub network_owner: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,7 +71,7 @@ pub enum Restart {
 }
 
 impl Container {
-    /// The time that Docker is assumed to need from the decision to start a container until its process runs.
+    /// The usual `start_time`.
     pub const START_TIME: Duration = Duration::from_millis(300);
     /// The first pause before a restart (`defaultTimeout` in Moby's `restartmanager`).
     pub const FIRST_BACK_OFF: Duration = Duration::from_millis(100);
@@ -88,6 +94,9 @@ impl Container {
             hosts_lines: Vec::new(),
             resolver_lines: Vec::new(),
             domain: String::new(),
+            start_time: Container::START_TIME,
+            failed_look_up: Duration::ZERO,
+            network_owner: None,
         }
     }
 }

@@ -83,6 +83,8 @@ pub struct Deployment {
     pub inspections: Vec<(Duration, usize, Command)>,
     pub values: Values,
     pub disk_mode: DiskMode,
+    /// The time since 1970 that the wall clocks show at first, if it is not [`orchestration::EPOCH`].
+    pub date: Option<Duration>,
     /// The size of the largest packet between machines, if it is not Ethernet's.
     pub mtu: Option<u16>,
     /// The features that the CPU shows in addition to the usual ones, by their names in `/proc/cpuinfo`.

@@ -13,7 +13,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// The time since 1970 at which every world begins.
+/// The time since 1970 at which a world begins, unless it has another date.
 pub const EPOCH: Duration = Duration::from_micros(firedrill_simulator::kernel::clock::EPOCH_MICROS as u64);
 
 /// The address of the name server on every host.
@@ -163,6 +163,11 @@ pub type VolumeFile = (String, Vec<u8>, u32);
 /// The operations of a container runtime and a network plug-in. None of them waits.
 pub trait Runtime {
     fn now(&self) -> Duration;
+
+    /// The time since 1970 at which `now` was zero.
+    fn date(&self) -> Duration {
+        EPOCH
+    }
 
     /// Asks for a step at this time or earlier. The request lasts until the next step.
     fn wake_at(&mut self, time: Duration);

@@ -1,5 +1,6 @@
 //! Describes a real program: the files on its disk, how it is started, and how its state is read.
 
+use firedrill_clients::tls::Tls;
 use firedrill_contract::{Ipv4Addr, Observation, Shard};
 use firedrill_simulator::world::{Data, Log};
 use std::collections::BTreeMap;
@@ -99,12 +100,26 @@ pub struct Launch {
 pub enum Query {
     /// Sends bytes to a TCP port, and reads until the reply is complete or the connection ends.
     Exchange { port: u16, request: Vec<u8>, is_complete: fn(&[u8]) -> bool },
+    /// Does the same inside TLS.
+    Secured { port: u16, request: Vec<u8>, is_complete: fn(&[u8]) -> bool, tls: Tls },
     /// Runs a command on the program's node. Its reply is its standard output.
     Command(Command),
     /// Logs in with a built-in client, and asks for the role. The reply is the role's name, followed by the term if there is one.
     Role { port: u16, settings: firedrill_clients::Settings },
     /// Asks nothing: each line of the program's output is a reply. Only readiness can be told in this way.
     Log,
+}
+
+impl Query {
+    /// Puts an exchange into TLS, if that is given.
+    pub fn secured(self, tls: Option<Tls>) -> Query {
+        match (self, tls) {
+            (Query::Exchange { port, request, is_complete }, Some(tls)) => {
+                Query::Secured { port, request, is_complete, tls }
+            }
+            (query, _) => query,
+        }
+    }
 }
 
 /// Asks a program a question again and again.

@@ -1,12 +1,13 @@
 //! Lets a system look into its containers while they start. It learns in this way which servers they run and when these
 //! have formed their cluster, so that no description has to say it.
 
-use crate::{Exit, Monitor, Query, Running};
+use crate::{Command, Exit, Monitor, Query, Running};
 use firedrill_clients::http::wire::{self, HTTP_1_0};
 use firedrill_clients::{Failure, Reply, Request, Settings};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::Log;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Returns when the run may begin. An error is a sentence without its full stop, and makes the run inconclusive.
@@ -34,6 +35,22 @@ pub trait Startup {
 
     /// Asks a running node once, and returns whether the query succeeded and its reply, unless it timed out.
     fn ask(&mut self, node: usize, query: Query) -> Option<(bool, String)>;
+
+    /// Does the same for a command that may take this long.
+    fn run(&mut self, node: usize, command: Command, _patience: Duration) -> Option<(bool, String)> {
+        self.ask(node, Query::Command(command))
+    }
+
+    /// Returns up to this many of the lines that a node has printed, with the newest first.
+    fn last_start_lines(&self, _node: usize, _count: usize) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Lets the reader of a node's log see a line that was printed before that reader was chosen.
+    fn repeat_line(&mut self, _node: usize, _line: &str) {}
+
+    /// Adds variables to those of all client programs. Each client gets `SERVERS` in another order.
+    fn set_client_variables(&mut self, _variables: BTreeMap<String, String>) {}
 
     /// Gets a path over HTTP from a port of a running node. Returns null if no reply comes, or if its body is no JSON.
     fn get_json(&mut self, node: usize, port: u16, path: &str) -> Value {

@@ -51,6 +51,8 @@ pub(super) struct Machine {
     offset: u64,
     /// The monotonic clock has shown this time, and must not go back behind it.
     shown: u64,
+    /// The wall clock at the beginning of the world.
+    date: i64,
     jump: i64,
     faults: Vec<(FaultId, ClockFault)>,
     pub(super) suspended_by: Vec<FaultId>,
@@ -75,6 +77,7 @@ impl Machine {
             random,
             offset: uptime,
             shown: uptime,
+            date: EPOCH_MICROS * 1_000,
             jump: 0,
             faults: Vec::new(),
             suspended_by: Vec::new(),
@@ -82,6 +85,11 @@ impl Machine {
             timers: BTreeMap::new(),
             last_timer: 0,
         }
+    }
+
+    /// Gives a machine that is added later the date of this one.
+    pub(super) fn share_date(&self, other: Machine) -> Machine {
+        Machine { date: self.date, ..other }
     }
 
     fn counted(&self, now: u64) -> u64 {
@@ -114,7 +122,7 @@ impl Machine {
 
     /// Wall time minus monotonic time.
     pub(super) fn wall_offset(&self) -> i64 {
-        EPOCH_MICROS * 1_000 + self.jump - self.uptime
+        self.date + self.jump - self.uptime
     }
 
     pub(super) fn has_true_clock(&self) -> bool {
@@ -134,6 +142,16 @@ impl Machine {
 }
 
 impl Linux {
+    /// The time since 1970 at which the world began.
+    pub fn date(&self) -> std::time::Duration {
+        std::time::Duration::from_nanos(self.machines[0].date as u64)
+    }
+
+    /// It must be called before any program runs.
+    pub fn set_date(&mut self, date: std::time::Duration) {
+        self.machines.iter_mut().for_each(|machine| machine.date = date.as_nanos() as i64);
+    }
+
     pub(super) fn machine_of(&self, node: usize) -> &Machine {
         &self.machines[usize::from(self.nodes[node].host.0)]
     }

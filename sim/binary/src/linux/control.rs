@@ -191,7 +191,8 @@ impl Linux {
         let seed = settings.seed;
         self.net.add_machines(settings, &hosts.iter().map(|host| host.ip).collect::<Vec<_>>());
         for (host, at) in hosts.iter().zip(self.machines.len() as u32..) {
-            self.machines.push(Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0)));
+            let machine = Machine::new(host.name.clone(), stream(seed, purpose::MACHINE, at, 0));
+            self.machines.push(self.machines[0].share_date(machine));
         }
         let first = self.nodes.len();
         for (spec, at) in nodes.zip(first as u32..) {

@@ -132,6 +132,7 @@ impl Servers {
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;
         deployment.mtu.into_iter().for_each(|mtu| linux.net.set_mtu(mtu));
         linux.accepted_refusals.clone_from(&deployment.accepted_refusals);
+        deployment.date.into_iter().for_each(|date| linux.set_date(date));
         linux.disk_mode = deployment.disk_mode;
         Ok(linux)
     }

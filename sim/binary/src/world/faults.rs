@@ -34,6 +34,9 @@ impl BinaryWorld {
                     linux.count_effect(fault);
                 }
                 self.running_on(*host).into_iter().for_each(|node| self.end(node, Life::HostLost));
+                // A container that was about to start would bring its machine back.
+                let members = &self.shared.members;
+                self.tasks.retain(|_, task| !matches!(task, super::Task::StartWith(node, _) if members[*node].host == *host));
             }
             Action::Suspend(host) => {
                 linux.suspend(fault, *host);

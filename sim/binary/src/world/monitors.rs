@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 /// A program that is stopped or stuck does not answer, and what was known of it stays true.
-const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 const REPLY_MAX: usize = 1 << 20;
 
 /// One asking of one monitor.
@@ -83,6 +83,7 @@ enum Way {
         is_complete: fn(&[u8]) -> bool,
     },
     Job(JobId),
+    Secured,
     /// A built-in client is asking, or has answered.
     BuiltIn {
         has_answered: bool,
@@ -137,18 +138,23 @@ impl BinaryWorld {
         if self.shared.linux.is_paused(key.node) {
             return self.ask_later(key);
         }
-        if let Err(why) = self.pose(key, query) {
+        if let Err(why) = self.pose(key, query, PATIENCE) {
             self.fail(key.node, &why);
         }
     }
 
     /// Runs the world until a node has answered, and returns whether the query has succeeded, and its reply.
-    pub(super) fn ask_once(&mut self, node: usize, query: Query) -> Option<(bool, String)> {
+    pub(super) fn ask_once(
+        &mut self,
+        node: usize,
+        query: Query,
+        patience: Duration,
+    ) -> Option<(bool, String)> {
         self.real(node).job?;
         self.single_query.count += 1;
         let (starts, round) = (self.real(node).starts, SINGLE_ROUNDS + self.single_query.count);
         let key = Key { node, starts, monitor: None, round };
-        if let Err(why) = self.pose(key, query) {
+        if let Err(why) = self.pose(key, query, patience) {
             return Some((false, why));
         }
         self.run_until(|world| (!world.queries.contains_key(&key)).then_some(()));
@@ -158,12 +164,12 @@ impl BinaryWorld {
     /// Asks a running node a question of a roll call. The answer comes with the same ticket.
     pub(super) fn ask_in_roll_call(&mut self, node: usize, query: Query, ticket: u64) {
         let key = Key { node, starts: self.real(node).starts, monitor: None, round: ROLL_ROUNDS + ticket };
-        if let Err(why) = self.pose(key, query) {
+        if let Err(why) = self.pose(key, query, PATIENCE) {
             self.take_roll_answer(ticket, Err(why));
         }
     }
 
-    fn pose(&mut self, key: Key, query: Query) -> Result<(), String> {
+    fn pose(&mut self, key: Key, query: Query, patience: Duration) -> Result<(), String> {
         let way = match query {
             Query::Exchange { port, request, is_complete } if self.shared.real_time.is_some() => {
                 let to = Address { host: self.shared.present_ip(key.node).to_string(), port };
@@ -185,6 +191,10 @@ impl BinaryWorld {
                 self.ask_for_role(key, (port, settings), PATIENCE);
                 Way::BuiltIn { has_answered: false }
             }
+            Query::Secured { port, request, is_complete, tls } => {
+                self.ask_secured(key, (port, tls), request, is_complete);
+                Way::Secured
+            }
             Query::Log => return Ok(()),
             Query::Command(command) => {
                 let started = self.shared.start_command(key.node, &command);
@@ -194,7 +204,7 @@ impl BinaryWorld {
             }
         };
         self.queries.insert(key, Asked { way, reply: Vec::new() });
-        self.plan_after(PATIENCE, Task::GiveUp(key));
+        self.plan_after(patience, Task::GiveUp(key));
         Ok(())
     }
 
@@ -316,6 +326,7 @@ impl BinaryWorld {
         match way {
             Way::Socket { socket, .. } => self.shared.linux.net.close(socket),
             Way::Stream { ticket, .. } => self.shared.real_time().close(ticket),
+            Way::Secured => self.stop_built_in(User::Secured(key)),
             Way::BuiltIn { has_answered: true } => {}
             Way::BuiltIn { has_answered: false } => self.stop_built_in(User::Monitor(key.of_all_rounds())),
             Way::Job(job) => {

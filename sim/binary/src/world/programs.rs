@@ -122,6 +122,10 @@ impl BinaryWorld {
         let is_replaced = former.is_some();
         let mut launch = (real.program.launch)(&Start { ip, is_first: real.starts == 0, is_replaced, data });
         launch.command = in_pod.unwrap_or(launch.command);
+        if real.client.is_some() {
+            self.inform_client(node, &mut launch.command);
+        }
+        let real = self.real(node);
         (real.is_ending, real.exit, real.partial) = (false, None, Default::default());
         real.log.restart();
         real.seen = vec![Vec::new(); real.program.monitors.len()];

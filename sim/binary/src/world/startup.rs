@@ -1,10 +1,11 @@
 //! Answers the questions of a system that watches its containers start.
 
 use super::{BinaryWorld, Task};
-use crate::{ContainerState, Monitor, Query, Running, Startup};
+use crate::{Command, ContainerState, Monitor, Query, Running, Startup};
 use firedrill_clients::{Failure, Reply, Request, Settings};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::Log;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 impl BinaryWorld {
@@ -14,6 +15,17 @@ impl BinaryWorld {
         for real in self.programs.values_mut().filter(|real| real.client.is_some()) {
             real.built_in = Some(settings.clone());
             settings.servers.rotate_left(rotates.into());
+        }
+    }
+
+    /// Adds the variables that a watcher has chosen to the command of a client program.
+    pub(super) fn inform_client(&self, node: usize, command: &mut Command) {
+        command.environment.extend(self.built_in.variables.clone());
+        if let Some(servers) = self.built_in.variables.get("SERVERS") {
+            let mut servers = Vec::from_iter(servers.split(','));
+            let turn = node % servers.len();
+            servers.rotate_left(turn);
+            command.environment.insert("SERVERS".to_owned(), servers.join(","));
         }
     }
 
@@ -72,7 +84,25 @@ impl Startup for BinaryWorld {
     }
 
     fn ask(&mut self, node: usize, query: Query) -> Option<(bool, String)> {
-        self.ask_once(node, query)
+        self.ask_once(node, query, super::monitors::PATIENCE)
+    }
+
+    fn run(&mut self, node: usize, command: Command, patience: Duration) -> Option<(bool, String)> {
+        self.ask_once(node, Query::Command(command), patience)
+    }
+
+    fn last_start_lines(&self, node: usize, count: usize) -> Vec<String> {
+        let lines = self.programs[&node].start_log.iter().rev().take(count);
+        lines.filter_map(|line| Some(line.split_once(" s  ")?.1.trim_end().to_owned())).collect()
+    }
+
+    fn repeat_line(&mut self, node: usize, line: &str) {
+        let facts = self.real(node).log.read(line);
+        facts.into_iter().for_each(|(shard, fact)| self.announce(node, shard, fact));
+    }
+
+    fn set_client_variables(&mut self, variables: BTreeMap<String, String>) {
+        self.built_in.variables = variables;
     }
 
     fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure> {

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 pub(super) struct JournaledClient {
     client: Client,
-    origin: (Settings, u64),
+    /// The settings, the seed and the date.
+    origin: (Settings, u64, Duration),
     journal: Journal<Input>,
 }
 
@@ -21,10 +22,10 @@ enum Input {
 }
 
 impl JournaledClient {
-    pub(super) fn new(settings: Settings, seed: u64) -> JournaledClient {
+    pub(super) fn new(settings: Settings, seed: u64, date: Duration) -> JournaledClient {
         JournaledClient {
-            client: Client::new(settings.clone(), seed),
-            origin: (settings, seed),
+            client: Client::new(settings.clone(), seed).with_date(date),
+            origin: (settings, seed, date),
             journal: Journal::new(),
         }
     }
@@ -68,7 +69,7 @@ impl JournaledClient {
 
 impl Clone for JournaledClient {
     fn clone(&self) -> JournaledClient {
-        let mut client = Client::new(self.origin.0.clone(), self.origin.1);
+        let mut client = Client::new(self.origin.0.clone(), self.origin.1).with_date(self.origin.2);
         for input in self.journal.inputs() {
             match input {
                 Input::Begin(request, deadline) => client.begin(Request::clone(request), *deadline),

@@ -32,6 +32,8 @@ pub(super) enum User {
     Replaced(usize, u64),
     /// The client asks for a monitor. The key stands for all its rounds.
     Monitor(monitors::Key),
+    /// The client carries out the exchange of this query inside TLS.
+    Secured(monitors::Key),
     /// The client carries out one request, for which its caller waits.
     Single,
     /// The client writes once, for the question of a roll call with this ticket.
@@ -49,6 +51,8 @@ pub(super) struct BuiltIn {
     pub(super) reads_copies: bool,
     /// The settings that a watcher has chosen for all clients, and whether each begins with the next server.
     pub(super) chosen: Option<(Settings, bool)>,
+    /// The variables that a watcher has chosen for client programs.
+    pub(super) variables: BTreeMap<String, String>,
     seed: u64,
     started: u32,
     user_timeout: Option<Duration>,
@@ -63,6 +67,7 @@ impl BuiltIn {
             single_answer: None,
             reads_copies: true,
             chosen: None,
+            variables: BTreeMap::new(),
             seed: settings.seed,
             started: 0,
             user_timeout: settings.tcp_user_timeout,
@@ -90,7 +95,11 @@ impl BinaryWorld {
         let seed = stream(all.seed, PURPOSE_NONCES, node as u32, all.started).between(0, u64::MAX);
         all.drivers.insert(
             user,
-            Driver::new(journaled::JournaledClient::new(settings, seed), (node, owner), all.user_timeout),
+            Driver::new(
+                journaled::JournaledClient::new(settings, seed, self.shared.linux.date()),
+                (node, owner),
+                all.user_timeout,
+            ),
         );
     }
 
@@ -160,6 +169,7 @@ impl BinaryWorld {
             (User::Load(node), None) if progress.has_sent => self.mark_received(node),
             (User::Replaced(node, id), None) if progress.has_sent => self.mark_received_by_replaced(node, id),
             (User::Monitor(_), Some(answer)) => self.take_role(user, answer),
+            (User::Secured(key), Some(answer)) => self.take_secured_reply(key, answer),
             (User::Single, Some(answer)) => self.built_in.single_answer = Some(answer),
             (User::RollCall(ticket), Some(answer)) => {
                 self.stop_built_in(user);

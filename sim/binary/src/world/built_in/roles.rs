@@ -3,7 +3,8 @@
 use super::User;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, monitors, owner};
-use firedrill_clients::{Address, Cause, Failure, Reply, Request, Role, Settings};
+use firedrill_clients::tls::Tls;
+use firedrill_clients::{Address, Cause, Failure, Protocol, Reply, Request, Role, Settings};
 use std::time::Duration;
 
 /// A login for each query would cost the server much CPU time. But an open session delays a "smart" shutdown of PostgreSQL, so
@@ -24,6 +25,29 @@ impl BinaryWorld {
         self.built_in.rounds.entry(user).or_insert((key, now)).0 = key;
         let server = Address { host: self.shared.present_ip(key.node).to_string(), port };
         self.begin_request(user, Request::Role(server), now + patience.as_nanos() as u64);
+    }
+
+    pub(in crate::world) fn ask_secured(
+        &mut self,
+        key: monitors::Key,
+        (port, tls): (u16, Tls),
+        bytes: Vec<u8>,
+        is_complete: fn(&[u8]) -> bool,
+    ) {
+        // An exchange is the same in all protocols.
+        let mut settings = Settings::new(Protocol::Redis);
+        settings.login.tls = Some(tls);
+        self.start_built_in(User::Secured(key), settings, (key.node, owner::MONITOR));
+        let server = Address { host: self.shared.present_ip(key.node).to_string(), port };
+        let deadline = self.shared.linux.now() + monitors::PATIENCE.as_nanos() as u64;
+        self.begin_request(User::Secured(key), Request::Exchange(server, bytes, is_complete), deadline);
+    }
+
+    pub(super) fn take_secured_reply(&mut self, key: monitors::Key, answer: Result<Reply, Failure>) {
+        if let Ok(Reply::Value(Some(reply))) = &answer {
+            self.read_reply(key, reply.as_bytes());
+        }
+        self.finish_query(key, Some(answer.is_ok()));
     }
 
     pub(super) fn take_role(&mut self, user: User, answer: Result<Reply, Failure>) {

@@ -87,10 +87,11 @@ impl Shared {
 impl BinaryWorld {
     /// Docker starts containers side by side, so chance decides which of them gets which address.
     pub(in crate::world) fn start_in_any_order(&mut self, node: usize, data: Data) {
-        if self.shared.free_for(node).iter().all(|host| *host == self.shared.members[node].host) {
-            return self.start(node, data);
-        }
+        let Some(managed) = self.shared.containers.get(&node) else { return self.start(node, data) };
         let now = self.shared.linux.now();
-        self.plan(now + StableHasher::digest(&(now, node)) % TOGETHER_WITHIN, Task::StartWith(node, data));
+        let has_choice =
+            self.shared.free_for(node).iter().any(|host| *host != self.shared.members[node].host);
+        let jitter = if has_choice { StableHasher::digest(&(now, node)) % TOGETHER_WITHIN } else { 0 };
+        self.plan(now + managed.spec.start_time.as_nanos() as u64 + jitter, Task::StartWith(node, data));
     }
 }

@@ -37,6 +37,8 @@ pub(super) struct Managed {
     is_unplugged: bool,
     /// Its published ports pass connections on. They do not refuse any while its machine has no power.
     has_proxy: bool,
+    /// The owner of its network has stopped since this container started.
+    has_lost_network: bool,
     started_at: u64,
     exit: Option<Exit>,
     is_finished: bool,
@@ -82,8 +84,9 @@ impl Managed {
         let jitter = stream(seed, PURPOSE_STARTS, node as u32, 0).between(0, START_JITTER);
         Managed {
             identity: spec.has_dynamic_address.then_some(address),
+            first_start: Some(spec.start_time + Duration::from_nanos(jitter)),
             spec,
-            first_start: Some(Container::START_TIME + Duration::from_nanos(jitter)),
+            has_lost_network: false,
             is_attached: false,
             is_unplugged: false,
             has_proxy: false,
@@ -192,6 +195,7 @@ impl BinaryWorld {
     pub(super) fn container_started(&mut self, node: usize) {
         let (now, managed) = (self.shared.linux.now(), self.managed(node));
         (managed.started_at, managed.is_finished, managed.health) = (now, false, Health::default());
+        self.check_shared_network(node);
         self.plan_health_check(node);
         self.start_due_containers();
     }
@@ -209,8 +213,8 @@ impl BinaryWorld {
             managed.back_off = BackOff::default();
         }
         managed.is_job = managed.is_finished && !has_begun;
-        if let Some(pause) = pause {
-            self.plan_after(pause + Container::START_TIME, Task::Restart { node, starts });
+        if let Some(delay) = pause.map(|pause| pause + managed.spec.start_time) {
+            self.plan_after(delay, Task::Restart { node, starts });
         }
         self.start_due_containers();
     }

@@ -64,7 +64,14 @@ impl Shared {
         // Faults know a container by the name of its node.
         let address = |node: usize| address_in(self.names.look_up(asker, zone, &self.members[node].name).0);
         let named = self.attached().filter(|node| self.is_called(*node, &name, asker));
-        (named.filter_map(address).map(|ip| self.moved(ip)).collect(), self.names.look_up(asker, zone, "").1)
+        let addresses: Vec<Ipv4Addr> = named.filter_map(address).map(|ip| self.moved(ip)).collect();
+        // Docker passes a name that it does not know on to the host's name server.
+        let of_host = self.containers.values().next().filter(|_| addresses.is_empty());
+        (
+            addresses,
+            self.names.look_up(asker, zone, "").1
+                + of_host.map_or(Duration::ZERO, |it| it.spec.failed_look_up),
+        )
     }
 
     /// The answer to a reverse look-up.
@@ -139,6 +146,22 @@ impl BinaryWorld {
     pub(in crate::world) fn detach(&mut self, node: usize) {
         self.managed(node).is_attached = false;
         self.plan_chore(node, UNPLUG_AFTER, Chore::Unplug);
+        let sharers = self.shared.containers.values_mut().filter(|it| it.spec.network_owner == Some(node));
+        sharers.for_each(|managed| managed.has_lost_network = true);
+    }
+
+    /// Docker gives a restarted container a new network, and leaves those that shared the old one without any. Here they keep it.
+    pub(super) fn check_shared_network(&mut self, node: usize) {
+        self.managed(node).has_lost_network = false;
+        let is_stranded =
+            |it: &Managed| it.spec.network_owner == Some(node) && it.has_lost_network && it.is_attached;
+        if let Some((other, _)) = self.shared.containers.iter().find(|(_, it)| is_stranded(it)) {
+            let [owner, other] = [node, *other].map(|it| &self.shared.members[it].name);
+            let problem = format!(
+                "{owner} has restarted while {other} shared its network. Docker leaves {other} without a network then, which is not simulated: confirm this drill with --backend docker"
+            );
+            self.shared.linux.report_problem(problem);
+        }
     }
 
     /// Removes the network namespace of a stopped container, so that connections to it are not refused. They wait until their

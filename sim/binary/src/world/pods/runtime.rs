@@ -20,6 +20,10 @@ impl Runtime for BinaryWorld {
         Duration::from_nanos(self.shared.linux.now())
     }
 
+    fn date(&self) -> Duration {
+        self.shared.linux.date()
+    }
+
     fn wake_at(&mut self, time: Duration) {
         self.wake_orchestrator_at(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX));
     }
