@@ -1,4 +1,16 @@
 name: Memgraph
+protocol: bolt
+programs: [memgraph]
+port: 7687
+# These serve its log and its metrics.
+group_ports: [7444, 9091]
+release: {flag: --version}
+logins: {schemes: [bolt, neo4j]}
+# A coordinator gives an instance up after 5 s by default.
+detection: 4s
+recovery: 20s
+warnings:
+  - the Bolt client has met only Firedrill's model of Memgraph, and never the real server
 advice:
   # Older releases take the coordinators' timeouts from flags.
   - change: Set the coordinator setting `instance_down_timeout_sec` to 3.

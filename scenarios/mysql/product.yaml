@@ -4,6 +4,7 @@ protocol: mysql
 programs: [mysqld]
 port: 3306
 typical: true
+logins: {schemes: [mysql]}
 release: {flag: --version}
 asynchronous: true
 files:

@@ -1,11 +1,6 @@
 about: NATS JetStream with 3 servers and one stream of 3 replicas
-workload: queue
-# A follower stands for election after 4 to 9 s without a heartbeat, and a split vote costs another round.
-detection: 3s
-recovery: 20s
-# TCP resumes a route up to as long after a cut as the cut lasted, and the returning server then causes an election.
-rejoins: 45s
 switchover: /usr/bin/python3 client.py step-down
+without: {}
 drills:
   slow-disk:
     # JetStream syncs only now and then in the background, so a shorter fault would have no effect.

@@ -1,8 +1,15 @@
 name: ZooKeeper
 rank: 220
-role: coordinator
+protocol: zookeeper
 # Its program is `java`, so only the port tells it.
 port: 2181
+can_coordinate: true
+needs_majority: true
+log_from: zk
+# A follower gives its leader up after syncLimit ticks, and a client its server after two thirds of the session's timeout.
+detection: 6s
+recovery: 20s
+rejoins: 20s
 whole:
   - {send: srvr, lacks: not currently serving requests, flaw: is no part of a quorum}
 files:

@@ -1,8 +1,4 @@
 about: ZooKeeper with 3 servers, tickTime 2 s, syncLimit 5
-# A follower gives its leader up after syncLimit ticks, and a client its server after two thirds of the session's timeout.
-detection: 6s
-recovery: 20s
-rejoins: 20s
 unsafe_settings:
   drill: all-restart
   changes:

@@ -93,8 +93,14 @@ impl<'a> Account<'a> {
     pub fn findings(&self) -> Vec<String> {
         let stopped = "The test was stopped early, so these results are incomplete.";
         let partial = self.campaign.partial.then(|| stopped.to_owned());
-        let limits =
-            [self.without_objectives(), self.without_failover(), self.controls(), partial, self.caveat()];
+        let limits = [
+            self.without_objectives(),
+            self.without_failover(),
+            self.controls(),
+            partial,
+            self.other_databases(),
+            self.caveat(),
+        ];
         self.results_in_words().into_iter().chain(limits.into_iter().flatten()).collect()
     }
 
@@ -264,6 +270,15 @@ impl<'a> Account<'a> {
             .then(|| format!("the configuration has {}", plural(cover.warnings.len() as u64, "warning")));
         let all: Vec<String> = untested.into_iter().chain(warnings).collect();
         (!all.is_empty()).then(|| format!("{}.", capitalised(&all.join(", and "))))
+    }
+
+    pub(crate) fn other_databases(&self) -> Option<String> {
+        let named =
+            self.campaign.cover.warnings.iter().filter_map(|it| {
+                it.strip_prefix(crate::analysis::cover::UNTESTED_DATABASE)?.split(" (").next()
+            });
+        let named = Vec::from_iter(named);
+        (!named.is_empty()).then(|| format!("No drill tested {}.", named.join(", nor ")))
     }
 
     /// Names the failures that no run of the deployment has met with an effect.

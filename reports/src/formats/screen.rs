@@ -193,7 +193,11 @@ impl Screen {
             )?;
         }
         let results = if has_table { account.results_in_words() } else { Vec::new() };
-        let sentences: Vec<String> = results.into_iter().chain(account.without_objectives()).collect();
+        let sentences: Vec<String> = results
+            .into_iter()
+            .chain(account.without_objectives())
+            .chain(account.other_databases())
+            .collect();
         if !sentences.is_empty() {
             write!(out, "{}", paragraph("summary", &sentences.join(" "), self.width))?;
         }

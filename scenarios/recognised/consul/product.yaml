@@ -1,9 +1,20 @@
 name: Consul
 rank: 260
-role: coordinator
+protocol: consul
 programs: [consul]
 port: 8500
+can_coordinate: true
+needs_majority: true
 release: {flag: --version}
+logins: {password_variables: [CONSUL_HTTP_TOKEN], password_options: [initial_management, master]}
+log: {suspected: heartbeat timeout reached, elected: election won}
+# With the default `raft_multiplier` of 5, a follower stands for election after 5 to 10 s, and a split vote costs as much again.
+detection: 4s
+recovery: 30s
+rejoins: 30s
+whole:
+  - {http: /v1/status/leader, lacks: '\r\n\r\n""', flaw: knows no leader}
+  - {http: /v1/status/peers, counts: '"[^"]+:\d+"', flaw: knows too few servers}
 files:
   words: consul
   names: consul*.hcl consul*.json

@@ -5,6 +5,7 @@ programs: [redis-server]
 port: 6379
 typical: true
 release: {flag: --version}
+logins: {schemes: [redis]}
 asynchronous: true
 fills_disk: true
 whole:

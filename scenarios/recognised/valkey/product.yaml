@@ -4,6 +4,7 @@ protocol: redis
 programs: [valkey-server]
 port: 6379
 release: {flag: --version}
+logins: {schemes: [redis, valkey]}
 asynchronous: true
 fills_disk: true
 whole:

@@ -5,13 +5,14 @@ const Redis = require("ioredis");
 const { MODE, GROUP, USERNAME, PASSWORD, OPTIONS, SERVERS } = process.env;
 const servers = SERVERS.split(",").map((server) => ({ host: server.split(":")[0], port: Number(server.split(":")[1]) }));
 const options = { username: USERNAME || undefined, password: PASSWORD || undefined, ...JSON.parse(OPTIONS || "{}") };
+const sentinelLogin = { sentinelUsername: process.env.SENTINEL_USERNAME, sentinelPassword: process.env.SENTINEL_PASSWORD };
 const CAS = "if (redis.call('get', KEYS[1]) or '') ~= ARGV[1] then return 0 end redis.call('set', KEYS[1], ARGV[2]) return 1";
 const clients = new Map();
 
 function connect(node, port) {
   if (node) return new Redis({ host: node, port, ...options });
   if (MODE === "cluster") return new Redis.Cluster(servers, { redisOptions: options });
-  if (MODE === "sentinel") return new Redis({ sentinels: servers, name: GROUP, ...options });
+  if (MODE === "sentinel") return new Redis({ sentinels: servers, name: GROUP, ...sentinelLogin, ...options });
   return new Redis({ ...servers[0], ...options });
 }
 

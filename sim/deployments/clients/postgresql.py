@@ -25,7 +25,7 @@ def connect(op: Operation) -> Any:
     hosts, ports = zip(*servers_for(op))
     wanted = "any" if "node" in op else "read-write"
     places = {"host": ",".join(hosts), "port": ",".join(map(str, ports)), "target_session_attrs": wanted}
-    connection = psycopg2.connect(os.environ.get("DSN", "user=postgres"), connect_timeout=2, sslmode="disable", **places)
+    connection = psycopg2.connect(os.environ.get("DSN", "" if "PGUSER" in os.environ else "user=postgres"), connect_timeout=2, sslmode="disable", **places)
     connection.autocommit = True
     return connection
 

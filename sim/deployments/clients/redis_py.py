@@ -21,7 +21,10 @@ def connect(op: Operation) -> Any:
     if mode == "cluster":
         nodes = [redis.cluster.ClusterNode(*server) for server in SERVERS]
         return redis.RedisCluster(startup_nodes=nodes, **LOGIN, **OPTIONS)
-    return redis.Sentinel(SERVERS, **OPTIONS).master_for(os.environ["GROUP"], **LOGIN)
+    # Given any options for the sentinels, the library no longer passes its timeouts on to them.
+    own = {name: value for name, value in OPTIONS.items() if name.startswith("socket_")}
+    own |= {name.lower(): os.environ[f"SENTINEL_{name}"] for name in ("USERNAME", "PASSWORD") if f"SENTINEL_{name}" in os.environ}
+    return redis.Sentinel(SERVERS, **{"sentinel_kwargs": own, **OPTIONS}).master_for(os.environ["GROUP"], **LOGIN)
 
 
 def perform(op: Operation) -> Any:

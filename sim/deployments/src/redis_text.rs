@@ -103,6 +103,7 @@ pub(crate) fn exchange(
     login: &firedrill_clients::Login,
     commands: &str,
 ) -> firedrill_binary::Query {
+    let tls = login.tls.clone();
     let login = match (login.user.as_str(), login.password.as_str()) {
         (_, "") => String::new(),
         ("", password) => format!("AUTH {}\r\n", quoted(password)),
@@ -118,6 +119,7 @@ pub(crate) fn exchange(
                 || reply.ends_with(b"required.\r\n")
         },
     }
+    .secured(tls)
 }
 
 #[cfg(test)]

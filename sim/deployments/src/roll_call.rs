@@ -51,7 +51,8 @@ pub(crate) struct Member {
 impl Entry {
     fn query(&self, member: &Member) -> Result<Query, String> {
         let port = self.port.unwrap_or(member.port);
-        let until_closed = |request| Query::Exchange { port, request, is_complete: |_| false };
+        let tls = member.login.tls.clone().filter(|_| port == member.port);
+        let until_closed = |request| Query::Exchange { port, request, is_complete: |_| false }.secured(tls);
         match (&self.redis, &self.http, &self.send, &self.command) {
             (Some(words), None, None, None) => {
                 Ok(exchange(port, &member.login, &words.replace("{group}", &quoted(&member.group))))
@@ -167,7 +168,7 @@ fn questions_for_program(node: usize, port: u16, program: &Program) -> Vec<Quest
         products.iter().map(|product| (product.id(), &**product)).collect();
     let of_product = |product: &Product| {
         let port = if product.purpose == Purpose::Manager { product.port } else { port };
-        let login = Login { user: String::new(), password: setting("requirepass ") };
+        let login = Login { password: setting("requirepass "), ..Login::default() };
         let (group, environment) = (setting("sentinel monitor "), launch.command.environment.clone());
         let member = Member { node, port, login, group, environment, ..Member::default() };
         questions(product, &member).expect("a test checks the built-in folders")

@@ -93,7 +93,14 @@ fn unset_variables(project: &Project) -> Option<String> {
 pub(crate) fn profile(ledger: &Ledger, fields: &serde_json::Value, hints: &str) -> Result<Profile, Error> {
     let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
     let profile = Profile::of_value(fields.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
-    let written = json!([profile.switchover, profile.rejoin, profile.burst, profile.repairs, profile.drills]);
+    let written = json!([
+        profile.switchover,
+        profile.rejoin,
+        profile.renew,
+        profile.burst,
+        profile.repairs,
+        profile.drills
+    ]);
     let mut hidden = written.clone();
     ledger.secrets().hide_in_file(&mut hidden);
     if hidden != written {

@@ -19,6 +19,8 @@ pub enum Expect {
     WriteGap,
     /// No gap between two successful writes is longer than this many ms.
     WriteGapWithin(u64),
+    /// The same as `WriteGap`, after an outage that the drill itself makes last for this many ms.
+    WriteGapAfter(u64),
     /// At most this many acknowledged writes are lost.
     LostWrites(u64),
     NoFailover,
@@ -74,6 +76,7 @@ impl Objectives {
             (Expect::Recovery, _) => within(recovery, self.assumed_recovery_ms),
             (Expect::RecoveryWithin(limit), _) => within(recovery, limit),
             (Expect::WriteGap, _) => within(gap, self.assumed_recovery_ms),
+            (Expect::WriteGapAfter(outage), _) => format!("{gap} <= {}", ms(outage + self.recovery_ms())),
             (Expect::WriteGapWithin(limit), _) => within(gap, limit),
             (Expect::LostWrites(_), Some(0)) | (Expect::LostWrites(0), None) => format!("{writes} == 0"),
             (Expect::LostWrites(_), Some(rpo)) => format!("{window} <= {}", ms(rpo)),

@@ -55,6 +55,10 @@ pub struct Profile {
     pub lag: Option<Span>,
     /// The command that an operator must run on each data node that returns, because it does not rejoin by itself.
     pub rejoin: Option<String>,
+    /// The command that gives a member a new certificate. It adds the drill `certificate-expired`.
+    pub renew: Option<String>,
+    /// The time of that drill by which a certificate has expired. The first start of the containers sets it.
+    pub(crate) expires_within: Option<Span>,
     /// For a drill, the command that an operator must run on the restarted node.
     pub repairs: BTreeMap<String, String>,
     /// For a drill, a merge patch (RFC 7396) of its scenario.
@@ -104,6 +108,8 @@ impl Default for Profile {
             whole_within: None,
             lag: None,
             rejoin: None,
+            renew: None,
+            expires_within: None,
             repairs: BTreeMap::new(),
             drills: BTreeMap::new(),
             without: BTreeMap::new(),

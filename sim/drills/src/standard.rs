@@ -100,7 +100,8 @@ pub(crate) const OF_KUBERNETES: [&str; 7] = [
 ];
 
 /// The drills that strike other members than the primary, or strike several times.
-pub(crate) const OF_MEMBERS: [&str; 8] = [
+pub(crate) const OF_MEMBERS: [&str; 9] = [
+    "certificate-expired",
     "replica-lost",
     "arbiter-lost",
     "rolling-restart",

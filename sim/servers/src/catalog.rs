@@ -97,7 +97,7 @@ impl Catalog {
 
     /// Finds a server by the name that drills store for a container. An imitation counts as its original.
     pub fn by_name(&self, name: &str) -> Option<&Arc<Product>> {
-        self.products.iter().find(|it| it.name == name || it.is_typical && it.imitation().name == name)
+        self.products.iter().find(|it| it.name == name || it.imitation().name == name)
     }
 
     pub fn with_purpose(&self, purpose: Purpose) -> impl Iterator<Item = &Arc<Product>> {
@@ -122,7 +122,11 @@ impl Catalog {
         // A sentinel is the same file as a server, and differs only in its name or in an argument.
         let is_mode = |product: &&Arc<Product>| {
             let is_named = named.iter().any(|it| it.id() == product.id());
-            product.argument.as_ref().is_some_and(|argument| is_named || arguments.contains(argument))
+            let is_given = |own: &String| arguments.iter().any(|word| word.rsplit('/').next() == Some(own));
+            product
+                .argument
+                .as_ref()
+                .is_some_and(|argument| is_named || arguments.contains(argument) || is_given(argument))
         };
         named.first().map(|first| servers().find(is_mode).unwrap_or(first).clone())
     }
@@ -141,9 +145,10 @@ impl Catalog {
         own.or_else(|| typical.map(|it| Arc::new(it.imitation()))).or_else(|| without_programs().cloned())
     }
 
-    /// Returns the imitation of the typical server with this purpose.
+    /// Returns the imitation of the typical server with this purpose, or else of the first one.
     pub fn imitation_of(&self, purpose: Purpose) -> Option<Arc<Product>> {
-        self.with_purpose(purpose).find(|it| it.is_typical).map(|it| Arc::new(it.imitation()))
+        let typical = self.with_purpose(purpose).find(|it| it.is_typical);
+        typical.or_else(|| self.with_purpose(purpose).next()).map(|it| Arc::new(it.imitation()))
     }
 
     /// Returns the advice that applies to every deployment, after that for all deployments of this system, such as `compose`.

@@ -15,6 +15,12 @@ pub enum Protocol {
     Etcd,
     /// The folder's `client` and `status` take the place of a built-in protocol.
     Own,
+    Mongodb,
+    Nats,
+    Amqp,
+    Zookeeper,
+    Consul,
+    Bolt,
 }
 
 /// The part that a server has in a deployment of containers.
@@ -56,7 +62,7 @@ pub struct Product {
     pub purpose: Purpose,
     /// The names of its programs, with the usual one first.
     pub programs: Vec<String>,
-    /// The argument that turns another known program into this server.
+    /// The argument that turns another known program into this server. A path that ends with it counts too.
     pub argument: Option<String>,
     /// The programs of other servers under whose names it is also installed.
     pub poses_as: Vec<String>,
@@ -130,6 +136,10 @@ pub struct Logins {
     pub password_variables: Vec<String>,
     /// The options of its command line and configuration files whose values are passwords.
     pub password_options: Vec<String>,
+    /// The configuration files that it reads although its command line does not name them.
+    pub files: Vec<String>,
+    /// The beginnings of the schemes in an application's URLs for it.
+    pub schemes: Vec<String>,
 }
 
 /// A change that an operator can make to the server.

@@ -24,15 +24,22 @@ const ROLES: [(&str, Purpose); 9] = [
     ("floating-address", Purpose::FloatingAddress),
 ];
 
-const PROTOCOLS: [(&str, Protocol); 4] = [
+const PROTOCOLS: [(&str, Protocol); 10] = [
     ("redis", Protocol::Redis),
     ("postgresql", Protocol::Postgresql),
     ("mysql", Protocol::Mysql),
     ("etcd", Protocol::Etcd),
+    ("mongodb", Protocol::Mongodb),
+    ("nats", Protocol::Nats),
+    ("amqp", Protocol::Amqp),
+    ("zookeeper", Protocol::Zookeeper),
+    ("consul", Protocol::Consul),
+    ("bolt", Protocol::Bolt),
 ];
 
-/// A log is followed only after the cluster has formed, so it cannot tell the first roles.
 const STEPS: [&str; 6] = ["suspected", "declared", "elected", "promoting", "aborted", "blocked"];
+/// `log_from` leaves these out, because a protocol tells roles more reliably.
+const ROLES_IN_LOG: [&str; 4] = ["primary", "replica", "candidate", "refuses_writes"];
 
 /// The fields of a `server.yaml` that are no formulas, and do not name the nodes of one deployment.
 const OF_DRILLS: [&str; 9] =
@@ -116,7 +123,7 @@ impl Reader {
         let (from, own) = (fields.get("log_from"), fields.get("log"));
         let mut patterns = from.map(|process| self.steps_of(process)).transpose()?.unwrap_or_default();
         let mut steps = Fields::of(own)?;
-        for step in STEPS {
+        for step in STEPS.into_iter().chain(ROLES_IN_LOG) {
             patterns.extend(steps.text(step)?.map(|pattern| (step.to_owned(), pattern.into())));
         }
         steps.finish()?;
@@ -263,6 +270,8 @@ fn logins(mapping: Option<Cursor<'_>>) -> Result<Logins, Error> {
         user_variables: fields.texts("user_variables")?,
         password_variables: fields.texts("password_variables")?,
         password_options: fields.texts("password_options")?,
+        files: fields.texts("files")?,
+        schemes: fields.texts("schemes")?,
     };
     fields.finish().map(|()| logins)
 }

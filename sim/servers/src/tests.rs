@@ -54,7 +54,8 @@ fn a_process_is_recognised_by_its_file_its_name_or_its_script() {
         ("/bin/sh", "sh patroni", ""),
         ("/bin/other", "other --sentinel", ""),
         ("/usr/sbin/keepalived", "keepalived", ""),
-        ("/usr/bin/mongod", "mongod", ""),
+        ("/usr/bin/mongod", "mongod", "MongoDB"),
+        ("/usr/bin/redis-server", "redis-server --loadmodule /lib/falkordb.so", "FalkorDB"),
     ] {
         assert_eq!(running(Catalog::built_in(), program, command), product, "{command}");
     }
@@ -140,7 +141,7 @@ fn a_mistake_is_named_with_its_line_and_the_next_step() {
         ("name: A\ntimeout: tll\nsettings: {ttl: 30}", ":2: timeout: this names none of the `settings`"),
         ("name: A\nprograms: a", ":2: programs: expected a list"),
         ("name: A\nport: 70000", ":2: port: expected a number from 1 to 65535"),
-        ("name: A\nlog:\n  primary: leads", ":3: log.primary: unknown field"),
+        ("name: A\nlog:\n  leader: leads", ":3: log.leader: unknown field"),
         ("name: A\nlog_from: db", "cannot read"),
         ("name: A\nrole: data\nport: 1", ":2: role: a server with data needs a `protocol` or a `client`"),
         ("name: A\nprotocol: redis", "nothing would be recognised"),

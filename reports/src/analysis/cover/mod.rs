@@ -9,6 +9,10 @@ pub mod advice;
 pub(crate) mod objectives;
 pub(crate) mod sentences;
 
+/// Begins the warning about a database that runs beside the tested one. The verdict repeats it up to its first bracket.
+#[doc(hidden)]
+pub const UNTESTED_DATABASE: &str = "no drill tests ";
+
 /// A time in seconds. The summary uses this one unit, so that a column can be compared at a glance.
 pub(crate) fn seconds(ms: f64) -> String {
     match ms / 1e3 {

@@ -43,6 +43,9 @@ settings! {
         /// Whether a run may begin although the cluster is incomplete, for example because a replica does not replicate.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         starts_degraded: bool = false,
+        /// The time at which the clocks begin, as in `2027-03-01T12:00:00Z`. By default that is the first moment of 2026.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        date: Option<String> = None,
         /// The digests that the files and images had when the drills were written.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         digests: BTreeMap<String, String> = BTreeMap::new(),

@@ -82,12 +82,12 @@ impl Config {
         machines.into_values().collect()
     }
 
-    /// The time after which Docker has restarted a container whose process was killed, if its policy asks for that.
+    /// The time after which Docker begins to restart a container whose process was killed, if its policy asks for that.
     #[doc(hidden)]
     pub fn restart_time(&self, node: NodeIndex) -> Option<Span> {
         let service = &self.containers.get(usize::from(node.0))?.service;
         let restarts = plan::load(self).ok()?.service(service)?.restart != firedrill_compose::Restart::No;
-        restarts.then_some(Span(Container::FIRST_BACK_OFF + Container::START_TIME))
+        restarts.then_some(Span(Container::FIRST_BACK_OFF))
     }
 
     /// The free addresses beside most of the containers, because servers often admit only clients of their own network.

@@ -55,6 +55,9 @@ impl Config {
             .zip(&self.containers)
             .for_each(|(instance, node)| instance.address = node.address);
         start::prepare(plan, self, self.containers.len()..processes, &mut real)?;
+        #[expect(clippy::disallowed_methods, reason = "real containers have the real date")]
+        let today = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
+        real.deployment.date = today.ok();
         Ok(real)
     }
 }

@@ -7,9 +7,10 @@ use crate::RealPrograms;
 use crate::discovery::watch::{self, Watch};
 use crate::discovery::{Instance, Presence, Subject};
 use crate::survey::SURVEYED;
+use firedrill_compose::Restart;
 use std::ops::Range;
 
-fn subject_of(plan: &Plan, config: &Config) -> Subject {
+fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     let instance = |(node, it): (usize, &plan::Instance)| Instance {
         name: it.name.clone(),
         image: it.service.image.clone(),
@@ -20,6 +21,7 @@ fn subject_of(plan: &Plan, config: &Config) -> Subject {
         environment: it.service.environment.clone(),
         command_environment: it.command(Vec::new()).environment,
         presence: Presence::Required,
+        may_end: !matches!(it.service.restart, Restart::Always | Restart::UnlessStopped),
     };
     Subject {
         instances: plan.instances.iter().enumerate().map(instance).collect(),
@@ -29,8 +31,9 @@ fn subject_of(plan: &Plan, config: &Config) -> Subject {
         hints_place: plan.project.hints_place.to_string(),
         shards: config.shards.clone(),
         starts_degraded: config.starts_degraded,
-        has_parallel_pods: false,
+        ..Subject::default()
     }
+    .with_texts(plan.texts(), config.date.as_deref())
 }
 
 /// Adds the clients and the watcher to the containers of a plan.
@@ -41,7 +44,8 @@ pub(super) fn prepare(
     real: &mut RealPrograms,
 ) -> Result<(), String> {
     let (subject, hide) =
-        (subject_of(&plan, config), |message: String| plan.project.passwords.hide(&message));
+        (subject_of(&plan, config)?, |message: String| plan.project.passwords.hide(&message));
+    real.deployment.date = subject.date;
     watch::follow_hints(&subject, &mut real.deployment).map_err(hide)?;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment).map_err(hide)?;
     let (findings, config) = (real.findings.clone(), config.clone());

@@ -64,6 +64,7 @@ impl Survey {
             logs_votes: formation.logs_votes,
             application: summary::application(formation),
             shell: plan.shell(),
+            date: subject.date.map(crate::discovery::certificates::date_in_words),
             starts_degraded: !formation.flaws.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),
@@ -131,13 +132,16 @@ fn stop_grace(service: &Service) -> Span {
 
 fn assumed(plan: &Plan) -> Vec<String> {
     let of_docker = [
-        "an operator starts a container that a fault has ended, if no restart policy does",
-        "the look-up of a stopped container's name fails at once (a host's slow name server can make it take seconds)",
+        Some("an operator starts a container that a fault has ended, if no restart policy does"),
+        plan.hints.start_time.is_none().then_some("Docker starts a container in 0.3 s (`x-firedrill: {start_time: TIME}` sets yours)"),
+        plan.hints.failed_look_up.is_none().then_some(
+            "the look-up of a stopped container's name fails at once (`x-firedrill: {failed_look_up: TIME}` describes a host with a slow name server)",
+        ),
     ];
     let guessed = plan.host_address.filter(|_| plan.hints.host_address.is_none()).map(|address| {
         format!("{address} is the Docker host, and leads to the published ports (`x-firedrill: {{host_address: ADDRESS}}` sets yours)")
     });
-    of_docker.into_iter().map(str::to_owned).chain(guessed).collect()
+    of_docker.into_iter().flatten().map(str::to_owned).chain(guessed).collect()
 }
 
 /// The ways in which a service runs differently than in Docker, each with the key that causes it.
@@ -151,6 +155,11 @@ fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'stati
                 .any(|port| port.published.is_some() && (port.is_udp || service.replicas > 1)),
             "ports",
             "only TCP ports are published, and only for the first replica",
+        ),
+        (
+            service.mounts.iter().any(|mount| mount.target.ends_with("/docker.sock")),
+            "volumes",
+            "no Docker engine answers at `docker.sock`, so a container that acts through it has no effect",
         ),
         (service.tty || service.stdin_open, "tty", "a container gets no terminal, and its input is empty"),
         (
@@ -166,7 +175,7 @@ fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'stati
         (
             matches!(service.network_mode, NetworkMode::Service(_)),
             "network_mode",
-            "a container keeps the network of another one that stops or restarts, although Docker disconnects it",
+            "Docker disconnects a container when the one whose network it shares restarts, so such a run is inconclusive",
         ),
     ];
     all.into_iter().filter_map(|(applies, key, what)| applies.then_some((key, what)))

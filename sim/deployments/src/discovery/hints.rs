@@ -2,12 +2,14 @@
 
 use super::NodeRole;
 use super::products::catalog_beside;
-use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status};
+use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use firedrill_compose::{Place, Project};
+use firedrill_contract::units::Span;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 #[derive(Clone, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -15,8 +17,15 @@ pub(crate) struct ProjectHints {
     pub(crate) client: Option<ClientProgram>,
     /// A URL that answers with a status of 2xx while the application works.
     pub(crate) check: Option<String>,
+    /// The commands that form the cluster, each after the name of its container.
+    pub(crate) set_up: Vec<String>,
+    /// The time at which the clocks begin.
+    pub(crate) date: Option<String>,
     /// The address of the Docker host in its LAN.
     pub(crate) host_address: Option<std::net::Ipv4Addr>,
+    /// The times that the Docker host needs to start a container, and to fail a look-up.
+    pub(crate) start_time: Option<Span>,
+    pub(crate) failed_look_up: Option<Span>,
     /// The fields of a `server.yaml`.
     pub(crate) drills: Map<String, Value>,
     pub(crate) accept_refusals: Vec<String>,
@@ -67,6 +76,7 @@ pub fn check_hints(project: &Project) -> Result<(), String> {
             .try_for_each(|it| ServiceHints::read(&it.hints, it.place_of("x-firedrill")).map(drop))
     };
     ProjectHints::read(&project.hints, &project.hints_place)
+        .and_then(|mut hints| hints.read_files(&files, &project.hints_place))
         .and_then(of_services)
         .and_then(|()| catalog_beside(&files).map(drop))
         .map_err(|why| project.passwords.hide(&why))
@@ -74,7 +84,18 @@ pub fn check_hints(project: &Project) -> Result<(), String> {
 
 impl ProjectHints {
     pub(crate) fn read(value: &Value, place: &Place) -> Result<ProjectHints, String> {
-        let mut hints: ProjectHints = read(value, place)?;
+        let mut value = value.clone();
+        if let Some(path) = value["client"].as_str().filter(|text| text.contains(['.', '/'])) {
+            value["client"] = client_in_file(path);
+        }
+        let mut hints: ProjectHints = read(&value, place)?;
+        if hints.start_time.max(hints.failed_look_up) > Some(Span::secs(60)) {
+            return Err(format!(
+                "{place}: x-firedrill: `start_time` and `failed_look_up` may be at most 60s"
+            ));
+        }
+        let date = hints.date.as_deref().map(super::certificates::read_date).transpose();
+        date.map_err(|why| format!("{place}: x-firedrill.date: {why}"))?;
         let refusals = firedrill_binary::refusal_names();
         if let Some(name) = hints.accept_refusals.iter().find(|name| !refusals.contains(&name.as_str())) {
             return Err(format!(
@@ -90,22 +111,64 @@ impl ProjectHints {
         Ok(hints)
     }
 
+    /// Puts the content of each `{from: FILE}` of the client in its place. The paths begin beside the first of these files.
+    pub(crate) fn read_files(&mut self, files: &[String], place: &Place) -> Result<(), String> {
+        let (Some(ClientProgram::Own(client)), Some(first)) = (&mut self.client, files.first()) else {
+            return Ok(());
+        };
+        for text in client.files.values_mut() {
+            if let Text::File { from } = text {
+                let content =
+                    firedrill_input::text::read(&Default::default(), &Path::new(first).with_file_name(from));
+                *text = Text::Whole(content.map_err(|why| format!("{place}: x-firedrill.client: {why}"))?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the digests of the client's files.
+    pub(crate) fn digests(&self) -> Vec<(String, String)> {
+        let Some(ClientProgram::Own(client)) = &self.client else { return Vec::new() };
+        let digest =
+            |text: &Text| format!("{:016x}", xxhash_rust::xxh3::xxh3_64(json!(text).to_string().as_bytes()));
+        client.files.iter().map(|(name, text)| (format!("the client's {name}"), digest(text))).collect()
+    }
+
     pub(crate) fn built_in_client(&self) -> Option<&BuiltInClient> {
         if let Some(ClientProgram::BuiltIn(client)) = &self.client { Some(client) } else { None }
     }
 }
 
+/// A file without a known ending needs a first line with `#!`.
+fn client_in_file(path: &str) -> Value {
+    let name = path.rsplit('/').next().unwrap_or_default();
+    let command = match name.rsplit('.').next() {
+        Some("py") => json!(["python3", name]),
+        Some("js") => json!(["node", name]),
+        Some("sh") => json!(["sh", name]),
+        _ => json!([format!("./{name}")]),
+    };
+    json!({ "command": command, "files": { name: { "from": path } } })
+}
+
 /// Each check counts as a write. Nothing can be read back, so every read fails, and a run makes no claim about lost writes.
 fn checking_client(url: &str) -> Option<ClientProgram> {
-    let rest = url.strip_prefix("http://")?;
+    let (scheme, rest) = url.split_once("://")?;
+    let (port, tls) =
+        [("http", (80, Value::Null)), ("https", (443, json!({})))].into_iter().find(|it| it.0 == scheme)?.1;
     let (server, path) = rest.split_once('/').unwrap_or((rest, ""));
-    let (server, path) =
-        (if server.contains(':') { server.to_owned() } else { format!("{server}:80") }, format!("/{path}"));
+    let (server, path) = (
+        if server.contains(':') { server.to_owned() } else { format!("{server}:{port}") },
+        format!("/{path}"),
+    );
     let requests = json!({
         "append": { "method": "GET", "path": path },
         "read_list": { "path": path, "failed": [{ "matches": "^" }] },
     });
-    serde_json::from_value(json!({ "protocol": "http", "servers": [server], "requests": requests })).ok()
+    serde_json::from_value(
+        json!({ "protocol": "http", "servers": [server], "requests": requests, "tls": tls }),
+    )
+    .ok()
 }
 
 impl ServiceHints {
@@ -113,9 +176,6 @@ impl ServiceHints {
         let hints: ServiceHints = read(value, place)?;
         let tells_roles = !hints.log.is_empty() || hints.status.is_some();
         let what = match hints.protocol {
-            Some(Protocol::Zookeeper) => {
-                "ZooKeeper tells no session its role: leave `protocol` out, and give the project a `client`"
-            }
             Some(Protocol::Http) => {
                 "HTTP has no standard requests: leave `protocol` out, and give the project a `client`"
             }

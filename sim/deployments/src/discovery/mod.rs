@@ -3,8 +3,8 @@
 //! While the containers start, `watch` sees which of the known `products` they run, finds the logins, and waits for the cluster.
 //! `hints` override its choices. `summary` puts them into words, and into the `nodes` that a scenario stores.
 
+pub(crate) mod certificates;
 pub(crate) mod hints;
-
 pub(crate) mod nodes;
 pub(super) mod products;
 pub(crate) mod summary;
@@ -16,10 +16,12 @@ use firedrill_servers::Catalog;
 use hints::{ProjectHints, ServiceHints};
 use nodes::{Node, NodeRole, Shards};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 pub(crate) const HOW_TO_IGNORE: &str =
     "If the service has no part in a failover, give it `x-firedrill: {ignore: true}`";
 pub(crate) const HOW_TO_NAME_HOST: &str = ". If that is a published port of the Docker host, give the project `x-firedrill: {host_address: ADDRESS}`";
+const HOW_TO_SET_UP: &str = "If commands form the cluster after its start, list them in the hint `set_up`, as in `x-firedrill: {set_up: [SERVICE COMMAND]}`";
 pub(crate) const HOW_TO_UPDATE: &str =
     "run `firedrill new --update --real --out FOLDER` for the folder of the drills";
 
@@ -36,6 +38,13 @@ pub(crate) struct Subject {
     pub(crate) starts_degraded: bool,
     /// A StatefulSet starts all its pods at once.
     pub(crate) has_parallel_pods: bool,
+    /// The small text files of the deployment, and the certificates in them.
+    pub(crate) texts: certificates::Texts,
+    pub(crate) certificates: certificates::Certificates,
+    /// The time since 1970 at which the clocks begin, unless it is the usual one.
+    pub(crate) date: Option<Duration>,
+    /// The containers are pods, and so were not known before they started.
+    pub(crate) is_in_pods: bool,
 }
 
 #[derive(Clone)]
@@ -51,6 +60,8 @@ pub(crate) struct Instance {
     pub(crate) environment: BTreeMap<String, String>,
     pub(crate) command_environment: BTreeMap<String, String>,
     pub(crate) presence: Presence,
+    /// No policy would restart it after it has done its work.
+    pub(crate) may_end: bool,
 }
 
 /// The expectations that the watch has of a node.
@@ -67,6 +78,42 @@ pub(crate) enum Presence {
 impl Subject {
     pub(crate) fn is_surveyed(&self) -> bool {
         self.nodes.iter().any(|node| node.role == NodeRole::Data)
+    }
+
+    /// Takes the files, and the date that the drills have. A survey chooses the date itself.
+    pub(crate) fn with_texts(
+        self,
+        texts: certificates::Texts,
+        stored: Option<&str>,
+    ) -> Result<Subject, String> {
+        let certificates = certificates::Certificates::of(&texts);
+        let given = if self.is_surveyed() { stored } else { self.hints.date.as_deref() };
+        let chosen = certificates.date().filter(|_| !self.is_surveyed());
+        Ok(Subject {
+            date: given.map(certificates::read_date).transpose()?.or(chosen),
+            texts,
+            certificates,
+            ..self
+        })
+    }
+
+    fn date(&self) -> Duration {
+        self.date.unwrap_or(firedrill_binary::orchestration::EPOCH)
+    }
+
+    /// Divides `NAME COMMAND` into the first container of that service or workload, and the command.
+    fn target_of<'a>(&self, line: &'a str) -> Result<(usize, &'a str), String> {
+        let (name, words) =
+            line.trim().split_once(char::is_whitespace).ok_or("write each entry as `SERVICE COMMAND`")?;
+        let own = |node: &usize| &self.instances[*node].name;
+        let is_numbered = |node: &usize| {
+            let stem = own(node).trim_end_matches(|letter: char| letter.is_ascii_digit());
+            ["-", "-pod", "-container-"].iter().any(|ending| stem.strip_suffix(ending) == Some(name))
+        };
+        let node = self.watched().find(|node| own(node) == name).or_else(|| self.watched().find(is_numbered));
+        let names = || Vec::from_iter(self.watched().map(|node| own(&node).as_str())).join(", ");
+        node.map(|node| (node, words))
+            .ok_or_else(|| format!("there is no container `{name}`: begin with one of {}", names()))
     }
 
     /// A sentence to append, if the manifests suggest a cause.
@@ -104,6 +151,7 @@ impl Instance {
             environment,
             command_environment,
             presence: Presence::Absent,
+            may_end: false,
         }
     }
 

@@ -67,7 +67,13 @@ pub(super) fn purpose_of(protocol: Protocol) -> Option<Purpose> {
         Protocol::Postgresql => servers::Protocol::Postgresql,
         Protocol::Mysql => servers::Protocol::Mysql,
         Protocol::Etcd => servers::Protocol::Etcd,
-        Protocol::Http | Protocol::Zookeeper => return None,
+        Protocol::Zookeeper => servers::Protocol::Zookeeper,
+        Protocol::Mongodb => servers::Protocol::Mongodb,
+        Protocol::Nats => servers::Protocol::Nats,
+        Protocol::Amqp => servers::Protocol::Amqp,
+        Protocol::Consul => servers::Protocol::Consul,
+        Protocol::Bolt | Protocol::BoltRouting => servers::Protocol::Bolt,
+        Protocol::Http => return None,
     }))
 }
 

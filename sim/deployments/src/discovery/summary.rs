@@ -1,18 +1,21 @@
 //! Puts what a first start has shown into the roles of the nodes, the times of the drills, and words for the user.
 
+use super::certificates::date_in_words;
 use super::watch::{Formation, Route};
 use super::{Node, NodeRole, Subject};
 use crate::programs::description::ClientOperation;
-use firedrill_reports::cover::listed;
+use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
 use firedrill_reports::text::plural;
-use firedrill_servers::{OWN_FOLDERS, Product, Purpose};
+use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// Whether the data nodes tell which of them is the primary.
 pub(crate) fn has_primary(subject: &Subject, formation: &Formation) -> bool {
     let first = &formation.with_role(NodeRole::Data)[0];
-    first.protocol().is_some() && first.product.purpose != Purpose::Sentinel
+    first.protocol().is_some()
+        && !matches!(first.product.purpose, Purpose::Sentinel | Purpose::Store(Protocol::Amqp))
+        || formation.is_primary_told
         || first.product.status.is_some()
         || subject.instances[formation.first_target()].hints.tell_primary()
 }
@@ -90,14 +93,30 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
     choices.extend(formation.primary.map(|node| {
         format!("each run asks the data nodes for the primary, which was {} this time", name(node))
     }));
-    let proxies: Vec<String> = formation
-        .with_role(NodeRole::Proxy)
-        .iter()
-        .map(|it| format!("{}:{}", name(it.node), it.port))
-        .collect();
     choices
         .extend(formation.service.iter().map(|service| format!("clients connect to the Service {service}")));
-    choices.push(match formation.route {
+    choices.extend(
+        formation.is_primary_told.then(|| {
+            "each run learns the primary from the output or the status of the data nodes".to_owned()
+        }),
+    );
+    choices.push(route_in_words(subject, nodes, formation));
+    choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
+    choices.extend(subject.date.map(|date| {
+        let end = subject.certificates.first_to_expire(date);
+        let end = end
+            .map(|(file, end)| format!(", and the certificate in {file} expires at {}", date_in_words(end)));
+        format!("the clocks begin at {}{}", date_in_words(date), end.unwrap_or_default())
+    }));
+    let used = subject.catalog.own().filter(|product| is_used(product, formation));
+    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
+    choices
+}
+
+fn route_in_words(subject: &Subject, nodes: &[Node], formation: &Formation) -> String {
+    let proxies = formation.with_role(NodeRole::Proxy);
+    let proxies = Vec::from_iter(proxies.iter().map(|it| format!("{}:{}", nodes[it.node].name, it.port)));
+    match formation.route {
         Route::Direct if !formation.shards.is_empty() => {
             format!("clients follow the slots of {}", plural(formation.shards.len() as u64, "shard"))
         }
@@ -109,6 +128,7 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
             "clients ask the sentinels for the primary of `{}`",
             formation.group.as_deref().unwrap_or_default()
         ),
+        Route::Routers => "clients follow the routing table of the arbiters".to_owned(),
         Route::Proxies => format!("clients connect through {}", listed(&proxies)),
         Route::Hinted => format!("clients work as {} says", subject.origin_of_client()),
         Route::Application => {
@@ -118,11 +138,38 @@ pub(crate) fn choices(subject: &Subject, nodes: &[Node], formation: &Formation) 
                 subject.origin_of_client()
             )
         }
-    });
-    choices.extend(formation.login.iter().map(|login| format!("clients log in {login}")));
-    let used = subject.catalog.own().filter(|product| is_used(product, formation));
-    choices.extend(used.map(|it| format!("your folder {OWN_FOLDERS}/{} describes {}", it.id(), it.name)));
-    choices
+    }
+}
+
+/// Names each database that runs beside the tested one. Those without a folder for containers are known by the names of their images.
+fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let (tested, mut others) =
+        (&formation.with_role(NodeRole::Data)[0].product, BTreeMap::<_, Vec<_>>::new());
+    for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.role == NodeRole::Service) {
+        let own = Vec::from_iter(formation.servers.iter().filter(|it| it.node == at).map(|it| &it.product));
+        let image = node.image.rsplit('/').next().and_then(|name| name.split([':', '@']).next());
+        let is_named = |it: &&std::sync::Arc<Product>| {
+            it.files.iter().flat_map(|it| it.words.split_whitespace()).any(|word| Some(word) == image)
+        };
+        let unknown =
+            subject.catalog.with_purpose(Purpose::Unknown).find(is_named).filter(|_| !own.is_empty());
+        let store = own.into_iter().find(|it| matches!(it.purpose, Purpose::Store(_))).or(unknown);
+        // A member without data belongs to the tested database, unless a hint has set it apart.
+        let is_other = |it: &&std::sync::Arc<Product>| {
+            it.name != tested.name || subject.instances[at].hints.role.is_some()
+        };
+        store
+            .filter(is_other)
+            .into_iter()
+            .for_each(|it| others.entry(&it.name).or_default().push(node.name.clone()));
+    }
+    let warning = |(product, names): (&String, Vec<String>)| {
+        format!(
+            "{UNTESTED_DATABASE}{product} in {} (`x-firedrill: {{role: data}}` chooses another database)",
+            listed(&names)
+        )
+    };
+    others.into_iter().map(warning).collect()
 }
 
 fn is_used(product: &Product, formation: &Formation) -> bool {
@@ -147,7 +194,7 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
     });
     let silent = formation.silent.iter().map(|node| {
         let name = &nodes[*node].name;
-        format!("{name} listens on no port that others can reach (`x-firedrill: {{role: service}}` says that it need not)")
+        format!("{name} listens on no port that others can reach (`x-firedrill: {{role: service}}` says that it need not, and `role: job` that the drills must wait for its end)")
     });
     let unused = subject.catalog.own().filter(|product| !is_used(product, formation));
     let unused = unused.map(|it| {
@@ -161,6 +208,7 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
     flaws
         .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
+        .chain(other_databases(subject, nodes, formation))
         .chain(unused)
         .chain(formation.bypassed.clone())
         .chain(alone.then(|| "there is only one data node, so nothing can take over".to_owned()))
@@ -171,7 +219,12 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
 pub(crate) fn quorums(subject: &Subject, formation: &Formation) -> Vec<(String, usize, usize)> {
     let (data, arbiters) = (formation.with_role(NodeRole::Data), formation.with_role(NodeRole::Arbiter));
     let of_data = formation.timing.folders.iter().filter_map(|id| subject.catalog.by_id(id));
-    let of_data = of_data.filter(|it| it.needs_majority).map(|it| (it.name.clone(), data.len(), 0));
+    // The arbiters of MongoDB vote together with its data nodes.
+    let (voters, arbiters): (Vec<_>, Vec<_>) = arbiters
+        .into_iter()
+        .partition(|it| it.product.needs_majority && it.product.name == data[0].product.name);
+    let of_data =
+        of_data.filter(|it| it.needs_majority).map(|it| (it.name.clone(), data.len() + voters.len(), 0));
     let of_arbiters = arbiters.first().map(|it| (it.product.name.clone(), arbiters.len(), formation.quorum));
     let shards = formation.shards.len();
     let of_primaries = (shards > 0).then(|| ("the cluster's group of primaries".to_owned(), shards, 0));
@@ -218,5 +271,22 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
         }
     }
     subject.hints.drills.iter().for_each(|(field, value)| profile[field] = value.clone());
+    if subject.hints.drills.contains_key("renew") {
+        add_expiry(&mut profile, subject, formation);
+    }
     profile
+}
+
+/// Lets the drill `certificate-expired` begin shortly before a certificate expires. Another start may take longer than this one.
+fn add_expiry(profile: &mut Value, subject: &Subject, formation: &Formation) {
+    const DRILL: &str = "certificate-expired";
+    let Some(end) = formation.expiry else {
+        return profile["without"][DRILL] = json!(
+            "the clients use no certificate of the deployment's files, so they would not notice its end"
+        );
+    };
+    let lead = std::time::Duration::from_secs(2 * formation.start_time.as_secs() + 30);
+    profile["expires_within"] = json!(firedrill_contract::units::Span(lead));
+    let system = if subject.is_in_pods { "kubernetes" } else { "compose" };
+    profile["drills"][DRILL]["system"][system]["date"] = json!(date_in_words(end - lead));
 }

@@ -61,6 +61,9 @@ settings! {
         /// The fields that the first start has reported as not simulated. Any further one makes a run inconclusive.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         omissions: Vec<String> = Vec::new(),
+        /// The time at which the clocks begin, as in `2027-03-01T12:00:00Z`. By default that is the first moment of 2026.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        date: Option<String> = None,
         /// The digests that the manifests and images had when the drills were written. Secrets do not count.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         digests: BTreeMap<String, String> = BTreeMap::new(),

@@ -40,6 +40,7 @@ pub(super) fn reworded(message: &str) -> String {
         ("the service ", "the pod "),
         ("the project's ", ""),
         ("Give the project", "Give an object"),
+        ("SERVICE COMMAND", "POD COMMAND"),
         ("Add a service", "Add a Job"),
         ("manual compose", "manual kubernetes"),
     ];
@@ -79,9 +80,8 @@ pub(super) fn of_container(pod: &Value, container: &Value) -> Result<ServiceHint
     let mut fields =
         if pod["spec"]["containers"][0] == *container { annotation(pod, HINTS)? } else { Map::new() };
     fields.extend(annotation(pod, &format!("{HINTS}.{}", container["name"].text()))?);
-    if let Some(key) = ["log", "status", "machine", "ignore"]
-        .iter()
-        .find(|key| fields.get(**key).is_some_and(|it| *it != false))
+    if let Some(key) =
+        ["machine", "ignore"].iter().find(|key| fields.get(**key).is_some_and(|it| *it != false))
     {
         return Err(format!(
             "the pod {} has the hint `{key}`, which containers in Kubernetes cannot have: leave it out",
@@ -98,8 +98,10 @@ impl Hints {
     pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
         let fields = annotation(object, HINTS)?;
         if object["kind"] != "Pod" && !fields.is_empty() {
-            if fields.contains_key("host_address") {
-                return Err(format!("{place}: {HINTS}.host_address is only for Compose files: leave it out"));
+            if let Some(key) =
+                ["host_address", "start_time", "failed_look_up"].iter().find(|key| fields.contains_key(**key))
+            {
+                return Err(format!("{place}: {HINTS}.{key} is only for Compose files: leave it out"));
             }
             if fields.get(DNS_PODS).is_some_and(|count| count.as_u64().is_none()) {
                 return Err(format!("{place}: {HINTS}.{DNS_PODS} is not valid: write a number such as 2"));

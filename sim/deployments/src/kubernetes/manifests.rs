@@ -2,6 +2,7 @@
 
 use super::Config;
 use super::hints::{self, Hints};
+use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
 use firedrill_input::secrets::Passwords;
 use firedrill_input::{Ledger, Place, text, yaml};
@@ -118,6 +119,8 @@ impl Manifests {
         manifests.passwords = ledger.secrets().passwords();
         result.map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
         manifests.catalog = catalog_beside(&config.files)?;
+        let Hints { project, place, .. } = &mut manifests.hints;
+        project.read_files(&config.files, place).map_err(|why| hints::reworded(&why))?;
         Ok(manifests)
     }
 
@@ -158,6 +161,17 @@ impl Manifests {
 
     pub(super) fn namespace_of<'a>(&'a self, object: &'a Value) -> &'a str {
         object["metadata"]["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(&self.namespace)
+    }
+
+    /// Returns the values of the Secrets and ConfigMaps.
+    pub(super) fn texts(&self) -> Texts {
+        let with_data = self.objects().filter(|it| ["Secret", "ConfigMap"].contains(&it["kind"].text()));
+        let texts_of = |object: &Value| {
+            let named =
+                |(key, bytes)| Some((format!("{}/{key}", object.name()), String::from_utf8(bytes).ok()?));
+            Vec::from_iter(data_of(object).into_iter().filter_map(named))
+        };
+        with_data.flat_map(texts_of).collect()
     }
 
     /// Returns the workloads that should have a pod as soon as they are applied.

@@ -63,7 +63,7 @@ fn usual_port(cluster: &Cluster, formation: &Formation) -> Option<ServicePort> {
     let data = formation.with_role(NodeRole::Data);
     let candidates = match formation.route {
         Route::Proxies => vec![formation.with_role(NodeRole::Proxy)],
-        Route::Sentinels => vec![formation.with_role(NodeRole::Arbiter)],
+        Route::Sentinels | Route::Routers => vec![formation.with_role(NodeRole::Arbiter)],
         _ => {
             vec![data.iter().filter(|server| Some(server.node) == formation.primary).cloned().collect(), data]
         }

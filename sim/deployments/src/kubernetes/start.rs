@@ -49,7 +49,11 @@ pub(super) fn prepare(
         shards: config.shards.clone(),
         starts_degraded: config.starts_degraded,
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
-    };
+        is_in_pods: true,
+        ..Subject::default()
+    }
+    .with_texts(manifests.texts(), config.date.as_deref())?;
+    real.deployment.date = subject.date;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
         .map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
     let (findings, config) = (real.findings.clone(), config.clone());
@@ -259,7 +263,7 @@ fn instance(
         address: identity_of(slot),
         host_names: services::names_of(cluster, &slot.pod),
         hints,
-        hints_place: String::new(),
+        hints_place: slot.names[at].clone(),
         command_environment: environment.clone(),
         environment,
         presence: match (is_job, container["ports"].is_null()) {
@@ -267,5 +271,6 @@ fn instance(
             (false, true) => Presence::Sidecar,
             (false, false) => Presence::Required,
         },
+        may_end: false,
     })
 }

@@ -114,6 +114,7 @@ impl Survey {
             containers: cluster.slots().iter().flat_map(|slot| containers_in(slot, &nodes)).collect(),
             shards: formation.shards.clone(),
             service: formation.service.clone(),
+            date: subject.date.map(crate::discovery::certificates::date_in_words),
             logs_votes: formation.logs_votes,
             application: summary::application(formation),
             starts_degraded: !formation.flaws.is_empty(),

@@ -1,11 +1,12 @@
 //! Turns the description of a built-in client, or of a query with `protocol`, into the settings of `firedrill-clients`.
 
-use super::built_in_description::{BuiltInClient, Protocol};
+use super::built_in_description::{BuiltInClient, ClientTls, Protocol};
 use super::client::ClientSetting;
 use super::description::{ProcessRole, Question};
 use super::http_requests;
 use super::mistake::Mistake;
 use super::templates::Variables;
+use firedrill_clients::tls::{Certificate, Identity, PrivateKey, Tls};
 use firedrill_clients::{self as clients, Address, Login, Settings};
 use std::sync::Arc;
 
@@ -18,7 +19,25 @@ impl Protocol {
     }
 
     fn has_databases(self) -> bool {
-        matches!(self, Protocol::Redis | Protocol::RedisSentinel | Protocol::Postgresql | Protocol::Mysql)
+        use Protocol::{Amqp, Mongodb, Mysql, Postgresql, Redis, RedisSentinel};
+        matches!(self, Redis | RedisSentinel | Postgresql | Mysql | Mongodb | Amqp)
+    }
+
+    /// Returns the protocol in which one server is asked.
+    pub(crate) fn of_one_server(self) -> Option<clients::Protocol> {
+        Some(match self {
+            Protocol::Redis | Protocol::RedisSentinel | Protocol::RedisCluster => clients::Protocol::Redis,
+            Protocol::Postgresql => clients::Protocol::Postgresql,
+            Protocol::Mysql => clients::Protocol::Mysql,
+            Protocol::Etcd => clients::Protocol::Etcd,
+            Protocol::Zookeeper => clients::Protocol::Zookeeper { syncs: true },
+            Protocol::Mongodb => clients::Protocol::Mongodb,
+            Protocol::Nats => clients::Protocol::Nats,
+            Protocol::Amqp => clients::Protocol::Amqp,
+            Protocol::Consul => clients::Protocol::Consul,
+            Protocol::Bolt | Protocol::BoltRouting => clients::Protocol::Bolt,
+            Protocol::Http => return None,
+        })
     }
 
     /// Fails for the first field that is given although this protocol has no use for it.
@@ -47,13 +66,45 @@ fn settings(
     [user, password, database]: [&Option<String>; 3],
     fill: Fill<'_>,
 ) -> Result<Settings, Mistake> {
-    let login = Login { user: filled(fill, "user", user)?, password: filled(fill, "password", password)? };
+    let login = Login {
+        user: filled(fill, "user", user)?,
+        password: filled(fill, "password", password)?,
+        ..Login::default()
+    };
     let database = filled(fill, "database", database)?;
     let is_redis = matches!(protocol, clients::Protocol::Redis | clients::Protocol::RedisSentinel { .. });
-    if is_redis && !database.is_empty() && database.parse::<u32>().is_err() {
+    if is_redis
+        && !database.is_empty()
+        && database.parse::<u32>().is_err()
+        && !database.starts_with(clients::GRAPH)
+    {
         return Err(Mistake::new("a database of Redis is a number, such as \"0\"").below(&["database"]));
     }
     Ok(Settings { login, database, ..Settings::new(protocol) })
+}
+
+impl ClientTls {
+    fn settings(&self, fill: Fill<'_>) -> Result<Tls, Mistake> {
+        let wrong = |field, what: &str| {
+            Mistake::new(format!("`{field}` needs {what} in the form of PEM")).below(&["tls", field])
+        };
+        let (authority, identity) =
+            (filled(fill, "tls", &self.authority)?, filled(fill, "tls", &self.identity)?);
+        let mut tls = Tls::default();
+        tls.authorities = Certificate::all_in(&authority).into();
+        tls.identity = PrivateKey::all_in(&identity)
+            .pop()
+            .and_then(|key| Identity::new(Certificate::all_in(&identity), key))
+            .map(Arc::new);
+        match (
+            self.authority.is_some() && tls.authorities.is_empty(),
+            self.identity.is_some() && tls.identity.is_none(),
+        ) {
+            (true, _) => Err(wrong("authority", "a certificate")),
+            (_, true) => Err(wrong("identity", "a certificate and its key, without a password,")),
+            _ => Ok(tls),
+        }
+    }
 }
 
 impl BuiltInClient {
@@ -73,28 +124,30 @@ impl BuiltInClient {
             ("requests", !self.requests.is_empty(), is_http),
         ])?;
         let fill = |template: &str| variables.fill(template);
+        let tls = self.tls.as_ref().map(|tls| tls.settings(&fill)).transpose()?;
         let protocol = match self.protocol {
-            Protocol::Redis => clients::Protocol::Redis,
             Protocol::RedisSentinel => clients::Protocol::RedisSentinel {
                 group: filled(&fill, "group", &self.group.clone().or(Some("mymaster".to_owned())))?,
                 login: Login {
                     user: filled(&fill, "sentinel_user", &self.sentinel_user)?,
                     password: filled(&fill, "sentinel_password", &self.sentinel_password)?,
+                    tls: tls.clone(),
+                    for_copies: None,
                 },
             },
             Protocol::RedisCluster => clients::Protocol::RedisCluster,
-            Protocol::Postgresql => clients::Protocol::Postgresql,
-            Protocol::Mysql => clients::Protocol::Mysql,
+            Protocol::BoltRouting => clients::Protocol::BoltRouting,
             Protocol::Etcd if self.reads_locally(&fill, ["linearizable", "serializable"])? => {
                 clients::Protocol::EtcdSerializable
             }
-            Protocol::Etcd => clients::Protocol::Etcd,
             Protocol::Zookeeper => {
                 clients::Protocol::Zookeeper { syncs: !self.reads_locally(&fill, ["synced", "local"])? }
             }
             Protocol::Http => clients::Protocol::Http(Arc::new(http_requests::api(self, variables)?)),
+            other => other.of_one_server().expect("only HTTP has none"),
         };
-        let settings = settings(protocol, [&self.user, &self.password, &self.database], &fill)?;
+        let mut settings = settings(protocol, [&self.user, &self.password, &self.database], &fill)?;
+        settings.login.tls = tls;
         Ok(Settings {
             servers: self.own_servers(variables)?,
             keeps_sessions: self.keeps_sessions,
@@ -154,7 +207,8 @@ impl BuiltInClient {
         }
         let mut settings = client.settings(&variables)?;
         if settings.servers.is_empty() {
-            let asks_arbiters = self.protocol == Protocol::RedisSentinel && given("MODE").is_none();
+            let asks_arbiters = matches!(self.protocol, Protocol::RedisSentinel | Protocol::BoltRouting)
+                && given("MODE").is_none();
             let servers = if asks_arbiters { &setting.arbiters } else { &setting.servers };
             settings.servers =
                 servers.iter().map(|it| it.parse()).collect::<Result<_, String>>().map_err(Mistake::new)?;
@@ -181,19 +235,12 @@ impl Question {
         };
         let has_databases = named.has_databases() && named != Protocol::RedisSentinel;
         named.refuse_foreign(&[("database", self.database.is_some(), has_databases)])?;
-        let protocol = match named {
-            Protocol::Redis | Protocol::RedisSentinel | Protocol::RedisCluster => clients::Protocol::Redis,
-            Protocol::Postgresql => clients::Protocol::Postgresql,
-            Protocol::Mysql => clients::Protocol::Mysql,
-            Protocol::Etcd => clients::Protocol::Etcd,
-            Protocol::Zookeeper => {
-                let what = "ZooKeeper tells no session its role: write \"send\": \"srvr\" in the place of `protocol`";
-                return Err(Mistake::new(what).below(&["protocol"]));
-            }
-            Protocol::Http => {
-                let what = "HTTP has no standard query: write \"http\": \"/PATH\" in the place of `protocol`";
-                return Err(Mistake::new(what).below(&["protocol"]));
-            }
+        let Some(protocol) = named.of_one_server().filter(|_| named != Protocol::Amqp) else {
+            let what = match named {
+                Protocol::Amqp => "AMQP tells no role: recognise it in `log`",
+                _ => "HTTP has no standard query: write \"http\": \"/PATH\" in the place of `protocol`",
+            };
+            return Err(Mistake::new(what).below(&["protocol"]));
         };
         settings(protocol, texts, fill).map(Some)
     }

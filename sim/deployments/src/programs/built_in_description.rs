@@ -27,6 +27,18 @@ pub enum Protocol {
     Http,
     /// ZooKeeper, without a login.
     Zookeeper,
+    /// MongoDB.
+    Mongodb,
+    /// JetStream of NATS.
+    Nats,
+    /// A quorum queue of RabbitMQ.
+    Amqp,
+    /// The key-value store of Consul, whose token is the password.
+    Consul,
+    /// Memgraph at fixed addresses.
+    Bolt,
+    /// Memgraph, whose primary the routing table of the coordinators names.
+    BoltRouting,
 }
 
 /// A client that is built into Firedrill, and so needs nothing installed. Its texts are templates.
@@ -46,8 +58,8 @@ pub struct BuiltInClient {
     /// The user's password. Use a test password, because capsules hold it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// The database, which is created if it is missing. The default is `postgres` for PostgreSQL, `firedrill` for MySQL, and `0`
-    /// for Redis.
+    /// The database, which is created if it is missing. The default is `postgres` for PostgreSQL, `firedrill` for MySQL and MongoDB,
+    /// and `0` for Redis. It is `graph:NAME` for FalkorDB, and the virtual host for RabbitMQ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
     /// Whether the client keeps its connection after a timeout and waits for the answer, as `psql` does.
@@ -65,6 +77,9 @@ pub struct BuiltInClient {
     /// For `redis-sentinel`, the password at the sentinels.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sentinel_password: Option<String>,
+    /// Makes the client speak TLS. In containers, it does so by itself where the server demands it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<ClientTls>,
     /// For `http`, the headers of all requests.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
@@ -81,7 +96,7 @@ pub(super) fn check_kind(client: &serde_json::Value) -> Result<(), String> {
         true => ("with", "command library environment files"),
         false => (
             "without",
-            "servers user password database keeps_sessions reads group sentinel_user sentinel_password headers requests",
+            "servers user password database keeps_sessions reads group sentinel_user sentinel_password tls headers requests",
         ),
     };
     match foreign.split(' ').find(|field| client.get(field).is_some()) {
@@ -144,6 +159,17 @@ settings! {
         /// For reads, a regular expression whose first group matches the value, or each value of the list.
         #[serde(skip_serializing_if = "Option::is_none")]
         value_matches: Option<String> = None,
+    }
+
+    /// The certificates of a client, each as the text of a PEM file.
+    #[non_exhaustive]
+    pub struct ClientTls {
+        /// The authorities that it trusts. Without any, it checks only the dates of the server's certificate.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        authority: Option<String> = None,
+        /// Its own certificate, followed by its key. Use a test key, because capsules hold it.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        identity: Option<String> = None,
     }
 
     /// The HTTP responses that have this status and such a body.

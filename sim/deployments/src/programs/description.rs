@@ -1,7 +1,7 @@
 //! Defines how a scenario describes a system of real programs.
 
 pub use super::built_in_description::{
-    BuiltInClient, ClientOperation, HttpPattern, HttpRequest, HttpResponse, Protocol,
+    BuiltInClient, ClientOperation, ClientTls, HttpPattern, HttpRequest, HttpResponse, Protocol,
 };
 use firedrill_contract::settings;
 use firedrill_contract::units::Span;
@@ -244,7 +244,7 @@ pub enum ClientProgram {
     Shipped(ShippedClient),
     /// Your own client, or a shipped client with additional environment variables.
     Own(OwnClient),
-    /// A client that is built into Firedrill, and needs nothing installed.
+    /// A client that is built into Firedrill, and needs nothing installed. The name of its protocol alone will do.
     BuiltIn(Box<BuiltInClient>),
 }
 
@@ -304,7 +304,11 @@ pub enum Event {
 /// Serde's own reader of untagged enums would lose the name of an unknown field.
 impl<'de> Deserialize<'de> for ClientProgram {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let value = serde_json::Value::deserialize(deserializer)?;
+        let mut value = serde_json::Value::deserialize(deserializer)?;
+        // Three libraries have the names of their protocols.
+        if ShippedClient::deserialize(&value).is_err() && Protocol::deserialize(&value).is_ok() {
+            value = serde_json::json!({ "protocol": value });
+        }
         super::built_in_description::check_kind(&value).map_err(serde::de::Error::custom)?;
         let read = match value.is_string() {
             true => serde_json::from_value(value).map(ClientProgram::Shipped),

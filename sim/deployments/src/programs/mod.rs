@@ -18,7 +18,7 @@ mod templates;
 
 pub use description::Config;
 pub(crate) use mistake::{Mistake, path_step};
-pub(crate) use observations::{Patterns, facts_of_role};
+pub(crate) use observations::{Patterns, facts_of_role, role_among};
 pub(crate) use templates::Variables;
 
 use crate::{RealPrograms, RealSystem};

@@ -42,6 +42,11 @@ impl Patterns {
             .map(|events| Patterns { events, me })
     }
 
+    /// Returns the role that a line announces.
+    pub(crate) fn role_in(&self, line: &str) -> Option<Role> {
+        role_among(&self.facts(line))
+    }
+
     fn facts(&self, text: &str) -> Vec<(Shard, Observation)> {
         self.facts_in(&|_| text)
     }
@@ -77,10 +82,7 @@ impl Patterns {
         let events: Log = Box::new(move |line| {
             let mut facts = patterns.facts(line);
             // Some programs state their role in every round, which is no new promotion.
-            let stated = facts
-                .iter()
-                .rev()
-                .find_map(|(_, fact)| if let Observation::Role(role) = fact { Some(*role) } else { None });
+            let stated = role_among(&facts);
             if stated.is_some() && std::mem::replace(&mut role, stated) == stated {
                 facts.retain(|(_, fact)| {
                     !matches!(fact, Observation::Role(_) | Observation::Mark { mark: Mark::Promoted, .. })
@@ -90,6 +92,13 @@ impl Patterns {
         });
         with_every_line(events, str::to_owned)
     }
+}
+
+pub(crate) fn role_among(facts: &[(Shard, Observation)]) -> Option<Role> {
+    facts
+        .iter()
+        .rev()
+        .find_map(|(_, fact)| if let Observation::Role(role) = fact { Some(*role) } else { None })
 }
 
 fn observations_of(event: Event, me: SocketAddrV4) -> Vec<Observation> {
@@ -129,7 +138,7 @@ pub(crate) fn facts_of_role(
         (Told::Replica, ProcessRole::Data) => Event::Replica,
         (Told::Candidate, ProcessRole::Data) => Event::Candidate,
         (Told::Primary | Told::ReadOnlyPrimary, _) => Event::Leader,
-        (Told::Replica | Told::Candidate, _) => Event::Follower,
+        _ => Event::Follower,
     };
     let facts = observations_of(event, me).into_iter().map(|fact| match fact {
         Observation::Writable(_) => Observation::Writable(told == Told::Primary),

@@ -21,6 +21,7 @@ impl Drills<'_> {
             self.second_failover(),
             self.arbiters_restart(),
             self.restart_after_failover(),
+            self.certificate_expired(),
         ];
         self.members_lost().into_iter().chain(outlines.into_iter().flatten()).collect()
     }
@@ -247,6 +248,25 @@ impl Drills<'_> {
                 .unwrap_or_else(|| self.step(Standard::PlannedRestart, "arbiters")),
         };
         self.after_failover("arbiters-restart", "all arbiters are restarted together", step, 5)
+    }
+
+    /// Open connections outlive their certificate, so they are reset after it has expired.
+    fn certificate_expired(&self) -> Option<Outline> {
+        const RENEWED_AFTER_MS: u64 = 30_000;
+        let (words, expired) =
+            (self.profile.renew.as_ref()?, crate::profile::millis(self.profile.expires_within?));
+        let members = self.members().join("+");
+        let faults = vec![
+            json!({ "reset": { "target": members, "at": ms(expired) } }),
+            super::follow_up(words, &json!(ms(expired + RENEWED_AFTER_MS))),
+        ];
+        let story = format!(
+            "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",
+            in_words(RENEWED_AFTER_MS)
+        );
+        let expect = self.checkable(vec![Expect::WriteGapAfter(RENEWED_AFTER_MS), self.lost(5)]);
+        let lasts = expired + RENEWED_AFTER_MS + self.recovery;
+        Some(Outline { name: "certificate-expired".to_owned(), story, faults, lasts, expect })
     }
 
     /// A deployment that needs other settings or an operator after a power loss of all machines has its drill `all-restart` for that.

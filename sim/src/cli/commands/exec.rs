@@ -69,7 +69,12 @@ impl Args {
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
-    let program = args.command.first().or(args.image.as_ref()).expect("the parser requires one of them");
+    let program = args
+        .entrypoint
+        .as_ref()
+        .or(args.command.first())
+        .or(args.image.as_ref())
+        .expect("the parser requires one of them");
     if args.image.is_none() && args.sources.has_paths_from_command_line() {
         return Err(Failure::Usage(
             "--images only says where images are\n  help: choose one with --image NAME".to_owned(),

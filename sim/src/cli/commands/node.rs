@@ -38,6 +38,9 @@ pub(crate) struct Args {
     /// With --of: the system's addresses are in 127.N.0.0/16.
     #[arg(long, value_name = "N", default_value_t = 1, requires = "of")]
     network: u8,
+    /// With --of and --name: the addresses are in 10.N.0.0/16 instead, as for containers with fixed addresses.
+    #[arg(long, requires = "name")]
+    private: bool,
     /// Kind of node.
     #[arg(long, value_enum, required_unless_present_any = ["config", "drill", "of"])]
     role: Option<RoleName>,
@@ -164,7 +167,8 @@ fn of_scenario(cli: &Cli, args: &Args, of: &str) -> Result<Exit, Failure> {
     let loaded = select::scenarios(cli, &[of.to_owned()])?.remove(0);
     match &args.name {
         Some(name) => {
-            tcp::be_alone(&loaded.scenario, name, args.network, args.data.clone(), args.tls.clone())
+            let network = [if args.private { 10 } else { 127 }, args.network];
+            tcp::be_alone_in(&loaded.scenario, name, network, args.data.clone(), args.tls.clone())
                 .map_err(Failure::Node)?;
         }
         None => {

@@ -90,6 +90,7 @@ impl Plan {
         images
             .chain(project.files.iter().chain(&mounted).filter_map(file))
             .chain([shell])
+            .chain(self.hints.digests())
             .chain(self.catalog.digests())
             .collect()
     }
@@ -108,12 +109,15 @@ impl Plan {
             self.hints.check.is_some(),
             self.hints.client.is_some()
         ]);
-        // Nothing is added without such folders, so that the digests in stored drills stay valid.
+        // Nothing is added without such folders or a date, so that the digests in stored drills stay valid.
         let of_folders = self
             .catalog
             .own()
             .map(|it| serde_json::json!([it.name, it.usual_drills().ok(), it.client.is_some()]));
-        parts.as_array_mut().expect("it is a list").extend(of_folders);
+        parts
+            .as_array_mut()
+            .expect("it is a list")
+            .extend(of_folders.chain(self.hints.date.clone().map(Into::into)));
         digest_of(&parts)
     }
 }

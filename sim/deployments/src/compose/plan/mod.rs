@@ -7,6 +7,7 @@ mod digests;
 mod mounts;
 mod passwords;
 mod ports;
+mod texts;
 
 use super::{CONTAINERS_MAX, Config, Node};
 use crate::discovery::hints::{ProjectHints, ServiceHints};
@@ -92,8 +93,10 @@ fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
     found.map_err(|error| match (error.is_missing(), service.is_built) {
         (true, true) => format!(
             "{}: the image `{image}` has not been built. Run `docker compose build {name}`, and on a machine without Docker give \
-             --images the file of `docker save {image}`. {HOW_TO_IGNORE}",
-            service.place_of("build")
+             --images the file of `docker save {image}`. {HOW_TO_IGNORE}{}",
+            service.place_of("build"),
+            // An engine that cannot be reached may have the image.
+            String::from_iter(error.to_string().lines().filter(|line| line.contains("note: ")).flat_map(|line| ["\n", line]))
         ),
         _ => format!("{}: {error}", service.place_of("image")),
     })
@@ -122,10 +125,11 @@ impl Plan {
         let mut project = load(config)?;
         replace_images(&mut project, &config.replace_images)?;
         let hide = |message: String| project.passwords.hide(&message);
-        let hints = ProjectHints::read(&project.hints, &project.hints_place).map_err(hide)?;
+        let mut hints = ProjectHints::read(&project.hints, &project.hints_place).map_err(hide)?;
+        hints.read_files(&config.files, &project.hints_place)?;
         let catalog = catalog_beside(&config.files).map_err(hide)?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
-        let mut instances = Vec::new();
+        let (mut instances, mut missing) = (Vec::new(), BTreeMap::new());
         for service in &project.services {
             let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill")).map_err(hide)?;
             let count = if hints.ignore { 0 } else { service.replicas };
@@ -136,18 +140,26 @@ impl Plan {
                 ));
             }
             for number in 1..=count {
+                let Ok(image) =
+                    image_of(service, &store).map_err(|why| _ = missing.entry(&service.image).or_insert(why))
+                else {
+                    break;
+                };
                 let usual_name = || project.usual_container_name(&service.name, number);
                 instances.push(Instance {
                     name: node_name(&project, service, number),
                     container_name: service.container_name.clone().unwrap_or_else(usual_name),
                     service: service.clone(),
                     hints: hints.clone(),
-                    image: image_of(service, &store)?,
+                    image,
                     address: Ipv4Addr::UNSPECIFIED,
                     prefix_length: 0,
                     gateway: None,
                 });
             }
+        }
+        if !missing.is_empty() {
+            return Err(Vec::from_iter(missing.into_values()).join("\n"));
         }
         let mut plan = Plan { project, hints, catalog, instances, host_address: None };
         plan.host_address = plan.hints.host_address.or_else(|| plan.guess_host_address());

@@ -1,11 +1,12 @@
 //! Checks whether the servers have formed their cluster: it has one primary, takes a write, and every data node gets that write.
 
+use super::accounts::Account;
 use super::redis::Member;
 use super::servers::with_role;
 use super::{Obstacle, Route, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::nodes::Shards;
-use firedrill_clients::{Action, Operation, Reply, Request, Role, Settings};
+use crate::discovery::{HOW_TO_SET_UP, NodeRole};
+use firedrill_clients::{Action, Failure, Operation, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
 use firedrill_servers::Timing;
 use std::collections::BTreeMap;
@@ -43,6 +44,12 @@ pub(crate) struct Formation {
     pub(crate) jobs: Vec<usize>,
     /// The containers that run without listening, and may still start a server.
     pub(crate) silent: Vec<usize>,
+    /// The log or the status of a data node has shown that it is the primary.
+    pub(crate) is_primary_told: bool,
+    /// The time at which the cluster had formed.
+    pub(crate) start_time: std::time::Duration,
+    /// The time since 1970 at which a certificate of the clients' connections expires. It is sought only for the hint `renew`.
+    pub(crate) expiry: Option<std::time::Duration>,
 }
 
 /// An operation on a key that the workload never uses.
@@ -67,29 +74,27 @@ impl Watch<'_> {
         let (jobs, silent) = self.jobs_and_silent(&servers);
         let mut formation =
             Formation { timing: self.timing(&servers)?, servers, jobs, silent, ..Formation::default() };
-        let (data, mut primaries) = (formation.with_role(NodeRole::Data), Vec::new());
-        for server in &data {
-            match self.log_in(server, &formation.servers)? {
-                Some(Role::Primary | Role::ReadOnlyPrimary) => primaries.push(server),
-                None if self.world.state(server.node).lacks_health => {
-                    return Err(self.obstacle(server.node, "is not healthy"));
-                }
-                _ => {}
-            }
-        }
+        let primaries = self.ask_for_roles(&mut formation)?;
+        let data = formation.with_role(NodeRole::Data);
         self.examine_redis(&mut formation)?;
         let is_asked = |server: &Server| {
-            server.protocol().is_some()
+            server.protocol().is_some_and(|it| !matches!(it, Protocol::Amqp))
                 && server.product.status.is_none()
                 && !self.subject.instances[server.node].hints.tell_primary()
         };
         // Sentinels that disagree explain any later obstacle, and its own advice would mislead.
         let discord = formation.discord.clone();
         let explained = |obstacle| discord.clone().map_or(obstacle, Obstacle::new);
+        if data[0].has_queue() {
+            self.create_queue(&data, &formation)?;
+        }
         if formation.shards.is_empty() && data.iter().all(is_asked) {
             formation.primary = Some(self.only_primary(&primaries, &data).map_err(explained)?);
         }
         self.find_route(&mut formation).map_err(explained)?;
+        if !data.iter().all(is_asked) {
+            formation.is_primary_told = self.await_told_primary(&data)?;
+        }
         if let Some(primary) = formation.primary {
             for server in data.iter().filter(|server| server.node != primary) {
                 if !self.has_trial_write(server, &formation) {
@@ -107,14 +112,65 @@ impl Watch<'_> {
         }
     }
 
-    fn only_primary(&self, primaries: &[&Server], data: &[Server]) -> Result<usize, Obstacle> {
+    /// Returns the primaries, and gives their roles to the members that hold no data.
+    fn ask_for_roles(&mut self, formation: &mut Formation) -> Result<Vec<Server>, Obstacle> {
+        let (all, mut primaries) = (formation.servers.clone(), Vec::new());
+        for server in formation.servers.iter_mut().filter(|server| server.role == NodeRole::Data) {
+            match self.log_in(server, &all)? {
+                Some(Role::Primary | Role::ReadOnlyPrimary) => primaries.push(server.clone()),
+                Some(Role::Arbiter) => server.role = NodeRole::Arbiter,
+                Some(Role::Relay) => server.role = NodeRole::Service,
+                None if self.world.state(server.node).lacks_health => {
+                    return Err(self.obstacle(server.node, "is not healthy"));
+                }
+                _ => {}
+            }
+        }
+        if formation.with_role(NodeRole::Data).is_empty() {
+            let what = "stores no data, and neither does any other node of its kind. NATS does so only with JetStream (`--jetstream`)";
+            let first = &with_role(&all, NodeRole::Data)[0];
+            self.without_data.insert(first.product.name.clone());
+            return Err(self.obstacle(first.node, what));
+        }
+        Ok(primaries)
+    }
+
+    /// A queue gets its members when it is created, so all nodes must have joined the cluster by then.
+    fn create_queue(&mut self, data: &[Server], formation: &Formation) -> Result<(), Obstacle> {
+        let protocol = data[0].protocol().expect("a server with a queue has a protocol");
+        let servers: Vec<_> = data.iter().map(|server| self.address(server)).collect();
+        let client =
+            |account: &Account| Settings { servers: servers.clone(), ..account.settings(protocol.clone()) };
+        let written = self.write_at(&data[0], &formation.servers, &client);
+        let refusal = |watch: &Self, why: Failure| {
+            watch.obstacle(data[0].node, &format!("takes no write: {}", why.reason))
+        };
+        let account = written.map_err(|why| refusal(self, why))?;
+        for server in data {
+            self.accounts.insert((server.node, server.port), account.clone());
+            if !self.has_trial_write(server, formation) {
+                let what = format!("is not in one cluster with {}. {HOW_TO_SET_UP}", self.name(data[0].node));
+                return Err(self.obstacle(server.node, &what));
+            }
+        }
+        let append = Request::Perform(trial(Action::Append("1".to_owned())));
+        self.world
+            .request(self.clients.start, client(&account), append)
+            .map(drop)
+            .map_err(|why| refusal(self, why))
+    }
+
+    fn only_primary(&self, primaries: &[Server], data: &[Server]) -> Result<usize, Obstacle> {
         match primaries {
             [primary] => Ok(primary.node),
-            [] => Err(self.obstacle(data[0].node, "is not the primary, and neither is any other node")),
+            [] => Err(self.obstacle(
+                data[0].node,
+                &format!("is not the primary, and neither is any other node. {HOW_TO_SET_UP}"),
+            )),
             several => Err(Obstacle::new(format!(
-                "{} each act as a primary{}. Give those that do not belong to the cluster `x-firedrill: {{role: service}}`. If \
-                 they are replicas that accept writes, make them read-only, or let `status` tell their roles",
-                self.names(several.iter().copied()),
+                "{} each act as a primary{}. {HOW_TO_SET_UP}. Give those that do not belong to it \
+                 `x-firedrill: {{role: service}}`. If they are replicas that accept writes, make them read-only, or let `status` tell their roles",
+                self.names(several),
                 self.subject.cause_of_several_primaries()
             ))),
         }

@@ -1,53 +1,20 @@
 //! Finds the login of a server by trying the passwords that the project gives to its own containers.
 
+use super::accounts::{
+    Account, in_configuration, in_options, in_pairs, in_urls_and_statements, in_variables,
+};
 use super::{Obstacle, Server, Watch};
+use crate::discovery::NodeRole;
+use crate::discovery::certificates::Texts;
 use firedrill_binary::Running;
-use firedrill_clients::{self as clients, Address, Cause, Login, Reply, Request, Role, Settings};
+use firedrill_clients::tls::Tls;
+use firedrill_clients::{self as clients, Address, Cause, Failure, Reply, Request, Role};
 use firedrill_servers::{Logins, Protocol, Purpose};
 use firedrill_terms::CompactSort;
-use regex_lite::Regex;
-use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
 /// A larger file is no configuration.
 const FILE_MAX: usize = 1 << 20;
 const FILES_MAX: usize = 16;
-
-/// Empty texts select the protocol's administrator and its default database.
-#[derive(Clone, Default)]
-pub(super) struct Account {
-    pub(super) user: String,
-    pub(super) password: String,
-    database: String,
-    /// Where the password stands, as `the variable REDIS_PASSWORD`.
-    origin: String,
-}
-
-impl Account {
-    pub(super) fn login(&self) -> Login {
-        Login { user: self.user.clone(), password: self.password.clone() }
-    }
-
-    pub(super) fn settings(&self, protocol: clients::Protocol) -> Settings {
-        let has_names = matches!(protocol, clients::Protocol::Postgresql | clients::Protocol::Mysql);
-        let database = Some(self.database.clone()).filter(|name| has_names || name.parse::<u32>().is_ok());
-        Settings { login: self.login(), database: database.unwrap_or_default(), ..Settings::new(protocol) }
-    }
-
-    /// Whether it is an ordinary user with a database of its own, as `MYSQL_USER` and `MYSQL_DATABASE` create one.
-    pub(super) fn is_of_application(&self) -> bool {
-        !["", "root"].contains(&&*self.user) && !self.database.is_empty()
-    }
-
-    /// Continues the sentence "Clients log in".
-    pub(super) fn in_words(&self) -> String {
-        let user = if self.user.is_empty() { String::new() } else { format!("as `{}` ", self.user) };
-        match self.password.is_empty() {
-            true => format!("{user}without a password"),
-            false => format!("{user}with the password from {}", self.origin),
-        }
-    }
-}
 
 impl Server {
     pub(in crate::discovery) fn protocol(&self) -> Option<clients::Protocol> {
@@ -56,80 +23,31 @@ impl Server {
             Purpose::Store(Protocol::Postgresql) => Some(clients::Protocol::Postgresql),
             Purpose::Store(Protocol::Mysql) => Some(clients::Protocol::Mysql),
             Purpose::Store(Protocol::Etcd) => Some(clients::Protocol::Etcd),
+            Purpose::Store(Protocol::Mongodb) => Some(clients::Protocol::Mongodb),
+            Purpose::Store(Protocol::Nats) => Some(clients::Protocol::Nats),
+            Purpose::Store(Protocol::Amqp) => Some(clients::Protocol::Amqp),
+            Purpose::Store(Protocol::Zookeeper) => Some(clients::Protocol::Zookeeper { syncs: true }),
+            Purpose::Store(Protocol::Consul) => Some(clients::Protocol::Consul),
+            Purpose::Store(Protocol::Bolt) => Some(clients::Protocol::Bolt),
             _ => None,
         }
     }
-}
 
-/// Pairs `X_PASSWORD` with `X_USER` and `X_DATABASE`, as the official images and those of Bitnami name them.
-fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logins]) -> Vec<Account> {
-    let account = |(name, value): (&String, &String)| {
-        let ends = ["PASSWORD", "PASSWD", "PASS", "_AUTH"];
-        let prefix = ends
-            .iter()
-            .find_map(|end| name.strip_suffix(end))
-            .filter(|it| !it.contains("EMPTY") && !it.contains("RANDOM"));
-        let stem = &name[..name.rfind('_').map_or(0, |at| at + 1)];
-        let prefix = prefix.or(places.iter().any(|it| it.password_variables.contains(name)).then_some(stem));
-        let is_user = places.iter().any(|it| it.user_variables.contains(name));
-        let (prefix, password) =
-            prefix.map(|it| (it, value.clone())).or(is_user.then(|| (stem, String::new())))?;
-        let beside = |ends: [&str; 2]| {
-            ends.iter().find_map(|end| variables.get(&format!("{prefix}{end}"))).cloned().unwrap_or_default()
-        };
-        let origin = format!("the variable {name}");
-        Some(Account {
-            user: if is_user { value.clone() } else { beside(["USER", "USERNAME"]) },
-            password,
-            database: beside(["DB", "DATABASE"]),
-            origin,
-        })
-    };
-    variables.iter().filter_map(account).collect()
-}
-
-/// Reads the options that the folders of servers name, in the forms `option value`, `option: value` and `option=value`.
-fn in_options(text: &str, origin: &str, places: &[&Logins]) -> Vec<Account> {
-    let account = |line: &str| {
-        let (option, value) = line.trim().split_once([' ', '\t', ':', '='])?;
-        let password = value.trim_start_matches([' ', '\t', ':', '=']).trim_matches(['"', '\'']).to_owned();
-        let is_named = places.iter().flat_map(|it| &it.password_options).any(|own| own == option);
-        is_named.then(|| Account { password, origin: origin.to_owned(), ..Account::default() })
-    };
-    text.lines().filter_map(account).collect()
-}
-
-/// Divides a line with a mapping in YAML's flow style into its entries. Any other line stays whole.
-fn entries_of(line: &str) -> Vec<&str> {
-    let is_flow = line.trim_end().ends_with('}') && line.contains(": {");
-    let mut quote = None;
-    let is_separator = |letter: char| {
-        if matches!(letter, '"' | '\'') && quote.is_none_or(|open| open == letter) {
-            quote = quote.xor(Some(letter));
-        }
-        is_flow && quote.is_none() && matches!(letter, '{' | '}' | ',')
-    };
-    line.split(is_separator).collect()
-}
-
-/// Reads `requirepass` and the users of Redis, and `username` and `password` of Patroni.
-fn in_configuration(text: &str, origin: &str) -> Vec<Account> {
-    static LINE: LazyLock<Regex> = LazyLock::new(|| {
-        let pattern = r#"(?i)^\s*(?:(requirepass|masterauth|sentinel auth-pass \S+|password|username)(?:\s*:\s+|\s+)|user\s+(\S+).*?\s>)(?:"(.*?)"|'(.*?)'|(\S+))"#;
-        Regex::new(pattern).expect("it is valid")
-    });
-    let (mut user, mut accounts) = (String::new(), Vec::new());
-    for found in text.lines().flat_map(entries_of).filter_map(|line| LINE.captures(line)) {
-        let group = |at: usize| found.get(at).map(|group| group.as_str().to_owned());
-        let value = (3..=5).find_map(group).unwrap_or_default();
-        if group(1).is_some_and(|key| key == "username") {
-            user = value;
-        } else {
-            let user = group(2).unwrap_or_else(|| std::mem::take(&mut user));
-            accounts.push(Account { user, password: value, origin: origin.to_owned(), ..Account::default() });
-        }
+    /// Whether its primary is the leader of a queue, which the clients must create first.
+    pub(super) fn has_queue(&self) -> bool {
+        matches!(self.product.purpose, Purpose::Store(Protocol::Nats | Protocol::Amqp))
     }
-    accounts
+}
+
+/// Returns the words of a text that end in one of these ways.
+fn paths_in(text: &str, endings: &[&str]) -> Vec<String> {
+    let words = text.split([' ', '\t', '\n', '\r', '"', '\'', '=', ',', ';']);
+    words.filter(|word| endings.iter().any(|end| word.ends_with(end))).map(str::to_owned).collect()
+}
+
+/// Whether a client with TLS has met a server that speaks it too.
+fn has_met_tls(failure: &Failure) -> bool {
+    failure.cause == Cause::Denied && !["not in TLS", "no TLS"].iter().any(|it| failure.reason.contains(it))
 }
 
 impl Watch<'_> {
@@ -142,7 +60,56 @@ impl Watch<'_> {
         String::from_utf8(self.world.read_file(node, &path).filter(|bytes| bytes.len() <= FILE_MAX)?).ok()
     }
 
-    fn accounts_of(&mut self, Server { node, process, .. }: &Server) -> Vec<Account> {
+    /// Returns the configuration files that a server's command line or its folder names, and those that they include.
+    fn configuration_of(&mut self, Server { node, process, product, .. }: &Server) -> Texts {
+        let named_in = |text: &str| paths_in(text, &[".conf", ".acl", ".yml", ".yaml", ".cnf", ".cfg"]);
+        let (mut paths, mut texts) = (named_in(&process.arguments.join(" ")), Texts::new());
+        paths.extend(product.logins.files.clone());
+        while let Some(path) = paths.get(texts.len()).filter(|_| texts.len() < FILES_MAX).cloned() {
+            let text = self.text_of(*node, process, &path).unwrap_or_default();
+            let includes =
+                text.lines().filter(|line| line.starts_with("include ") || line.starts_with("aclfile "));
+            paths.extend(includes.flat_map(named_in));
+            texts.push((path, text));
+        }
+        texts
+    }
+
+    /// Returns the ways to speak TLS with a server. An image or a job may have made certificates that the deployment's files lack.
+    pub(super) fn ways_of_tls(&mut self, server: &Server) -> Vec<(Tls, Option<String>)> {
+        let mut settings = server.process.arguments.clone();
+        settings.extend(server.process.environment.values().cloned());
+        settings.extend(self.configuration_of(server).into_iter().map(|(_, text)| text));
+        let mut paths = paths_in(&settings.join("\n"), &[".pem", ".crt", ".cer", ".key"]);
+        let folder =
+            paths.first().and_then(|path| path.rsplit_once('/')).map_or(".", |(folder, _)| folder).to_owned();
+        let usual =
+            "ca.crt ca.pem client.crt client.key client.pem client-cert.pem client-key.pem".split(' ');
+        paths.extend(usual.map(|name| format!("{folder}/{name}")));
+        let read = |path: String| Some((path.clone(), self.text_of(server.node, &server.process, &path)?));
+        let texts = paths.into_iter().filter_map(read).collect();
+        let mut certificates = self.subject.certificates.clone();
+        certificates.add(&texts);
+        certificates.ways()
+    }
+
+    /// Returns the logins that only the deployment's applications or its scripts name.
+    fn accounts_of_others(&self, server: &Server) -> Vec<Account> {
+        let (logins, mut accounts) = (&server.product.logins, Vec::new());
+        for (name, value) in self.subject.instances.iter().flat_map(|it| &it.environment) {
+            accounts.extend(in_urls_and_statements(value, &format!("the variable {name}"), &logins.schemes));
+        }
+        for (name, text) in &self.subject.texts {
+            accounts.extend(
+                [in_urls_and_statements(text, name, &logins.schemes), in_options(text, name, &[logins])]
+                    .concat(),
+            );
+        }
+        accounts
+    }
+
+    fn accounts_of(&mut self, server: &Server) -> Vec<Account> {
+        let Server { node, process, .. } = server;
         // Entry points remove some variables before they start the server, and add others.
         let mut variables = process.environment.clone();
         variables.extend(self.subject.instances[*node].environment.clone());
@@ -156,26 +123,11 @@ impl Watch<'_> {
         }
         // A proxy gets the variables of its database, so the places of all servers count in each container.
         let places: Vec<&Logins> = self.subject.catalog.products().iter().map(|it| &it.logins).collect();
-        let in_text = |text: &str, origin: &str| {
-            [in_configuration(text, origin), in_options(text, origin, &places)].concat()
-        };
         let mut accounts = in_variables(&variables, &places);
-        accounts.extend(in_text(&process.arguments.join(" ").replace(" --", "\n"), "the command line"));
-        let is_configuration =
-            |word: &&str| [".conf", ".acl", ".yml", ".yaml"].iter().any(|end| word.ends_with(end));
-        let named_in = |text: &str| {
-            text.split([' ', '"']).filter(is_configuration).map(str::to_owned).collect::<Vec<_>>()
-        };
-        let mut paths = named_in(&process.arguments.join(" "));
-        for at in 0..FILES_MAX {
-            let Some(path) = paths.get(at).cloned() else { break };
-            let text = self.text_of(*node, process, &path).unwrap_or_default();
-            accounts.extend(in_text(&text, &path));
-            paths.extend(
-                text.lines()
-                    .filter(|line| line.starts_with("include ") || line.starts_with("aclfile "))
-                    .flat_map(named_in),
-            );
+        let command_line = ("the command line".to_owned(), process.arguments.join(" ").replace(" --", "\n"));
+        for (origin, text) in [command_line].into_iter().chain(self.configuration_of(server)) {
+            accounts.extend([in_configuration(&text, &origin), in_options(&text, &origin, &places)].concat());
+            accounts.extend(in_pairs(if server.has_queue() { &text } else { "" }, &origin, &variables));
         }
         accounts
     }
@@ -193,9 +145,12 @@ impl Watch<'_> {
         let as_administrator =
             |it: &Account| Account { user: String::new(), database: String::new(), ..it.clone() };
         let mut accounts: Vec<Account> = Vec::new();
-        for mut account in
-            [Account::default()].into_iter().chain(found.iter().map(as_administrator)).chain(found.clone())
-        {
+        // An application's URL for a proxy has the scheme of the database.
+        let database = all.iter().find(|it| it.role == NodeRole::Data && server.role == NodeRole::Proxy);
+        let own =
+            [Account::default()].into_iter().chain(found.iter().map(as_administrator)).chain(found.clone());
+        for mut account in own.chain(self.accounts_of_others(database.unwrap_or(server))) {
+            account.tls = self.account(server).tls;
             self.passwords.insert(account.password.clone());
             if let Some(password) = &hints.password {
                 (account.password, account.origin) = (password.clone(), "`x-firedrill`".to_owned());
@@ -203,9 +158,16 @@ impl Watch<'_> {
             let or_usual =
                 |found: String, usual: &String| if found.is_empty() { usual.clone() } else { found };
             account.user = hints.user.clone().unwrap_or(or_usual(account.user, &server.product.logins.user));
+            // A number selects a database of Redis, but no graph.
+            if server.product.logins.database.starts_with(clients::GRAPH) {
+                account.database.clear();
+            }
             account.database =
                 hints.database.clone().unwrap_or(or_usual(account.database, &server.product.logins.database));
-            if !accounts.iter().any(|it| (&it.user, &it.password) == (&account.user, &account.password)) {
+            if !accounts.iter().any(|it| {
+                (&it.user, &it.password, &it.database)
+                    == (&account.user, &account.password, &account.database)
+            }) {
                 accounts.push(account);
             }
         }
@@ -221,85 +183,84 @@ impl Watch<'_> {
         self.accounts.get(&(server.node, server.port)).cloned().unwrap_or_default()
     }
 
-    /// Logs in, and returns the server's role. A server whose protocol is unknown has none.
-    pub(super) fn log_in(&mut self, server: &Server, all: &[Server]) -> Result<Option<Role>, Obstacle> {
-        let Some(protocol) = server.protocol() else { return Ok(None) };
-        let known = self.accounts.remove(&(server.node, server.port));
-        let mut denial = String::new();
-        for account in known.map_or_else(|| self.candidates(server, all), |known| vec![known]) {
+    /// Tries these logins until one works, or until the server fails in a way that has nothing to do with them.
+    fn try_accounts(&mut self, server: &Server, accounts: Vec<Account>) -> Result<Option<Role>, Failure> {
+        let (Some(protocol), mut denial) = (server.protocol(), None) else { return Ok(None) };
+        for account in accounts {
             let request = Request::Role(self.address(server));
             match self.world.request(self.clients.start, account.settings(protocol.clone()), request) {
                 Ok(reply) => {
                     self.accounts.insert((server.node, server.port), account);
                     return Ok(if let Reply::Role(role, _) = reply { Some(role) } else { None });
                 }
-                Err(failure) if [Cause::Denied, Cause::Mistake].contains(&failure.cause) => {
-                    denial = failure.reason
+                Err(it)
+                    if [Cause::Denied, Cause::Mistake].contains(&it.cause) && !it.reason.contains("TLS") =>
+                {
+                    denial = Some(it)
                 }
-                Err(failure) => {
-                    return Err(self.obstacle(
-                        server.node,
-                        &format!("does not answer at port {}: {}", server.port, failure.reason),
-                    ));
-                }
+                Err(failure) => return Err(failure),
             }
         }
-        let hint = "Give the service `x-firedrill: {user: NAME, password: PASSWORD}`";
-        Err(self.obstacle(server.node, &format!("accepts no login that the project names: {denial}. {hint}")))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn logins(accounts: Vec<Account>) -> Vec<String> {
-        accounts.iter().map(|it| format!("{}:{}/{}", it.user, it.password, it.database)).collect()
+        Err(denial.expect("there is always a candidate"))
     }
 
-    #[test]
-    fn a_password_is_paired_with_the_user_of_its_prefix() {
-        let variables = "ALLOW_EMPTY_PASSWORD=yes MYSQL_DATABASE=shop MYSQL_PASSWORD=a MYSQL_ROOT_PASSWORD=b MYSQL_USER=app";
-        let variables = variables
-            .split(' ')
-            .filter_map(|pair| pair.split_once('='))
-            .map(|(name, value)| (name.into(), value.into()));
-        assert_eq!(logins(in_variables(&variables.collect(), &[])), ["app:a/shop", ":b/"]);
+    /// Tries the logins again inside TLS. The error is `None` unless the server speaks it.
+    fn try_with_tls(
+        &mut self,
+        server: &Server,
+        accounts: &[Account],
+    ) -> Result<Option<Role>, Option<Failure>> {
+        let (mut ways, mut refusal, mut at) = (self.ways_of_tls(server), None, 0);
+        while let Some(way) = ways.get(at) {
+            // A server may take the user's name from the certificate.
+            let name = way.0.identity.as_ref().and_then(|it| it.chain[0].common_name());
+            let named = name.map(|user| Account { user, password: String::new(), ..accounts[0].clone() });
+            let secured =
+                accounts.iter().cloned().chain(named).map(|it| Account { tls: Some(way.clone()), ..it });
+            match self.try_accounts(server, secured.collect()) {
+                Ok(role) => return Ok(role),
+                Err(it) if it.reason.contains("no authority") => {
+                    ways.iter_mut().for_each(|(tls, _)| tls.authorities = [].into());
+                    continue;
+                }
+                Err(failure) if has_met_tls(&failure) => refusal = Some(failure),
+                // A server that misses the client's certificate may just close the connection.
+                Err(it) if it.cause == Cause::Outage && !it.reason.contains("in time") => {}
+                Err(_) => break,
+            }
+            at += 1;
+        }
+        Err(refusal)
     }
 
-    #[test]
-    fn only_a_user_with_a_database_stands_for_the_application() {
-        let names = "DATABASE PASSWORD REPLICATION_PASSWORD REPLICATION_USER ROOT_PASSWORD USER";
-        let variables = names.split(' ').map(|name| (format!("MYSQL_{name}"), name.to_lowercase())).collect();
-        let mut accounts = in_variables(&variables, &[]);
-        accounts.retain(Account::is_of_application);
-        assert_eq!(logins(accounts), ["user:password/database"]);
-    }
-
-    #[test]
-    fn a_folder_names_further_variables_and_options() {
-        let mut places = Logins::default();
-        (places.user_variables, places.password_variables) =
-            (vec!["PG_USER".into()], vec!["KV_TOKEN".into()]);
-        places.password_options = vec!["token".into()];
-        let variables = [("KV_TOKEN", "a"), ("KV_USER", "app"), ("PG_DB", "shop"), ("PG_USER", "boss")];
-        let variables = variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
-        assert_eq!(logins(in_variables(&variables, &[&places])), ["app:a/", "boss:/shop"]);
-        assert!(in_variables(&variables, &[]).is_empty());
-        let text = "token b\n  token: \"c\"\ntoken=d\ntokens e\n# token f";
-        assert_eq!(logins(in_options(text, "", &[&places])), [":b/", ":c/", ":d/"]);
-    }
-
-    #[test]
-    fn a_login_in_flow_style_is_read_like_one_on_several_lines() {
-        let read = |text| logins(in_configuration(text, "a"));
-        let flow = read("superuser: {username: admin, password: 'a,b'}");
-        assert_eq!((flow.len(), flow), (1, read("superuser:\n  username: admin\n  password: 'a,b'")));
-    }
-
-    #[test]
-    fn configurations_of_redis_pika_and_patroni_give_their_logins() {
-        let text = "# requirepass no\r\nRequirePass \"a b\"\r\nuser app on >c ~* +@all\nrequirepass : d\n  username: boss\n  password: 'e'";
-        assert_eq!(logins(in_configuration(text, "")), [":a b/", "app:c/", ":d/", "boss:e/"]);
+    /// Logs in, and returns the server's role. A server whose protocol is unknown has none.
+    pub(super) fn log_in(&mut self, server: &Server, all: &[Server]) -> Result<Option<Role>, Obstacle> {
+        if server.protocol().is_none() {
+            return Ok(None);
+        }
+        let known = self.accounts.remove(&(server.node, server.port));
+        let accounts = known.clone().map_or_else(|| self.candidates(server, all), |known| vec![known]);
+        let failure = match self.try_accounts(server, accounts.clone()) {
+            Ok(role) => return Ok(role),
+            Err(failure) if known.is_some() || failure.cause == Cause::Down => failure,
+            Err(failure) => match self.try_with_tls(server, &accounts) {
+                Ok(role) => return Ok(role),
+                Err(refusal) => refusal.unwrap_or(failure),
+            },
+        };
+        let Failure { cause, reason } = failure;
+        let what = match cause {
+            _ if reason.contains("TLS certificate") => format!(
+                "cannot be used, because {reason}. Give the project a day on which it is valid, as in `x-firedrill: {{date: 2027-03-01}}`"
+            ),
+            _ if reason.contains("TLS") => format!(
+                "accepts no way to speak TLS that the project's files allow: {reason}. Mount a client's certificate and its key into a container"
+            ),
+            Cause::Denied | Cause::Mistake => format!(
+                "accepts no login that the project names: {reason}. Give the service `x-firedrill: {{user: NAME, password: PASSWORD}}`"
+            ),
+            _ => format!("does not answer at port {}: {reason}", server.port),
+        };
+        Err(self.obstacle(server.node, &what))
     }
 }

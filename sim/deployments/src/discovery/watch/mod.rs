@@ -1,12 +1,16 @@
 //! Watches the containers start, until they have formed a cluster that takes writes.
 //!
-//! In each round, `servers` sees what listens in the containers, `logins` finds a way into each server, `formation` asks them for
-//! their roles, and `route` finds the way that an application would take, from the first of the `proxies`. At the end, `observe`
-//! follows the roles during the run, and `questions` prepares its roll calls.
+//! In each round, `progress` runs the user's commands, `servers` sees what listens in the containers, `logins` tries the `accounts`
+//! at each server, `formation` asks them for their roles, and `route` finds the way that an application would take, from the first
+//! of the `proxies`. At the end, `observe` follows the roles during the run, `questions` prepares its roll calls, and `libraries`
+//! informs the client programs.
 
+mod accounts;
 mod formation;
+mod libraries;
 mod logins;
 mod observe;
+mod progress;
 mod proxies;
 mod questions;
 mod redis;
@@ -59,10 +63,13 @@ pub(crate) struct Watch<'a> {
     subject: &'a Subject,
     clients: Range<usize>,
     /// The login that has worked at each node and port.
-    accounts: BTreeMap<(usize, u16), logins::Account>,
+    accounts: BTreeMap<(usize, u16), accounts::Account>,
     passwords: &'a mut BTreeSet<String>,
     /// The nodes in which a known server has run. Patroni exits with 0 when it fails, and must not be taken for a job.
     have_served: BTreeSet<usize>,
+    progress: progress::Progress,
+    /// The names of the servers that have turned out to store nothing in this deployment.
+    without_data: BTreeSet<String>,
 }
 
 impl<'a> Watch<'a> {
@@ -73,7 +80,8 @@ impl<'a> Watch<'a> {
         clients: Range<usize>,
         passwords: &'a mut BTreeSet<String>,
     ) -> Self {
-        Watch { world, subject, clients, accounts: BTreeMap::new(), have_served: BTreeSet::new(), passwords }
+        let (accounts, have_served, progress, without_data) = Default::default();
+        Watch { world, subject, clients, accounts, have_served, passwords, progress, without_data }
     }
 }
 
@@ -106,7 +114,7 @@ impl Watch<'_> {
         let (mut seen, mut progress_at, mut stable) = (BTreeSet::new(), Duration::ZERO, None);
         activity::enter(Phase::Starting(vec!["the containers".to_owned()]));
         while self.world.wait(ROUND) && self.world.now() < limit + PATIENCE {
-            let (examined, now) = (self.check_containers().and_then(|()| self.examine()), self.world.now());
+            let (examined, now) = (self.examine_round(), self.world.now());
             match examined {
                 Ok(formation) => {
                     let starts: u32 =
@@ -115,9 +123,11 @@ impl Watch<'_> {
                         (starts, formation.primary, formation.flaws.clone(), formation.silent.clone());
                     let since =
                         stable.take().filter(|(before, _)| *before == state).map_or(now, |(_, since)| since);
+                    let news = formation.silent.iter().map(|node| self.last_news(*node)).max();
                     let is_complete = formation.flaws.is_empty() && formation.silent.is_empty();
-                    if now - since >= if is_complete { formation.timing.stable } else { FLAWED_FOR } {
-                        return Ok(formation);
+                    let wait = if is_complete { formation.timing.stable } else { FLAWED_FOR };
+                    if now >= since.max(news.unwrap_or_default()) + wait {
+                        return Ok(self.completed(formation));
                     }
                     stable = Some((state, since));
                 }
@@ -129,23 +139,41 @@ impl Watch<'_> {
                     if seen.insert(what.clone()) {
                         progress_at = now;
                     }
+                    let job = node.filter(|node| self.given_role(*node) == Some(NodeRole::Job));
+                    progress_at = progress_at.max(job.map(|node| self.last_news(node)).unwrap_or_default());
                     if is_final || now > limit.min(progress_at + PATIENCE) {
-                        let Obstacle { node, what, .. } = self
-                            .crash_loop()
-                            .filter(|_| !is_final)
-                            .unwrap_or(Obstacle { node, what, is_final });
-                        let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
-                        let (first, rest) = what.split_at(what.find(". ").unwrap_or(what.len()));
-                        let others = self.also_failing(node);
-                        return Err(format!(
-                            "{first}, {} s after the start of the containers{others}{rest}{log}",
-                            now.as_secs()
-                        ));
+                        return Err(self.failed_start(Obstacle { node, what, is_final }));
                     }
                 }
             }
         }
         Err(format!("the cluster kept restarting or changing its primary for {} s", START_WITHIN.as_secs()))
+    }
+
+    fn completed(&mut self, formation: Formation) -> Formation {
+        let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.is_surveyed();
+        let start_time = self.world.now();
+        let expiry =
+            formation.client.as_ref().filter(|_| is_wanted).and_then(|it| self.end_of_certificates(it));
+        Formation { start_time, expiry, ..formation }
+    }
+
+    fn examine_round(&mut self) -> Result<Formation, Obstacle> {
+        // A container may keep failing until the commands have formed the cluster.
+        let checked = self.check_containers();
+        if checked.as_ref().err().is_none_or(|obstacle| !obstacle.is_final) {
+            self.set_up()?;
+        }
+        checked.and_then(|()| self.examine())
+    }
+
+    fn failed_start(&mut self, last: Obstacle) -> String {
+        let Obstacle { node, what, .. } = self.crash_loop().filter(|_| !last.is_final).unwrap_or(last);
+        let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
+        let (first, rest) = what.split_at(what.find(". ").unwrap_or(what.len()));
+        let (others, seconds) = (self.also_failing(node), self.world.now().as_secs());
+        let note = self.subject.certificates.objection_to(self.subject.date()).unwrap_or_default();
+        format!("{first}, {seconds} s after the start of the containers{others}{rest}{log}{note}")
     }
 
     /// Returns the containers that have failed and not recovered, with the likeliest cause first. That is the one that failed first,

@@ -2,12 +2,12 @@
 //! steps of a failover.
 
 use super::redis::{CLUSTER_STATE, Followed, Member, sentinels_in};
-use super::{Formation, Server, Watch};
+use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::discovery::products;
 use crate::discovery::{Instance, Subject};
-use crate::programs::description::{Command, ProcessRole, Status};
-use crate::programs::{Mistake, Patterns, Variables, facts_of_role};
+use crate::programs::description::{Command, Event, ProcessRole, Status};
+use crate::programs::{Mistake, Patterns, Variables, facts_of_role, role_among};
 use crate::redis_text::{quoted, sentinel_log, with_notes};
 use firedrill_binary::{Deployment, Monitor, Program, Query};
 use firedrill_clients::Role;
@@ -22,6 +22,7 @@ type Facts = Vec<(Shard, Observation)>;
 const DATA_EVERY: Duration = Duration::from_millis(200);
 /// The answers of arbiters only choose the targets of faults, and show whether sentinels agree at the end.
 const ARBITER_EVERY: Duration = Duration::from_secs(2);
+const PRIMARY_WITHIN: Duration = Duration::from_secs(120);
 
 fn process_role(role: Option<NodeRole>) -> ProcessRole {
     match role {
@@ -85,6 +86,75 @@ fn cluster_log(
 }
 
 impl Watch<'_> {
+    /// Returns the patterns of a server's folder and of its hints.
+    fn patterns_of(&self, server: &Server) -> Result<BTreeMap<Event, String>, String> {
+        let mut patterns = products::steps(&server.product)?;
+        patterns.extend(self.subject.instances[server.node].hints.log.clone());
+        Ok(patterns)
+    }
+
+    /// Returns the last line in which a server has announced its role, and whether that is the primary's.
+    fn last_announcement(&self, server: &Server) -> Result<Option<(String, bool)>, String> {
+        let me = SocketAddrV4::new(self.subject.instances[server.node].address, server.port);
+        let patterns = Patterns::new(&self.patterns_of(server)?, me)?;
+        let is_primary = |line: &str| Some(patterns.role_in(line)? == firedrill_contract::Role::Primary);
+        let mut lines = self.world.last_start_lines(server.node, usize::MAX).into_iter();
+        Ok(lines.find_map(|line| is_primary(&line).map(|it| (line, it))))
+    }
+
+    fn status_of(&self, server: &Server) -> Result<Option<Monitor<Facts>>, String> {
+        let instance = &self.subject.instances[server.node];
+        let status = instance.hints.status.clone().or(products::status(&server.product)?);
+        Ok(status
+            .map(|it| monitor_of_status(instance, &it, Some(server.port), Some(server.role)))
+            .transpose()?)
+    }
+
+    /// Returns whether the log or the status of a data node shows the primary. It fails while those that the user has described do not.
+    pub(super) fn await_told_primary(&mut self, data: &[Server]) -> Result<bool, Obstacle> {
+        for server in data {
+            let has_pattern =
+                self.patterns_of(server).map_err(Obstacle::in_folder)?.contains_key(&Event::Primary);
+            let is_primary = match self.status_of(server).map_err(Obstacle::in_folder)? {
+                Some(Monitor { query, read, .. }) => {
+                    self.world.ask(server.node, query).is_some_and(|(succeeded, reply)| {
+                        role_among(&read(succeeded, &reply)) == Some(firedrill_contract::Role::Primary)
+                    })
+                }
+                None => false,
+            };
+            if is_primary
+                || has_pattern
+                    && self.last_announcement(server).map_err(Obstacle::in_folder)?.is_some_and(|it| it.1)
+            {
+                return Ok(true);
+            }
+        }
+        // Stored drills may rely on a primary that appears only with the load.
+        let is_hinted = data.iter().any(|it| self.subject.instances[it.node].hints.tell_primary());
+        let what = "has not announced that it is the primary, and neither has any other node. Compare `log` and `status` with its output";
+        let must_wait = is_hinted && (!self.subject.is_surveyed() || self.world.now() < PRIMARY_WITHIN);
+        if must_wait { Err(self.obstacle(data[0].node, what)) } else { Ok(false) }
+    }
+
+    /// Follows a server by its hints, which a pod gets only after it has started.
+    fn follow_late(&mut self, server: &Server) -> Result<(), String> {
+        let me = SocketAddrV4::new(self.subject.instances[server.node].address, server.port);
+        let (patterns, monitors) =
+            (Patterns::new(&self.patterns_of(server)?, me)?, Vec::from_iter(self.status_of(server)?));
+        self.world.observe(server.node, Box::new(move || patterns.log()), monitors);
+        self.repeat_announcement(server)
+    }
+
+    fn repeat_announcement(&mut self, server: &Server) -> Result<(), String> {
+        if self.patterns_of(server)?.contains_key(&Event::Primary) {
+            self.last_announcement(server)?
+                .into_iter()
+                .for_each(|(line, _)| self.world.repeat_line(server.node, &line));
+        }
+        Ok(())
+    }
+
     pub(crate) fn observe(&mut self, formation: &Formation) -> Result<(), String> {
         for (node, instance) in self.subject.instances.iter().enumerate() {
             let role = self.subject.nodes[node].role;
@@ -95,6 +165,9 @@ impl Watch<'_> {
             let is_known =
                 |server: &Server| matches!(server.product.purpose, Purpose::Store(_) | Purpose::Sentinel);
             let Some(server) = main.filter(|it| is_known(it) && !instance.hints.tell_primary()) else {
+                main.filter(|_| self.subject.is_in_pods)
+                    .map(|server| self.follow_late(server))
+                    .transpose()?;
                 continue;
             };
             if role == NodeRole::Arbiter {
@@ -108,6 +181,7 @@ impl Watch<'_> {
             };
             let monitors = monitor.into_iter().chain(self.monitor_of_sentinel(node, formation)).collect();
             self.world.observe(node, log, monitors);
+            self.repeat_announcement(server)?;
         }
         self.prepare_roll_calls(formation)?;
         // The first answers must come before the first fault looks for the primary.
@@ -184,7 +258,11 @@ impl Watch<'_> {
                 read: Box::new(move |_, reply| read(reply).unwrap_or_default()),
             });
         }
-        let protocol = server.protocol().filter(|_| server.product.purpose != Purpose::Sentinel)?;
+        let tells_role =
+            !matches!(server.product.purpose, Purpose::Sentinel | Purpose::Store(Protocol::Amqp));
+        // The arbiters of a database that speak its own protocol have no leader to tell.
+        let is_witness = server.role == NodeRole::Arbiter && !server.product.can_coordinate;
+        let protocol = server.protocol().filter(|_| tells_role && !is_witness)?;
         let (role, settings) = (process_role(Some(server.role)), self.account(server).settings(protocol));
         let every = if role == ProcessRole::Data { DATA_EVERY } else { ARBITER_EVERY };
         let read =

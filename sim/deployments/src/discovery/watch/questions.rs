@@ -59,13 +59,18 @@ impl Watch<'_> {
             let settings = Settings { servers: vec![self.address(server)], ..settings };
             let write = Operation {
                 key: format!("firedrill-way-{}", server.node),
-                action: Action::Write("1".to_owned()),
+                action: if matches!(settings.protocol, Protocol::Amqp) {
+                    Action::Append
+                } else {
+                    Action::Write
+                }("1".to_owned()),
             };
             let way = Way::Connect(settings, Request::Perform(write));
             let flaw = "does not lead a new client to the primary";
             let mut question = Question::new(server.node, way, flaw, |_| Answer::Counted(0));
             // Clients behind a proxy need not be able to reach the address that a sentinel names.
-            question.needs_answer = server.role == NodeRole::Proxy || formation.route == Route::Sentinels;
+            question.needs_answer = server.role != NodeRole::Arbiter
+                || matches!(formation.route, Route::Sentinels | Route::Routers);
             question
         };
         let client = formation.client.iter().filter(|_| formation.route == Route::Proxies);
@@ -81,6 +86,15 @@ impl Watch<'_> {
             };
             Some(question(&sentinel, self.account(primary.as_ref()?).settings(protocol)))
         };
-        through_proxies.chain(sentinels_in(formation).into_iter().filter_map(through_sentinel)).collect()
+        let through_sentinels = sentinels_in(formation).into_iter().filter_map(through_sentinel);
+        let routing = formation.client.iter().filter(|_| formation.route == Route::Routers);
+        let routers = formation.with_role(NodeRole::Arbiter);
+        let through_routers =
+            routing.flat_map(|client| routers.iter().map(|it| question(it, client.clone())));
+        // The copies of a queue cannot be compared, so each member must at least pass a write on.
+        let brokers = formation.with_role(NodeRole::Data).into_iter().filter(Server::has_queue);
+        let through_brokers =
+            brokers.filter_map(|it| Some(question(&it, self.account(&it).settings(it.protocol()?))));
+        through_proxies.chain(through_sentinels).chain(through_routers).chain(through_brokers).collect()
     }
 }

@@ -1,7 +1,8 @@
 //! Finds the way that an application would take to the data, and sends the clients along it.
 
+use super::accounts::Account;
 use super::formation::trial;
-use super::logins::Account;
+use super::libraries::library_without_servers;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::products;
@@ -9,9 +10,10 @@ use crate::discovery::{HOW_TO_NAME_HOST, NodeRole, Subject};
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program, Running};
-use firedrill_clients::{Action, Address, Cause, Failure, Protocol, Request, Settings};
+use firedrill_clients::{Action, Address, Cause, Failure, Login, Protocol, Request, Settings};
 use firedrill_servers::{Product, Purpose};
 use std::ops::Range;
+use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Route {
@@ -19,6 +21,8 @@ pub(crate) enum Route {
     #[default]
     Direct,
     Sentinels,
+    /// The clients follow the routing table of the arbiters.
+    Routers,
     Proxies,
     /// The project's hints or the server's folder describe the client.
     Hinted,
@@ -70,7 +74,7 @@ impl Watch<'_> {
     }
 
     /// Writes with the first login that may, and remembers it for this server. The function gives the client for a login.
-    fn write_at(
+    pub(super) fn write_at(
         &mut self,
         server: &Server,
         all: &[Server],
@@ -78,7 +82,8 @@ impl Watch<'_> {
     ) -> Result<Account, Failure> {
         let known = self.account(server);
         let denial = match self.write(&client(&known)) {
-            Err(failure) if failure.cause == Cause::Denied => failure,
+            // An account of NATS without JetStream gets no answer at all.
+            Err(failure) if failure.cause == Cause::Denied || server.has_queue() => failure,
             result => return result.map(|()| known),
         };
         let account = self
@@ -125,17 +130,22 @@ impl Watch<'_> {
         }
         match &described_client(self.subject, Some(&first.product)).map_err(Obstacle::in_folder)? {
             Some(ClientProgram::BuiltIn(client)) => return self.follow_hint(client, formation),
-            Some(_) => (formation.route, formation.client, formation.login) = (Route::Hinted, None, None),
+            Some(program) if formation.client.is_none() || library_without_servers(program).is_none() => {
+                // The program only learns about the sentinels, so they need not work for the built-in client.
+                _ = self.prefer_sentinels(formation);
+                (formation.route, formation.login) = (Route::Hinted, None);
+            }
             None if formation.client.is_none() => {
                 let what = "runs a server that no built-in client knows. Give the project `x-firedrill: {client: ...}`";
                 return Err(Obstacle { node: None, is_final: true, ..self.obstacle(first.node, what) });
             }
-            None => {
+            _ => {
                 self.prefer_proxies(first, formation)?;
                 if formation.route == Route::Proxies {
                     self.prefer_application_login(first, formation);
                 }
                 self.prefer_sentinels(formation)?;
+                self.prefer_routers(formation)?;
                 formation.bypassed.extend(self.bypassed_address());
             }
         }
@@ -177,12 +187,15 @@ impl Watch<'_> {
             } else {
                 self.account(sentinel).login()
             };
+            login.tls = login.tls.take().or(self.account(sentinel).login().tls);
         }
         formation.route =
             if is_http && !settings.servers.is_empty() { Route::Application } else { Route::Hinted };
         if settings.servers.is_empty() {
             settings.servers = self.addresses(&servers);
         }
+        let given_tls = settings.login.tls.take();
+        let found_tls = formation.client.as_ref().filter(|_| !is_http).and_then(|it| it.login.tls.clone());
         match formation
             .client
             .take()
@@ -194,6 +207,7 @@ impl Watch<'_> {
             Some(found) => settings.login = found.login,
             None => formation.login = None,
         }
+        settings.login.tls = given_tls.or(found_tls);
         let appends = matches!(&settings.protocol, Protocol::Http(api) if !api.contains_key("write"));
         let action = if appends { Action::Append } else { Action::Write }("1".to_owned());
         let written =
@@ -206,6 +220,22 @@ impl Watch<'_> {
                 it.reason
             ))
         })
+    }
+
+    /// A proxy may speak TLS although its database does not, or the reverse.
+    fn choose_encryption(&mut self, proxy: &Server, all: &[Server], client: &dyn Fn(&Account) -> Settings) {
+        let (known, place) = (self.account(proxy), (proxy.node, proxy.port));
+        let has_certificates = self.subject.certificates.first_to_expire(Default::default()).is_some();
+        if known.tls.is_none() && !has_certificates || self.write(&client(&known)).is_ok() {
+            return;
+        }
+        for tls in [None].into_iter().chain(self.ways_of_tls(proxy).into_iter().map(Some)) {
+            self.accounts.insert(place, Account { tls, ..known.clone() });
+            if self.write_at(proxy, all, client).is_ok() {
+                return;
+            }
+        }
+        self.accounts.insert(place, known);
     }
 
     /// Finds the port of a proxy that leads to the primary. A port that also leads to replicas fails within one write for each node.
@@ -228,6 +258,7 @@ impl Watch<'_> {
                 servers: vec![address.clone()],
                 ..account.settings(protocol.clone())
             };
+            self.choose_encryption(&proxy, &formation.servers, &client);
             let mut rounds = 0..formation.with_role(NodeRole::Data).len();
             match rounds.try_for_each(|_| self.write_at(&proxy, &formation.servers, &client).map(drop)) {
                 Ok(()) => return Ok((proxy.clone(), client(&self.account(&proxy)))),
@@ -294,9 +325,57 @@ impl Watch<'_> {
         })
     }
 
+    fn prefer_routers(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
+        let routers = formation.with_role(NodeRole::Arbiter);
+        let client = formation.client.as_mut().filter(|it| matches!(it.protocol, Protocol::Bolt));
+        let (Route::Direct, Some(client), Some(first)) = (formation.route, client, routers.first()) else {
+            return Ok(());
+        };
+        (client.protocol, client.servers, formation.route) =
+            (Protocol::BoltRouting, self.addresses(&routers), Route::Routers);
+        self.write(client).map_err(|it| {
+            let what = format!(
+                "has a routing table with which clients cannot write ({}){HOW_TO_NAME_HOST}",
+                it.reason
+            );
+            self.obstacle(first.node, &what)
+        })
+    }
+
+    /// Returns the data nodes' own login if they refuse that of the clients, which may have its own users or TLS.
+    fn login_for_copies(&mut self, client: &Settings, formation: &Formation) -> Option<Login> {
+        let node =
+            formation.with_role(NodeRole::Data).into_iter().find(|it| Some(it.node) == formation.primary)?;
+        let [own, used] = [&self.account(&node).login(), &client.login]
+            .map(|it| (it.user.clone(), it.password.clone(), it.tls.is_some()));
+        let read = Request::ReadAt(self.address(&node), trial(Action::Read));
+        let is_other = own != used && !matches!(client.protocol, Protocol::Http(_));
+        (is_other && self.world.request(self.clients.start, client.clone(), read).is_err())
+            .then(|| self.account(&node).login())
+    }
+
+    /// Returns the time at which the first certificate expires that the clients meet or show. A client that trusts only one
+    /// certificate can write exactly if that one is in the server's chain.
+    pub(super) fn end_of_certificates(&mut self, client: &Settings) -> Option<Duration> {
+        let tls = client.login.tls.as_ref()?;
+        let mut ends = Vec::from_iter(tls.identity.iter().flat_map(|it| &it.chain).map(|it| it.not_after));
+        for (_, certificate) in self.subject.certificates.all() {
+            let mut client = client.clone();
+            client.login.tls.iter_mut().for_each(|tls| tls.authorities = [certificate.clone()].into());
+            ends.extend(self.write(&client).ok().map(|()| certificate.not_after));
+        }
+        ends.into_iter().min()
+    }
+
     /// Each client begins with another server. With proxies, all begin with the first, which the drill `proxy-lost` strikes.
     pub(crate) fn direct_clients(&mut self, formation: &Formation) {
-        let Some(settings) = formation.client.clone() else { return };
+        let product = &formation.with_role(NodeRole::Data)[0].product;
+        let described = described_client(self.subject, Some(product)).unwrap_or_default();
+        if let Some(program) = described.filter(|it| !matches!(it, ClientProgram::BuiltIn(_))) {
+            return self.inform_programs(&program, formation);
+        }
+        let Some(mut settings) = formation.client.clone() else { return };
+        settings.login.for_copies = self.login_for_copies(&settings, formation).map(Into::into);
         let (rotates, reads_copies) =
             (formation.route != Route::Proxies, formation.route != Route::Application);
         self.world.set_clients(self.clients.clone(), settings, rotates, reads_copies);

@@ -43,8 +43,24 @@ impl Watch<'_> {
         let hinted = protocol.and_then(purpose_of).and_then(|purpose| catalog.imitation_of(purpose));
         match (catalog.by_process(&process.program, &process.arguments), hinted) {
             (Some(own), Some(hinted)) if [hinted.purpose, Purpose::Manager].contains(&own.purpose) => own,
-            (own, hinted) => hinted.or(own).or_else(|| catalog.by_port(ports)).unwrap_or_default(),
+            (_, Some(hinted)) => hinted,
+            (own, None) => {
+                let found = own.or_else(|| catalog.by_port(ports));
+                found.filter(|it| !self.is_described_by_hints(node, it)).unwrap_or_default()
+            }
         }
+    }
+
+    /// Whether the hints give a server its role, its port and a client of another protocol. Drills that were written before a server had
+    /// a built-in protocol rely on them, and the built-in client may not work there.
+    fn is_described_by_hints(&self, node: usize, product: &Product) -> bool {
+        let (hints, project) = (&self.subject.instances[node].hints, &self.subject.hints);
+        let of_client = project.built_in_client().and_then(|client| purpose_of(client.protocol));
+        matches!(product.purpose, Purpose::Store(protocol) if protocol > Protocol::Own)
+            && hints.role == Some(NodeRole::Data)
+            && hints.port.is_some()
+            && project.client.is_some()
+            && of_client != Some(product.purpose)
     }
 
     fn servers_in(&mut self, node: usize) -> Vec<Server> {
@@ -100,6 +116,9 @@ impl Watch<'_> {
             (None | Some(NodeRole::Data), _) if is_same_database(&server.product, tested) && is_meant => {
                 NodeRole::Data
             }
+            (Some(NodeRole::Arbiter), _) if is_same_database(&server.product, tested) && is_meant => {
+                NodeRole::Arbiter
+            }
             (_, Purpose::Sentinel) if tested.purpose == Purpose::Store(Protocol::Redis) => NodeRole::Arbiter,
             _ if needs_coordinator && (purpose == Purpose::Coordinator || server.product.can_coordinate) => {
                 NodeRole::Arbiter
@@ -109,7 +128,8 @@ impl Watch<'_> {
         }
     }
 
-    /// Chooses the kind of server that is tested: the one that hints name, the only one, or the only one with several nodes.
+    /// Chooses the kind of server that is tested: the one that hints name, or else one with several nodes. A store that
+    /// usually coordinates others comes last, and a cache after a database.
     fn tested_store(&self, servers: &[Server], needs_coordinator: bool) -> Result<Arc<Product>, Obstacle> {
         let is_named = self.subject.watched().any(|node| self.given_role(node) == Some(NodeRole::Data));
         let is_candidate = |server: &&Server| {
@@ -123,15 +143,26 @@ impl Watch<'_> {
             };
             can_hold_data && self.given_role(server.node) == is_named.then_some(NodeRole::Data)
         };
-        let mut stores: Vec<&Server> = servers.iter().filter(is_candidate).collect();
+        let stores: Vec<&Server> = servers.iter().filter(is_candidate).collect();
         let is_replicated = |server: &&Server| {
             stores.iter().any(|it| is_same_database(&it.product, &server.product) && it.node != server.node)
         };
-        if stores.iter().any(is_replicated) {
-            stores = stores.iter().copied().filter(is_replicated).collect();
-        }
-        let Some(first) = stores.first() else { return Err(self.no_store(servers)) };
-        match stores.iter().find(|other| !is_same_database(&other.product, &first.product)) {
+        let order = |it: &&&Server| {
+            let (product, is_alone) = (&it.product, !is_replicated(it));
+            let is_cache = is_alone && product.purpose == Purpose::Store(Protocol::Redis);
+            let protocol =
+                if let Purpose::Store(protocol) = product.purpose { protocol } else { Protocol::Own };
+            (
+                self.without_data.contains(&product.name),
+                is_alone,
+                product.can_coordinate,
+                it.has_queue(),
+                is_cache,
+                protocol,
+            )
+        };
+        let Some(first) = stores.iter().min_by_key(order) else { return Err(self.no_store(servers)) };
+        match stores.iter().find(|other| is_named && !is_same_database(&other.product, &first.product)) {
             None => Ok(first.product.clone()),
             Some(other) => Err(Obstacle::new(format!(
                 "{} are different databases, and a drill tests one. Give only the services of that one `x-firedrill: {{role: data}}`",

@@ -1,0 +1,57 @@
+//! Reads the small text files that a project gives to its containers, which may hold logins and certificates.
+
+use super::Plan;
+use crate::discovery::certificates::Texts;
+use firedrill_compose::Source;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
+
+const FILE_MAX: u64 = 256 << 10;
+/// A mounted folder may hold a whole application, so only the entries nearest to its top are looked at.
+const ENTRIES_MAX: usize = 1_000;
+const ENDINGS: [&str; 10] = ["cer", "cert", "cnf", "conf", "crt", "hcl", "json", "key", "pem", "sql"];
+
+fn files_below(top: &Path) -> Vec<PathBuf> {
+    let (mut folders, mut files, mut count) = (VecDeque::from([top.to_owned()]), Vec::new(), 0);
+    while let Some(folder) = folders.pop_front().filter(|_| count < ENTRIES_MAX) {
+        let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        for path in entries.collect::<BTreeSet<_>>() {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            count += 1;
+            if path.is_dir() && !name.starts_with('.') && name != "node_modules" {
+                folders.push_back(path);
+            } else if path.extension().is_some_and(|end| ENDINGS.iter().any(|own| end == *own)) {
+                files.push(path);
+            }
+        }
+    }
+    files
+}
+
+impl Plan {
+    pub(in crate::compose) fn texts(&self) -> Texts {
+        let (mut mounted, mut texts) = (BTreeSet::new(), BTreeMap::new());
+        for service in self.instances.iter().map(|instance| &instance.service) {
+            for mount in &service.mounts {
+                match &mount.source {
+                    Source::Bind { path } => _ = mounted.insert(path),
+                    Source::Content { text, .. } => _ = texts.insert(mount.target.clone(), text.clone()),
+                    _ => {}
+                }
+            }
+            let with_blocks = service.environment.iter().filter(|(_, value)| value.contains("-----BEGIN "));
+            texts
+                .extend(with_blocks.map(|(name, value)| {
+                    (format!("the variable {name} of {}", service.name), value.clone())
+                }));
+        }
+        let folder = self.project.files.first().and_then(|file| file.parent()).unwrap_or(Path::new(""));
+        for path in mounted.into_iter().flat_map(|top| [top.clone()].into_iter().chain(files_below(top))) {
+            if path.metadata().is_ok_and(|about| about.is_file() && about.len() <= FILE_MAX) {
+                let name = path.strip_prefix(folder).unwrap_or(&path).display().to_string();
+                texts.extend(std::fs::read_to_string(&path).ok().map(|text| (name, text)));
+            }
+        }
+        Vec::from_iter(texts)
+    }
+}

@@ -1,0 +1,60 @@
+//! Tells a client program what the discovery has found, in the variables that it reads.
+
+use super::{Formation, Route, Watch};
+use crate::programs::description::{ClientProgram, ShippedClient};
+use firedrill_clients::{Protocol, Settings};
+use std::collections::BTreeMap;
+
+/// Returns the library of a client that is to take the way which the discovery finds.
+pub(super) fn library_without_servers(client: &ClientProgram) -> Option<ShippedClient> {
+    match client {
+        ClientProgram::Shipped(library) => Some(*library),
+        ClientProgram::Own(own) => own
+            .library
+            .filter(|_| ["SERVERS", "MODE"].iter().all(|name| !own.environment.contains_key(*name))),
+        ClientProgram::BuiltIn(_) => None,
+    }
+}
+
+fn variables(client: &Settings, library: Option<ShippedClient>) -> BTreeMap<String, String> {
+    let servers = Vec::from_iter(client.servers.iter().map(ToString::to_string)).join(",");
+    let login = [
+        ("USERNAME", &client.login.user),
+        ("PASSWORD", &client.login.password),
+        ("DATABASE", &client.database),
+    ];
+    let mut all = BTreeMap::from(login.map(|(name, value)| (name, value.clone())));
+    if let Protocol::RedisSentinel { group, login } = &client.protocol {
+        all.extend([("GROUP", group.clone()), ("SENTINEL_USERNAME", login.user.clone())]);
+        all.extend([("SENTINELS", servers.clone()), ("SENTINEL_PASSWORD", login.password.clone())]);
+    }
+    if library.is_some() {
+        let mode = match client.protocol {
+            Protocol::RedisSentinel { .. } => "sentinel",
+            Protocol::RedisCluster => "cluster",
+            _ => "single",
+        };
+        all.extend([("SERVERS", servers), ("MODE", mode.to_owned())]);
+    }
+    if library == Some(ShippedClient::Postgresql) {
+        all.extend([("PGPASSWORD", client.login.password.clone()), ("PGDATABASE", client.database.clone())]);
+        all.insert("PGUSER", client.login.user.clone());
+    }
+    all.into_iter()
+        .filter(|(_, value)| !value.is_empty())
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect()
+}
+
+impl Watch<'_> {
+    /// The user's own variables take precedence.
+    pub(super) fn inform_programs(&mut self, program: &ClientProgram, formation: &Formation) {
+        let Some(client) = &formation.client else { return };
+        let library = library_without_servers(program).filter(|_| formation.route != Route::Hinted);
+        let mut variables = variables(client, library);
+        if let ClientProgram::Own(own) = program {
+            variables.retain(|name, _| !own.environment.contains_key(name));
+        }
+        self.world.set_client_variables(variables);
+    }
+}

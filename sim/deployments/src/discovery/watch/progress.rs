@@ -1,0 +1,103 @@
+//! Runs the commands that form a cluster, and tells for how long a container that may be a job deserves to be awaited.
+
+use super::{Obstacle, Watch};
+use firedrill_secrets::run::mask;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// A user would wait about this long for the servers before typing the first command.
+const SERVERS_WITHIN: Duration = Duration::from_secs(60);
+const COMMAND_WITHIN: Duration = Duration::from_secs(180);
+/// A longer `sleep` only keeps a container alive.
+const SLEEP_MAX: Duration = Duration::from_secs(300);
+/// A container that keeps showing news after this time is no job.
+const JOB_MAX: Duration = Duration::from_secs(600);
+
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The time of the first round.
+    began: Option<Duration>,
+    /// The number of the commands of `set_up` that have succeeded.
+    commands: usize,
+    /// For each node, the commands and lines that it has shown, and the time of its last news.
+    news: BTreeMap<usize, (BTreeSet<String>, Duration)>,
+}
+
+/// Returns the time that a command line of `sleep` waits.
+fn sleep_of(arguments: &[String]) -> Option<Duration> {
+    let [program, time] = arguments else { return None };
+    let (number, unit) = time.strip_suffix('m').map_or((time.trim_end_matches('s'), 1.0), |it| (it, 60.0));
+    let time = Duration::try_from_secs_f64(number.parse::<f64>().ok()? * unit).ok()?;
+    (program.rsplit('/').next() == Some("sleep") && time <= SLEEP_MAX).then_some(time)
+}
+
+impl Watch<'_> {
+    /// Fails until all commands of the hint `set_up` have succeeded. Each is repeated until it does.
+    pub(super) fn set_up(&mut self) -> Result<(), Obstacle> {
+        let (commands, now) = (&self.subject.hints.set_up, self.world.now());
+        let is_early = now < *self.progress.began.get_or_insert(now) + SERVERS_WITHIN;
+        if self.progress.commands == 0 && !commands.is_empty() && is_early {
+            self.servers()?;
+        }
+        while let Some(line) = commands.get(self.progress.commands) {
+            let (node, words) = self
+                .subject
+                .target_of(line)
+                .map_err(|why| Obstacle::in_folder(format!("x-firedrill.set_up: {why}")))?;
+            let words = match self.world.read_file(node, "/bin/sh") {
+                Some(_) => ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec(),
+                None => words.split_whitespace().map(str::to_owned).collect(),
+            };
+            let failure =
+                match self.world.run(node, self.subject.instances[node].command(words), COMMAND_WITHIN) {
+                    Some((true, _)) => None,
+                    Some((false, output)) => Some(format!(
+                        "fails with `{}`",
+                        mask(output.trim().lines().last().unwrap_or_default())
+                    )),
+                    None => Some("does not end".to_owned()),
+                };
+            if let Some(failure) = failure {
+                return Err(Obstacle::new(format!(
+                    "the command {} of `set_up` {failure}",
+                    self.progress.commands + 1
+                )));
+            }
+            self.progress.commands += 1;
+        }
+        Ok(())
+    }
+
+    /// Returns the time of the last news of a container that may end. News is a line or a command that differs in more than its
+    /// numbers, and a `sleep` counts until its end.
+    pub(super) fn last_news(&mut self, node: usize) -> Duration {
+        let now = self.world.now();
+        if !self.subject.instances[node].may_end {
+            return Duration::ZERO;
+        }
+        let commands =
+            self.world.running(node).into_iter().map(|it| (it.arguments.join(" "), sleep_of(&it.arguments)));
+        let lines = self.world.last_start_lines(node, 10).into_iter().map(|line| (line, None));
+        let is_early = now < self.progress.began.unwrap_or_default() + JOB_MAX;
+        let (seen, last) = self.progress.news.entry(node).or_default();
+        for (text, sleep) in commands.chain(lines).filter(|_| is_early) {
+            if seen.insert(text.replace(|letter: char| letter.is_ascii_digit() && sleep.is_none(), "")) {
+                *last = (*last).max(now + sleep.unwrap_or_default());
+            }
+        }
+        *last
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_short_sleep_is_work() {
+        let seconds =
+            |line: &str| sleep_of(&Vec::from_iter(line.split(' ').map(str::to_owned))).map(|it| it.as_secs());
+        assert_eq!(["sleep 90", "/bin/sleep 2m", "sleep 5s"].map(seconds), [Some(90), Some(120), Some(5)]);
+        assert_eq!(["sleep infinity", "sleep 3600", "echo 1", "sleep"].map(seconds), [None; 4]);
+    }
+}
