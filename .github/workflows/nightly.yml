@@ -23,7 +23,8 @@ jobs:
       - id: list
         shell: bash
         run: |
-          names=$(.ci/nightly --list | cut -d ' ' -f 1 | jq -Rcn '[inputs]')
+          # The real cluster needs cgroups v1, which these runners lack.
+          names=$(.ci/nightly --list | cut -d ' ' -f 1 | grep -vx kubelet | jq -Rcn '[inputs]')
           echo "steps=$names" >> "$GITHUB_OUTPUT"
       # An archive keeps the permissions and the times of the files.
       - run: tar -czf program.tar.gz target/packages/bin

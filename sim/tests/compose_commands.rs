@@ -282,8 +282,7 @@ secrets: {login: {file: login}}
     #[ignore = "needs the images of .ci/images"]
     fn a_folder_gives_the_client_and_the_role_query_of_a_server_without_a_built_in_protocol() {
         let folder = project("compose-folder-client");
-        let service =
-            "{image: redis:7, restart: always, command: redis-server --protected-mode no --appendonly yes}";
+        let service = "{image: redis:7, restart: always, command: redis-server --protected-mode no --appendonly yes --appendfsync always}";
         folder.write("compose.yaml", &format!("services:\n  db: {service}\n"));
         let product = "name: Own\nrole: data\nprograms: [redis-server]\nrecovery: 4s\nrejoins: 2s\nclient: {protocol: redis}\n\
             status: {command: redis-cli role, events: {primary: master}}\n";

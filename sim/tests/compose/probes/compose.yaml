@@ -35,7 +35,7 @@ services:
     <<: *script
     network_mode: service:db
     depends_on: {db: {condition: service_healthy}}
-    command: ["echo probe shared network: $$(redis-cli ping); exec sleep 1000"]
+    command: ["echo probe shared network: $$(redis-cli ping)"]
   outsider:
     <<: *script
     networks: [front]
