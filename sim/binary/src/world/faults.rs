@@ -29,15 +29,7 @@ impl BinaryWorld {
                 }
             }
             Action::Start { node, data } => self.start_in_any_order(usize::from(node.0), *data),
-            Action::LoseHost(host) => {
-                if linux.lose_power(*host) {
-                    linux.count_effect(fault);
-                }
-                self.running_on(*host).into_iter().for_each(|node| self.end(node, Life::HostLost));
-                // A container that was about to start would bring its machine back.
-                let members = &self.shared.members;
-                self.tasks.retain(|_, task| !matches!(task, super::Task::StartWith(node, _) if members[*node].host == *host));
-            }
+            Action::LoseHost(host) => self.lose_host(fault, *host),
             Action::Suspend(host) => {
                 linux.suspend(fault, *host);
                 self.running_on(*host)
@@ -68,6 +60,18 @@ impl BinaryWorld {
             Action::Rename { zone, name, to } => names.change(fault, zone, name, *to),
             Action::Certificates(..) => _ = self.refused.insert(fault, "real programs get no certificates"),
         }
+    }
+
+    fn lose_host(&mut self, fault: FaultId, host: HostIndex) {
+        if self.shared.linux.lose_power(host) {
+            self.shared.linux.count_effect(fault);
+        }
+        self.running_on(host).into_iter().for_each(|node| self.end(node, Life::HostLost));
+        // A container that was about to start would bring its machine back.
+        let members = &self.shared.members;
+        self.tasks.retain(
+            |_, task| !matches!(task, super::Task::StartWith(node, _) if members[*node].host == host),
+        );
     }
 
     fn fill_disk(&mut self, fault: FaultId, node: NodeIndex, path: Option<&str>, free: u64) {
