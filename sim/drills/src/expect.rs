@@ -19,7 +19,7 @@ pub enum Expect {
     WriteGap,
     /// No gap between two successful writes is longer than this many ms.
     WriteGapWithin(u64),
-    /// The same as `WriteGap`, after an outage that the drill itself makes last for this many ms.
+    /// A limit like `WriteGap`, counted after an outage that the drill itself makes last for this many ms.
     WriteGapAfter(u64),
     /// At most this many acknowledged writes are lost.
     LostWrites(u64),

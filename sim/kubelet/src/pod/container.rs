@@ -59,7 +59,7 @@ struct Life {
     is_replaced: bool,
 }
 
-/// What the kubelet has seen of a container in its last list. The pod's status and the probes follow this, and not the process.
+/// A container's state in the kubelet's last list. The pod's status and the probes follow this, and not the process.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub(super) struct Listed {
     starts: u64,

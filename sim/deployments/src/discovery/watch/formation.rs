@@ -53,7 +53,7 @@ pub(crate) struct Formation {
 }
 
 /// An operation on a key that the workload never uses.
-pub(super) fn trial(action: Action) -> Operation {
+pub(super) fn on_test_key(action: Action) -> Operation {
     Operation { key: "firedrill-ready".to_owned(), action }
 }
 
@@ -153,7 +153,7 @@ impl Watch<'_> {
                 return Err(self.obstacle(server.node, &what));
             }
         }
-        let append = Request::Perform(trial(Action::Append("1".to_owned())));
+        let append = Request::Perform(on_test_key(Action::Append("1".to_owned())));
         self.world
             .request(self.clients.start, client(&account), append)
             .map(drop)
@@ -182,7 +182,7 @@ impl Watch<'_> {
         if let Some(client) = formation.client.as_ref().filter(|_| formation.route != Route::Application) {
             settings.database.clone_from(&client.database);
         }
-        let request = Request::ReadAt(self.address(server), trial(Action::Read));
+        let request = Request::ReadAt(self.address(server), on_test_key(Action::Read));
         matches!(self.world.request(self.clients.start, settings, request), Ok(Reply::Value(Some(_))))
     }
 }

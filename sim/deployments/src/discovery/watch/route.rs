@@ -1,7 +1,7 @@
 //! Finds the way that an application would take to the data, and sends the clients along it.
 
 use super::accounts::Account;
-use super::formation::trial;
+use super::formation::on_test_key;
 use super::libraries::library_without_servers;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
@@ -69,7 +69,7 @@ impl Watch<'_> {
     }
 
     pub(crate) fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
-        let request = Request::Perform(trial(Action::Write("1".to_owned())));
+        let request = Request::Perform(on_test_key(Action::Write("1".to_owned())));
         self.world.request(self.clients.start, settings.clone(), request).map(drop)
     }
 
@@ -163,7 +163,8 @@ impl Watch<'_> {
         {
             let settings = Settings { servers: client.servers.clone(), ..account.settings(Protocol::Mysql) };
             // The final reads use this login at every data node.
-            let mut reads = data.iter().map(|server| Request::ReadAt(server.clone(), trial(Action::Read)));
+            let mut reads =
+                data.iter().map(|server| Request::ReadAt(server.clone(), on_test_key(Action::Read)));
             if self.write(&settings).is_ok()
                 && reads.all(|read| self.world.request(self.clients.start, settings.clone(), read).is_ok())
             {
@@ -211,7 +212,7 @@ impl Watch<'_> {
         let appends = matches!(&settings.protocol, Protocol::Http(api) if !api.contains_key("write"));
         let action = if appends { Action::Append } else { Action::Write }("1".to_owned());
         let written =
-            self.world.request(self.clients.start, settings.clone(), Request::Perform(trial(action)));
+            self.world.request(self.clients.start, settings.clone(), Request::Perform(on_test_key(action)));
         formation.client = Some(settings);
         written.map(drop).map_err(|it| {
             Obstacle::new(format!(
@@ -348,7 +349,7 @@ impl Watch<'_> {
             formation.with_role(NodeRole::Data).into_iter().find(|it| Some(it.node) == formation.primary)?;
         let [own, used] = [&self.account(&node).login(), &client.login]
             .map(|it| (it.user.clone(), it.password.clone(), it.tls.is_some()));
-        let read = Request::ReadAt(self.address(&node), trial(Action::Read));
+        let read = Request::ReadAt(self.address(&node), on_test_key(Action::Read));
         let is_other = own != used && !matches!(client.protocol, Protocol::Http(_));
         (is_other && self.world.request(self.clients.start, client.clone(), read).is_err())
             .then(|| self.account(&node).login())
