@@ -29,6 +29,7 @@ pub struct Certificate {
 
 /// A key that no password protects. The label of its PEM block tells the format.
 #[derive(Clone)]
+#[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "only a build with TLS signs"))]
 pub struct PrivateKey {
     pub(super) label: String,
     pub(super) der: Vec<u8>,

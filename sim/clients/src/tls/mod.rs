@@ -32,6 +32,7 @@ pub struct Tls {
 #[non_exhaustive]
 pub struct Identity {
     pub chain: Vec<Certificate>,
+    #[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "only a build with TLS signs"))]
     key: PrivateKey,
 }
 

@@ -23,7 +23,6 @@ impl Channel {
     }
 }
 
-pub(super) fn public_key_of(key: &PrivateKey) -> Option<Vec<u8>> {
-    let PrivateKey { label: _, der: _ } = key;
+pub(super) fn public_key_of(_: &PrivateKey) -> Option<Vec<u8>> {
     None
 }
