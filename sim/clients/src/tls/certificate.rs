@@ -11,7 +11,7 @@ const COMMON_NAME: &[u8] = b"\x06\x03\x55\x04\x03";
 
 /// The fields of an X.509 certificate that a client needs.
 #[derive(Clone, PartialEq, Eq)]
-#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+#[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "only a build with TLS checks signatures"))]
 pub struct Certificate {
     pub(super) der: Vec<u8>,
     /// The part that the issuer has signed, with the algorithm and the result.
