@@ -39,6 +39,7 @@ const PAGES: &[(&str, &str)] = &[
     ("floating-addresses", include_str!("../../../../manual/floating-addresses.md")),
     ("own-servers", include_str!("../../../../manual/own-servers.md")),
     ("ci", include_str!("../../../../manual/ci.md")),
+    ("evidence", include_str!("../../../../manual/evidence.md")),
     ("compatibility", include_str!("../../../../manual/compatibility.md")),
     ("upgrading", include_str!("../../../../manual/upgrading.md")),
     ("glossary", include_str!("../../../../manual/glossary.md")),
