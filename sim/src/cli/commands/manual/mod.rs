@@ -27,6 +27,7 @@ const PAGES: &[(&str, &str)] = &[
     ("application", include_str!("../../../../manual/application.md")),
     ("disasters", include_str!("../../../../manual/disasters.md")),
     ("server-upgrades", include_str!("../../../../manual/server-upgrades.md")),
+    ("patroni", include_str!("../../../../manual/patroni.md")),
     ("memgraph", include_str!("../../../../manual/memgraph.md")),
     ("hand-over", include_str!("../../../../manual/hand-over.md")),
     ("tls", include_str!("../../../../manual/tls.md")),
