@@ -12,7 +12,7 @@ const NODE: &str = "scope: shop\nrestapi: {listen: '10.0.0.1:8008'}\n";
 fn the_copy_keeps_what_decides_a_failover_and_nothing_of_the_machine() {
     let (sample, project) = (Sample::named("patroni"), Sample::named("patroni").project());
     let report = project.import(sample.from).expect("it is valid");
-    assert_says(&report, "cannot", "WAL archiving");
+    assert_says(&report, "warnings", "nothing is archived");
     let copy = project.copy("patroni.yml");
     for kept in ["ttl: {{ ttl }}", "use_pg_rewind: true", "wal_keep_size: \"64MB\"", "etcd3:"] {
         assert!(copy.contains(kept), "{kept}: {copy}");
@@ -24,6 +24,29 @@ fn the_copy_keeps_what_decides_a_failover_and_nothing_of_the_machine() {
         "synchronous_mode_strict": false, "check_timeline": false, "maximum_lag_on_failover": 1_048_576 });
     assert_eq!(project.output("deployment.json")["programs"]["settings"], settings);
     assert_eq!(project.output("machine-lost.json")["expect"][0], "rto.max <= 30s");
+}
+
+#[test]
+fn an_archive_gets_restores_whose_cycle_is_the_archive_timeout() {
+    let parameters = "{archive_mode: on, archive_timeout: 2min, archive_command: upload %p}";
+    let project = Project::new(&[("a.yml", &format!("{NODE}postgresql: {{parameters: {parameters}}}\n"))]);
+    project.import(&["a.yml"]).expect("it is valid");
+    assert_eq!(project.output("restore.json")["faults"][0]["restore"]["cycle"], "2m");
+    assert!(project.copy("patroni.yml").contains("archive.py put"));
+    for drill in ["restore-to-point", "restore-after-outage", "machine-lost"] {
+        load(&project.folder.join(format!("out/{drill}.json"))).expect("it is valid");
+    }
+}
+
+#[test]
+fn a_standby_cluster_gets_a_primary_in_another_site() {
+    let dcs = "bootstrap: {dcs: {standby_cluster: {host: 192.0.2.7, port: 6432}}}";
+    let project = Project::new(&[("a.yml", &format!("{NODE}{dcs}\n"))]);
+    let report = project.import(&["a.yml"]).expect("it is valid");
+    assert_eq!([&report["not_simulated"], &report["not_understood"]], [&json!([]); 2]);
+    assert_eq!(project.output("site-lost.json")["faults"][0]["host_crash"]["target"], "upstream-1");
+    load(&project.folder.join("out/site-cut-standby.json")).expect("it is valid");
+    assert!(!project.copy("patroni.yml").contains("192.0.2"));
 }
 
 #[test]

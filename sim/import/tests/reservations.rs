@@ -28,11 +28,11 @@ fn an_update_renews_the_reservations_and_keeps_the_edits_of_the_user() {
     assert!(deployment["reservations"]["left_out"].to_string().contains("watchdog"), "{deployment}");
     deployment["reservations"]["assumed"] = json!(["one data centre"]);
     project.write("out/deployment.json", deployment.to_string());
-    project.write("patroni.yml", "scope: a\npostgresql: {parameters: {archive_command: a}}\n");
+    project.write("patroni.yml", "scope: a\npostgresql: {create_replica_methods: [wal_g]}\n");
     options.update = true;
     report(&options);
     let kept = &project.output("deployment.json")["reservations"];
     assert_eq!(kept["assumed"], json!(["one data centre"]));
     let left_out = kept["left_out"].to_string();
-    assert!(left_out.contains("WAL archiving") && !left_out.contains("watchdog"), "{kept}");
+    assert!(left_out.contains("wal_g") && !left_out.contains("watchdog"), "{kept}");
 }

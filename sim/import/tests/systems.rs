@@ -38,6 +38,7 @@ fn every_server_gets_valid_drills_and_one_that_must_lose_writes() {
             ("etcd-snapshots", "restore"),
             ("patroni-pgbackrest", "restore"),
             ("patroni-two-sites", "site-lost"),
+            ("redis-snapshots", "restore"),
         ];
         if let Some((_, drill)) = of_disasters.iter().find(|(own, _)| *own == name) {
             assert_says(&report, "wrote", &format!("{drill}.json"));

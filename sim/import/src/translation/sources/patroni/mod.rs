@@ -3,13 +3,15 @@
 //!
 //! `options` selects the options that are copied from each file, `risks` warns of those that put data at risk,
 //! `store` describes etcd or Consul with its `members`, `system` writes the description and the copies, `proxy` adds HAProxy and
-//! keepalived, and `placement` puts them all on their machines.
+//! keepalived, and `placement` puts them all on their machines. `archive` and `standby` add the machines for restores and lost sites.
 
+mod archive;
 mod members;
 mod options;
 mod placement;
 pub(super) mod proxy;
 mod risks;
+mod standby;
 mod store;
 mod system;
 
@@ -19,6 +21,7 @@ use crate::translation::deployment::placement::in_words;
 use crate::translation::deployment::{Deployment, Kind};
 use crate::translation::formats::yaml::{Cursor, Node};
 use crate::translation::input::Ledger;
+use archive::Archive;
 use firedrill_drills::Profile;
 use firedrill_drills::Server;
 use firedrill_reports::text::plural;
@@ -91,11 +94,36 @@ pub(super) fn deployment(
     let server = Server::find("patroni")?;
     found.profile = server.profile.map(|usual| profile(usual, &dynamic, &placement)).transpose()?;
     found.notes.push(NOTE.to_owned());
+    let (archive, is_standby) =
+        (Archive::of(&dynamic, &members, &mut found), dynamic.contains_key(standby::KEY));
+    if is_standby && proxy.is_some() {
+        found.breaks_unseen(
+            "the proxy of a standby cluster: clients cannot reach the first site through it".to_owned(),
+        );
+    }
     system::describe(&mut found, &server.system, dynamic, &members, (&store, &placement), has_checksums);
     proxy.map(|proxy| proxy.add_to(&mut found, &placement)).transpose()?;
-    place(&mut found, &placement);
+    place_with_disasters(&mut found, &placement, archive.as_ref(), is_standby)?;
     documents.iter().for_each(|document| document.cursor().apply_rules(&RULES));
     Ok(found)
+}
+
+/// The machines of an archive or another site are never shared, so they are added after the others have been placed.
+fn place_with_disasters(
+    found: &mut Deployment,
+    placement: &Placement,
+    archive: Option<&Archive>,
+    is_standby: bool,
+) -> Result<(), Error> {
+    archive.iter().for_each(|_| Archive::add_script(found));
+    let upstream = is_standby.then(|| standby::follow_upstream(found));
+    place(found, placement);
+    let of_archive = archive.map(|archive| archive.add_machine(found));
+    let fields = upstream.map(|upstream| standby::add_site(upstream, placement, found)).or(of_archive);
+    if let Some((profile, fields)) = found.profile.as_mut().zip(fields) {
+        profile.set_disasters(Profile::of_value(fields).map_err(Error::BadInput)?);
+    }
+    Ok(())
 }
 
 /// Moves the processes onto the machines that they share, in the description and in the drills that change it.

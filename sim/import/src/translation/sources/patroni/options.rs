@@ -91,6 +91,8 @@ pub(super) fn dynamic(section: Cursor<'_>, found: &mut Deployment) -> Result<Opt
         let value = typed(&name, value, section.get(&name));
         options.insert(name, value);
     }
+    let standby = super::standby::section(section.get(super::standby::KEY), found);
+    options.extend(standby.map(|section| (super::standby::KEY.to_owned(), section.into())));
     options.insert("postgresql".to_owned(), postgresql(section.get("postgresql"), found).into());
     Ok(options)
 }
@@ -138,15 +140,15 @@ fn postgresql(section: Cursor<'_>, found: &mut Deployment) -> Options {
 fn parameter(name: &str, value: Cursor<'_>, found: &mut Deployment) -> Option<(String, Value)> {
     if let Some((_, reason)) = LEFT_OUT.iter().find(|(names, _)| is_listed(names, name)) {
         value.ignore(reason);
-    } else if is_listed("*_command archive_*", name) {
+    } else if is_listed("*_command archive_library", name) {
         // A command may hold a password, so its text is neither copied nor shown.
+        let Some(command) = super::archive::command(name) else {
+            value.ignore("it only tidies up after a recovery");
+            return None;
+        };
         value.mark_used();
-        if !value.is_empty() {
-            found.cannot.push(
-                "WAL archiving: its commands are not run, so replicas get WAL only from the primary"
-                    .to_owned(),
-            );
-        }
+        let name = if name == "archive_library" { "archive_command" } else { name };
+        return (!value.is_empty()).then(|| (name.to_owned(), command.into()));
     } else if name.ends_with("_preload_libraries") {
         let mut libraries = value.peek()?.split([',', ' ']).filter(|library| !library.is_empty());
         match libraries.all(|library| is_listed(OBSERVERS, library)) {
