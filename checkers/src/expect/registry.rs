@@ -247,6 +247,8 @@ pub const METRICS: &[Metric] = &[
         "number of runs that served no good write after the last heal, or none in their last 5 s or more"),
     metric("nodes_down", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("nodes_down").copied()),
         "data nodes and arbiters that are not running at the end"),
+    metric("digests", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("digests").copied()),
+        "different answers to `probe.digest` among the copies of one shard, if at least two copies answer"),
     metric("sentinels.primaries", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("sentinels.primaries").copied()),
         "different primaries that sentinels name at the end, if any of them answers; measured only in containers and pods"),
     metric("shared_epochs", &[], Count, NoProgress, Inconclusive, EachRun, |m| exact(m.extra.get("shared_epochs").copied()),

@@ -508,6 +508,9 @@ pub struct Records {
     /// The runbooks and restores, in the order in which they began.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runbooks: Vec<runbooks::Runbook>,
+    /// The answer of each running data node to the command `probe.digest`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub digests: Vec<programs::Digest>,
     /// The clients that faults cut off, and for which periods.
     pub cut_clients: Vec<CutClient>,
     /// When the run ended.

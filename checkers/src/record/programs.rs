@@ -8,6 +8,21 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The beginning of the note about a program that starts with another address than before.
 pub const NEW_ADDRESS: &str = "returned with the new address ";
 
+/// A digest of all data of one node at the end of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Digest {
+    /// The name of the node.
+    pub node: String,
+    /// The shard whose data it holds.
+    pub shard: u16,
+    /// The output of the command, or its error.
+    pub text: String,
+    /// Whether the command has succeeded.
+    pub is_ok: bool,
+}
+
 /// The real programs of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

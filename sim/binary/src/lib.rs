@@ -78,6 +78,9 @@ pub struct Deployment {
     pub watcher: Option<Watcher>,
     /// The questions that a roll call asks. A watcher may replace them.
     pub questions: Vec<roll_call::Question>,
+    /// The ways in which an operator sends commands in the Redis protocol. A watcher may replace them.
+    #[doc(hidden)]
+    pub consoles: Vec<roll_call::Console>,
     /// Virtual addresses, each of which leads to a machine whatever address that has.
     pub services: Vec<(SocketAddrV4, HostIndex)>,
     /// The variables that a user's command needs to find the programs.
@@ -199,6 +202,9 @@ pub struct Report {
     pub failed_copy: Option<String>,
     /// The name and the log of each program, if the world ended before its run began. Passwords are not masked yet.
     pub start_logs: Vec<(String, String)>,
+    /// A run that records its notes also lists these.
+    #[doc(hidden)]
+    pub durable_steps: Vec<DurableStep>,
     /// The attempts of the application's checks.
     pub application: Option<firedrill_checkers::record::application::Application>,
 }
@@ -360,4 +366,16 @@ pub fn start<S: System>(
     }
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(Error::Platform)
+}
+
+/// A sync, rename, removal or truncation. A crash at such a moment can leave a server's files half changed.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DurableStep {
+    /// The time since the beginning of the run.
+    pub at: Duration,
+    pub node: usize,
+    pub call: firedrill_simulator::world::Syscall,
+    pub path: std::sync::Arc<str>,
 }

@@ -40,6 +40,27 @@ pub enum Answer {
     Counted(u64),
 }
 
+/// Sends an operator's words to one member in its own protocol, with its login.
+#[doc(hidden)]
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Console {
+    pub node: usize,
+    pub query: Rc<dyn Fn(&str) -> Query>,
+    /// Returns the error in a reply.
+    pub error_in: fn(&str) -> Option<&str>,
+}
+
+impl Console {
+    pub fn new(
+        node: usize,
+        query: impl Fn(&str) -> Query + 'static,
+        error_in: fn(&str) -> Option<&str>,
+    ) -> Console {
+        Console { node, query: Rc::new(query), error_in }
+    }
+}
+
 impl Question {
     pub fn new(node: usize, way: Way, flaw: &str, read: impl Fn(&str) -> Answer + 'static) -> Question {
         Question { node, way, flaw: flaw.to_owned(), needs_answer: false, read: Rc::new(read) }

@@ -79,6 +79,9 @@ pub trait Startup {
         let _ = questions;
     }
 
+    #[doc(hidden)]
+    fn set_consoles(&mut self, _consoles: Vec<crate::roll_call::Console>) {}
+
     /// Does `docker restart` for a container of a Compose project, without a grace period.
     fn restart(&mut self, _node: usize) {}
 

@@ -1,7 +1,7 @@
 //! Turns the field `whole` of the servers' folders into the questions of a roll call.
 
 use crate::redis_text::{exchange, quoted};
-use firedrill_binary::roll_call::{Answer, Question, Way};
+use firedrill_binary::roll_call::{Answer, Console, Question, Way};
 use firedrill_binary::{Command, Deployment, Program, Query, Start};
 use firedrill_clients::Login;
 use firedrill_clients::http::wire::{self, HTTP_1_0};
@@ -141,6 +141,64 @@ pub(crate) fn questions(product: &Product, member: &Member) -> Result<Vec<Questi
         .map_err(|why| format!("{}: whole: {why}\n  help: {HELP}", part.place))
 }
 
+/// Splits an operator's words at each `;` outside quotes.
+fn lines_of_commands(words: &str) -> String {
+    let mut quote = None;
+    let line_end = |letter: char| {
+        match quote {
+            None if letter == ';' => return "\r\n".to_owned(),
+            None if "\"'".contains(letter) => quote = Some(letter),
+            Some(open) if open == letter => quote = None,
+            _ => {}
+        }
+        letter.to_string()
+    };
+    words.trim().chars().map(line_end).collect()
+}
+
+/// Returns the way in which a member gets the commands that begin with `redis:`.
+pub(crate) fn console(member: &Member) -> Console {
+    let (port, login, group) = (member.port, member.login.clone(), quoted(&member.group));
+    let query =
+        move |words: &str| exchange(port, &login, &lines_of_commands(words).replace("{group}", &group));
+    Console::new(member.node, query, |reply| refusal_in(reply, true, false))
+}
+
+/// Returns those ways for programs outside containers.
+#[doc(hidden)]
+pub fn consoles_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -> u16) -> Vec<Console> {
+    let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
+    servers.map(|(node, program)| console(&FirstStart::of(program).member(*node, port_of(*node)))).collect()
+}
+
+/// The command of a program outside containers, and the text of its configuration files.
+struct FirstStart {
+    command: Command,
+    configuration: String,
+}
+
+impl FirstStart {
+    fn of(program: &Program) -> FirstStart {
+        let start = Start { ip: Ipv4Addr::UNSPECIFIED, is_first: true, is_replaced: false, data: Data::Kept };
+        let launch = (program.launch)(&start);
+        let files = program.files.iter().chain(&launch.files).filter(|(path, _)| path.ends_with(".conf"));
+        let configuration = files.map(|(_, bytes)| String::from_utf8_lossy(bytes) + "\n").collect();
+        FirstStart { command: launch.command, configuration }
+    }
+
+    fn setting(&self, name: &str) -> String {
+        let mut values =
+            self.configuration.lines().filter_map(|line| line.strip_prefix(name)?.split_whitespace().next());
+        values.next_back().unwrap_or_default().trim_matches('"').to_owned()
+    }
+
+    fn member(&self, node: usize, port: u16) -> Member {
+        let login = Login { password: self.setting("requirepass "), ..Login::default() };
+        let (group, environment) = (self.setting("sentinel monitor "), self.command.environment.clone());
+        Member { node, port, login, group, environment, ..Member::default() }
+    }
+}
+
 /// Returns the questions for programs outside containers. Their commands show which of the built-in servers they run.
 #[doc(hidden)]
 pub fn questions_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -> u16) -> Vec<Question> {
@@ -149,29 +207,21 @@ pub fn questions_for_programs(deployment: &Deployment, port_of: &dyn Fn(usize) -
 }
 
 fn questions_for_program(node: usize, port: u16, program: &Program) -> Vec<Question> {
-    let start = Start { ip: Ipv4Addr::UNSPECIFIED, is_first: true, is_replaced: false, data: Data::Kept };
-    let (launch, catalog) = ((program.launch)(&start), Catalog::built_in());
-    let parts = launch.command.words.iter().chain(&launch.command.path);
+    let (start, catalog) = (FirstStart::of(program), Catalog::built_in());
+    let parts = start.command.words.iter().chain(&start.command.path);
     let words: Vec<String> = parts.flat_map(|word| word.split([' ', ';', '\n'])).map(str::to_owned).collect();
     let mut products: Vec<_> = words.iter().filter_map(|word| catalog.by_process(word, &words)).collect();
-    let files = program.files.iter().chain(&launch.files).filter(|(path, _)| path.ends_with(".conf"));
-    let text: String = files.map(|(_, bytes)| String::from_utf8_lossy(bytes) + "\n").collect();
-    let setting = |name: &str| {
-        let value =
-            text.lines().filter_map(|line| line.strip_prefix(name)?.split_whitespace().next()).next_back();
-        value.unwrap_or_default().trim_matches('"').to_owned()
-    };
     products.extend(
-        catalog.with_purpose(Purpose::Cluster).filter(|_| setting("cluster-enabled ") == "yes").cloned(),
+        catalog
+            .with_purpose(Purpose::Cluster)
+            .filter(|_| start.setting("cluster-enabled ") == "yes")
+            .cloned(),
     );
     let products: BTreeMap<&str, &Product> =
         products.iter().map(|product| (product.id(), &**product)).collect();
     let of_product = |product: &Product| {
         let port = if product.purpose == Purpose::Manager { product.port } else { port };
-        let login = Login { password: setting("requirepass "), ..Login::default() };
-        let (group, environment) = (setting("sentinel monitor "), launch.command.environment.clone());
-        let member = Member { node, port, login, group, environment, ..Member::default() };
-        questions(product, &member).expect("a test checks the built-in folders")
+        questions(product, &start.member(node, port)).expect("a test checks the built-in folders")
     };
     products.into_values().flat_map(of_product).collect()
 }
@@ -193,6 +243,14 @@ mod tests {
         assert_eq!(
             answers("sentinel", reply)[..3],
             [bad("role-reported slave"), Answer::Counted(0), bad("1 of 2")]
+        );
+    }
+
+    #[test]
+    fn a_semicolon_ends_a_command_only_outside_quotes() {
+        assert_eq!(
+            lines_of_commands(r#" select 1; eval "a('b'); c" 0"#),
+            "select 1\r\n eval \"a('b'); c\" 0"
         );
     }
 

@@ -178,6 +178,9 @@ pub struct Network {
     /// Links between zones or regions that have a different latency.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
+    /// The bytes per second that each of `links` carries in each direction, for all machines together. The default is no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub link_bandwidth: Option<units::Bytes>,
     /// `tcp_syn_linear_timeouts` of Linux. This many SYN retransmissions, plus one, are sent a second apart before the
     /// interval starts to double. The default has been 4 since Linux 6.5, and older kernels behave as with 0.
     pub syn_linear_timeouts: u8,
@@ -216,6 +219,7 @@ impl Default for Network {
             latency: Latency::of(USUAL_LATENCY),
             loopback: Latency::of(USUAL_LOOPBACK),
             links: Vec::new(),
+            link_bandwidth: None,
             syn_linear_timeouts: USUAL_SYN_LINEAR_TIMEOUTS,
             tcp_user_timeout: None,
             mtu: None,

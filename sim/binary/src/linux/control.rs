@@ -160,6 +160,7 @@ impl Linux {
             // The fast path leaves out the arguments that the log of calls shows.
             fast_path: FastPath::new(uses_fast_path && !super::strace::is_enabled()),
             watched: Vec::new(),
+            durable_steps: None,
             events: Vec::new(),
             effects: BTreeMap::new(),
             problems: Vec::new(),

@@ -9,6 +9,7 @@ use super::table::cases;
 use super::{Linux, SECOND, ThreadId};
 use firedrill_contract::ChaCha8Rng;
 use firedrill_simulator::shared::power_loss::DiskFaults;
+use firedrill_simulator::world::FileHarm;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
@@ -135,6 +136,19 @@ impl Linux {
 
     pub(super) fn watches_files(&self, node: usize) -> bool {
         self.nodes[node].disk.journals().any(|journal| self.stores[node].tree.watches_files(journal))
+    }
+
+    /// Damages one of a node's files, so that no power loss can undo that. Returns the place in words, if there is such a file.
+    pub fn damage_file(
+        &mut self,
+        node: usize,
+        part: &str,
+        how: (FileHarm, u64),
+    ) -> io::Result<Option<String>> {
+        let journals = Vec::from_iter(self.nodes[node].disk.journals());
+        let place = self.storage(node).damage(&journals, part, how)?;
+        self.write_back(node);
+        Ok(place)
     }
 
     /// Makes all files of a node durable.

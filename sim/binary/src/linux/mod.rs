@@ -135,6 +135,8 @@ pub struct Linux {
     fast_path: fast_path::FastPath,
     /// The points at which a thread stops, because a fault waits for them.
     pub watched: Vec<firedrill_simulator::world::Point>,
+    /// The syncs, renames, removals and truncations of the run, if it lists them.
+    pub durable_steps: Option<Vec<crate::DurableStep>>,
     events: Vec<Event>,
     effects: BTreeMap<FaultId, u64>,
     /// Why this run is no evidence, without repetitions.

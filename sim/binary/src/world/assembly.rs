@@ -176,6 +176,7 @@ impl Servers {
             queries: BTreeMap::new(),
             single_query: Default::default(),
             roll: super::roll_call::RollCall::new(deployment.questions),
+            consoles: super::consoles::Consoles::new(deployment.consoles),
             application: Default::default(),
             jobs: BTreeMap::new(),
             tasks: BTreeMap::new(),
@@ -204,6 +205,7 @@ impl BinaryWorld {
         let seed = StableHasher::digest(&("branch", seed));
         self.reseed(seed);
         self.shared.linux.redraw(&clients.settings, seed);
+        self.shared.linux.durable_steps = self.shared.notes.then(Vec::new);
     }
 
     pub(crate) fn join(&mut self, clients: &Clients) {

@@ -280,7 +280,7 @@ impl BinaryWorld {
         Some(SocketAddrV4::new(self.shared.identity_of(node), *port))
     }
 
-    fn complete(&mut self, node: usize, request: RequestId, outcome: Outcome) {
+    pub(super) fn complete(&mut self, node: usize, request: RequestId, outcome: Outcome) {
         self.complete_by(node, request, outcome, None);
     }
 

@@ -2,8 +2,8 @@
 
 use super::BinaryWorld;
 use firedrill_checkers::record::{Life, NodeIndex};
-use firedrill_contract::{Orchestration, SocketAddrV4};
-use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, HostIndex};
+use firedrill_contract::{Observation, Orchestration, Shard, SocketAddrV4};
+use firedrill_simulator::world::{Action, Data, DiskFault, FaultId, FileHarm, HostIndex};
 
 impl BinaryWorld {
     pub(super) fn inject(&mut self, fault: FaultId, action: &Action) {
@@ -66,6 +66,9 @@ impl BinaryWorld {
             Action::Promote(node) => self.change_role(fault, node.0.into(), true),
             Action::Release { node, is_new } => self.choose_release(node.0.into(), *is_new),
             Action::Wipe(node) => self.wipe(node.0.into()),
+            Action::Damage { node, path, harm, choice } => {
+                self.damage(fault, node.0.into(), path, (*harm, *choice))
+            }
             Action::Certificates(..) => _ = self.refused.insert(fault, "real programs get no certificates"),
         }
     }
@@ -80,6 +83,18 @@ impl BinaryWorld {
         self.tasks.retain(
             |_, task| !matches!(task, super::Task::StartWith(node, _) if members[*node].host == host),
         );
+    }
+
+    fn damage(&mut self, fault: FaultId, node: usize, path: &str, how: (FileHarm, u64)) {
+        self.end(node, Life::Killed);
+        match self.shared.linux.damage_file(node, path, how) {
+            Ok(Some(place)) => {
+                self.shared.linux.count_effect(fault);
+                self.announce(node, Shard(0), Observation::Note(format!("the fault has damaged {place}")));
+            }
+            Ok(None) => _ = self.refused.insert(fault, "the process has written no such file"),
+            Err(error) => self.shared.linux.report_problem(format!("cannot damage a file: {error}")),
+        }
     }
 
     fn fill_disk(&mut self, fault: FaultId, node: NodeIndex, path: Option<&str>, free: u64) {

@@ -7,6 +7,7 @@ mod application;
 mod assembly;
 mod built_in;
 mod clients;
+mod consoles;
 mod dns;
 mod docker;
 mod faults;
@@ -143,6 +144,7 @@ pub(crate) struct BinaryWorld {
     queries: BTreeMap<monitors::Key, monitors::Asked>,
     single_query: monitors::SingleQuery,
     roll: roll_call::RollCall,
+    consoles: consoles::Consoles,
     application: application::Tested,
     jobs: BTreeMap<JobId, Purpose>,
     /// By time in nanoseconds, and then in the order of planning.
@@ -428,6 +430,11 @@ impl World for BinaryWorld {
             self.has_had_fault = true;
             self.roll.see_fault(self.shared.linux.now());
         }
+        if let Op::Command { node: to, words } = &op
+            && let Some(words) = words.strip_prefix(firedrill_simulator::world::REDIS_WORDS)
+        {
+            return self.send_to_console((node, request), *to, words, deadline);
+        }
         match self.programs.get(&node).is_some_and(|real| real.client.is_some()) {
             true => self.ask_client(node, request, op, deadline),
             false => self.models.request(&mut self.shared, node, (request, op, deadline)),
@@ -555,6 +562,7 @@ impl ProgramWorld for BinaryWorld {
             slept_in: linux.busy_loops.iter().filter(|it| it.is_certain).cloned().collect(),
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),
+            durable_steps: linux.durable_steps.clone().unwrap_or_default(),
             ..self.report.clone()
         }
     }

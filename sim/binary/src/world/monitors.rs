@@ -6,7 +6,7 @@ use crate::Query;
 use crate::linux::JobId;
 use crate::real_time::{Order, Ticket};
 use firedrill_clients::Address;
-use firedrill_contract::{Mark, Observation, Role};
+use firedrill_contract::{Failure, Mark, Observation, Role};
 use firedrill_simulator::shared::net::SocketId;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -31,6 +31,8 @@ pub(super) struct Key {
 const SINGLE_ROUNDS: u64 = 1 << 48;
 /// The round of the first query of a roll call.
 const ROLL_ROUNDS: u64 = 1 << 56;
+/// The round of an operator's first command.
+const OPERATOR_ROUNDS: u64 = 1 << 57;
 
 /// The number of queries that were asked only once, and the result of the last one.
 #[derive(Clone, Default)]
@@ -126,7 +128,10 @@ impl BinaryWorld {
 
     pub(super) fn end_monitors(&mut self, node: usize) {
         let open: Vec<Key> = self.queries.keys().copied().filter(|key| key.node == node).collect();
-        open.into_iter().for_each(|key| _ = self.close_query(key));
+        for key in open {
+            self.close_query(key);
+            self.take_console_reply(key, Err(Failure::Disconnected));
+        }
         self.stop_role_clients(node);
     }
 
@@ -167,6 +172,19 @@ impl BinaryWorld {
         if let Err(why) = self.pose(key, query, PATIENCE) {
             self.take_roll_answer(ticket, Err(why));
         }
+    }
+
+    /// The answer comes with the key that this returns.
+    pub(super) fn ask_for_operator(
+        &mut self,
+        node: usize,
+        query: Query,
+        number: u64,
+        patience: Duration,
+    ) -> Result<Key, String> {
+        let key =
+            Key { node, starts: self.real(node).starts, monitor: None, round: OPERATOR_ROUNDS + number };
+        self.pose(key, query, patience).map(|()| key)
     }
 
     fn pose(&mut self, key: Key, query: Query, patience: Duration) -> Result<(), String> {
@@ -348,7 +366,14 @@ impl BinaryWorld {
     /// Reads the reply, unless the query has timed out, and plans the next query.
     pub(super) fn finish_query(&mut self, key: Key, succeeded: Option<bool>) {
         let Some(reply) = self.close_query(key) else { return };
-        if let Some(ticket) = key.round.checked_sub(ROLL_ROUNDS) {
+        if key.round >= OPERATOR_ROUNDS {
+            let (text, failure) = (
+                String::from_utf8_lossy(&reply),
+                succeeded.map_or(Failure::Timeout, |_| Failure::Disconnected),
+            );
+            self.take_console_reply(key, if succeeded == Some(true) { Ok(&text) } else { Err(failure) });
+            return;
+        } else if let Some(ticket) = key.round.checked_sub(ROLL_ROUNDS) {
             let reply = String::from_utf8_lossy(&reply).into_owned();
             return self
                 .take_roll_answer(ticket, if succeeded == Some(true) { Ok(reply) } else { Err(reply) });

@@ -126,6 +126,10 @@ impl Startup for BinaryWorld {
         self.roll = super::roll_call::RollCall::new(questions);
     }
 
+    fn set_consoles(&mut self, consoles: Vec<crate::roll_call::Console>) {
+        self.consoles = super::consoles::Consoles::new(consoles);
+    }
+
     fn restart(&mut self, node: usize) {
         self.restart_container(node);
     }

@@ -11,7 +11,7 @@ use firedrill_kubelet::{Cluster, Slot, node_place};
 use firedrill_reports::text::plural;
 use firedrill_terms::CompactSort;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The result of the first start of manifests. It holds no password.
@@ -63,6 +63,8 @@ pub struct PodFacts {
     pub uses_dns: bool,
     /// The names of the cluster's nodes.
     pub nodes: Vec<String>,
+    /// Each zone with the containers that ran in it.
+    pub zones: BTreeMap<String, Vec<String>>,
     /// All running pods, including those without data.
     pub seen: Vec<SeenPod>,
 }
@@ -184,7 +186,14 @@ fn pod_facts(cluster: &Cluster, nodes: &[Node], primary: Option<usize>) -> PodFa
             slots.iter().filter_map(|slot| time(slot)).max().unwrap_or_default().as_secs_f64().ceil() as u64
         )
     };
+    let mut zones: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for number in 1..=cluster.settings().nodes {
+        let (node, zone, _) = node_place(number, cluster.settings().zones);
+        let here = cluster.slots().iter().filter(is_live).filter(|it| it.pod["spec"]["nodeName"] == *node);
+        zones.entry(zone).or_default().extend(here.flat_map(|slot| slot.names.clone()));
+    }
     PodFacts {
+        zones,
         count: slots.len(),
         seen: cluster.slots().iter().filter(is_live).map(seen).collect(),
         grace_period: longest(|slot| slot.pod["spec"]["terminationGracePeriodSeconds"].seconds()),

@@ -3,7 +3,7 @@
 
 pub use super::keepers::drop_snapshots;
 #[doc(hidden)]
-pub use firedrill_binary::ASSERTIONS;
+pub use firedrill_binary::{ASSERTIONS, DurableStep};
 
 use super::keepers::{self, Kept};
 use super::{masking, starts};
@@ -165,6 +165,13 @@ pub fn run_with_cost(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcom
     (outcome, cost)
 }
 
+/// Runs one seed, and also returns its cost, and its durable steps if it records notes.
+#[doc(hidden)]
+pub fn run_with_steps(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost, Vec<DurableStep>) {
+    let Ran { outcome, cost, report, .. } = run_with(scenario, seed, detail, Extras::default());
+    (outcome, cost, report.durable_steps)
+}
+
 /// Runs one seed for a benchmark, with the fast path or without it. The calling thread makes the run from its beginning.
 pub fn run_measured(scenario: &Scenario, seed: u64, with_fast_path: bool) -> (Outcome, Cost) {
     let extras = Extras {
@@ -266,6 +273,8 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
                 let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
                 deployment.questions =
                     firedrill_deployments::roll_call::questions_for_programs(&deployment, &port);
+                deployment.consoles =
+                    firedrill_deployments::roll_call::consoles_for_programs(&deployment, &port);
             }
             extras.add_to(&mut deployment, &layout)?;
             let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);

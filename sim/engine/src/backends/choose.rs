@@ -112,10 +112,21 @@ impl Backend {
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Runbook(_) | Fault::Restore(_) | Fault::Upgrade(_))) => {
                 Err("the faults `runbook`, `restore` and `upgrade` need real programs: add --real".to_owned())
             }
+            _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Damage(_))) => {
+                Err("the fault `damage` needs real programs on simulated disks: add --real".to_owned())
+            }
+            _ if scenario.probe.digest.is_some()
+                || scenario.faults.iter().any(|fault| matches!(fault, Fault::Command(it) if it.is_for_real_redis())) =>
+            {
+                Err("`probe.digest` and commands that begin with `redis:` need real programs: add --real".to_owned())
+            }
             _ if logs::awaited_points(scenario).any(|point| point != Point::Logged) => {
                 Err("a fault at a system call needs real programs in virtual time: add --real".to_owned())
             }
             Backend::Kernel => Ok(()),
+            _ if scenario.network.link_bandwidth.is_some() => {
+                Err("`network.link_bandwidth` needs the backend kernel or binary".to_owned())
+            }
             _ if logs::are_read(scenario) => {
                 Err("faults and expectations that read the log need the backend kernel or binary".to_owned())
             }

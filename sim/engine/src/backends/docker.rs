@@ -41,9 +41,12 @@ pub fn why_unfit(scenario: &Scenario) -> Option<String> {
     };
     let is_simulated = scenario.disk.mode != DiskMode::Ext4
         || scenario.network.mtu.is_some()
+        || !scenario.network.links.is_empty()
         || logs::awaited_points(scenario).any(|point| point != Point::Logged);
-    let simulated = is_simulated
-        .then(|| "`disk.mode`, `network.mtu` and faults at system calls need the simulation".to_owned());
+    let simulated = is_simulated.then(|| {
+        "`disk.mode`, `network.mtu`, `network.links` and faults at system calls need the simulation"
+            .to_owned()
+    });
     let has_cut = scenario.faults.iter().any(|fault| matches!(fault, Fault::Cut(_) | Fault::Restore(_)));
     let floats = || {
         (has_cut && moves_addresses(scenario))

@@ -43,7 +43,7 @@ pub(super) fn apply(scenario: &Scenario, outcome: &mut Outcome) {
 }
 
 fn texts_of(
-    Records { observations, journal, programs, roll_calls, runbooks, .. }: &mut Records,
+    Records { observations, journal, programs, roll_calls, runbooks, digests, .. }: &mut Records,
 ) -> Vec<&mut String> {
     let mut texts = Vec::from_iter(observations.iter_mut().filter_map(|seen| match &mut seen.fact {
         Fact::Note(text) => Some(text),
@@ -58,6 +58,7 @@ fn texts_of(
         texts.extend([&mut flaw.what].into_iter().chain(&mut flaw.last_lines));
     }
     texts.extend(runbooks.iter_mut().filter_map(|runbook| runbook.error.as_mut()));
+    texts.extend(digests.iter_mut().map(|digest| &mut digest.text));
     if let Some(programs) = programs {
         texts.extend(programs.problems.iter_mut().chain(&mut programs.hanging_clients));
         texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));

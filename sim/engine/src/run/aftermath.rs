@@ -2,6 +2,7 @@
 
 use crate::scenario::Scenario;
 use firedrill_checkers::meter::lost_writes;
+use firedrill_checkers::record::programs::Digest;
 use firedrill_checkers::record::{
     Fact, FaultRecord, Life, NodeClass, NodeIndex, Purpose, Records, Role, SimTime,
 };
@@ -14,11 +15,26 @@ pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTre
             figures.extend(figure().map(|value| (name.to_owned(), value)));
         }
     };
-    add("last_fault.write_gap", &|| write_gap(records, SimTime(scenario.duration.micros())));
+    add("last_fault.write_gap", &|| write_gap(records, load_ends(scenario, records)));
+    add("digests", &|| digests_among(&records.digests).map(|count| count as f64));
     add("last_fault.failovers", &|| failovers(records));
     add("rpo.before_faults", &|| loss_before_faults(scenario, records));
     add("nodes_down", &|| Some(nodes_down(records) as f64));
     add("shared_epochs", &|| Some(shared_epochs(records) as f64));
+}
+
+/// With `until_whole`, the load can end long before the scenario's duration.
+fn load_ends(scenario: &Scenario, records: &Records) -> SimTime {
+    let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe);
+    let early = last_probe.filter(|_| scenario.workload.load().until_whole.is_some());
+    early.map_or(SimTime(scenario.duration.micros()), |probe| probe.invoked.at)
+}
+
+/// Returns the most digests that the copies of one shard have, if any two copies could be compared.
+pub(super) fn digests_among(digests: &[Digest]) -> Option<usize> {
+    let mut by_shard: BTreeMap<u16, Vec<&str>> = BTreeMap::new();
+    digests.iter().filter(|it| it.is_ok).for_each(|it| by_shard.entry(it.shard).or_default().push(&it.text));
+    by_shard.into_values().filter(|texts| texts.len() > 1).map(|texts| BTreeSet::from_iter(texts).len()).max()
 }
 
 /// Returns the last fault if it had an effect, and its end. The effects of a command last until the run ends.
@@ -31,7 +47,7 @@ fn last_fault(records: &Records) -> Option<(&FaultRecord, SimTime)> {
 
 fn write_gap(records: &Records, load_ends: SimTime) -> Option<f64> {
     let (fault, end) = last_fault(records)?;
-    let during = fault.began.at..end.min(load_ends);
+    let during = fault.began.at..end.min(load_ends).max(fault.began.at);
     let mut by_shard = BTreeMap::new();
     for write in records.history.operations.iter().filter(|it| it.purpose == Purpose::Probe && it.is_write())
     {

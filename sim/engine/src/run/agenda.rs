@@ -21,6 +21,8 @@ pub(super) enum Alarm {
     RollCall,
     /// The runbook with this index repeats its command.
     Runbook(usize),
+    /// The data nodes are asked for their digests again.
+    Digests,
 }
 
 const KIND_SHIFT: u32 = 56;
@@ -41,6 +43,7 @@ impl Alarm {
             Alarm::Watch => (10, 0),
             Alarm::RollCall => (11, 0),
             Alarm::Runbook(i) => (12, i),
+            Alarm::Digests => (13, 0),
         };
         kind << KIND_SHIFT | index as u64
     }
@@ -59,6 +62,7 @@ impl Alarm {
             10 => Alarm::Watch,
             11 => Alarm::RollCall,
             12 => Alarm::Runbook(index),
+            13 => Alarm::Digests,
             _ => Alarm::End,
         }
     }

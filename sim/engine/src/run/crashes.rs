@@ -31,7 +31,7 @@ pub(super) fn cause<'a>(
     };
     records.journal.faults.iter().filter(reaches).find(|fault| match fault.kind.as_str() {
         // Servers stop on purpose when they cannot trust their disk.
-        "disk" => fault.effects > 0 && is_deliberate(crash),
+        "disk" | "damage" => fault.effects > 0 && is_deliberate(crash),
         "command" => {
             let code = fault.label.split_once(": ").and_then(|(_, words)| system.exit_code_on_command(words));
             code.is_some_and(|code| crash.how == Exit::Code(code).to_string())

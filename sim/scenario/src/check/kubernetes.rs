@@ -9,13 +9,8 @@ pub(super) fn check(scenario: &Scenario) -> Checked {
     if !matches!(scenario.system, SystemConfig::Kubernetes(_)) {
         return Ok(());
     }
-    let Scenario { machines, racks, zones, network, .. } = scenario;
-    for (field, count) in [
-        ("machines", machines.len()),
-        ("racks", racks.len()),
-        ("zones", zones.len()),
-        ("network.links", network.links.len()),
-    ] {
+    let Scenario { machines, racks, zones, .. } = scenario;
+    for (field, count) in [("machines", machines.len()), ("racks", racks.len()), ("zones", zones.len())] {
         refuse_if(count > 0, || {
             Invalid::new(field, "in Kubernetes, the scheduler places the pods")
                 .help("leave it out, and use `nodes` and `zones` of the system")
@@ -43,6 +38,7 @@ fn unsupported(fault: &Fault) -> Option<(&'static str, &'static str)> {
         Fault::Crash(it) => (it.data, it.name_vanishes),
         Fault::HostCrash(it) => (it.data, it.name_vanishes),
         Fault::Terminate(_) => return Some(("a stop without the kubelet", DELETE_POD)),
+        Fault::Damage(_) => return Some(("`damage`", "change the file in a `command`, and delete the pod")),
         Fault::Upgrade(_) => return Some(("`upgrade`", "run `kubectl set image` in a `command`")),
         Fault::Rename(_) | Fault::Failover(_) => {
             return Some(("a change of a name", "change the Service with `kubectl` in a `command`"));

@@ -130,7 +130,11 @@ fn check_shards(scenario: &Scenario, view: &View) -> Checked {
 }
 
 fn check_links(scenario: &Scenario, view: &View) -> Checked {
-    let known = view.zones_and_regions();
+    let (known, network) = (view.zones_and_regions(), &scenario.network);
+    refuse_if(network.link_bandwidth.is_some_and(|it| it.0 == 0 || network.links.is_empty()), || {
+        Invalid::new("network.link_bandwidth", "a bandwidth must be above 0, and applies only to `links`")
+            .help("name the two zones in `network.links`")
+    })?;
     for (at, link) in scenario.network.links.iter().enumerate() {
         for (side, name) in link.between.iter().enumerate() {
             if !known.contains(name) {
@@ -217,6 +221,9 @@ fn check_commands(scenario: &Scenario, view: &View) -> Checked {
     let all: Vec<String> = scenario.faults.iter().filter_map(words).collect();
     for (at, fault) in scenario.faults.iter().enumerate() {
         let Fault::Command(command) = fault else { continue };
+        if command.is_for_real_redis() {
+            continue;
+        }
         let place = format!("faults[{at}].command.words");
         // What the fault itself refuses has a better explanation.
         let refused =

@@ -18,6 +18,7 @@ fault! {
         /// The command, such as `sentinel failover mymaster` or `cluster failover takeover`. `eval 8s` runs a script
         /// for 8 s, and `eval 8s write` runs one that writes first. A node name before a port is replaced by the node's
         /// current address, as in `replicaof data-2 6379`. Arguments are quoted as in redis-cli: `config set save ''`.
+        /// After `redis:`, any commands of a real Redis, Valkey or sentinel can follow, with `;` between them.
         pub words: String,
         /// Whether every node that matches `target` receives the command, instead of only the first.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -46,6 +47,12 @@ impl Command {
     /// How long the operator waits for an answer.
     #[doc(hidden)]
     pub const PATIENCE: Duration = Duration::from_secs(30);
+
+    /// Whether the words go to a real server in the Redis protocol, whatever the system's own syntax is.
+    #[doc(hidden)]
+    pub fn is_for_real_redis(&self) -> bool {
+        self.words.starts_with(firedrill_simulator::world::REDIS_WORDS)
+    }
 
     pub(crate) fn as_sent(&self, view: &View) -> String {
         with_addresses(view, &self.words)

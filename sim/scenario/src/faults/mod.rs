@@ -21,6 +21,7 @@ mod clock;
 mod command;
 mod crash;
 mod cut;
+mod damage;
 mod disk;
 mod dns;
 mod failover;
@@ -116,6 +117,7 @@ kinds! {
     failover { Failover = "failover" }
     runbook { Runbook = "runbook" Restore = "restore" }
     upgrade { Upgrade = "upgrade" }
+    damage { Damage = "damage" }
 }
 
 /// The fields that a file may give each kind. A released struct cannot gain fields, so `disk` is read as another one.

@@ -38,6 +38,9 @@ pub const READY: &str = "ready";
 /// The event that the fault before has ended, and that the deployment is whole again. [`EVENTS`] has a fixed length, and lacks it.
 pub const WHOLE: &str = "whole";
 
+/// The event that the fault before has begun.
+pub const BEGAN: &str = "began";
+
 /// The events that faults can wait for: the marks of a failover, the healing of the fault before, and [`READY`].
 pub const EVENTS: [&str; 12] = [
     "suspected",
@@ -55,7 +58,7 @@ pub const EVENTS: [&str; 12] = [
 ];
 
 fn events() -> Vec<&'static str> {
-    [&EVENTS[..], &[WHOLE]].concat()
+    [&EVENTS[..], &[WHOLE, BEGAN]].concat()
 }
 
 impl std::str::FromStr for At {

@@ -4,7 +4,7 @@ mod at;
 mod length;
 mod trigger;
 
-pub use at::{At, EVENTS, READY, WHOLE};
+pub use at::{At, BEGAN, EVENTS, READY, WHOLE};
 pub use firedrill_protocols::units::{Bytes, Chance, Rate, Span};
 pub use length::Length;
 pub use trigger::Trigger;

@@ -7,12 +7,16 @@ use serde::Serialize;
 use std::num::NonZeroU32;
 
 /// The values of `on`, with the points at which they stop a program.
-pub(super) const POINTS: [(&str, Point); 9] = [
+pub(super) const POINTS: [(&str, Point); 13] = [
     ("log", Point::Logged),
     ("before_sync", Point::Before(Syscall::Sync)),
     ("after_sync", Point::After(Syscall::Sync)),
     ("before_rename", Point::Before(Syscall::Rename)),
     ("after_rename", Point::After(Syscall::Rename)),
+    ("before_remove", Point::Before(Syscall::Remove)),
+    ("after_remove", Point::After(Syscall::Remove)),
+    ("before_truncate", Point::Before(Syscall::Truncate)),
+    ("after_truncate", Point::After(Syscall::Truncate)),
     ("before_connect", Point::Before(Syscall::Connect)),
     ("after_connect", Point::After(Syscall::Connect)),
     ("before_send", Point::Before(Syscall::Send)),

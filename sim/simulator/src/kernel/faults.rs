@@ -15,7 +15,7 @@ impl<S: System> Kernel<S> {
         let never_lost = |host: &Host| host.running && host.boot == 0;
         self.undisturbed = self.hosts.iter().all(never_lost)
             && !self.has_suspended
-            && !self.network.has_faults()
+            && self.network.is_unhindered()
             && !self.record_messages
             && self.tracer.log().is_none()
             && self.late_wakes.is_none();

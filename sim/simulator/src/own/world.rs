@@ -489,6 +489,7 @@ impl World for OwnWorld {
             | Action::Demote(_)
             | Action::Promote(_)
             | Action::Release { .. }
+            | Action::Damage { .. }
             | Action::Wipe(_)
             | Action::HideNames(_)
             | Action::LookUps(..)

@@ -17,6 +17,8 @@ pub struct Latency {
     /// If this is `None`, the latency is always `constant`.
     quantiles: Option<Box<[u32; QUANTILES]>>,
     constant: u32,
+    /// The bytes per second that all links with this latency can carry together.
+    bandwidth: Option<u64>,
 }
 
 const QUANTILES: usize = 1_024;
@@ -33,11 +35,17 @@ impl Latency {
             let p = (i as f64 + 0.5) / QUANTILES as f64;
             (median * libm::exp(sigma * inverse_normal(p))).min(f64::from(u32::MAX)) as u32
         };
-        Latency { quantiles: Some(Box::new(std::array::from_fn(quantile))), constant: 0 }
+        Latency { quantiles: Some(Box::new(std::array::from_fn(quantile))), constant: 0, bandwidth: None }
     }
 
     pub fn constant(span: Duration) -> Self {
-        Latency { quantiles: None, constant: span.as_micros() as u32 }
+        Latency { quantiles: None, constant: span.as_micros() as u32, bandwidth: None }
+    }
+
+    /// Makes all links that use this latency share one line, which carries so many bytes per second.
+    #[must_use]
+    pub fn with_bandwidth(self, bandwidth: Option<u64>) -> Self {
+        Latency { bandwidth, ..self }
     }
 
     #[inline(always)]
@@ -110,6 +118,8 @@ pub struct Network {
     hosts: usize,
     links: Vec<Link>,
     latencies: Vec<Latency>,
+    /// For each latency with a bandwidth, the time at which its line has sent all that waits.
+    lines_free_at: Vec<u64>,
     streams: Vec<ChaCha8Rng>,
     faults: Vec<(FaultId, Vec<Pair>, Harm)>,
 }
@@ -131,6 +141,7 @@ impl Network {
         Network {
             hosts,
             links: vec![Link::default(); hosts * hosts],
+            lines_free_at: vec![0; latencies.len()],
             latencies,
             streams: streams(seed, hosts),
             faults: Vec::new(),
@@ -158,12 +169,22 @@ impl Network {
         self.links[at].latency = latency;
     }
 
+    /// Gives a host the latencies of the machine on which it runs, as a pod has those of its node.
+    pub(crate) fn place_on(&mut self, host: HostIndex, machine: HostIndex) {
+        for other in (0..self.hosts as u16).map(HostIndex) {
+            for (own, of_machine) in [((host, other), (machine, other)), ((other, host), (other, machine))] {
+                self.set_latency(own, self.links[self.index(of_machine)].latency);
+            }
+        }
+    }
+
     fn index(&self, (from, to): Pair) -> usize {
         usize::from(from.0) * self.hosts + usize::from(to.0)
     }
 
-    pub(crate) fn has_faults(&self) -> bool {
-        !self.faults.is_empty()
+    /// Whether only its latency delays any message.
+    pub(crate) fn is_unhindered(&self) -> bool {
+        self.faults.is_empty() && self.latencies.iter().all(|it| it.bandwidth.is_none())
     }
 
     /// The faults that cut this link; empty if it is open.
@@ -195,7 +216,15 @@ impl Network {
                 span += RETRANSMIT_MICROS;
             }
         }
-        span + link.queue(now, bytes)
+        span + self.queue(at, now, bytes)
+    }
+
+    /// Returns the queueing and transmission time of `bytes` on a link, and then on the line that it shares with others.
+    fn queue(&mut self, link: usize, now: u64, bytes: usize) -> u64 {
+        let link = &mut self.links[link];
+        let line = usize::from(link.latency);
+        let own = transmit(&mut link.free_at, link.worse.bandwidth, now, bytes);
+        own + transmit(&mut self.lines_free_at[line], self.latencies[line].bandwidth, now + own, bytes)
     }
 
     /// Draws the one-way time of a packet over an open link, or `None` if the link loses it. Unlike with [`Network::pass`],
@@ -211,13 +240,13 @@ impl Network {
             }
             span += link.delay(random);
         }
-        Some(span + link.queue(now, bytes))
+        Some(span + self.queue(at, now, bytes))
     }
 
     /// Whether packets that are sent together can have different fates, because the link loses or queues them.
     pub(crate) fn treats_packets_singly(&self, pair: Pair) -> bool {
-        let worse = &self.links[self.index(pair)].worse;
-        worse.loss_ppm > 0 || worse.bandwidth.is_some()
+        let Link { worse, latency, .. } = &self.links[self.index(pair)];
+        worse.loss_ppm > 0 || worse.bandwidth.or(self.latencies[usize::from(*latency)].bandwidth).is_some()
     }
 
     /// Draws the delay of each copy of a datagram. A lost datagram has no copy, and a duplicated one has two.
@@ -227,22 +256,23 @@ impl Network {
         let random = &mut self.streams[usize::from(pair.0.0)];
         let latency = &self.latencies[usize::from(link.latency)];
         if link.worse_by.is_empty() {
-            return vec![latency.draw(random) + link.queue(now, bytes)];
+            return vec![latency.draw(random) + self.queue(at, now, bytes)];
         }
         if random.chance(u64::from(link.worse.loss_ppm), 1_000_000) {
             return Vec::new();
         }
         let copies = 1 + usize::from(random.chance(u64::from(link.worse.duplicate_ppm), 1_000_000));
-        (0..copies)
+        let spans: Vec<u64> = (0..copies)
             .map(|_| {
                 let mut span = latency.draw(random) + link.delay(random);
                 if random.chance(u64::from(link.worse.reorder_ppm), 1_000_000) {
                     // Delay the datagram enough for the next few to overtake it.
                     span += 4 * latency.draw(random) + 1_000;
                 }
-                span + link.queue(now, bytes)
+                span
             })
-            .collect()
+            .collect();
+        spans.into_iter().map(|span| span + self.queue(at, now, bytes)).collect()
     }
 
     pub fn cut(&mut self, fault: FaultId, pairs: Vec<Pair>) {
@@ -305,14 +335,12 @@ impl Link {
     fn delay(&self, random: &mut ChaCha8Rng) -> u64 {
         self.worse.delay.as_micros() as u64 + random.between(0, self.worse.jitter.as_micros() as u64)
     }
+}
 
-    /// Returns the queueing and transmission time of `bytes` on a link with limited bandwidth.
-    fn queue(&mut self, now: u64, bytes: usize) -> u64 {
-        let Some(rate) = self.worse.bandwidth else { return 0 };
-        let start = self.free_at.max(now);
-        self.free_at = start + bytes as u64 * 1_000_000 / rate.max(1);
-        self.free_at - now
-    }
+fn transmit(free_at: &mut u64, bandwidth: Option<u64>, now: u64, bytes: usize) -> u64 {
+    let Some(rate) = bandwidth else { return 0 };
+    *free_at = now.max(*free_at) + bytes as u64 * 1_000_000 / rate.max(1);
+    *free_at - now
 }
 
 fn combine(a: Degradation, b: Degradation) -> Degradation {
@@ -341,6 +369,20 @@ mod tests {
 
     fn network() -> Network {
         Network::new(1, 2, vec![Latency::new(Duration::from_millis(1), Duration::from_millis(4))])
+    }
+
+    #[test]
+    fn links_of_one_line_share_its_bandwidth_and_a_pod_gets_the_line_of_its_node() {
+        let instant = Latency::constant(Duration::ZERO);
+        let mut network = Network::new(1, 3, vec![instant.clone(), instant.with_bandwidth(Some(1_000))]);
+        let of_pod = (HostIndex(2), AB.1);
+        network.set_latency(AB, 1);
+        assert_eq!(network.pass(of_pod, 0, 500), 0);
+        network.place_on(of_pod.0, AB.0);
+        assert_eq!(
+            [AB, of_pod, (AB.1, AB.0)].map(|pair| network.pass(pair, 0, 500)),
+            [500_000, 1_000_000, 0]
+        );
     }
 
     #[test]

@@ -132,6 +132,7 @@ impl Part {
             | Action::Demote(_)
             | Action::Promote(_)
             | Action::Release { .. }
+            | Action::Damage { .. }
             | Action::Wipe(_)
             | Action::Certificates(..)
             | Action::Clock(..)

@@ -82,6 +82,7 @@ impl<S: System> World for Tcp<S> {
             | Action::Demote(_)
             | Action::Promote(_)
             | Action::Release { .. }
+            | Action::Damage { .. }
             | Action::Wipe(_) => false,
             Action::Block(_)
             | Action::HideNames(_)

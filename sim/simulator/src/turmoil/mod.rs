@@ -817,6 +817,7 @@ impl<S: System> World for Turmoil<S> {
             | Action::Demote(_)
             | Action::Promote(_)
             | Action::Release { .. }
+            | Action::Damage { .. }
             | Action::Wipe(_) => false,
             Action::HideNames(ip) => {
                 self.names.borrow_mut().hide(fault, *ip);

@@ -220,6 +220,28 @@ pub enum Action {
     Wipe(NodeIndex),
     /// Chooses the release with which a real program starts from now on.
     Release { node: NodeIndex, is_new: bool },
+    /// Kills a real program, and damages one of the files that it has written.
+    Damage {
+        node: NodeIndex,
+        /// A part of the file's path.
+        path: String,
+        harm: FileHarm,
+        /// A random number, which chooses the file and the place in it.
+        choice: u64,
+    },
+}
+
+/// The way in which a file is damaged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FileHarm {
+    /// One bit changes.
+    FlippedBit,
+    /// One sector of 512 bytes holds zeros.
+    ZeroedSector,
+    /// The end of the file is cut off.
+    Truncated,
 }
 
 /// An alias that keeps the released name working.
@@ -362,6 +384,10 @@ pub enum Happening {
     Checked { passed_at: Option<SimTime> },
 }
 
+/// Begins the words of a command that a real server gets in the Redis protocol.
+#[doc(hidden)]
+pub const REDIS_WORDS: &str = "redis:";
+
 /// A point at which a world can stop a real program, so that a fault strikes before the program does anything else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -380,6 +406,9 @@ pub enum Syscall {
     Rename,
     Connect,
     Send,
+    /// The removal of a file or a folder.
+    Remove,
+    Truncate,
 }
 
 /// The bytes sent over the network, including message framing but excluding TCP and IP headers. Traffic

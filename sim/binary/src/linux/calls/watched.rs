@@ -1,20 +1,45 @@
-//! Stops a thread just before or after a system call for which a fault waits.
+//! Stops a thread just before or after a system call for which a fault waits, and lists the calls at which a crash can matter.
 
 use super::Call;
 use super::socket_addresses::Address;
+use crate::DurableStep;
 use crate::linux::files::Kind;
 use crate::linux::fs::Target;
 use crate::linux::{Event, Linux};
 use firedrill_simulator::world::{Point, Syscall};
 use linux_raw_sys::general::PATH_MAX;
+use std::time::Duration;
 use syscalls::Sysno;
+
+/// Each snapshot copies the list.
+const DURABLE_STEPS_MAX: usize = 50_000;
 
 impl Linux {
     /// Reports a call that is about to begin, and returns whether its thread must wait for its next turn.
     pub(in crate::linux) fn stops_before(&mut self, call: &mut Call) -> bool {
-        !std::mem::replace(&mut call.has_begun, true)
-            && !self.watched.is_empty()
-            && self.report_point(call, Point::Before)
+        if std::mem::replace(&mut call.has_begun, true) {
+            return false;
+        }
+        self.list_durable_step(call);
+        !self.watched.is_empty() && self.report_point(call, Point::Before)
+    }
+
+    /// Unlike a watch, this does not change the run.
+    fn list_durable_step(&mut self, call: &Call) {
+        use Sysno::{
+            fdatasync, fsync, ftruncate, rename, renameat, renameat2, rmdir, truncate, unlink, unlinkat,
+        };
+        if self.durable_steps.as_ref().is_some_and(|steps| steps.len() < DURABLE_STEPS_MAX)
+            && let Some(
+                fsync | fdatasync | rename | renameat | renameat2 | unlink | unlinkat | rmdir | truncate
+                | ftruncate,
+            ) = Sysno::new(call.number as usize)
+            && let Some((family, path)) = self.family_and_subject(call)
+        {
+            let at = Duration::from_nanos(self.now.saturating_sub(self.origin));
+            let step = DurableStep { at, node: call.node, call: family, path: path.into() };
+            self.durable_steps.iter_mut().for_each(|steps| steps.push(step.clone()));
+        }
     }
 
     /// Reports a call that has ended, and returns whether the slice of its thread must end.
@@ -56,6 +81,13 @@ impl Linux {
             },
             Sysno::rename => (Syscall::Rename, path_at(1)?),
             Sysno::renameat | Sysno::renameat2 => (Syscall::Rename, path_at(3)?),
+            Sysno::unlink | Sysno::rmdir => (Syscall::Remove, path_at(0)?),
+            Sysno::unlinkat => (Syscall::Remove, path_at(1)?),
+            Sysno::truncate => (Syscall::Truncate, path_at(0)?),
+            Sysno::ftruncate => match file()? {
+                Kind::Regular { path, .. } => (Syscall::Truncate, text(path)),
+                _ => return None,
+            },
             Sysno::connect if matches!(file()?, Kind::Tcp(_)) => {
                 let address = Address::read(call, call.arguments[1], call.arguments[2] as u32).ok()?;
                 (Syscall::Connect, address.inet().ok()?.to_string())

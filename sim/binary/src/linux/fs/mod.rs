@@ -5,6 +5,7 @@
 //! only in the supervisor, so inode numbers, times and the order of listings are the same in every run.
 
 mod content;
+mod damage;
 mod durability;
 mod extents;
 mod folder;

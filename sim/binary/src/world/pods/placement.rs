@@ -155,6 +155,7 @@ impl BinaryWorld {
         let net = &mut self.shared.linux.net;
         net.lose_power(host);
         net.readdress(host, ip);
+        net.place_on(host, machine);
         net.power_on(host);
         net.set_translations(host, translations.unwrap_or_default());
         net.set_filter(host, Filter::default());

@@ -23,7 +23,7 @@ impl Watch<'_> {
         );
         let cluster =
             self.subject.catalog.with_purpose(Purpose::Cluster).find(|_| !formation.shards.is_empty());
-        let mut questions = Vec::new();
+        let (mut questions, mut consoles) = (Vec::new(), Vec::new());
         for server in &asked {
             let is_peer = |other: &&&Server| {
                 other.role == server.role && other.product.purpose == server.product.purpose
@@ -36,6 +36,7 @@ impl Watch<'_> {
                 environment: self.subject.instances[server.node].command_environment.clone(),
                 numbers: Some((asked.iter().filter(is_peer).count(), data.len())),
             };
+            consoles.push(roll_call::console(&member));
             for product in
                 [&server.product].into_iter().chain(cluster.filter(|_| server.role == NodeRole::Data))
             {
@@ -44,6 +45,7 @@ impl Watch<'_> {
         }
         questions.extend(self.writes_through_each(formation));
         self.world.set_questions(questions);
+        self.world.set_consoles(consoles);
         // A health check counts later only if it has passed before the first fault, and Docker's first one comes after 30 s.
         let limit = self.world.now() + HEALTH_WITHIN;
         while self.world.now() < limit

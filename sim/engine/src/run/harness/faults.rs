@@ -5,7 +5,7 @@ use super::super::purpose;
 use super::Harness;
 use crate::faults::{Command, Fault, Plan};
 use crate::scenario::{Span, shortened};
-use crate::units::READY;
+use crate::units::{BEGAN, READY, WHOLE};
 use crate::world::{Action, FaultId, World};
 use firedrill_checkers::record::{Life, NodeIndex, SimTime};
 use firedrill_protocols::contract::{self as node, Op, RequestId, stream};
@@ -84,7 +84,9 @@ impl Harness<'_> {
             return;
         }
         // A fault reacts to an event only after the preceding fault has been injected.
-        let ready = |fault: usize, strikes: &[u32]| fault == 0 || strikes[fault - 1] > 0;
+        let is_skipped = |fault: usize| event == WHOLE && self.triggers.has_expired(fault);
+        let ready =
+            |fault: usize, strikes: &[u32]| fault == 0 || strikes[fault - 1] > 0 || is_skipped(fault - 1);
         let mut due = Vec::new();
         let strikes = &self.strikes;
         self.waiting.retain(|(fault, on, plus)| {
@@ -187,6 +189,7 @@ impl Harness<'_> {
         }
         self.again(at, world);
         self.strikes[at] += 1;
+        self.event(BEGAN, world);
     }
 
     fn schedule(&mut self, struck: usize, plan: &Plan, world: &mut dyn World) {
@@ -207,6 +210,13 @@ impl Harness<'_> {
             let targets = &self.struck[struck].targets;
             targets.iter().any(|(target, starts)| target == node && self.view.starts(*node) != *starts)
         };
+        // A disk that works again brings back only a process that has exited by itself.
+        let is_of_disk =
+            matches!(self.scenario.faults[self.struck[struck].fault], Fault::Disk(_) | Fault::DiskSpace(_));
+        if matches!(action, Action::Start { node, .. } if is_of_disk && self.is_kept_down(*node, world.now()))
+        {
+            return;
+        }
         if matches!(action, Action::Kill(node) if began_again(node)) || self.must_wait(struck, action, world)
         {
             return;
@@ -219,6 +229,28 @@ impl Harness<'_> {
             self.view.readdressed(*host, *to);
         }
         world.act(self.struck[struck].id, action);
+    }
+
+    fn is_kept_down(&self, node: NodeIndex, now: SimTime) -> bool {
+        self.struck.iter().any(|it| {
+            matches!(
+                self.scenario.faults[it.fault],
+                Fault::Crash(_) | Fault::HostCrash(_) | Fault::Terminate(_)
+            ) && it.back_at > Some(now)
+                && it.targets.iter().any(|(target, _)| *target == node)
+        })
+    }
+
+    /// Ends a fault before its time, and starts the processes that it has stopped.
+    pub(super) fn end_early(&mut self, struck: usize, world: &mut dyn World) {
+        (self.struck[struck].length, self.struck[struck].back_at) = (None, None);
+        for at in 0..self.later.len() {
+            if self.later[at].0 == struck && !matches!(self.later[at].1, Action::Kill(_)) {
+                self.act_later(struck, &self.later[at].1.clone(), world);
+                self.done_early.push(at);
+            }
+        }
+        self.heal(struck, world);
     }
 
     fn again(&mut self, at: usize, world: &mut dyn World) {
@@ -313,11 +345,18 @@ impl Harness<'_> {
 
     /// Records whether an operator's command had an effect, based on its reply.
     pub(super) fn answered(&mut self, struck: usize, outcome: &node::Outcome) {
+        // A command has had an effect if one of its own steps has set off the fault that ends it.
+        let is_target =
+            |node: NodeIndex| self.struck[struck].targets.iter().any(|(target, _)| *target == node);
+        let has_triggered = self.struck[struck + 1..]
+            .iter()
+            .any(|later| self.triggers.cause_of(later.fault).is_some_and(is_target));
         let struck = &mut self.struck[struck];
         let fault = &self.scenario.faults[struck.fault];
         let is_command =
             |test: &dyn Fn(&Command) -> bool| matches!(fault, Fault::Command(command) if test(command));
         match outcome {
+            _ if has_triggered => struck.seen += 1,
             node::Outcome::Unknown(why) if is_command(&|command| command.explains(*why)) => struck.seen += 1,
             node::Outcome::Fail(why) | node::Outcome::Unknown(why) => {
                 struck.why = Some(self.refusal.take().unwrap_or_else(|| refusal_of(*why).to_owned()));

@@ -1,6 +1,7 @@
 //! Drives a world through a scenario: it runs the workload and the probes, injects the faults, and makes the final
 //! reads. The harness uses only the [`World`] trait, so the same code drives every backend.
 
+mod digests;
 mod faults;
 mod injected;
 mod restarts;
@@ -113,8 +114,10 @@ pub fn kernel_settings<S: System>(
     let mut latencies = vec![latency(&scenario.network.latency)];
     let mut links = Vec::new();
     for link in &scenario.network.links {
-        latencies.push(latency(&link.latency));
-        let number = (latencies.len() - 1) as u16;
+        // Each direction is a line of its own.
+        let line = latency(&link.latency).with_bandwidth(scenario.network.link_bandwidth.map(|it| it.0));
+        let number = latencies.len() as u16;
+        latencies.extend([line.clone(), line]);
         let side = |name: &str| -> Vec<HostIndex> {
             let within = |host: &crate::world::Host| host.zone == name || host.region == name;
             (0..layout.hosts.len())
@@ -125,7 +128,7 @@ pub fn kernel_settings<S: System>(
         for a in side(&link.between[0]) {
             for b in side(&link.between[1]) {
                 links.push(((a, b), number));
-                links.push(((b, a), number));
+                links.push(((b, a), number + 1));
             }
         }
     }
@@ -240,6 +243,8 @@ struct Harness<'a> {
     struck: Vec<InjectedFault>,
     /// The delayed actions, such as restarts, each with the index of its injected fault.
     later: Vec<(usize, WorldAction)>,
+    /// The indices of those that were carried out before their time.
+    done_early: Vec<usize>,
     /// The actions that wait for processes to exit, each with the index of its injected fault.
     held: Vec<(usize, WorldAction)>,
     /// The injected faults whose healing waits for their actions in `held`.
@@ -251,6 +256,7 @@ struct Harness<'a> {
     /// The server's reply to the most recently refused command.
     refusal: Option<String>,
     runbooks: Vec<runbooks::Progress>,
+    digests: digests::Digests,
     backups: Evidence,
     choices: Vec<Choice>,
     branch: Option<Branch>,
@@ -294,12 +300,14 @@ impl<'a> Harness<'a> {
             triggers: Default::default(),
             struck: Vec::new(),
             later: Vec::new(),
+            done_early: Vec::new(),
             held: Vec::new(),
             heals_late: Vec::new(),
             strikes: vec![0; scenario.faults.len()],
             commands: BTreeMap::new(),
             refusal: None,
             runbooks: Vec::new(),
+            digests: Default::default(),
             backups: Evidence::default(),
             choices: Vec::new(),
         }
@@ -330,11 +338,12 @@ impl<'a> Harness<'a> {
 
     fn plan_end(&self, load_ends: SimTime, world: &mut dyn World) {
         let load = self.scenario.workload.load();
-        let settle =
-            self.quiesce.max(load.until_whole.map_or(Duration::ZERO, |it| it.lag.0)) + load.op_timeout.0;
+        let lag = load.until_whole.map_or(Duration::ZERO, |it| it.lag.0);
+        let settle = if self.is_at_rest() { lag } else { self.quiesce.max(lag) + load.op_timeout.0 };
         let reads = SimTime(load_ends.0 + settle.as_micros() as u64);
         world.alarm(reads, Alarm::FinalReads.tag());
-        world.alarm(SimTime(reads.0 + FINAL_READS.as_micros() as u64), Alarm::End.tag());
+        let of_digests = self.scenario.probe.digest.as_ref().map_or(Duration::ZERO, |_| digests::WITHIN);
+        world.alarm(SimTime(reads.0 + (FINAL_READS + of_digests).as_micros() as u64), Alarm::End.tag());
     }
 
     /// Runs the world to the end and returns the records.
@@ -352,7 +361,10 @@ impl<'a> Harness<'a> {
             Happening::Completed { request, outcome, .. } => {
                 if let Some(struck) = self.commands.remove(&request.0) {
                     self.answered(struck, &outcome);
-                } else if !self.take_runbook_answer(request, &outcome, world) && self.load_ended.is_none() {
+                } else if !self.take_digest(request, &outcome, world)
+                    && !self.take_runbook_answer(request, &outcome, world)
+                    && self.load_ended.is_none()
+                {
                     self.take_roll_answer(request, &outcome, world);
                 }
             }
@@ -400,7 +412,7 @@ impl<'a> Harness<'a> {
         }
         let due = match &fact {
             node::Observation::Role(role) => {
-                self.see_role_in_roll_calls(node, shard, *role);
+                self.see_role_in_roll_calls(node, shard, *role, now);
                 Vec::new()
             }
             node::Observation::Note(line) => {
@@ -418,6 +430,7 @@ impl<'a> Harness<'a> {
         match alarm {
             Alarm::Strike(fault) if self.postpones(fault, world) => {}
             Alarm::Strike(fault) => self.strike(fault, world),
+            Alarm::Later(at) if self.done_early.contains(&at) => {}
             Alarm::Later(at) => {
                 let (struck, action) = self.later[at].clone();
                 self.act_later(struck, &action, world);
@@ -431,7 +444,7 @@ impl<'a> Harness<'a> {
                 self.clients.end_load();
             }
             Alarm::FinalReads if std::mem::replace(&mut self.has_read_finally, true) => {}
-            Alarm::FinalReads => self.final_reads(world),
+            Alarm::FinalReads | Alarm::Digests => self.ask_for_digests(world),
             Alarm::End => self.clients.end_run(),
             Alarm::Branch => self.part(world),
             Alarm::Watch => self.renew_watch(world),
@@ -440,12 +453,15 @@ impl<'a> Harness<'a> {
         }
     }
 
-    fn final_reads(&mut self, world: &mut dyn World) {
+    fn running_copies(&self) -> Vec<(NodeIndex, Option<Shard>)> {
         let with_its_shard = |&(node, created): &(NodeIndex, Option<Shard>)| {
             (node, created.map(|created| self.view.shard_of(node).unwrap_or(created)))
         };
-        let up: Vec<_> =
-            self.data.iter().filter(|(node, _)| self.view.is_up(*node)).map(with_its_shard).collect();
+        self.data.iter().filter(|(node, _)| self.view.is_up(*node)).map(with_its_shard).collect()
+    }
+
+    fn final_reads(&mut self, world: &mut dyn World) {
+        let up = self.running_copies();
         self.clients.read_finally(&up, world, &self.view);
     }
 
@@ -463,7 +479,12 @@ impl<'a> Harness<'a> {
         }
         let roll_calls = self.roll_calls(world);
         let runbooks = self.runbooks.into_iter().map(|it| it.record).collect();
-        Records { roll_calls, runbooks, ..self.clients.recorder.finish(now, self.healed_at, world) }
+        Records {
+            roll_calls,
+            runbooks,
+            digests: self.digests.answers,
+            ..self.clients.recorder.finish(now, self.healed_at, world)
+        }
     }
 
     /// Collects evidence about backups. The logs of data nodes are collected on every call, and catalogs and restores

@@ -19,11 +19,17 @@ struct Awaited {
     by: String,
     during: Range<u64>,
     is_watched: bool,
+    /// Its time has passed without the event.
+    has_expired: bool,
     events_left: u32,
     cause: Option<NodeIndex>,
 }
 
 impl Triggers {
+    pub(super) fn has_expired(&self, fault: usize) -> bool {
+        self.0.iter().any(|awaited| awaited.fault == fault && awaited.has_expired)
+    }
+
     pub(super) fn cause_of(&self, fault: usize) -> Option<NodeIndex> {
         self.0.iter().find(|awaited| awaited.fault == fault)?.cause
     }
@@ -48,6 +54,7 @@ impl Harness<'_> {
             by,
             during,
             is_watched: false,
+            has_expired: false,
             events_left,
             cause: None,
         });
@@ -58,6 +65,7 @@ impl Harness<'_> {
         let mut points = Vec::new();
         for awaited in &mut self.triggers.0 {
             awaited.is_watched = awaited.events_left > 0 && awaited.during.contains(&world.now().0);
+            awaited.has_expired = awaited.events_left > 0 && awaited.during.end <= world.now().0;
             points.extend(awaited.is_watched.then_some(awaited.point));
         }
         world.watch(&points);

@@ -102,11 +102,20 @@ pub struct UntilWhole {
     /// The time that takes the place of `within` while only the checks of an application fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub application: Option<Span>,
+    /// The last fault ends early when a new primary has taken writes for this long. If that fault lasts forever, the load ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after_failover: Option<Span>,
 }
 
 impl Default for UntilWhole {
     fn default() -> Self {
-        UntilWhole { within: Span::secs(120), stays: Span::secs(20), lag: Span::secs(1), application: None }
+        UntilWhole {
+            within: Span::secs(120),
+            stays: Span::secs(20),
+            lag: Span::secs(1),
+            application: None,
+            after_failover: None,
+        }
     }
 }
 
@@ -194,11 +203,21 @@ pub struct Probe {
     /// The only shard to probe. Probes are load too, so the servers of other shards may act later without them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shard: Option<u16>,
+    /// A command that prints a digest of all data of the node on which it runs. Each data node gets it before the final reads, and the
+    /// metric `digests` counts the different answers. It needs real programs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
 }
 
 impl Default for Probe {
     fn default() -> Self {
-        Probe { every: Span::millis(50), deadline: Span::millis(500), resolution: None, shard: None }
+        Probe {
+            every: Span::millis(50),
+            deadline: Span::millis(500),
+            resolution: None,
+            shard: None,
+            digest: None,
+        }
     }
 }
 

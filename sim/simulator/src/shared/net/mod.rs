@@ -264,6 +264,11 @@ impl Net {
         self.hosts.extend(addresses.iter().map(host));
     }
 
+    /// Gives the host of a pod the latencies of its node.
+    pub fn place_on(&mut self, host: HostIndex, machine: HostIndex) {
+        self.links.place_on(host, machine);
+    }
+
     pub fn now(&self) -> u64 {
         self.now
     }

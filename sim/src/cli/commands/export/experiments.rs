@@ -31,6 +31,7 @@ pub(super) fn check(scenario: &Scenario, commands: &commands::Args) -> Result<()
         | Fault::Reset(_)
         | Fault::Idle(_)
         | Fault::Failover(_)
+        | Fault::Damage(_)
         | Fault::Runbook(_)
         | Fault::Restore(_)
         | Fault::Upgrade(_) => lacks(&format!("`{}`", fault.kind())),
@@ -203,6 +204,7 @@ impl<'a> Export<'a> {
             | Fault::Reset(_)
             | Fault::Idle(_)
             | Fault::Failover(_)
+            | Fault::Damage(_)
             | Fault::Runbook(_)
             | Fault::Restore(_)
             | Fault::Upgrade(_) => Vec::new(),

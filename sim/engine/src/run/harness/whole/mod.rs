@@ -33,6 +33,9 @@ pub(super) struct Wholeness {
     was_whole_at_start: bool,
     /// The time since which no fault has been active.
     calm_since: Option<SimTime>,
+    /// The last promotion since the last fault began, and the time since which writes have succeeded after it.
+    promoted_at: Option<SimTime>,
+    served_since: Option<SimTime>,
     delay: pace::Delay,
     application: pace::Application,
     /// The reason that the client of the roll calls has given for its last failure.
@@ -63,6 +66,11 @@ impl Wholeness {
         has_roll_calls(scenario).then(|| Wholeness { limits, ..Wholeness::default() }.into())
     }
 
+    /// Whether the load may end before the next roll call, and before the clients have shown that they can write again.
+    fn ends_soon(&self) -> bool {
+        self.limits.stays.micros() <= PAUSES[0]
+    }
+
     /// A member has ended, or has changed its role, so the next roll call must not wait.
     fn doubt(&mut self) {
         (self.call, self.whole_since, self.next_call) = (None, None, SimTime(0));
@@ -74,6 +82,7 @@ impl Wholeness {
             self.found.at_start.push(Flaw::new("", what.to_owned()));
         }
         self.doubt();
+        (self.promoted_at, self.served_since) = (None, None);
         (self.calm_since, self.found.at_end, self.application.works_since) = (None, None, None);
         if self.found.spells.last().is_none_or(|(_, end)| end.is_some()) {
             self.found.spells.push((now, None));
@@ -110,6 +119,9 @@ impl Harness<'_> {
     }
 
     pub(super) fn tick(&mut self, world: &mut dyn World) {
+        if self.load_ended.is_none() {
+            self.end_after_failover(world);
+        }
         let (now, is_calm) = (world.now(), !self.has_active_fault());
         if self.load_ended.is_some() {
             return;
@@ -120,6 +132,7 @@ impl Harness<'_> {
         match &whole.call {
             Some(call) if call.is_overdue(now) => self.give_up_roll_call(world),
             None if is_calm && now >= whole.next_call => self.begin_roll_call(world),
+            None if whole.whole_since.is_some() && whole.ends_soon() => self.set_pace(world),
             _ => {}
         }
     }
@@ -145,6 +158,15 @@ impl Harness<'_> {
             whole.roles.forget(node);
             whole.doubt();
         }
+    }
+
+    /// Whether a run that is meant to end soon has just seen its copies follow, and no operation has waited for long.
+    pub(super) fn is_at_rest(&self) -> bool {
+        let Some((whole, now)) = self.whole.as_ref().zip(self.load_ended) else { return false };
+        let mut recent = self.clients.recorder.history().operations.iter().rev().take(100);
+        whole.ends_soon()
+            && whole.whole_since.is_some()
+            && recent.all(|it| it.completed.is_some() || it.invoked.at.0 + TICK / 5 > now.0)
     }
 
     /// Whether these faults have not begun only because the deployment never was whole, which the expectation `whole` then reports.

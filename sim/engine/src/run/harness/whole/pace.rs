@@ -1,12 +1,13 @@
 //! Lets the results of the roll calls start faults, delay the first one, and end the load.
 
 use super::Harness;
+use super::roll_call::last_write;
 use crate::faults::Fault;
 use crate::run::agenda::Alarm;
 use crate::scenario::At;
 use crate::units::WHOLE;
 use crate::world::World;
-use firedrill_checkers::record::SimTime;
+use firedrill_checkers::record::{Purpose, Shard, SimTime};
 
 /// The first fault waits this long for a deployment that is still forming.
 const START_WITHIN: u64 = 30_000_000;
@@ -73,7 +74,36 @@ impl Harness<'_> {
     }
 
     fn is_pending(&self, fault: usize) -> bool {
-        self.strikes[fault] < self.scenario.faults[fault].repeats().0
+        self.strikes[fault] < self.scenario.faults[fault].repeats().0 && !self.triggers.has_expired(fault)
+    }
+
+    /// Ends the faults that have begun since the deployment was last whole, once their failover is complete.
+    pub(super) fn end_after_failover(&mut self, world: &mut dyn World) {
+        let (now, whole) = (world.now(), self.wholeness());
+        let (Some(span), Some(promoted)) = (whole.limits.after_failover, whole.promoted_at) else { return };
+        let waits = |fault: &Fault| matches!(fault.at(), At::Event { on, .. } if on == WHOLE);
+        let Some(first) = self.scenario.faults.iter().rposition(waits) else { return };
+        let history = self.clients.recorder.history();
+        let is_served = |shard: u16| {
+            last_write(history, Shard(shard), now)
+                .is_some_and(|at| history.operations[at].invoked.at > promoted)
+        };
+        if (0..self.strikes.len()).any(|fault| self.is_pending(fault))
+            || !(0..self.view.shards()).filter(|shard| self.view.owns_keys(*shard)).all(is_served)
+            || now.0 < self.wholeness().served_since.get_or_insert(now).0 + span.micros()
+        {
+            return;
+        }
+        self.wholeness().promoted_at = None;
+        for at in 0..self.struck.len() {
+            let struck = &self.struck[at];
+            match &self.scenario.faults[struck.fault] {
+                _ if struck.fault < first || struck.healed.is_some() => {}
+                Fault::Command(_) => {}
+                _ if struck.lasting => return self.end_load_early(world),
+                _ => self.end_early(at, world),
+            }
+        }
     }
 
     /// Whether the next fault waits for the deployment to be whole.
@@ -82,11 +112,29 @@ impl Harness<'_> {
         self.waiting.iter().any(|(fault, on, _)| Some(*fault) == next && on == WHOLE)
     }
 
+    /// Whether the last probe of each shard that has ended began after this time, and has succeeded.
+    fn probes_succeed_since(&self, since: SimTime) -> bool {
+        let history = self.clients.recorder.history();
+        let is_probed = |shard: &u16| {
+            self.view.owns_keys(*shard) && self.scenario.probe.shard.is_none_or(|only| only == *shard)
+        };
+        (0..self.view.shards()).filter(is_probed).all(|shard| {
+            let mut writes =
+                history.operations.iter().rev().filter(|it| it.purpose == Purpose::Probe && it.is_write());
+            let last = writes
+                .find(|it| it.completed.is_some() && history.keys[it.key.0 as usize].shard == Shard(shard));
+            last.is_some_and(|it| it.outcome.is_ok() && it.invoked.at > since)
+        })
+    }
+
     pub(super) fn set_pace(&mut self, world: &mut dyn World) {
         let (now, awaits_whole) = (world.now(), self.awaits_whole());
         let is_last = (0..self.strikes.len()).all(|fault| !self.is_pending(fault));
+        let calm_since = self.wholeness().calm_since.unwrap_or(now);
+        let is_overdue = now.0 >= calm_since.0 + self.wholeness().limits.within.micros();
+        let is_served = !self.wholeness().ends_soon() || is_overdue || self.probes_succeed_since(calm_since);
         let whole = self.wholeness();
-        let (calm_since, mut limits) = (whole.calm_since.unwrap_or(now), whole.limits);
+        let mut limits = whole.limits;
         let mut since = whole.whole_since.and(whole.whole_since.max(whole.application.works_since));
         if since.take_if(|_| whole.application.is_awaited()).is_some() {
             limits.within = limits.application.unwrap_or(limits.within);
@@ -98,7 +146,9 @@ impl Harness<'_> {
             Some(_) if awaits_whole => self.event(WHOLE, world),
             // A copy of a scenario without its faults must last at least as long as the original.
             _ if !self.is_paced() || self.strikes.is_empty() => {}
-            Some(since) if is_last && now.0 >= since.0 + limits.stays.micros() => self.end_load_early(world),
+            Some(since) if is_last && is_served && now.0 >= since.0 + limits.stays.micros() => {
+                self.end_load_early(world)
+            }
             // Commands heal only now, because their consequences have lasted until now.
             Some(_) if is_last => self.heal_all(world),
             None if (is_last || awaits_whole) && now.0 >= calm_since.0 + limits.within.micros() => {

@@ -3,7 +3,7 @@
 use super::Harness;
 use crate::faults::Fault;
 use firedrill_checkers::record::roll_calls::Flaw;
-use firedrill_checkers::record::{NodeClass, NodeIndex, Role, Shard};
+use firedrill_checkers::record::{NodeClass, NodeIndex, Role, Shard, SimTime};
 use firedrill_reports::cover::listed;
 use std::collections::BTreeMap;
 
@@ -28,11 +28,18 @@ impl Roles {
 }
 
 impl Harness<'_> {
-    pub(in super::super) fn see_role_in_roll_calls(&mut self, node: NodeIndex, shard: Shard, role: Role) {
+    pub(in super::super) fn see_role_in_roll_calls(
+        &mut self,
+        node: NodeIndex,
+        shard: Shard,
+        role: Role,
+        now: SimTime,
+    ) {
         let Some(whole) = self.whole.as_mut().filter(|_| self.view.is_data_node(node)) else { return };
         whole.roles.tells_replicas |= role == Role::Replica;
         if whole.roles.latest.insert(node, (shard, role)) != Some((shard, role)) {
             whole.doubt();
+            whole.promoted_at = (role == Role::Primary).then_some(now).or(whole.promoted_at);
         }
     }
 
@@ -85,9 +92,9 @@ impl Harness<'_> {
                     first,
                     format!("{} each act as the primary{of_shard}", listed(&primaries)),
                 )),
-                // A replica may move to a shard that has none, so only the smallest number counts.
-                _ if view.shards() > 1 && copies < roles.fewest_copies => {
-                    let fewest = roles.fewest_copies;
+                // A replica may move to a shard that has none for a moment, and its own shard then keeps only one.
+                _ if view.shards() > 1 && copies < roles.fewest_copies.min(2) => {
+                    let fewest = roles.fewest_copies.min(2);
                     Some(Flaw::new(
                         "",
                         format!("shard {} is on only {copies} of at least {fewest} nodes", shard.0),

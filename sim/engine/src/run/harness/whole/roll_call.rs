@@ -49,7 +49,7 @@ impl Call {
 }
 
 /// Returns the index of the last write to a shard that was acknowledged by this time.
-fn last_write(history: &History, shard: Shard, until: SimTime) -> Option<usize> {
+pub(super) fn last_write(history: &History, shard: Shard, until: SimTime) -> Option<usize> {
     history.operations.iter().rposition(|it| {
         matches!(it.action, Action::Append(_) | Action::Write(_))
             && it.outcome.is_ok()
