@@ -87,17 +87,23 @@ impl Draft {
 
     /// Says what the drills of restores and sites assume, and fails if the profile leaves no drill.
     pub(crate) fn describe_disasters(&mut self, objectives: Objectives) -> Result<(), Error> {
+        let zones = self.docker.as_ref().and_then(|it| it.pods.as_ref()).map(|pods| &pods.zones);
+        if let Some(sites) = &mut self.profile.sites {
+            if zones.is_some() && !sites.members.is_empty() {
+                return Err(Error::BadInput(
+                    "in Kubernetes, the sites are the zones\n  help: leave `members` of `sites` out"
+                        .to_owned(),
+                ));
+            }
+            zones.into_iter().for_each(|zones| (sites.members, sites.are_zones) = (zones.clone(), true));
+            sites.check_members().map_err(|why| Error::BadInput(why.to_owned()))?;
+        }
         let drills = self.drills(objectives);
         let unknown = self.profile.only.iter().find(|start| !drills.has_drill(start));
         if let Some(start) = unknown {
             return Err(Error::BadInput(format!(
                 "`only` has `{start}`, and the name of no drill begins with that"
             )));
-        } else if self.profile.sites.is_some() && self.pods().is_some() {
-            return Err(Error::BadInput(
-                "`sites` does not apply in Kubernetes\n  help: the drill `zone-lost` strikes its zones"
-                    .to_owned(),
-            ));
         } else if let Some(node) =
             self.profile.sites.as_ref().and_then(|it| it.data_node_without_site(drills.programs))
         {

@@ -38,9 +38,14 @@ pub(crate) struct Sites {
     pub members: BTreeMap<String, Vec<String>>,
     /// The time that a packet needs from one site to another.
     pub latency: Option<Span>,
+    /// The bytes per second between two sites, in each direction.
+    pub bandwidth: Option<Bytes>,
     /// The commands with which an operator fails over from a site, and the time before that begins.
     pub failover: BTreeMap<String, Vec<String>>,
     pub reaction: Span,
+    /// Whether the sites are the zones of Kubernetes, between which the members can move.
+    #[serde(skip)]
+    pub are_zones: bool,
 }
 
 impl Restore {
@@ -106,14 +111,29 @@ impl Restore {
 }
 
 impl Sites {
+    /// Checks all that does not depend on the members, which Kubernetes supplies later.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
+        match () {
+            () if self.failover.is_empty() && millis(self.reaction) > 0 => {
+                Err("`reaction` needs the commands of `failover`")
+            }
+            () if self.bandwidth.is_some_and(|it| it.0 == 0 || self.latency.is_none()) => {
+                Err("`bandwidth` must be above 0, and needs `latency`")
+            }
+            () if self.members.is_empty() => Ok(()),
+            () => self.check_members(),
+        }
+    }
+
+    pub(crate) fn check_members(&self) -> Result<(), &'static str> {
         let all = Vec::from_iter(self.members.values().flatten());
         let is_word = |name: &String| {
             !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '-')
         };
         match () {
+            () if self.are_zones && self.members.len() < 2 => Err("`sites` needs at least two `zones`"),
             () if self.members.len() < 2
-                || self.members.values().any(Vec::is_empty)
+                || !self.are_zones && self.members.values().any(Vec::is_empty)
                 || !self.members.keys().all(is_word) =>
             {
                 Err("`sites` needs `members` with at least two sites, as in `{east: [db-1], west: [db-2]}`")
@@ -121,14 +141,19 @@ impl Sites {
             () if all.iter().enumerate().any(|(at, name)| all[..at].contains(name)) => {
                 Err("a node can be in only one site")
             }
-            () if self.failover.is_empty() && millis(self.reaction) > 0 => {
-                Err("`reaction` needs the commands of `failover`")
-            }
             () if self.failover.keys().any(|site| !self.members.contains_key(site)) => {
-                Err("`failover` names a site that `members` lacks")
+                Err(match self.are_zones {
+                    true => "`failover` names a site that is no zone; the zones are zone-1, zone-2 and so on",
+                    false => "`failover` names a site that `members` lacks",
+                })
             }
             () => Ok(()),
         }
+    }
+
+    /// Returns the target of a fault that strikes a whole site.
+    pub(crate) fn target(&self, site: &str) -> String {
+        if self.are_zones { format!("zone:{site}") } else { self.members[site].join("+") }
     }
 
     pub(crate) fn commands(&self) -> impl Iterator<Item = &String> {
@@ -162,7 +187,10 @@ impl Sites {
 
     /// Puts the members of a scenario into their sites.
     pub(crate) fn place(&self, scenario: &mut Value) {
-        scenario["zones"] = json!(self.members);
+        if !self.are_zones {
+            scenario["zones"] = json!(self.members);
+        }
+        self.bandwidth.into_iter().for_each(|bytes| scenario["network"]["link_bandwidth"] = json!(bytes));
         let (Some(latency), names) = (self.latency, Vec::from_iter(self.members.keys())) else { return };
         let pairs =
             names.iter().enumerate().flat_map(|(at, one)| names[..at].iter().map(move |other| [one, other]));

@@ -163,6 +163,11 @@ impl Profile {
         self.unsafe_settings = None;
     }
 
+    /// Takes the fields `restore`, `sites` and `only` of another profile.
+    pub fn set_disasters(&mut self, from: Profile) {
+        (self.restore, self.sites, self.only) = (from.restore, from.sites, from.only);
+    }
+
     /// Reads a `server.yaml`, whose fields replace those in `usual`.
     pub(crate) fn parse(text: &str, place: &Place, mut usual: Map<String, Value>) -> Result<Profile, Error> {
         // Serde refuses unknown keys, so they need no entries in the ledger of the import.

@@ -1,6 +1,6 @@
 //! Generates the drills that restore a backup or strike a whole site, from the fields `restore` and `sites` of a profile.
 
-use super::cluster::DELETE;
+use super::cluster::{DELETE, InCluster};
 use super::{Drills, Outline};
 use crate::description::nodes_with_role;
 use crate::expect::Expect;
@@ -114,21 +114,26 @@ impl Drills<'_> {
     }
 
     fn of_sites(&self, sites: &Sites) -> Vec<Outline> {
-        let primary =
-            self.docker
-                .and_then(|it| it.primary.clone())
-                .or(nodes_with_role(self.programs, "data").into_iter().next());
+        let primary = self.docker.and_then(|it| it.primary.clone()).or_else(|| {
+            // A site that needs a runbook to be left has the primary.
+            let manual = sites.failover.keys().next().filter(|_| sites.failover.len() == 1);
+            let of_manual = manual.and_then(|site| sites.members.get(site)?.first().cloned());
+            of_manual.or(nodes_with_role(self.programs, "data").into_iter().next())
+        });
         let first = sites
             .members
             .iter()
             .find(|(_, members)| primary.iter().any(|it| members.contains(it)))
             .or(sites.members.iter().next());
         let mut all = Vec::new();
-        for (site, members) in &sites.members {
+        let (long, lasts) = match self.pods() {
+            Some(pods) => InCluster { drills: self, pods }.node_lost(),
+            None => (self.recovery + 10_000, self.recovery + 10_000),
+        };
+        for (site, _) in sites.members.iter().filter(|(_, members)| !members.is_empty()) {
             let commands = sites.failover.get(site);
             let reaction = commands.map_or(0, |_| millis(sites.reaction));
-            let (span, target, at) =
-                (self.recovery + reaction + 10_000, members.join("+"), self.latest_start());
+            let (span, target, at) = (long + reaction, sites.target(site), self.latest_start());
             let runbook =
                 commands.map(|it| json!({ "runbook": { "at": ms(at + reaction.max(1)), "commands": it } }));
             let manual = commands
@@ -157,7 +162,7 @@ impl Drills<'_> {
                         in_words(span)
                     ),
                     faults: [fault].into_iter().chain(runbook.clone()).collect(),
-                    lasts: span,
+                    lasts: lasts + reaction,
                     expect: self.checkable(expect),
                 });
             }

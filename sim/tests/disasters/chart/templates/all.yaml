@@ -25,7 +25,7 @@ spec:
     spec:
       containers:
         - name: redis
-          image: redis:7
+          image: {{ .Values.image }}
           args: [redis-server, --protected-mode, "no"]
           ports: [{containerPort: 6379}]
           volumeMounts: [{name: data, mountPath: /data}]
@@ -47,14 +47,15 @@ apiVersion: v1
 kind: Pod
 metadata: {name: archive, labels: {app: archive}}
 spec:
-  containers: [{name: archive, image: "redis:7", args: [sleep, infinity], volumeMounts: [{name: backups, mountPath: /backups}]}]
+  containers: [{name: archive, image: "{{ .Values.image }}", args: [sleep, infinity], volumeMounts: [{name: backups, mountPath: /backups}]}]
   volumes: [{name: backups, persistentVolumeClaim: {claimName: backups}}]
 ---
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: backup}
 spec:
-  schedule: "* * * * *"
+  schedule: {{ .Values.backup.schedule | quote }}
+  suspend: {{ .Values.backup.suspend }}
   jobTemplate:
     spec:
       template:
@@ -62,7 +63,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: backup
-              image: redis:7
+              image: {{ .Values.image }}
               args: [redis-cli, -h, db, --rdb, /backups/dump.rdb]
               volumeMounts: [{name: backups, mountPath: /backups}]
           volumes: [{name: backups, persistentVolumeClaim: {claimName: backups}}]

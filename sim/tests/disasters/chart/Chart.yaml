@@ -1,0 +1,3 @@
+apiVersion: v2
+name: backed-up-redis
+version: 0.1.0

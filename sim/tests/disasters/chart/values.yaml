@@ -1,0 +1,4 @@
+image: redis:7
+backup:
+  schedule: "* * * * *"
+  suspend: false
