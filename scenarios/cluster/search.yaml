@@ -1,3 +1,6 @@
+include: [recognised/redis]
+# A script cannot read the keys of a replica.
+digest: 'redis: debug digest'
 # Replication is asynchronous, so lost writes are no finding.
 settles: 6
 detection: cluster_node_timeout
@@ -18,11 +21,6 @@ rules:
   # The log of a real server does not show each change of its epoch.
   - {symptom: two primaries keep the same epoch, expect: shared_epochs == 0, when: not real}
   - {symptom: an undisturbed switchover is given up, expect: log /anual failover timed out/ == 0, after: switchover}
-  # A candidate waits 500 ms, so that the news of the failure reaches the voters first. Only the failed primary may object later.
-  - symptom: the voters have not heard of the failure
-    expect: log /(primary|master) is up/ <= 1
-    when: replicas == 1 and latency < 0.2
-    after: failure
 settings:
   cluster-node-timeout: [1s, 1s, 2s, 3s, 5s]
   cluster-replica-validity-factor: [0]
@@ -41,13 +39,24 @@ settings:
     - {network: {latency: {p50: 60ms, p99: 100ms}}}
   uneven latency, with a timeout that allows for it:
     - {network: {latency: {p50: 50ms, p99: 400ms}}, system: {cluster: {cluster-node-timeout: 5s}}}
-# `cluster failover takeover` is left out, because it bypasses the election on which the promises rest.
 commands:
-  - {target: replica, words: cluster failover, switchover: true}
-  - {target: replica, words: cluster failover force}
-  - {target: primary, words: cluster bumpepoch}
-  - {target: data, words: bgsave}
-  - {target: data, words: bgrewriteaof}
-  - {target: data, words: client kill type normal}
-  - {target: primary, words: client kill type replica}
-  - {target: data, words: client pause 2000 write}
+  - {target: replica, words: 'redis: cluster failover', switchover: true}
+  - {target: replica, words: 'redis: cluster failover force'}
+  - {target: replica, words: 'redis: cluster failover force', failover: true}
+  - {target: replica, words: 'redis: cluster failover takeover'}
+  - {target: replica, words: 'redis: cluster failover takeover', failover: true}
+  - {target: primary, words: 'redis: cluster bumpepoch'}
+  - {target: data, words: 'redis: cluster saveconfig'}
+  - {target: data, words: 'redis: cluster meet {node} 7000'}
+  - {target: data, words: 'redis: config set cluster-announce-hostname name-{count}'}
+  - {target: replica, words: 'redis: cluster reset soft; cluster meet {node} 7000', risky: true}
+  - {target: primary, words: 'redis: cluster delslots {count}; cluster addslots {count}', risky: true}
+  # The model knows only these.
+  - {target: replica, words: cluster failover, switchover: true, when: not real}
+  - {target: replica, words: cluster failover force, when: not real}
+  - {target: primary, words: cluster bumpepoch, when: not real}
+  - {target: data, words: bgsave, when: not real}
+  - {target: data, words: bgrewriteaof, when: not real}
+  - {target: data, words: client kill type normal, when: not real}
+  - {target: primary, words: client kill type replica, when: not real}
+  - {target: data, words: client pause 2000 write, when: not real}

@@ -1,34 +1,87 @@
+client: {protocol: etcd, reads: "{{ reads | default('linearizable') }}"}
 detection: 2 * (election_timeout_ms | default(1000)) / 1000
 rejoins: 6
-linearizable: reads | default('') == 'linearizable'
+linearizable: reads | default('linearizable' if containers else '') == 'linearizable'
+registers: true
+checksummed: [.wal, .snap]
+# A release ignores the variables that it does not know, and would refuse such options.
 settings:
   snapshot_count: [1, 10, 100]
-  a single member:
+  the number of members:
     - {system: {programs: {machines: {etcd: {count: 1}}}}}
+    - {system: {programs: {machines: {etcd: {count: 5}}}}}
+    - {}
+    - {}
+    - {}
+  authentication:
+    - once: "{% if number == 1 %}etcdctl user add root:drill && etcdctl user grant-role root root && etcdctl auth enable{% endif %}"
+      environment: {ETCDCTL_API: "3", ETCDCTL_USER: "root:drill", ETCD_BCRYPT_COST: "4"}
+      settings: {authenticates: true}
+      system: {programs: {client: {user: root, password: drill}}}
+    - {}
+  compaction:
+    - {environment: {ETCD_AUTO_COMPACTION_MODE: periodic, ETCD_AUTO_COMPACTION_RETENTION: 2s}}
+    - {environment: {ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: "1"}}
+  storage:
+    - {environment: {ETCD_BACKEND_BATCH_LIMIT: "1"}}
+    - {environment: {ETCD_MAX_WALS: "1", ETCD_MAX_SNAPSHOTS: "1"}}
+  elections:
+    - {environment: {ETCD_PRE_VOTE: "true"}}
+  checks of its own:
+    - {environment: {ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true", ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME: 5s}}
+    - {environment: {ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT: "true", ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT_PERSIST: "true"}}
+arguments:
+  v3: [export ETCDCTL_API=3;]
+  size: [1, 100000, 1400000]
+  # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more.
+  count: [10, 10, 100, 100, 5300]
+  seconds: [1, 3, 600]
+  revision: [0, 1, 1000000]
+  physical: ['', --physical]
+  role:
+    - role grant-permission app read key$$
+    - role revoke-permission app key
+    - user grant-role app app
+    - user revoke-role app app
+    - role delete app
+    - user delete app
 commands:
-  - {target: data, words: ETCDCTL_API=3 etcdctl defrag}
-  - {target: data, words: ETCDCTL_API=3 etcdctl snapshot save backup.db}
-  - target: data
-    words: export ETCDCTL_API=3; etcdctl compact $(etcdctl get x -w json | grep -o '"revision":[0-9]*' | cut -d':' -f2)
-  - target: primary
-    words: export ETCDCTL_API=3; etcdctl move-leader $(etcdctl member list | grep ' {node},' | cut -d, -f1)
-    when: data_nodes > 1
-  - target: data
-    words: export ETCDCTL_API=3; etcdctl put leased 1 --lease=$(etcdctl lease grant 2 | cut -d' ' -f2)
-  - {target: data, words: "head -c 1000000 /dev/zero | tr -c x x | ETCDCTL_API=3 etcdctl put large"}
-  # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more. The gateway's path depends on the release.
+  - {target: data, words: '{v3} etcdctl del --prefix queue/ && etcdctl put queue/$$ 1'}
+  - {target: data, words: '{v3} head -c {size} /dev/zero | tr -c x x | etcdctl put large'}
+  - {target: data, words: '{v3} printf ''mod("a") > "0"\n\ndel a\nput b 1\n\nput a 1\ndel b\n\n'' | etcdctl txn'}
+  - {target: data, words: '{v3} etcdctl put leased/$$ 1 --lease=$(etcdctl lease grant {seconds} | cut -d" " -f2)'}
+  - {target: data, words: '{v3} etcdctl lease revoke $(etcdctl lease list | tail -n 1)'}
+  - {target: data, words: '{v3} timeout 3 etcdctl lock --ttl 2 mutex true'}
+  # The gateway's path depends on the release.
   - target: primary
     words: >-
-      for api in v3 v3alpha; do curl -sf --fail-early --parallel -d '{"key": "YnVsaw=="}' "http://127.0.0.1:2379/$api/kv/put?[1-5300]"
+      for api in v3 v3beta v3alpha; do curl -sf --fail-early --parallel -d '{"key": "YnVsaw=="}' "http://127.0.0.1:2379/$api/kv/put?[1-{count}]"
       > /dev/null 2>&1 && exit; done
-    when: data_nodes > 1 and snapshot_count | default(100000) <= 100
+    when: not authenticates | default(false)
+  - {target: data, words: '{v3} etcdctl role add app; etcdctl user add app:app; etcdctl role grant-permission app read key'}
+  - {target: data, words: '{v3} etcdctl {role}'}
+  - target: data
+    words: '{v3} etcdctl compact {physical} $(etcdctl get x -w fields | sed -n ''s/"Revision" : //p'')'
+  - {target: data, words: '{v3} etcdctl defrag'}
+  - {target: data, words: '{v3} etcdctl snapshot save /tmp/backup.db'}
+  - {target: data, words: '{v3} etcdctl endpoint hashkv && etcdctl alarm disarm'}
+  - target: primary
+    words: '{v3} etcdctl move-leader $(etcdctl member list | grep " {node}," | cut -d, -f1)'
+    when: data_nodes > 1
   # A learner does not vote, so one that never starts leaves the quorum as it is.
   - target: data
     words: >-
-      export ETCDCTL_API=3; etcdctl member add spare --learner --peer-urls=http://127.0.0.9:2380; sleep 2;
+      {v3} etcdctl member add spare --learner --peer-urls=http://127.0.0.9:2380; sleep 1;
       etcdctl member remove $(etcdctl member list | grep 127.0.0.9 | cut -d, -f1)
-# These watch the keys of the workload from now, from the beginning and from a future revision. `etcdctl watch` would end when its member has no leader.
+  - target: data
+    words: '{v3} etcdctl member remove $(etcdctl member list | grep " {node}," | cut -d, -f1)'
+    when: data_nodes > 2
+    risky: true
+    breaks: [no_restart]
+# These watch the keys of the workload. `etcdctl watch` would end when its member has no leader.
 background:
   - >-
-    for api in v3 v3alpha; do for revision in 0 1 1000000; do curl -s http://127.0.0.1:2379/$api/watch
-    -d '{"create_request": {"key": "aw==", "range_end": "bA==", "start_revision": '$revision'} }' > /dev/null 2>&1 & done; done; curl -V
+    for api in v3 v3alpha; do curl -s http://127.0.0.1:2379/$api/watch
+    -d '{"create_request": {"key": "aw==", "range_end": "bA==", "start_revision": {revision}} }' > /dev/null 2>&1 & done
+digest: >-
+  {v3} all=$(etcdctl get "" --from-key --consistency=s -w fields) && echo "$all" | grep -v 'MemberID\|RaftTerm' | md5sum

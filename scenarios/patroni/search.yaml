@@ -1,18 +1,38 @@
+include: [recognised/postgresql]
 # Even `synchronous_mode` lets a primary without a replica acknowledge writes, but no other node may then be promoted.
-durable: synchronous_mode | default(false)
-settles: 2 * (loop_wait | default(10))
+durable: synchronous_mode | default(false) != false
+settles: (loop_wait | default(10)) + 2
 settings:
   synchronous_mode: [true]
-  the shortest timeouts:
-    - {system: {programs: {settings: {ttl: 20, loop_wait: 2, retry_timeout: 3}}}}
+  short timeouts:
+    - {settings: {ttl: 20, loop_wait: 5, retry_timeout: 5}}
+    - {settings: {ttl: 20, loop_wait: 5, retry_timeout: 5}}
+    - {settings: {ttl: 20, loop_wait: 2, retry_timeout: 3}}
+  the number of nodes:
+    - {system: {programs: {machines: {db: {count: 3}}}}}
+    - {}
+  # Patroni decides on this parameter itself.
+  prepared transactions:
+    - {set_up: "sed -i 's/parameters: {shared_buffers/parameters: {max_prepared_transactions: 10, shared_buffers/' patroni.yml"}
+  an option of the cluster:
+    - {set_up: "sed -i 's/^    ttl:/    failsafe_mode: true\\n&/' patroni.yml"}
+    - {set_up: "sed -i 's/^    ttl:/    check_timeline: true\\n&/' patroni.yml"}
+    - {set_up: "sed -i 's/^    ttl:/    primary_start_timeout: 0\\n&/' patroni.yml"}
+    - {set_up: "sed -i 's/^    ttl:/    slots: {kept: {type: physical}}\\n&/' patroni.yml"}
+  tags:
+    - {set_up: "printf '\\ntags: {failover_priority: {{ 9 - number }}}\\n' >> patroni.yml"}
+    - {set_up: "printf '\\ntags: {failover_priority: {{ number }}}\\n' >> patroni.yml"}
+    - {set_up: "printf '\\ntags: {clonefrom: true, replicatefrom: db-{{ number - 1 }}}\\n' >> patroni.yml"}
+  the third API of etcd:
+    - {set_up: "sed -i 's/^etcd:/etcd3:/' patroni.yml"}
 commands:
-  - {target: primary, words: patronictl -c patroni.yml switchover --force, switchover: true}
-  - {target: data, words: "patronictl -c patroni.yml restart drill {node} --force"}
-  - {target: data, words: patronictl -c patroni.yml reload drill --force}
-  - {target: data, words: psql -h /tmp -U postgres -c checkpoint}
-  - {target: primary, words: psql -h /tmp -U postgres -c 'vacuum full'}
-  - {target: primary, words: "psql -h /tmp -U postgres -c 'select pg_switch_wal()'"}
-  - target: primary
-    words: psql -h /tmp -U postgres -c 'select pg_terminate_backend(pid) from pg_stat_replication'
-  - target: primary
-    words: psql -h /tmp -U postgres -c "drop table if exists bulk; create table bulk as select repeat('x', 1000) from generate_series(1, 5000)"
+  - {target: primary, words: patronictl -c patroni.yml switchover --force, switchover: true, when: not containers}
+  - {target: data, words: 'patronictl -c patroni.yml restart drill {node} --force', when: not containers}
+  - {target: data, words: patronictl -c patroni.yml reload drill --force, when: not containers}
+  - {target: data, words: 'patronictl -c patroni.yml reinit drill {node} --force', when: not containers, breaks: [lost_writes, no_recovery, not_whole]}
+  - {target: data, words: 'patronictl -c patroni.yml failover --candidate {node} --force', when: not containers, breaks: [lost_writes, split_brain]}
+  - {target: data, words: patronictl -c patroni.yml edit-config --force -p work_mem=8MB, when: not containers}
+  - target: data
+    words: patronictl -c patroni.yml pause
+    when: not containers
+    then: [{target: primary, words: patronictl -c patroni.yml resume}]

@@ -8,7 +8,8 @@ fn folder(name: &str, quirks: &[&str]) -> Folder {
     let system =
         json!({"sentinel": {"down-after-milliseconds": "1s", "failover-timeout": "5s", "quirks": quirks}});
     folder.write("deployment.json", &system.to_string());
-    folder.write("search.yaml", "settings: {replicas: [3]}\nrecovery: 60s\n");
+    let rule = r"{symptom: a sentinel forgets another one, expect: 'log.repeats /^[+]sentinel sentinel (\S+)/ == 0'}";
+    folder.write("search.yaml", &format!("settings: {{replicas: [3]}}\nrecovery: 60s\nrules: [{rule}]\n"));
     folder
 }
 
@@ -84,9 +85,11 @@ fn lost_writes_are_a_finding_only_where_they_break_a_promise() {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_state_that_needs_an_operator_is_counted_and_is_no_finding() {
     let folder = folder("search-operator", &["forgets_peers_on_switch"]);
+    let rules = folder.read("search.yaml").lines().last().map(|line| format!("{line}\n")).unwrap_or_default();
     let write = |more: &str| {
         let repair = format!("needs_operator: [{{log: +switch-master, reason: call us{more}}}]");
-        folder.write("search.yaml", &format!("settings: {{}}\nfaults: {{host_crash: false}}\n{repair}"));
+        folder
+            .write("search.yaml", &format!("{rules}settings: {{}}\nfaults: {{host_crash: false}}\n{repair}"));
     };
     write("");
     let excused = search(&folder, "--runs 20 --out a");
@@ -149,8 +152,8 @@ fn a_fault_strikes_the_node_that_logs_a_line() {
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_benchmark_credits_a_finding_that_the_fix_removes() {
-    let line = "bench bugs --bug forgets_peers --search-seed 1 --strategy guided";
-    Folder::new("search-bench").says(line, 0, &["a sentinel forgets another one"]);
+    let line = "bench bugs --bug denies_unresolved --search-seed 1 --strategy guided";
+    Folder::new("search-bench").says(line, 0, &["a healthy majority does not take over"]);
 }
 
 #[test]

@@ -1,3 +1,4 @@
+include: [recognised/postgresql]
 # Without a failover, the primary's own log keeps every commit. A manager of failovers needs a description of its own.
 durable: arbiters == 0
 detection: 2
@@ -5,13 +6,5 @@ detection: 2
 rejoins: 8
 recovery: 90
 commands:
-  - {target: data, words: psql -h /tmp -U postgres -c checkpoint}
-  - {target: primary, words: psql -h /tmp -U postgres -c 'vacuum full'}
-  - {target: primary, words: "psql -h /tmp -U postgres -c 'select pg_switch_wal()'"}
-  - target: primary
-    words: psql -h /tmp -U postgres -c 'select pg_terminate_backend(pid) from pg_stat_replication'
-  - target: primary
-    words: psql -h /tmp -U postgres -c "drop table if exists bulk; create table bulk as select repeat('x', 1000) from generate_series(1, 5000)"
-  # A logical message is one record of the log, however large it is.
-  - target: primary
-    words: psql -h /tmp -U postgres -c "select pg_logical_emit_message(true, 'large', repeat('x', 4000000))"
+  - {target: replica, words: pg_ctl promote --no-wait, failover: true, when: arbiters == 0}
+  - {target: replica, words: pg_ctl promote --no-wait, risky: true}

@@ -1,22 +1,33 @@
-# Replication is asynchronous, and the default settings keep no log.
-durable: false
+include: [recognised/redis]
+client: {protocol: redis}
+# Without a failover, the primary's own log keeps every write that it has synced.
+durable: synced | default(false)
 detection: 2
 rejoins: 6
 # A replica gives a silent primary up after 60 s.
 recovery: 90
 settings:
-  options:
-    - --appendonly yes --appendfsync always
-    - --appendonly yes --auto-aof-rewrite-min-size 1kb
-    - --repl-backlog-size 16kb --repl-diskless-sync no
-    - --repl-backlog-size 16kb --repl-diskless-sync yes
-    - --repl-diskless-sync yes --repl-diskless-load swapdb
-    - --save 1 1
+  persistence:
+    - {arguments: --appendonly yes --appendfsync always, settings: {synced: true}}
+    - {arguments: --appendonly yes --auto-aof-rewrite-min-size 1kb}
+    - {arguments: --save 1 1}
+  full copies:
+    - {arguments: --repl-diskless-sync no}
+    - {arguments: --repl-diskless-sync yes}
+    - {arguments: --repl-diskless-sync yes --repl-diskless-load swapdb}
+  a small backlog:
+    - {arguments: --repl-backlog-size 16kb}
+# Each change of roles ends in the first topology, to which the servers also return when they restart.
 commands:
-  - {target: data, words: redis-cli bgsave}
-  - {target: data, words: redis-cli bgrewriteaof}
-  - {target: data, words: redis-cli client kill type normal}
-  - {target: primary, words: redis-cli client kill type replica}
-  - {target: data, words: redis-cli client pause 2000 write}
-  - {target: primary, words: redis-cli set volatile 1 px 500}
-  - {target: primary, words: "head -c 4000000 /dev/urandom | redis-cli -x set large"}
+  - target: primary
+    words: 'redis: failover'
+    breaks: &loss [lost_writes, linearizability, split_brain]
+    then:
+      - &lead {target: data-1, words: 'redis: replicaof no one'}
+      - &follow {target: data-2, words: 'redis: replicaof data-1 6379'}
+  - {target: data, words: 'redis: replicaof no one', breaks: *loss, then: [*lead, *follow]}
+  - {target: data, words: 'redis: replicaof {node} 6379', breaks: *loss, then: [*lead, *follow]}
+  - target: data-2
+    words: 'redis: replicaof no one'
+    breaks: *loss
+    then: [{target: data-1, words: 'redis: replicaof data-2 6379'}, *lead, *follow]

@@ -1,9 +1,11 @@
 //! Remembers which kinds of log lines the runs have reached, and aims further faults at the rare ones.
 
 use crate::dice::Dice;
+use crate::durable::DurableSteps;
 use crate::kinds::Kind;
 use crate::lab::Ran;
 use crate::plan::Plan;
+use crate::setting::Setting;
 use crate::step::Step;
 use crate::subject::Subject;
 use crate::template::{pattern, template};
@@ -14,7 +16,7 @@ use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
 const TEMPLATES_MAX: usize = 5_000;
-const STEPS_MAX: usize = 24;
+const STEPS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Coverage {
@@ -28,6 +30,14 @@ pub(crate) struct Coverage {
     /// For each command that has failed, the last reason.
     #[serde(default)]
     pub refusals: BTreeMap<String, String>,
+    #[serde(default)]
+    pub durable_steps: DurableSteps,
+    /// The number of runs in which the digests of at least two copies were compared.
+    #[serde(default)]
+    pub digests: u64,
+    /// For each setting, the numbers of runs that have worked with it, and that have not.
+    #[serde(default)]
+    pub settings: BTreeMap<String, [u64; 2]>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -39,8 +49,10 @@ pub(crate) struct Template {
 }
 
 impl Coverage {
-    pub fn of(plan: &Plan, Ran { outcome, origin, .. }: &Ran) -> Coverage {
-        let (mut own, records) = (Coverage::default(), &outcome.records);
+    pub fn of(plan: &Plan, ran: &Ran) -> Coverage {
+        let (records, origin) = (&ran.outcome.records, &ran.origin);
+        let digests = u64::from(ran.measurement.extra.contains_key("digests"));
+        let mut own = Coverage { durable_steps: DurableSteps::of(plan, ran), digests, ..Coverage::default() };
         for seen in &records.observations {
             let Fact::Note(line) = &seen.fact else { continue };
             let is_server = matches!(
@@ -88,10 +100,24 @@ impl Coverage {
             (known.runs, known.strikes) = (known.runs + new.runs, known.strikes + new.strikes);
             known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
         }
+        if self.durable_steps.add(other.durable_steps) {
+            self.last_new = self.last_new.max(run);
+        }
+        self.digests += other.digests;
+        for (label, [worked, failed]) in other.settings {
+            let known = self.settings.entry(label).or_default();
+            *known = [known[0] + worked, known[1] + failed];
+        }
         self.refusals.extend(other.refusals);
         for (counts, more) in [(&mut self.faults, other.faults), (&mut self.commands, other.commands)] {
             more.into_iter().for_each(|(name, count)| *counts.entry(name).or_default() += count);
         }
+    }
+
+    /// A release may refuse a setting. Its runs fail together with those of innocent settings, so it is only drawn less and less often.
+    pub fn is_worth_trying(&self, setting: &Setting, dice: &mut Dice) -> bool {
+        let [worked, failed] = self.settings.get(&setting.label).copied().unwrap_or_default();
+        dice.one_in(1 + failed / 4) || worked > 0
     }
 
     /// Repeats a run up to a rare line, and injects the next kind of fault there. The seed stays, so the line comes again.
@@ -106,11 +132,12 @@ impl Coverage {
             Kind::CLEAN.iter().filter(|it| variant.kinds.contains(it)).chain(&variant.kinds).collect();
         let kind = kinds.get((rare.strikes as usize).checked_rem(kinds.len())?)?;
         rare.strikes += 1;
+        plan.aimed_at = None;
         plan.storm.retain(|step| step.at <= at);
         let target = match plan.storm.iter().find(|step| !step.is_command()) {
             // A role may belong to a second node by now.
             Some(earlier) if !variant.majority_may_fail => {
-                earlier.fields["target"].as_str().filter(|it| variant.nodes().any(|name| name == it))?
+                Some(earlier.target()).filter(|it| variant.nodes().any(|name| name == it))?
             }
             _ if variant.has_primary && variant.majority_may_fail && dice.one_in(3) => "primary",
             _ => "cause",

@@ -1,16 +1,18 @@
 //! Reads `search.yaml`, which says what a system promises and what may be done to it.
 
 use crate::Error;
+use crate::includes::{self, Fields};
 use crate::kinds::Kind;
 use crate::repairs::Repair;
+use crate::rule_name::RuleName;
 use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, PRODUCT, SERVER};
 use firedrill_engine::scenario::{Loaded, decode};
 use firedrill_engine::systems::{SystemConfig, servers};
 use firedrill_input::{Ledger, Place, yaml};
-use firedrill_servers::Product;
 use firedrill_servers::formula::{Formula, seconds_in};
+use firedrill_servers::{Catalog, Product};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -40,6 +42,13 @@ pub(crate) struct Description {
     pub background: Vec<String>,
     pub rules: Vec<OwnRule>,
     pub needs_operator: Vec<Repair>,
+    pub whole: Formula,
+    pub registers: Formula,
+    pub digest: String,
+    pub checksummed: Vec<String>,
+    pub arguments: BTreeMap<String, Vec<Value>>,
+    pub client: Option<Value>,
+    pub include: Vec<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -49,6 +58,16 @@ pub(crate) struct Command {
     pub words: String,
     #[serde(default)]
     pub switchover: bool,
+    #[serde(default)]
+    pub failover: bool,
+    #[serde(default)]
+    pub each: bool,
+    #[serde(default)]
+    pub risky: bool,
+    #[serde(default)]
+    pub breaks: Vec<RuleName>,
+    #[serde(default)]
+    pub then: Vec<Command>,
     pub when: Option<Formula>,
 }
 
@@ -71,8 +90,6 @@ pub(crate) enum Occasion {
     Switchover,
 }
 
-type Fields = Map<String, Value>;
-
 impl Description {
     /// Returns the description, and the files that it comes from. The user's fields replace those of the gallery.
     pub fn find(loaded: &Loaded, gallery: &Path) -> Result<(Description, Vec<String>), Error> {
@@ -83,24 +100,33 @@ impl Description {
             catalog.products().iter().flat_map(|it| &it.needs_operator).collect();
         let mut all = fields(json!({
             "workload": "append", "settles": 1, "detection": 5, "rejoins": 20, "recovery": 120,
-            "durable": system.needs_real_programs(), "converges": true, "majority_may_fail": true,
+            "durable": system.needs_real_programs(), "converges": true, "whole": true, "majority_may_fail": true,
             "needs_operator": needs_operator,
         }));
         all.extend(of_containers(system).map_err(Error::BadInput)?);
+        let mut files = Vec::new();
+        if system.runs_containers() {
+            let built_in = servers::products(system, &catalog)
+                .into_iter()
+                .filter_map(|it| Catalog::built_in().by_id(it.id()));
+            for file in built_in.map(|it| it.folder.join(FILE)).filter(|file| gallery::is_file(file)) {
+                let shipped = read_with_includes(&file, Path::new(BUILT_IN), &mut files)?;
+                includes::add(&mut all, includes::for_containers(shipped));
+            }
+        }
         let own = Path::new(&loaded.path).parent().map(Path::to_owned);
         // A file beside a description or a model names their settings and paths, which containers do not have.
         let of_user = servers::products(system, &catalog)
             .into_iter()
             .filter(|it| it.is_own && !it.folder.join(DEPLOYMENT).exists())
             .map(|it| it.folder.join(FILE));
-        let mut files: Vec<PathBuf> = of_user.filter(|file| file.is_file()).collect();
-        for file in &files {
-            all.extend(read(file)?);
+        for file in of_user.filter(|file| file.is_file()) {
+            all.extend(read_alone(&file, gallery, &mut files)?);
         }
         let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
         folders.dedup();
         for folder in folders {
-            add_folder(&folder, system, &mut all, &mut files)?;
+            add_folder((&folder, gallery), system, &mut all, &mut files)?;
         }
         let wrong = |error| Error::BadInput(format!("{}: {error}\n  help: {HELP}", loaded.path));
         let description = serde_json::from_value(all.into()).map_err(wrong)?;
@@ -118,7 +144,7 @@ fn shipped(system: &SystemConfig, gallery: &Path) -> Option<PathBuf> {
     let SystemConfig::Programs(programs) = system else {
         return roots.iter().map(|root| root.join(system.name())).find(|it| gallery::is_file(&it.join(FILE)));
     };
-    let names = [gallery::servers(), gallery::folders_with(FILE)].concat();
+    let names = [gallery::folders_with(FILE), gallery::servers()].concat();
     roots.iter().flat_map(|root| names.iter().map(|name| root.join(name))).find(|folder| {
         let bytes = gallery::read(&folder.join(DEPLOYMENT)).unwrap_or_default();
         let described: Value = serde_json::from_slice(&bytes).unwrap_or_default();
@@ -130,7 +156,7 @@ fn shipped(system: &SystemConfig, gallery: &Path) -> Option<PathBuf> {
 
 /// Lets the fields of a folder replace the present ones, and adds the files that they come from.
 fn add_folder(
-    folder: &Path,
+    (folder, gallery): (&Path, &Path),
     system: &SystemConfig,
     all: &mut Fields,
     files: &mut Vec<PathBuf>,
@@ -155,9 +181,36 @@ fn add_folder(
         files.push(product.folder.join(PRODUCT));
     }
     all.extend(profile.into_iter().flat_map(|profile| of_profile(&profile.into())).chain(formulas));
-    all.extend(search.as_deref().map(read).transpose()?.unwrap_or_default());
-    files.extend(server.into_iter().chain(search));
+    files.extend(server);
+    all.extend(search.map(|file| read_alone(&file, gallery, files)).transpose()?.unwrap_or_default());
     Ok(())
+}
+
+/// Reads a file whose fields replace the present ones, so it needs even those includes that another file had.
+fn read_alone(file: &Path, gallery: &Path, files: &mut Vec<PathBuf>) -> Result<Fields, Error> {
+    let mut own = Vec::new();
+    let fields = read_with_includes(file, gallery, &mut own)?;
+    own.retain(|it| !files.contains(it));
+    files.extend(own);
+    Ok(fields)
+}
+
+/// Returns the fields of a `search.yaml` together with those of the gallery's files that it includes. No file is read twice.
+fn read_with_includes(file: &Path, gallery: &Path, files: &mut Vec<PathBuf>) -> Result<Fields, Error> {
+    let mut all = Fields::new();
+    if files.iter().any(|known| known == file) {
+        return Ok(all);
+    }
+    files.push(file.to_owned());
+    let own = read(file)?;
+    for name in own.get("include").and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str) {
+        let included = [gallery, Path::new(BUILT_IN)].map(|root| root.join(name).join(FILE));
+        let unknown = || Place::of(file).error(&format!("`include`: the gallery has no {name}/{FILE}"), HELP);
+        let included = included.into_iter().find(|it| gallery::is_file(it)).ok_or_else(unknown)?;
+        includes::add(&mut all, read_with_includes(&included, gallery, files)?);
+    }
+    includes::add(&mut all, own);
+    Ok(all)
 }
 
 fn read(file: &Path) -> Result<Fields, Error> {

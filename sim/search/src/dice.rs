@@ -4,15 +4,20 @@ use crate::variant::Variant;
 use firedrill_protocols::contract::{Random, stream};
 use rand_chacha::ChaCha8Rng;
 
-pub(crate) struct Dice(ChaCha8Rng);
+pub(crate) struct Dice {
+    random: ChaCha8Rng,
+    /// A number that stays the same for a whole plan. It chooses the shard of most steps, and the one arbiter that may lose its disk.
+    pub favourite: u64,
+}
 
 impl Dice {
     pub fn new(seed: u64, purpose: u16, number: u64) -> Dice {
-        Dice(stream(seed, purpose, number as u32, (number >> 32) as u32))
+        let mut random = stream(seed, purpose, number as u32, (number >> 32) as u32);
+        Dice { favourite: random.between(0, u32::MAX.into()), random }
     }
 
     pub fn below(&mut self, limit: u64) -> u64 {
-        self.0.between(0, limit.saturating_sub(1))
+        self.random.between(0, limit.saturating_sub(1))
     }
 
     pub fn one_in(&mut self, cases: u64) -> bool {
@@ -26,14 +31,14 @@ impl Dice {
     /// Draws each order of magnitude equally often, since a race may need a millisecond and a timeout a minute.
     pub fn scale(&mut self, low: u64, high: u64) -> u64 {
         let from = low << self.below(u64::from((high.saturating_sub(1) / low).max(1).ilog2()) + 1);
-        self.0.between(from, high.min(2 * from))
+        self.random.between(from, high.clamp(from, 2 * from))
     }
 
-    /// Half of all faults last long enough to be detected.
+    /// A third of all faults last long enough to be detected.
     pub fn length(&mut self, variant: &Variant) -> u64 {
-        match self.one_in(2) {
-            true => self.scale(50, variant.detection),
-            false => self.scale(variant.detection, 2 * variant.detection + variant.rejoins / 2),
+        match self.one_in(3) {
+            true => self.scale(variant.detection, variant.detection * 3 / 2 + variant.rejoins / 3),
+            false => self.scale(50, variant.detection),
         }
     }
 

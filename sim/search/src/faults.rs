@@ -9,13 +9,19 @@ use serde_json::{Value, json};
 impl Kind {
     pub fn step(self, target: &str, variant: &Variant, dice: &mut Dice) -> Step {
         // Only one arbiter ever loses its disk, so that a majority keeps its memory.
-        let wiped = variant.arbiters.last().filter(|_| self == WipedArbiter);
+        let wiped = variant
+            .arbiters
+            .iter()
+            .cycle()
+            .nth(dice.favourite as usize % 60)
+            .filter(|_| self == WipedArbiter);
         let (fault, fields) = match self {
             WipedArbiter if wiped.is_some() => ("crash", json!({ "data": "wiped" })),
             Crash | WipedArbiter => ("crash", json!({})),
             NameVanishes => ("crash", json!({ "name_vanishes": true })),
-            NewAddress => ("crash", json!({ "new_address": true })),
+            NewAddress => (*dice.pick(&["crash", "host_crash"]), json!({ "new_address": true })),
             HostCrash => ("host_crash", json!({})),
+            Upgrade => return Step { lasts: 1_000, ..Step::new("upgrade", target, json!({})) },
             Terminate => ("terminate", json!({})),
             Pause => ("pause", json!({})),
             Suspend => ("suspend", json!({})),
@@ -38,7 +44,8 @@ impl Kind {
 }
 
 fn partial_cut(variant: &Variant, dice: &mut Dice) -> Value {
-    match dice.below(4) {
+    match dice.below(5) {
+        4 if !variant.arbiters.is_empty() => json!({ "from": "arbiters" }),
         0 => json!({ "direction": dice.pick(&["inbound", "outbound"]) }),
         1 => json!({ "from": dice.node(variant) }),
         2 if variant.majority_may_fail && !variant.has_pods() => json!({ "shape": "bridge" }),

@@ -160,7 +160,7 @@ impl Folder {
             .collect();
         all.sort_by_key(|(_, (_, finding))| (finding.replays != Some(true), finding.faults.len()));
         for (path, (from, finding)) in all {
-            if !whole.findings.iter().any(|known| known.rule.is_like(&finding.rule)) {
+            if !whole.findings.iter().any(|known| known.explains(&finding.rule, &finding.plan)) {
                 let to = whole.findings.len();
                 for ending in ["capsule", "json"] {
                     write(file(out, to, ending), &read(&file(path, from, ending))?)?;

@@ -22,6 +22,7 @@ pub(crate) enum Kind {
     NewAddress,
     WipedArbiter,
     Reset,
+    Upgrade,
 }
 
 use Kind::*;
@@ -53,8 +54,8 @@ impl Kind {
     /// Faults that destroy state are drawn more often, because they run the code for recovery.
     pub fn weight(self) -> usize {
         match self {
-            HostCrash | WipedArbiter => 4,
-            Crash => 2,
+            HostCrash | Crash | Upgrade => 4,
+            WipedArbiter | NewAddress => 3,
             _ => 1,
         }
     }

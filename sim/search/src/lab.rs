@@ -2,9 +2,14 @@
 
 use crate::plan::Plan;
 use crate::repairs;
-use crate::rules::{self, Proof, Rule, RuleName, exited};
+use crate::rule_name::RuleName;
+use crate::rules::{self, Proof, Rule, exited};
+use crate::step::Step;
 use crate::subject::Subject;
+use crate::variant::Variant;
 use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::record::Records;
+use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::backends::{Backend, activity, binary};
 use firedrill_engine::run::{self, Detail, Outcome};
 use firedrill_engine::scenario::Scenario;
@@ -15,6 +20,9 @@ use std::time::Duration;
 pub(crate) const SEED_STEP: u64 = 4;
 /// A rule that bad luck can break needs this many of so many further seeds.
 const REPEATS: (u64, u64) = (3, 6);
+
+/// Begins the reason of a run that proves nothing.
+pub(crate) const NOT_WHOLE_AT_START: &str = "the system was not whole before any fault: ";
 
 /// The time is over, or the user has interrupted the search.
 #[derive(Clone, Copy, Debug)]
@@ -33,11 +41,19 @@ pub(crate) struct Ran {
     pub measurement: Measurement,
     /// The time at which the storm began, in milliseconds.
     pub origin: u64,
+    pub finale_began: Option<u64>,
+    /// Whether no fault of the storm has waited in vain.
+    pub has_met_triggers: bool,
+    pub durable_steps: Vec<DurableStep>,
     /// The rules that it breaks. Only the first one is reported.
     broken: Vec<Rule>,
 }
 
 impl Ran {
+    pub fn first_breaks(&self, rule: &Rule) -> bool {
+        self.broken.first().is_some_and(|first| first.is_like(rule))
+    }
+
     /// Whether it breaks this rule at all, with any symptom and even beside an earlier rule.
     fn breaks(&self, rule: &Rule) -> bool {
         self.broken.iter().any(|it| it.expect == rule.expect)
@@ -49,6 +65,52 @@ pub struct Shown {
     pub(crate) plan: Plan,
     pub(crate) rule: Rule,
     pub(crate) ran: Ran,
+}
+
+impl Shown {
+    /// Whether a server has logged a line that matches.
+    pub fn logs(&self, pattern: &regex_lite::Regex) -> bool {
+        let crashes =
+            self.ran.measurement.programs.iter().flat_map(|it| &it.crashes).flat_map(|it| &it.last_lines);
+        repairs::lines(&self.ran.outcome.records)
+            .map(|(_, line)| line)
+            .chain(crashes.map(String::as_str))
+            .any(|line| pattern.is_match(line))
+    }
+}
+
+/// A finale waits for a whole system, and so may never begin.
+fn finale_began(plan: &Plan, variant: &Variant, records: &Records) -> Option<u64> {
+    let after = if plan.storm.is_empty() {
+        0
+    } else {
+        variant.first_fault + plan.storm.iter().map(|it| it.at + it.lasts).max().unwrap_or(0)
+    };
+    let began = records.journal.faults.iter().map(|it| it.began.at).filter(|at| *at < records.end).rev();
+    let last = began.map(|at| at.0 / 1_000).nth(plan.finale.len().checked_sub(1)?)?;
+    let was_whole = records
+        .roll_calls
+        .as_ref()
+        .and_then(|it| it.spells.last())
+        .is_none_or(|(at, _)| at.0 / 1_000 >= after);
+    (last >= after && was_whole).then_some(last)
+}
+
+/// A procedure that has failed half way leaves a configuration for which nothing is promised.
+fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
+    let failed = records
+        .journal
+        .faults
+        .iter()
+        .filter(|it| it.kind == "command" && it.effects < it.targets.len().max(1) as u64);
+    let parts = plan.storm.iter().flat_map(|step| {
+        step.then.iter().chain((step.fields["each"] == true && !step.then.is_empty()).then_some(step))
+    });
+    // A label hides the passwords among the later words.
+    let beginning = |words: &str| words.split(' ').take(3).collect::<Vec<_>>().join(" ");
+    parts
+        .filter_map(Step::words)
+        .any(|words| failed.clone().any(|fault| fault.label.contains(&beginning(words))))
 }
 
 fn with_log() -> Detail {
@@ -78,48 +140,87 @@ impl<'a> Lab<'a> {
     pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, String>, Stopped> {
         self.unless_stopped(|| {
             let variant = self.subject.variant(&plan.settings)?;
-            let rules = rules::of(plan, &variant);
-            let scenario =
-                plan.scenario(&variant, &Vec::from_iter(rules.iter().map(|rule| rule.expect.as_str())))?;
-            let outcome = self.outcome(&scenario, plan.seed);
-            let measurement = run::measure(&scenario, &outcome.records);
+            let (rules, of_storm) = (
+                rules::of(plan, &variant),
+                rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant),
+            );
+            let more = of_storm.iter().filter(|rule| !rules.contains(rule));
+            let scenario = plan.scenario(
+                &variant,
+                &Vec::from_iter(rules.iter().chain(more).map(|rule| rule.expect.as_str())),
+            )?;
+            let (outcome, durable_steps) = self.outcome(&scenario, plan.seed);
+            let (measurement, records) = (run::measure(&scenario, &outcome.records), &outcome.records);
             if let Some(problem) = measurement.problems().first() {
                 return Err(problem.clone());
-            }
-            if !outcome.records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok()) {
+            } else if !records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok()) {
                 return Err("no write ever succeeded".to_owned());
+            } else if let Some(flaw) = measurement.whole.iter().flat_map(|it| &it.flaws_at_start).next() {
+                return Err(format!("{NOT_WHOLE_AT_START}{}", flaw.what));
             }
-            // Among many faults some have no effect, which does not excuse the system.
-            let judged = Measurement { faults_effective: measurement.faults, ..measurement.clone() };
-            let mut broken = Vec::from_iter(
-                rules.into_iter().filter_map(|rule| rule.broken_by(&judged, &outcome.records)),
-            );
-            // A server that waits for its operator does not excuse a crash or a wrong answer.
-            if !broken.is_empty()
-                && let Some(reason) =
-                    repairs::needed(&self.subject.description.needs_operator, plan, &outcome.records)
-            {
-                broken.retain(|rule| rule.proof == Proof::AnyRun);
-                if broken.is_empty() {
-                    return Err(reason.to_owned());
-                }
-            }
-            let is_undecided = variant.is_durable && judged.rpo.writes.is_none()
-                || variant.is_linearizable && matches!(judged.linearizable, Linearizability::Unknown { .. });
-            if broken.is_empty() && is_undecided {
-                return Err("lost writes or linearizability could not be checked".to_owned());
-            }
-            Ok(Ran { scenario, outcome, measurement, origin: variant.first_fault, broken })
+            let finale_began = finale_began(plan, &variant, records);
+            let broken = self.broken_rules(
+                plan,
+                if finale_began.is_some() { rules } else { of_storm },
+                &measurement,
+                records,
+            )?;
+            let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
+            let planned = scenario.faults.len()
+                - if finale_began.is_some() { 0 } else { plan.finale.len().min(scenario.faults.len()) };
+            let (origin, has_met_triggers) = (variant.first_fault, began >= planned);
+            Ok(Ran {
+                scenario,
+                outcome,
+                measurement,
+                origin,
+                finale_began,
+                has_met_triggers,
+                durable_steps,
+                broken,
+            })
         })
     }
 
-    fn outcome(&self, scenario: &Scenario, seed: u64) -> Outcome {
-        if self.subject.backend != Backend::Binary {
-            return run::run(scenario, seed, &with_log());
+    fn broken_rules(
+        &self,
+        plan: &Plan,
+        mut rules: Vec<Rule>,
+        run: &Measurement,
+        records: &Records,
+    ) -> Result<Vec<Rule>, String> {
+        if has_open_procedure(plan, records) {
+            rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
         }
-        let (outcome, cost) = binary::run_with_cost(scenario, seed, &with_log());
+        let checks = |expect: &str| rules.iter().any(|rule| rule.expect == expect);
+        let is_undecided = checks("rpo.writes == 0") && run.rpo.writes.is_none()
+            || checks("linearizable") && matches!(run.linearizable, Linearizability::Unknown { .. });
+        // Among many faults some have no effect, which does not excuse the system.
+        let judged = Measurement { faults_effective: run.faults, ..run.clone() };
+        let mut broken =
+            Vec::from_iter(rules.into_iter().filter_map(|rule| rule.broken_by(&judged, records)));
+        // A server that waits for its operator does not excuse a crash or a wrong answer.
+        if !broken.is_empty()
+            && let Some(reason) = repairs::needed(&self.subject.description.needs_operator, plan, records)
+        {
+            broken.retain(|rule| rule.proof == Proof::AnyRun);
+            if broken.is_empty() {
+                return Err(reason.to_owned());
+            }
+        }
+        match broken.is_empty() && is_undecided {
+            true => Err("lost writes or linearizability could not be checked".to_owned()),
+            false => Ok(broken),
+        }
+    }
+
+    fn outcome(&self, scenario: &Scenario, seed: u64) -> (Outcome, Vec<DurableStep>) {
+        if self.subject.backend != Backend::Binary {
+            return (run::run(scenario, seed, &with_log()), Vec::new());
+        }
+        let (outcome, cost, steps) = binary::run_with_steps(scenario, seed, &with_log());
         self.programs_micros.fetch_add(cost.programs_cpu.as_micros() as u64, Ordering::Relaxed);
-        outcome
+        (outcome, steps)
     }
 
     /// Follows up the rule that a run has broken, if that is `wanted`.

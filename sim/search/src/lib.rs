@@ -1,8 +1,8 @@
 //! Searches a system for failures that no scenario describes. This crate implements `firedrill hunt --bugs`, and the library's
 //! promise of compatibility does not cover it.
 //!
-//! A [`Subject`] is a system with its `description`, which has the promises and the vocabulary. `draw` makes a `plan` from that
-//! vocabulary, or `coverage` extends an earlier one. The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the
+//! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. A `plan` is drawn from these
+//! by `load`, `patterns`, `draw` and `finale`, or it extends an earlier one at a log line (`coverage`) or at a `durable` step. The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the
 //! `rules`. A [`Search`] repeats this and lets `shrink` reduce each finding, and its [`Folder`] keeps the results.
 
 #![forbid(unsafe_code)]
@@ -11,18 +11,24 @@ mod coverage;
 mod description;
 mod dice;
 mod draw;
+mod durable;
 mod faults;
+mod finale;
 mod folder;
-
+mod includes;
 mod kinds;
 mod kubernetes;
 mod lab;
+mod load;
 mod page;
 mod patterns;
 mod plan;
+mod rehearsal;
 mod repairs;
+mod rule_name;
 mod rules;
 mod search;
+mod setting;
 mod shrink;
 mod step;
 mod subject;

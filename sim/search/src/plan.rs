@@ -1,17 +1,22 @@
 //! Defines the plan of a run, and turns it into a scenario.
 //!
-//! A run begins with a *storm* of overlapping faults, during which the system need not serve. A calm time follows. The *finale* is
-//! then one failure or switchover, which a recovered system must master. It reveals the damage that the storm has left unseen.
+//! A run begins with a *storm* of overlapping faults, during which the system need not serve. When the system is whole again, the
+//! *finale* follows. That is one event which a recovered system must master, and it reveals the damage that the storm has left unseen.
 
 use crate::description::Occasion;
-use crate::step::{Setting, Step, span};
+use crate::rule_name::RuleName;
+use crate::setting::{STRICT_DISK, Setting};
+use crate::step::{Step, span};
 use crate::variant::{Variant, checked};
 use firedrill_engine::scenario::{Scenario, merge};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// A failure outlasts the promised failover by this many milliseconds, so that a missing failover shows.
 const MARGIN: u64 = 3_000;
+/// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
+const START_WITHIN: u64 = 30_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Plan {
@@ -23,6 +28,24 @@ pub(crate) struct Plan {
     pub is_patient: bool,
     /// The servers that have exited by themselves. They are started again after the storm, as a supervisor would do it.
     pub restarted: Vec<String>,
+    /// The time for which the run goes on when the system is whole at last. Some damage shows only at a periodic check.
+    #[serde(default)]
+    pub lingers: u64,
+    /// The call and the activity of the durable step at which it strikes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aimed_at: Option<(String, String)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Finale {
+    Failure,
+    Switchover,
+    /// The node that got the command for a switchover fails.
+    InterruptedSwitchover,
+    /// The primary is lost for good, and an operator promotes a replica.
+    ManualFailover,
+    /// All data nodes restart, and so show what their disks hold.
+    Restart,
 }
 
 impl Plan {
@@ -30,52 +53,139 @@ impl Plan {
         self.storm.iter().map(Step::end).max().unwrap_or(0)
     }
 
-    pub fn occasion(&self) -> Option<Occasion> {
-        let ([], [only]) = (&self.storm[..], &self.finale[..]) else { return None };
-        Some(if only.is_command() { Occasion::Switchover } else { Occasion::Failure })
+    pub fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.storm.iter().chain(&self.finale)
     }
 
-    /// The time for which writes may stop in the finale, if these settings promise one.
-    pub fn promised_gap(&self, variant: &Variant) -> Option<u64> {
-        match &self.finale[..] {
-            [] => None,
-            [only] if only.is_command() => variant.switchover,
-            [_] => variant.failover,
-            _ => variant.interrupted_switchover,
+    pub fn loses_power(&self) -> bool {
+        self.steps().any(|step| step.fault == "host_crash")
+    }
+
+    /// Whether a step allows the system to break a rule.
+    pub fn excuses(&self, rule: RuleName) -> bool {
+        self.steps().any(|step| step.breaks.contains(&rule))
+    }
+
+    pub fn kind_of_finale(&self) -> Option<Finale> {
+        Some(match &self.finale[..] {
+            [] => return None,
+            [only] if only.is_command() => Finale::Switchover,
+            [only] if only.target() == "data" => Finale::Restart,
+            [_] => Finale::Failure,
+            [first, ..] if first.is_command() => Finale::InterruptedSwitchover,
+            _ => Finale::ManualFailover,
+        })
+    }
+
+    pub fn occasion(&self) -> Option<Occasion> {
+        match self.kind_of_finale().filter(|_| self.storm.is_empty())? {
+            Finale::Failure => Some(Occasion::Failure),
+            Finale::Switchover => Some(Occasion::Switchover),
+            _ => None,
         }
     }
 
-    /// The time for which this run lets writes stop in the finale.
+    /// Lists its unusual faults. A finding that needs one of them cannot explain a run without it.
+    pub fn ingredients(&self) -> BTreeSet<String> {
+        let of_step = |step: &Step| match step.fault.as_str() {
+            "damage" | "upgrade" => Some(step.fault.clone()),
+            "disk" if step.fields["harm"].as_str().is_some_and(|harm| harm != "stuck") => {
+                Some("disk error".to_owned())
+            }
+            "crash" | "host_crash" => ["name_vanishes", "new_address", "data"]
+                .into_iter()
+                .find(|field| !step.fields[field].is_null())
+                .map(str::to_owned),
+            _ => None,
+        };
+        let is_strict = self.loses_power() && self.settings.iter().any(|it| it.label == STRICT_DISK);
+        self.steps().filter_map(of_step).chain(is_strict.then(|| STRICT_DISK.to_owned())).collect()
+    }
+
+    /// The time for which this run lets writes stop in the finale, if these settings promise one.
     pub fn allowed_gap(&self, variant: &Variant) -> Option<u64> {
-        let usual = if self.is_patient { u64::MAX } else { 2 * variant.detection + variant.rejoins };
-        Some(self.promised_gap(variant)?.min(usual))
+        let promised = match self.kind_of_finale()? {
+            Finale::Failure => variant.failover?,
+            Finale::Switchover => variant.switchover?,
+            Finale::InterruptedSwitchover => variant.interrupted_switchover?,
+            Finale::ManualFailover => variant.failover.unwrap_or(variant.recovery),
+            Finale::Restart => return None,
+        };
+        Some(if self.is_patient { promised } else { promised.min(variant.usual_recovery()) })
     }
 
     pub fn scenario(&self, variant: &Variant, expect: &[&str]) -> Result<Scenario, String> {
-        let calm = if self.is_patient { variant.recovery } else { variant.rejoins.min(variant.recovery) };
+        let wait = match self.is_patient {
+            true => variant.recovery,
+            false if variant.checks_whole => variant.usual_recovery().min(variant.recovery),
+            false => variant.rejoins.min(variant.recovery),
+        };
         let mut faults: Vec<Value> =
-            self.storm.iter().map(|step| step.written(variant.first_fault)).collect();
+            self.storm.iter().flat_map(|step| step.written(variant.first_fault)).collect();
         let mut end = variant.first_fault + self.storm_ends();
         if !self.restarted.is_empty() {
             end += variant.rejoins;
-            faults.push(Step::new("crash", &self.restarted.join("+"), json!({})).written(end));
+            faults.extend(Step::new("crash", &self.restarted.join("+"), json!({})).written(end));
         }
-        if let Some(gap) = self.allowed_gap(variant) {
-            let origin = end + if faults.is_empty() { 0 } else { calm };
-            for step in &self.finale {
-                let step = Step { lasts: gap + MARGIN, ..step.clone() };
-                faults.push(step.written(origin));
-                end = origin + step.end();
-            }
-        }
+        end = self.add_finale(variant, &mut faults, end, wait);
         let mut scenario = variant.base.clone();
         if !expect.iter().any(|text| text.contains("linearizable")) {
             scenario["linearizability_budget"] = 0.into();
         }
         // Real programs let a fault begin a little late, and its end must not be cut off.
-        let heal_at = end + 100;
-        let own = json!({ "faults": faults, "heal_at": span(heal_at), "duration": span(heal_at + calm), "expect": expect, "seeds": self.seed.to_string() });
+        let (mut heal_at, mut tail) = (end + 100, if faults.is_empty() { MARGIN } else { wait });
+        if variant.checks_whole && !faults.is_empty() {
+            let (until_whole, longest) = self.pace(variant, wait);
+            let pace =
+                Setting { label: String::new(), patch: json!({ "load": { "until_whole": until_whole } }) };
+            pace.apply(&mut scenario)?;
+            (heal_at, tail) = (heal_at + 2 * START_WITHIN, longest + START_WITHIN);
+        }
+        let own = json!({ "faults": faults, "heal_at": span(heal_at), "duration": span(heal_at + tail), "expect": expect, "seeds": self.seed.to_string() });
         merge(&mut scenario, &own);
         checked(&scenario)
+    }
+
+    /// Returns the latest time at which the finale ends, if the storm ends at `end`.
+    fn add_finale(&self, variant: &Variant, faults: &mut Vec<Value>, mut end: u64, wait: u64) -> u64 {
+        let gap = self.allowed_gap(variant);
+        if gap.is_none() && self.kind_of_finale() != Some(Finale::Restart) {
+            return end;
+        }
+        let (is_first, mut earlier) = (faults.is_empty(), None);
+        let origin = if is_first { end } else { end + wait };
+        for step in &self.finale {
+            let step = Step { lasts: gap.map_or(step.lasts, |gap| gap + MARGIN), ..step.clone() };
+            let at = match earlier.replace(step.at) {
+                _ if !variant.checks_whole => span(origin + step.at).into(),
+                Some(earlier) => json!({ "on": "began", "plus": span(step.at.saturating_sub(earlier)) }),
+                // A new system is whole before it has settled.
+                None => {
+                    json!({ "on": "whole", "plus": span(step.at + if is_first { variant.settles } else { 0 }) })
+                }
+            };
+            faults.push(step.starting_at(at));
+            end = end.max(origin + step.end());
+        }
+        end
+    }
+
+    /// Returns the field `until_whole`, and the longest time for which it lets the load go on after the last fault.
+    fn pace(&self, variant: &Variant, wait: u64) -> (Value, u64) {
+        let (finale, gap) = (self.kind_of_finale(), self.allowed_gap(variant).unwrap_or(0));
+        let stays = self.lingers.max(match finale {
+            // The system is still whole for a moment after the command.
+            Some(Finale::Switchover) if self.is_patient => gap + MARGIN,
+            Some(Finale::Switchover) => MARGIN,
+            // A roll call can pass while a replica still follows an old primary that is about to be demoted.
+            _ if self.is_patient => variant.usual_recovery().min(wait),
+            _ => 0,
+        });
+        let within = if finale == Some(Finale::ManualFailover) { wait.max(gap + MARGIN) } else { wait };
+        let mut fields = json!({ "within": span(within), "stays": span(stays) });
+        if gap > 0 && finale != Some(Finale::Switchover) {
+            fields["after_failover"] = span(if self.is_patient { variant.detection } else { 500 }).into();
+        }
+        (fields, within + stays)
     }
 }

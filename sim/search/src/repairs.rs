@@ -19,7 +19,7 @@ pub(crate) struct Repair {
 
 /// Returns the reason for which the system of this run needs an operator, if it does.
 pub(crate) fn needed<'a>(repairs: &'a [Repair], plan: &Plan, records: &Records) -> Option<&'a str> {
-    let has_lost_power = plan.storm.iter().chain(&plan.finale).any(|step| step.fault == "host_crash");
+    let has_lost_power = plan.loses_power();
     let is_needed = |repair: &&Repair| {
         (has_lost_power || !repair.after_power_loss)
             && lines(records).any(|(_, line)| line.contains(&repair.log))
@@ -39,7 +39,7 @@ fn has_open_slot(records: &Records) -> bool {
 }
 
 /// The log lines, each with the name of its node.
-fn lines(records: &Records) -> impl Iterator<Item = (&str, &str)> {
+pub(crate) fn lines(records: &Records) -> impl Iterator<Item = (&str, &str)> {
     records.observations.iter().filter_map(|seen| match &seen.fact {
         Fact::Note(line) => Some((records.topology.nodes[usize::from(seen.node.0)].name.as_str(), &**line)),
         _ => None,

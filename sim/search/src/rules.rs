@@ -1,48 +1,25 @@
 //! Turns promises into expectations, and names the symptom of a run that breaks one.
 
-use crate::plan::Plan;
+use crate::plan::{Finale, Plan};
+use crate::rule_name::RuleName;
 use crate::step::span;
-use crate::template::message_of;
+use crate::template::{message_of, template};
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::programs::Crash;
+use firedrill_checkers::record::programs::{Crash, Digest};
 use firedrill_checkers::record::{Fact, Life, Mark, Records};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use std::fmt;
 
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
+const DIGESTS: &str = "digests <= 1";
 const NO_TAKEOVER: &str = "a healthy majority does not take over in time";
 
 /// A server that exits without one of these words has given up on purpose, as it may while its peers are missing.
 const SIGNS_OF_A_BUG: [&str; 6] =
     ["panic", "assert", "crashed by signal", "fatal error", "sigsegv", "segmentation fault"];
-
-/// The kind of promise that a rule checks. Files, folders and the output have it in snake case.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum RuleName {
-    Assertion,
-    Crash,
-    NoRestart,
-    SplitBrain,
-    LostWrites,
-    Linearizability,
-    NoRecovery,
-    Divergence,
-    /// A rule of the system's own description.
-    Expectation,
-    Switchover,
-    Failover,
-}
-
-impl fmt::Display for RuleName {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.serialize(formatter)
-    }
-}
 
 /// The evidence that a finding needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,7 +45,7 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     use {Proof::*, RuleName::*};
     let mut rules = Vec::new();
     let mut add = |applies: bool, proof, name, expect: &str, symptom: &str| {
-        rules.extend(applies.then(|| Rule { name, symptom: symptom.into(), expect: expect.into(), proof }));
+        rules.extend((applies && !plan.excuses(name)).then(|| Rule { name, symptom: symptom.into(), expect: expect.into(), proof }));
     };
     let Variant { is_real, is_durable, is_linearizable, converges, has_primary, .. } = *variant;
     // Kubernetes leaves the containers of a replaced pod down.
@@ -79,8 +56,13 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     add(is_durable, PatientRun, SplitBrain, "split_brain.grade <= 3", "two primaries acknowledge different writes");
     add(is_durable, PatientRun, LostWrites, "rpo.writes == 0", "acknowledged writes are lost");
     add(is_linearizable, AnyRun, Linearizability, "linearizable", "the history is not linearizable");
-    add(true, PatientRun, NoRecovery, "stuck == 0", "writes still fail long after the last fault");
-    add(converges, PatientRun, Divergence, "converged", "the copies still differ long after the last fault");
+    // If a manual failover fails, the rule for that says so.
+    add(plan.kind_of_finale() != Some(Finale::ManualFailover), PatientRun, NoRecovery, "stuck == 0", "writes still fail long after the last fault");
+    // The metric `converged` also demands that every member runs.
+    let must_return = !plan.excuses(NotWhole);
+    add(converges && must_return, PatientRun, Divergence, "converged", "the copies still differ long after the last fault");
+    add(variant.checks_whole, PatientRun, NotWhole, "whole", "the system is not whole long after the last fault");
+    add(converges && variant.base["probe"]["digest"].is_string(), PatientRun, Divergence, DIGESTS, "the copies have different digests of their data");
     if let Some(age) = variant.replicates_within.map(span) {
         add(true, PatientRun, LostWrites, &format!("rpo.before_faults <= {age}"), "old writes are lost");
     }
@@ -88,17 +70,19 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
         let proof = if own.several_seeds { SeveralSeeds } else { PatientRun };
         add(own.after.is_none() || own.after == plan.occasion(), proof, Expectation, &own.expect, &own.symptom);
     }
-    let Some(gap) = plan.allowed_gap(variant) else { return rules };
+    let may_stay_broken = plan.storm.iter().any(|step| step.breaks.contains(&NotWhole));
+    let Some(gap) = plan.allowed_gap(variant).filter(|_| !may_stay_broken) else { return rules };
     let in_time = &format!("last_fault.write_gap <= {}", span(gap));
-    match &plan.finale[..] {
-        [only] if only.is_command() => {
+    match plan.kind_of_finale() {
+        Some(Finale::Switchover) => {
             add(true, SeveralSeeds, Switchover, in_time, "a switchover stops writes for too long");
             add(has_primary, SeveralSeeds, Switchover, "last_fault.failovers >= 1", "an accepted switchover does not take place");
         }
-        [_] => {
+        Some(Finale::Failure) => {
             add(true, SeveralSeeds, Failover, in_time, NO_TAKEOVER);
             add(has_primary, SeveralSeeds, Failover, "last_fault.failovers <= 1", "one failure causes several failovers");
         }
+        Some(Finale::ManualFailover) => add(true, SeveralSeeds, Failover, in_time, "a replica that an operator promotes takes no writes"),
         _ => add(true, SeveralSeeds, Switchover, in_time, "an interrupted switchover stops writes for too long"),
     }
     rules
@@ -190,6 +174,15 @@ impl Rule {
                 let line = last_refusal(run, records).and_then(last_complaint);
                 self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
             }
+            RuleName::NotWhole => {
+                let flaw = run.whole.as_ref()?.flaws.first()?;
+                let what = flaw.what.split(" (").next().unwrap_or_default();
+                let of_member = what.strip_prefix(&flaw.member).filter(|_| !flaw.member.is_empty());
+                self.symptom += &format!(
+                    ": {}",
+                    template(&of_member.map_or(what.to_owned(), |rest| format!("a member{rest}")))
+                );
+            }
             _ if self.symptom == NO_TAKEOVER => self.symptom += missing_step(records),
             _ => {}
         }
@@ -203,6 +196,15 @@ impl Rule {
             (RuleName::NoRestart, _) => last_refusal(run, records).map(Crash::describe),
             (RuleName::Linearizability, Linearizability::Violated { key, why, .. }) => {
                 Some(format!("key {key}: {why}"))
+            }
+            (RuleName::NotWhole, _) => run.whole.as_ref().map(|whole| {
+                whole.flaws.iter().map(|flaw| flaw.what.as_str()).collect::<Vec<_>>().join("\n")
+            }),
+            (RuleName::Divergence, _) if self.expect == DIGESTS => {
+                let line = |it: &Digest| {
+                    format!("{} has {}", it.node, it.text.split_whitespace().collect::<Vec<_>>().join(" "))
+                };
+                Some(records.digests.iter().filter(|it| it.is_ok).map(line).collect::<Vec<_>>().join(", "))
             }
             (RuleName::Divergence, _) => run.disagreement.clone(),
             (RuleName::NoRecovery, _) => {
@@ -219,31 +221,5 @@ impl Rule {
                 expect::parse(&self.expect).ok().and_then(|it| it.subject.read(run)).map(|it| it.value);
             format!("expected `{}`, measured {}", self.expect, measured(&self.expect, value))
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::RuleName::{self, *};
-
-    #[test]
-    fn rules_are_printed_and_stored_under_their_released_names() {
-        let all = [
-            (Assertion, "assertion"),
-            (Crash, "crash"),
-            (NoRestart, "no_restart"),
-            (SplitBrain, "split_brain"),
-            (LostWrites, "lost_writes"),
-            (Linearizability, "linearizability"),
-            (NoRecovery, "no_recovery"),
-            (Divergence, "divergence"),
-            (Expectation, "expectation"),
-            (Switchover, "switchover"),
-            (Failover, "failover"),
-        ];
-        for (name, text) in all {
-            assert_eq!(name.to_string(), text);
-            assert_eq!(serde_json::from_value::<RuleName>(text.into()).unwrap(), name);
-        }
     }
 }

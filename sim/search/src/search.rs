@@ -7,7 +7,8 @@ use crate::Error;
 use crate::coverage::Coverage;
 use crate::dice::Dice;
 use crate::lab::{Lab, SEED_STEP, Shown, Stopped};
-use crate::plan::Plan;
+use crate::load::settings_of_start;
+use crate::plan::{Finale, Plan};
 use crate::rules::Rule;
 use crate::shrink::shrink;
 use crate::subject::Subject;
@@ -19,10 +20,14 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// This many runs in a row have the same settings, so that real servers start once for all of them.
-const RUNS_PER_START: u64 = 4;
+const RUNS_PER_START: u64 = 10;
+/// This many runs in a row have the same seed and load too, and so share the time before their first fault.
+const RUNS_PER_LOAD: u64 = 5;
 /// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
-const RUNS_PER_START_SEED: u64 = 64;
+const RUNS_PER_START_SEED: u64 = 60;
 const REASONS_MAX: usize = 10;
+/// One symptom can have several causes, which need different unusual faults.
+const FINDINGS_PER_SYMPTOM: usize = 3;
 
 /// The way in which plans are drawn. The benchmark compares the default with the others.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +35,7 @@ const REASONS_MAX: usize = 10;
 pub enum Strategy {
     #[default]
     Guided,
-    /// No fault is aimed at a log line.
+    /// No fault is aimed at a log line or a durable step.
     Unguided,
     /// Faults come one at a time, without commands or other settings.
     Uniform,
@@ -67,6 +72,9 @@ pub struct Finding {
     pub faults: Vec<String>,
     /// The flags that its replay needs.
     pub(crate) flags: String,
+    /// The disk mode of its real programs.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) disk_mode: String,
     /// Whether the shrunk run had the same digest in a replay. It is `None` until shrinking is complete.
     pub(crate) replays: Option<bool>,
 }
@@ -97,6 +105,7 @@ impl Finding {
             evidence: rule.evidence(&ran.measurement, records),
             faults: faults.collect(),
             flags,
+            disk_mode: ran.measurement.programs.iter().map(|it| it.disk_mode.clone()).collect(),
             replays: None,
         }
     }
@@ -104,6 +113,11 @@ impl Finding {
     /// Whether another system is free of this finding, with the finding's seed and with `others` more.
     pub fn is_absent_from(&self, lab: &Lab<'_>, others: u64) -> Result<bool, Stopped> {
         lab.keeps(&self.plan, &self.rule, others)
+    }
+
+    /// Whether a run with this rule is probably the same bug.
+    pub(crate) fn explains(&self, rule: &Rule, plan: &Plan) -> bool {
+        self.rule.is_like(rule) && self.plan.ingredients().is_subset(&plan.ingredients())
     }
 
     pub fn title(&self) -> String {
@@ -133,6 +147,11 @@ impl Search {
         }
     }
 
+    /// The number of faults that have had an effect, without the commands.
+    pub fn effective_faults(&self) -> u64 {
+        self.coverage.faults.values().sum()
+    }
+
     /// Starts the real programs once and remembers their digests, so that other programs cannot continue this search.
     pub fn bind_to_programs(&mut self, scenario: &Scenario) {
         let started =
@@ -160,8 +179,10 @@ impl Search {
         if self.pending.is_empty() {
             // Small generations learn sooner, and large ones keep more threads busy.
             let size = (self.runs / 4).clamp(8, 256);
-            self.pending =
-                (self.runs..self.runs + size).map(|number| self.draw(lab.subject, number - 1)).collect();
+            while (self.pending.len() as u64) < size {
+                let plans = self.draw(lab.subject, self.runs + self.pending.len() as u64 - 1);
+                self.pending.extend(plans);
+            }
             self.known = self.findings.len();
         }
         let batch = &self.pending[..most.min(self.pending.len().min(4 * lab.threads - 3) as u64) as usize];
@@ -175,7 +196,11 @@ impl Search {
     }
 
     fn try_plan(&self, lab: &Lab<'_>, plan: &Plan) -> Result<Tried, Stopped> {
-        let is_new = |rule: &Rule| !self.findings[..self.known].iter().any(|known| known.rule.is_like(rule));
+        let known = &self.findings[..self.known];
+        let is_new = |rule: &Rule| {
+            !known.iter().any(|it| it.explains(rule, plan))
+                && known.iter().filter(|it| it.rule.is_like(rule)).count() < FINDINGS_PER_SYMPTOM
+        };
         Ok(match lab.run(plan)? {
             Ok(ran) => Ok((Coverage::of(plan, &ran), lab.prove(plan, ran, &is_new)?)),
             Err(why) => Err(why),
@@ -190,12 +215,18 @@ impl Search {
                 self.name
             )));
         }
-        self.pending.remove(0);
+        for setting in self.pending.remove(0).settings.iter().filter(|it| it.patch.get("load").is_none()) {
+            self.coverage.settings.entry(setting.label.clone()).or_default()[usize::from(tried.is_err())] +=
+                1;
+        }
         self.runs += 1;
         match tried {
             Ok((coverage, shown)) => {
                 self.coverage.add(coverage, self.runs);
-                Ok(shown.filter(|new| !self.findings.iter().any(|known| known.rule.is_like(&new.rule))))
+                // Whether the findings of this generation are shrunk yet depends on the threads, so only their symptoms count.
+                Ok(shown.filter(|new| {
+                    !self.findings[self.known..].iter().any(|known| known.rule.is_like(&new.rule))
+                }))
             }
             Err(why) => {
                 let has_room = |why: &&str| {
@@ -208,35 +239,47 @@ impl Search {
         }
     }
 
-    fn draw(&mut self, subject: &Subject, number: u64) -> Plan {
+    /// Returns at least one plan.
+    fn draw(&mut self, subject: &Subject, number: u64) -> Vec<Plan> {
         let of_all_parts =
             |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
         let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
         let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
-        if self.strategy == Strategy::Guided
-            && dice.one_in(4)
-            && let Some(plan) = self.coverage.strike(subject, &mut dice)
-        {
-            return plan;
-        }
         let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
-        let mut plan = Plan { seed: 1 + start + SEED_STEP * dice.below(1 << 20), ..Plan::default() };
+        let strikes = match dice.below(20) {
+            _ if self.strategy != Strategy::Guided => None,
+            0..=3 => self.coverage.durable_steps.strike(subject, &mut dice),
+            4 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
+            _ => None,
+        };
+        if let Some(plans) = strikes.filter(|plans| !plans.is_empty()) {
+            return plans;
+        }
+        let mut of_load = Dice::new(self.seed, 2, of_all_parts(number / RUNS_PER_LOAD));
+        let mut plan = Plan { seed: 1 + start + SEED_STEP * of_load.below(1 << 20), ..Plan::default() };
         if self.strategy != Strategy::Uniform && !of_start.one_in(16) {
-            plan.settings = of_start.settings(&subject.settings);
+            plan.settings =
+                settings_of_start(&subject.settings, self.seed, of_all_parts(number / RUNS_PER_START));
+            plan.settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut of_start));
         }
         // The run reports settings that contradict each other.
-        let Ok(mut variant) = subject.variant(&plan.settings) else { return plan };
+        let Ok(mut variant) = subject.variant(&plan.settings) else { return vec![plan] };
         if self.strategy == Strategy::Uniform {
-            variant.commands.clear();
-            return Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan };
+            (variant.commands, variant.manual_failovers) = Default::default();
+            return vec![Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan }];
         }
-        if !dice.one_in(3) {
+        if !dice.one_in(4) {
             plan.finale = dice.finale(&variant);
         }
-        if plan.finale.is_empty() || dice.one_in(2) {
+        if plan.finale.is_empty() || plan.kind_of_finale() == Some(Finale::Restart) || !dice.one_in(5) {
             plan.storm = dice.storm(&variant);
         }
-        plan
+        plan.lingers = if dice.one_in(5) { dice.scale(1_000, variant.rejoins) } else { 0 };
+        if subject.draws_load {
+            plan.settings.extend(of_load.load(&variant));
+            plan.settings.extend(dice.burst(&variant, &plan.storm));
+        }
+        vec![plan]
     }
 
     /// Returns false if the lab has stopped.

@@ -1,15 +1,9 @@
-//! Defines the parts of a plan, and writes them as a scenario has them.
+//! Defines the steps of a plan, and writes them as a scenario has them.
 
+use crate::rule_name::RuleName;
 use firedrill_engine::scenario::merge;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Setting {
-    pub label: String,
-    /// A merge patch of the scenario.
-    pub patch: Value,
-}
 
 /// A fault or a command. Its times are milliseconds from the beginning of the storm or of the finale.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -20,25 +14,21 @@ pub(crate) struct Step {
     pub lasts: u64,
     /// The event for which it waits from `at` on, and the longest wait.
     pub trigger: Option<(Value, u64)>,
+    /// The rules that need not hold after it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub breaks: Vec<RuleName>,
+    /// The commands that complete a procedure, with times from `at` on. Shrinking must not separate them from it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub then: Vec<Step>,
 }
 
 pub(crate) fn span(millis: u64) -> String {
     format!("{millis}ms")
 }
 
-impl Setting {
-    /// An object is a patch of the whole scenario. Any other value belongs at the path `name` of the system's settings.
-    pub fn new(system: &str, name: &str, value: &Value) -> Setting {
-        if value.is_object() {
-            return Setting { label: name.to_owned(), patch: value.clone() };
-        }
-        let path = ["system", system]
-            .into_iter()
-            .chain((system == "programs").then_some("settings"))
-            .chain(name.split('.'));
-        let label = format!("{name} {}", value.as_str().map_or_else(|| value.to_string(), str::to_owned));
-        Setting { label, patch: path.rfold(value.clone(), |inner, key| json!({ key: inner })) }
-    }
+/// Returns the beginning of a command, which tells it from others whatever its arguments are.
+pub(crate) fn gist(words: &str) -> String {
+    crate::template::template(words).split_whitespace().take(12).collect::<Vec<_>>().join(" ")
 }
 
 impl Step {
@@ -55,24 +45,51 @@ impl Step {
         self.fault == "command"
     }
 
-    pub fn end(&self) -> u64 {
-        self.at + self.trigger.as_ref().map_or(0, |(_, waits)| *waits) + self.lasts
+    pub fn stops(&self) -> bool {
+        matches!(self.fault.as_str(), "crash" | "host_crash" | "terminate")
     }
 
-    pub fn written(&self, origin: u64) -> Value {
-        let (at, lasts) = (origin + self.at, span(self.lasts));
+    pub fn words(&self) -> Option<&str> {
+        self.fields["words"].as_str()
+    }
+
+    pub fn target(&self) -> &str {
+        self.fields["target"].as_str().unwrap_or_default()
+    }
+
+    pub fn end(&self) -> u64 {
+        let own = self.trigger.as_ref().map_or(0, |(_, waits)| *waits) + self.lasts;
+        self.at + self.then.iter().map(Step::end).fold(own, u64::max)
+    }
+
+    /// Returns its fault, and those of the rest of its procedure.
+    pub fn written(&self, origin: u64) -> Vec<Value> {
+        let at = origin + self.at;
+        let start = self.trigger.as_ref().map_or_else(
+            || span(at).into(),
+            |(event, waits)| {
+                let mut event = event.clone();
+                event["during"] = format!("{}..{}", span(at), span(at + waits)).into();
+                event
+            },
+        );
+        [self.starting_at(start)]
+            .into_iter()
+            .chain(self.then.iter().flat_map(|step| step.written(at)))
+            .collect()
+    }
+
+    pub fn starting_at(&self, at: Value) -> Value {
+        let lasts = span(self.lasts);
         let mut fields = match self.fault.as_str() {
-            "command" | "reset" => json!({}),
+            _ if self.fields["forever"] == true => json!({}),
+            "command" | "reset" | "damage" | "upgrade" => json!({}),
             "crash" | "host_crash" => json!({ "restart_after": lasts }),
             "terminate" => json!({ "restart_after": lasts, "grace": lasts }),
             _ => json!({ "for": lasts }),
         };
         merge(&mut fields, &self.fields);
-        fields["at"] = span(at).into();
-        if let Some((event, waits)) = &self.trigger {
-            fields["at"] = event.clone();
-            fields["at"]["during"] = format!("{}..{}", span(at), span(at + waits)).into();
-        }
+        fields["at"] = at;
         json!({ &self.fault: fields })
     }
 }

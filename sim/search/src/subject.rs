@@ -4,7 +4,8 @@ use crate::Error;
 use crate::description::{Description, FILE, HELP, OwnRule};
 use crate::dice::Dice;
 use crate::plan::Plan;
-use crate::step::{Setting, Step};
+use crate::setting::Setting;
+use crate::step::Step;
 use crate::variant::Variant;
 use firedrill_checkers::expect::{self, Aggregation, Operator};
 use firedrill_engine::backends::Backend;
@@ -36,6 +37,8 @@ pub struct Subject {
     pub(crate) description: Description,
     /// The alternatives for each setting.
     pub(crate) settings: Vec<Vec<Setting>>,
+    /// Whether the scenario leaves the load to the search.
+    pub(crate) draws_load: bool,
     /// The files that the description comes from.
     pub sources: Vec<String>,
     /// The parts of the input that the search leaves out, each with the reason.
@@ -57,7 +60,7 @@ pub fn load(path: &Path) -> Result<Loaded, LoadError> {
 
 impl Subject {
     /// Fails if the description is invalid, or if containers cannot be started to learn it.
-    pub fn new(loaded: &Loaded, backend: Backend, gallery: &Path) -> Result<Subject, Error> {
+    pub(crate) fn described(loaded: &Loaded, backend: Backend, gallery: &Path) -> Result<Subject, Error> {
         let ((mut description, sources), scenario) = (Description::find(loaded, gallery)?, &loaded.scenario);
         let mut left_out = Vec::new();
         if scenario.faults.is_empty() {
@@ -77,17 +80,18 @@ impl Subject {
         left_out
             .extend(statistics.map(|rule| format!("the rule `{}`: one run cannot break it", rule.expect)));
         let base = base_of(scenario, &description);
-        let mut subject = Subject { base, backend, description, settings: Vec::new(), sources, left_out };
+        let draws_load = scenario.workload == Default::default() && scenario.probe == Default::default();
+        let mut subject =
+            Subject { base, backend, description, settings: Vec::new(), draws_load, sources, left_out };
         let wrong =
             |why| Error::BadInput(format!("{FILE} does not fit {}: {why}\n  help: {HELP}", loaded.path));
         subject.check(&Plan::default()).and_then(|()| subject.keep_possible_steps()).map_err(wrong)?;
-        subject.keep_possible_settings(scenario);
         Ok(subject)
     }
 
     pub(crate) fn variant(&self, settings: &[Setting]) -> Result<Variant, String> {
         let mut base = self.base.clone();
-        settings.iter().for_each(|setting| scenario::merge(&mut base, &setting.patch));
+        settings.iter().try_for_each(|setting| setting.apply(&mut base))?;
         Variant::new(base, self.backend, &self.description)
     }
 
@@ -118,7 +122,7 @@ impl Subject {
         let mut dice = Dice::new(0, 0, 0);
         let refusal =
             |step: Step| Plan { storm: vec![step], ..Plan::default() }.scenario(&variant, &[]).err();
-        for command in &variant.commands {
+        for command in variant.commands.iter().chain(&variant.manual_failovers) {
             if let Some(why) = refusal(dice.command(&variant, command)) {
                 self.left_out.push(format!("the command `{}`: {why}", command.words));
                 self.description
@@ -141,7 +145,7 @@ impl Subject {
         Ok(())
     }
 
-    fn keep_possible_settings(&mut self, scenario: &Scenario) {
+    pub(crate) fn keep_possible_settings(&mut self, scenario: &Scenario) {
         let system = scenario.system.name();
         for (name, values) in &self.description.settings {
             let mut possible = Vec::new();
@@ -161,6 +165,9 @@ impl Subject {
                 }
             }
             self.settings.push(possible);
+        }
+        if self.backend == Backend::Binary && self.base["disk"]["mode"].is_null() {
+            self.settings.push(vec![Setting::strict_disk()]);
         }
     }
 }

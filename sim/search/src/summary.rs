@@ -19,11 +19,20 @@ impl Finding {
         }
     }
 
-    fn lines(&self, folder: &Path, at: usize) -> Vec<String> {
+    /// Its evidence, its settings and its faults, one in each line.
+    pub fn details(&self) -> Vec<String> {
         let mut lines: Vec<String> =
             self.evidence.lines().take(1).map(|line| line.replace(". Its last lines:", "")).collect();
         lines.extend(self.settings().iter().map(|setting| format!("with {setting}")));
-        lines.extend(self.faults.iter().cloned().chain(self.caveat().map(str::to_owned)));
+        if self.disk_mode == "ext4" && self.plan.loses_power() {
+            lines.push("with the default disk mode, ext4".to_owned());
+        }
+        [lines, self.faults.clone()].concat()
+    }
+
+    fn lines(&self, folder: &Path, at: usize) -> Vec<String> {
+        let mut lines = self.details();
+        lines.extend(self.caveat().map(str::to_owned));
         lines.push(format!("read it    {}", file(folder, at, "html").display()));
         lines.push(format!("replay it  {}", replay(folder, at, self)));
         let indented = lines.into_iter().map(|line| format!("   {line}"));
@@ -47,6 +56,26 @@ impl Search {
         self.coverage.templates.values().filter(|template| template.strikes > 0).count()
     }
 
+    fn lines_of_coverage(&self) -> Vec<String> {
+        let (coverage, steps) = (&self.coverage, &self.coverage.durable_steps);
+        let unworkable = coverage.settings.iter().filter(|(_, [worked, _])| *worked == 0);
+        let mut lines = Vec::from_iter(
+            unworkable.map(|(label, _)| format!("No run with this setting proved anything: {label}")),
+        );
+        lines
+            .extend((coverage.digests > 0).then(|| {
+                format!("Compared the digests of all data in {}.", plural(coverage.digests, "run"))
+            }));
+        lines.extend((steps.known() > 0).then(|| {
+            format!(
+                "Durable steps: a kill or a power loss has met {} of the {} that the runs reached.",
+                steps.tried(),
+                steps.known()
+            )
+        }));
+        lines
+    }
+
     pub fn to_text(&self, folder: &Path) -> String {
         let mut lines: Vec<String> =
             self.findings.iter().enumerate().flat_map(|(at, it)| it.lines(folder, at)).collect();
@@ -68,10 +97,11 @@ impl Search {
             let why = coverage.refusals.get(words).map(|why| format!(" ({why})")).unwrap_or_default();
             format!("This command never succeeded: {words}{why}")
         }));
+        lines.extend(self.lines_of_coverage());
         lines.push(match coverage.templates.len() as u64 {
             0 => "Coverage: unknown, because no server has logged a line.".to_owned(),
             templates => format!(
-                "Coverage: {}, with faults aimed at {}. The last new one came in run {}, so coverage {}.",
+                "Coverage: {}, with faults aimed at {}. The last new template or step came in run {}, so coverage {}.",
                 plural(templates, "log template"),
                 self.struck_templates(),
                 count(coverage.last_new),
@@ -99,6 +129,7 @@ impl Search {
                 "rule": finding.rule.name, "symptom": finding.rule.symptom, "expect": finding.rule.expect,
                 "evidence": finding.evidence, "run": finding.run, "seed": Seed(finding.plan.seed),
                 "faults": finding.faults, "settings": finding.settings(),
+                "disk_mode": Some(&finding.disk_mode).filter(|mode| !mode.is_empty()),
                 "shrunk": finding.replays.is_some(), "replayed": finding.replays, "replay": replay(folder, at, finding),
                 "capsule": path("capsule"), "scenario": path("json"), "page": path("html"),
             })
@@ -111,7 +142,8 @@ impl Search {
             "coverage": {
                 "log_templates": coverage.templates.len(), "aimed_at": self.struck_templates(),
                 "last_new_in_run": coverage.last_new, "growing": self.is_growing(),
-                "faults": coverage.faults, "commands": coverage.commands,
+                "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests,
+                "durable_steps": { "known": coverage.durable_steps.known(), "tried": coverage.durable_steps.tried() },
             },
         });
         format!("{whole:#}\n")

@@ -31,9 +31,39 @@ pub(crate) fn pattern(template: &str) -> String {
     template.split(MASK).map(regex_lite::escape).collect::<Vec<_>>().join(r"\S+")
 }
 
+/// Masks the numbers and random names in a path, and keeps its endings.
+pub(crate) fn path_template(path: &str) -> String {
+    let is_separator = |letter: char| !letter.is_ascii_alphanumeric();
+    let mask = |piece: &str| {
+        let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
+        let is_random = word.contains(|it: char| it.is_ascii_digit())
+            || (word.len() == 6 || word.matches(char::is_uppercase).count() > 1)
+                && word.contains(char::is_uppercase)
+                && word.contains(char::is_lowercase);
+        [if is_random { MASK } else { word }, separator].concat()
+    };
+    path.split_inclusive(is_separator).map(mask).collect()
+}
+
+pub(crate) fn path_pattern(template: &str) -> String {
+    format!("^{}$", template.split(MASK).map(regex_lite::escape).collect::<Vec<_>>().join("[0-9A-Za-z]+"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn files_of_one_kind_share_a_template_whose_pattern_matches_them() {
+        let paths = ["/data/wal/0000-00af.wal", "/data/wal/0001-0b00.wal"];
+        assert_eq!(paths.map(path_template), ["/data/wal/<>-<>.wal"; 2]);
+        assert_eq!(
+            ["currentEpoch.tmp", "a.conf.XkQwpz"].map(path_template),
+            ["currentEpoch.tmp", "a.conf.<>"]
+        );
+        let regex = regex_lite::Regex::new(&path_pattern(&path_template(paths[0]))).expect("it is escaped");
+        assert!(regex.is_match(paths[1]) && !regex.is_match("/data/wal/0-0.wal.tmp"));
+    }
 
     #[test]
     fn a_message_has_no_time_before_it() {

@@ -4,9 +4,14 @@ use crate::description::{Command, Description, OwnRule};
 use crate::kinds::Kind;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, load_begins, load_text, merge, view_of};
+use firedrill_engine::world::REDIS_WORDS;
 use firedrill_reports::text::{ms, plural};
 use firedrill_servers::formula::{Formula, Scope};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The first roll call needs a write that is a second old, and a fault that came earlier would be delayed.
+const FIRST_ROLL_CALL: u64 = 2_200;
 
 /// A system with certain settings. Times count in milliseconds.
 #[derive(Default)]
@@ -19,6 +24,8 @@ pub(crate) struct Variant {
     pub shards: u16,
     pub has_primary: bool,
     pub first_fault: u64,
+    /// The time from the first operation to the first fault.
+    pub settles: u64,
     pub detection: u64,
     pub rejoins: u64,
     pub recovery: u64,
@@ -31,7 +38,13 @@ pub(crate) struct Variant {
     pub converges: bool,
     pub majority_may_fail: bool,
     pub kinds: Vec<Kind>,
+    pub checks_whole: bool,
+    pub has_registers: bool,
+    pub checksummed: Vec<String>,
+    pub arguments: BTreeMap<String, Vec<String>>,
     pub commands: Vec<Command>,
+    /// These commands need a primary that is lost, so no storm has them.
+    pub manual_failovers: Vec<Command>,
     pub background: Vec<String>,
     pub rules: Vec<OwnRule>,
 }
@@ -83,6 +96,7 @@ impl Variant {
             ..Variant::default()
         };
         variant.evaluate(description, &scenario)?;
+        variant.add_vocabulary(description);
         variant.kinds.retain(|kind| !kind.needs_names() || !view.host_names().is_empty());
         Ok(variant)
     }
@@ -91,17 +105,22 @@ impl Variant {
         let system = &self.base["system"][scenario.system.name()];
         let mut variables =
             if scenario.system.needs_real_programs() { &system["settings"] } else { system }.clone();
-        let latency = scenario.network.latency.p99;
+        let (latency, containers) = (scenario.network.latency.p99, scenario.system.runs_containers());
+        let has_upgrade = system["upgrade_to"].is_string();
         merge(
             &mut variables,
-            &json!({ "data_nodes": self.data.len(), "arbiters": self.arbiters.len(), "real": self.is_real, "latency": latency }),
+            &json!({ "data_nodes": self.data.len(), "arbiters": self.arbiters.len(), "real": self.is_real, "latency": latency, "containers": containers, "sharded": self.shards > 1 }),
         );
         let scope = Scope::new(&variables);
         let needed =
             |name: &str, formula| scope.millis(formula)?.ok_or_else(|| format!("`{name}` needs a time"));
         let applies = |when: &Option<Formula>| when.as_ref().map_or(Ok(true), |when| scope.holds(when));
         let has_reads = scenario.workload.kind() != "queue";
-        self.first_fault += needed("settles", &description.settles)?;
+        self.checks_whole = scope.holds(&description.whole)?;
+        self.has_registers = scope.holds(&description.registers)?;
+        self.settles =
+            needed("settles", &description.settles)?.max(if self.checks_whole { FIRST_ROLL_CALL } else { 0 });
+        self.first_fault += self.settles;
         self.detection = needed("detection", &description.detection)?;
         self.rejoins = needed("rejoins", &description.rejoins)?;
         self.recovery = needed("recovery", &description.recovery)?;
@@ -113,20 +132,47 @@ impl Variant {
         self.is_linearizable = scope.holds(&description.linearizable)? && has_reads;
         self.converges = scope.holds(&description.converges)? && has_reads;
         self.majority_may_fail = scope.holds(&description.majority_may_fail)?;
+        let of_programs = [(Kind::DiskError, self.is_real), (Kind::Upgrade, has_upgrade)];
         for kind in Kind::USUAL
             .iter()
+            .chain(of_programs.iter().filter(|(_, applies)| *applies).map(|(kind, _)| kind))
             .filter(|kind| !description.faults.contains_key(kind))
             .chain(description.faults.keys())
         {
             self.kinds.extend(applies(&description.faults.get(kind).cloned())?.then_some(kind));
         }
         for command in &description.commands {
-            self.commands.extend(applies(&command.when)?.then(|| command.clone()));
+            let can_be_sent = self.is_real || !command.words.starts_with(REDIS_WORDS);
+            let list = if command.failover { &mut self.manual_failovers } else { &mut self.commands };
+            list.extend((can_be_sent && applies(&command.when)?).then(|| command.clone()));
         }
         for rule in &description.rules {
             self.rules.extend(applies(&rule.when)?.then(|| rule.clone()));
         }
         Ok(())
+    }
+
+    fn add_vocabulary(&mut self, description: &Description) {
+        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let given = description.arguments.iter().filter(|(_, values)| !values.is_empty());
+        self.arguments =
+            given.map(|(name, values)| (name.clone(), values.iter().map(text).collect())).collect();
+        self.arguments.insert("node".to_owned(), self.data.clone());
+        if self.is_real && !self.has_pods() {
+            self.checksummed.clone_from(&description.checksummed);
+        }
+        if self.is_real && self.converges && !description.digest.is_empty() {
+            let first_value = |words: String, (name, values): (&String, &Vec<String>)| {
+                words.replace(&format!("{{{name}}}"), &values[0])
+            };
+            self.base["probe"]["digest"] =
+                self.arguments.iter().fold(description.digest.clone(), first_value).into();
+        }
+    }
+
+    /// A run waits for this time first, and only a suspicious one is repeated with the promised time.
+    pub fn usual_recovery(&self) -> u64 {
+        2 * self.detection + self.rejoins
     }
 
     pub fn has_pods(&self) -> bool {
@@ -146,6 +192,8 @@ impl Variant {
             time(self.replicates_within, NO_OLD_LOSS),
             flag(self.is_linearizable, "linearizability"),
             flag(self.converges, "equal copies"),
+            flag(self.base["probe"]["digest"].is_string(), "equal digests of all data"),
+            flag(self.checks_whole, "a whole system after every run"),
             time(Some(self.recovery), "recovery within"),
             time(self.failover, "a failover within"),
             time(self.switchover, "a switchover within"),

@@ -118,13 +118,12 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
 fn introduce(subject: &Subject, search: &Search, runs_containers: bool) {
     match &subject.sources[..] {
         [] if runs_containers => eprintln!(
-            "note: the promises follow from the servers in the containers. The commands and rules of the built-in search.yaml files \
-             do not apply to containers: see `firedrill manual search`"
+            "note: the promises follow from the servers in the containers, for which no search.yaml has commands: see `firedrill manual search`"
         ),
         [] => eprintln!(
             "note: no search.yaml describes this system, so its promises are assumed: see `firedrill manual search`"
         ),
-        files => eprintln!("The promises and the vocabulary come from {}.", printable(&files.join(", "))),
+        files => eprintln!("The promises and the commands come from {}.", printable(&files.join(", "))),
     }
     subject.left_out.iter().for_each(|what| eprintln!("note: the search leaves out {}", printable(what)));
     if search.runs > 0 {

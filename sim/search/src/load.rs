@@ -1,0 +1,74 @@
+//! Draws the settings of a start, and the load of a run.
+
+use crate::dice::Dice;
+use crate::setting::Setting;
+use crate::step::{Step, span};
+use crate::variant::Variant;
+use serde_json::{Value, json};
+
+/// Each setting has a random stream of its own, from this number on.
+const FIRST_PURPOSE: u16 = 100;
+const QUIET: &str = "a load that leaves the servers idle for seconds";
+
+fn load(label: &str, changes: Value) -> Setting {
+    Setting { label: label.to_owned(), patch: json!({ "load": changes }) }
+}
+
+/// Returns the settings of a start. Each one goes through its values and the system's own in a random order, because a search of a
+/// slow system makes only a few starts, and independent draws would miss some values.
+pub(crate) fn settings_of_start(all: &[Vec<Setting>], seed: u64, start: u64) -> Vec<Setting> {
+    let value = |(values, purpose): (&Vec<Setting>, u16)| {
+        let mut left = Vec::from_iter(0..=values.len());
+        let (round, turn) = (start / left.len() as u64, start % left.len() as u64);
+        let mut dice = Dice::new(seed, purpose, round);
+        let chosen = (0..=turn).map(|_| left.swap_remove(dice.below(left.len() as u64) as usize)).last()?;
+        values.get(chosen).cloned()
+    };
+    all.iter().zip(FIRST_PURPOSE..).filter_map(value).collect()
+}
+
+impl Dice {
+    /// Most runs keep the light load, because further runs are worth more than further operations.
+    pub fn load(&mut self, variant: &Variant) -> Vec<Setting> {
+        let mut settings = Vec::new();
+        let has_registers = variant.has_registers && self.one_in(3);
+        if has_registers {
+            let changes = json!({ "kind": "register", "reads": "30%", "cas": "25%", "removes": "25%" });
+            settings.push(load("overwrites, removals and compare-and-set", changes));
+        }
+        match self.below(8) {
+            0 => settings.push(load("many clients", json!({ "clients": 6, "rate": "30/s" }))),
+            // A read returns a whole list, so the elements of a list must stay smaller.
+            1 => settings
+                .push(load("large values", json!({ "value": if has_registers { "40KiB" } else { "4KiB" } }))),
+            2 | 3 => {
+                let patch = json!({ "load": { "rate": "0.5/s" }, "probe": { "every": "2s" } });
+                settings.push(Setting { label: QUIET.to_owned(), patch });
+            }
+            _ => {}
+        }
+        settings
+    }
+
+    /// Operations that are under way at a fault are the ones that get lost or repeated.
+    pub fn burst(&mut self, variant: &Variant, storm: &[Step]) -> Option<Setting> {
+        let at = variant.first_fault + (!storm.is_empty() && self.one_in(8)).then(|| self.pick(storm))?.at;
+        let [from, to] = [at.saturating_sub(300), at + 500].map(span);
+        let phases = json!([{ "from": from, "rate": "200/s" }, { "from": to, "rate": "6/s" }]);
+        Some(load(&format!("a burst of operations from {from} to {to}"), json!({ "phases": phases })))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_value_comes_once_before_any_comes_twice() {
+        let values = ["a", "b", "c"].map(|name| load(name, json!({})));
+        let label = |start| settings_of_start(&[values.to_vec()], 7, start).pop().map(|it| it.label);
+        for round in 0..5 {
+            assert_eq!(std::collections::BTreeSet::from_iter((4 * round..4 * round + 4).map(label)).len(), 4);
+        }
+    }
+}
