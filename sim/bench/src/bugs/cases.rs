@@ -4,8 +4,10 @@
 use crate::Error;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::gallery::DEPLOYMENT;
-use firedrill_engine::scenario::{Loaded, load_at};
+use firedrill_engine::scenario::{Loaded, load_at, merge};
 use firedrill_search::Subject;
+use regex_lite::Regex;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -42,24 +44,29 @@ const OF_PROGRAMS: [[&str; 6]; 11] = [
 
 pub(super) struct Case {
     pub name: String,
-    folder: &'static str,
+    folder: String,
     backend: Backend,
     /// The values of `system`, with the bug and without it.
     systems: [Value; 2],
-    /// Two releases differ in more than one fix, so a finding must break this rule.
-    pub rule: &'static str,
-    /// A word that the faults of a finding must have, where two bugs share their releases.
-    pub sign: &'static str,
+    /// Two releases differ in more than one fix, so a finding must break one of these rules, if there are any.
+    pub rules: Vec<String>,
+    /// A line that the log of a finding must have.
+    pub log: Option<Regex>,
+    pub has_fix: bool,
+    /// A text that one of its faults or settings must have, where several bugs share their releases.
+    pub needs: Option<Regex>,
 }
 
 pub(super) fn of_models() -> Vec<Case> {
-    let case = |folder, quirk: &str, settings: Value| Case {
+    let case = |folder: &str, quirk: &str, settings: Value| Case {
         name: format!("{folder}/{quirk}"),
-        folder,
+        folder: folder.to_owned(),
         backend: Backend::Kernel,
         systems: [json!({ folder: settings }), json!({ folder: {} })],
-        sign: "",
-        rule: "",
+        needs: None,
+        rules: Vec::new(),
+        log: None,
+        has_fix: true,
     };
     let mut cases =
         Vec::from(OF_SENTINELS.map(|quirk| case("sentinel", quirk, json!({ "quirks": [quirk] }))));
@@ -74,42 +81,104 @@ pub(super) fn of_models() -> Vec<Case> {
 pub(super) fn of_programs(servers: &Path) -> Vec<Case> {
     let case = |[name, folder, program, affected, fixed, rule]: [&'static str; 6]| {
         let system = |release: &str| {
-            let run = servers
-                .join(if release == "debian" { "/usr" } else { release })
-                .join("bin")
-                .join(program)
-                .display()
-                .to_string();
-            match folder {
-                "sentinel" | "cluster" => json!({ folder: { "run": run } }),
-                // The gateway of this release has another path.
-                _ if release.starts_with("etcd-3.2") => {
-                    json!({ "from": DEPLOYMENT, "programs": { "run": run, "client": { "environment": { "API": "v3alpha" } } } })
-                }
-                _ => json!({ "from": DEPLOYMENT, "programs": { "run": run } }),
-            }
+            // The gateway of this release has another path.
+            let old_gateway = json!({ "programs": { "client": { "environment": { "API": "v3alpha" } } } });
+            system_of(
+                servers,
+                [folder, program, release],
+                if release.starts_with("etcd-3.2") { &old_gateway } else { &Value::Null },
+            )
         };
-        let sign = match name {
+        let needs = match name {
             "replaced-sentinels-count" => "wiped",
             "unresolved-primary-is-denied" => "name",
             _ => "",
         };
         Case {
             name: format!("{}/{name}", folder.trim_start_matches("museum/")),
-            folder,
+            folder: folder.to_owned(),
             backend: Backend::Binary,
             systems: [affected, fixed].map(system),
-            sign,
-            rule,
+            needs: Regex::new(needs).ok().filter(|_| !needs.is_empty()),
+            rules: with_not_whole(vec![rule.to_owned()]),
+            log: None,
+            has_fix: true,
         }
     };
     OF_PROGRAMS.map(case).into()
 }
 
+fn system_of(servers: &Path, [folder, program, release]: [&str; 3], patch: &Value) -> Value {
+    let run = servers.join(if release == "debian" { "/usr" } else { release }).join("bin").join(program);
+    let mut system = match folder {
+        "sentinel" | "cluster" => json!({ folder: { "run": run } }),
+        _ if release == "debian" => json!({ "from": DEPLOYMENT, "programs": {} }),
+        _ => json!({ "from": DEPLOYMENT, "programs": { "run": run } }),
+    };
+    patch.as_object().into_iter().for_each(|_| merge(&mut system, patch));
+    system
+}
+
+/// The roll call often sees a member that stays behind, or that cannot take over, before the clients do.
+fn with_not_whole(mut rules: Vec<String>) -> Vec<String> {
+    let is_seen =
+        |rule: &String| ["divergence", "no_recovery", "failover", "expectation"].contains(&rule.as_str());
+    rules.extend(rules.iter().any(is_seen).then(|| "not_whole".to_owned()));
+    rules
+}
+
+/// The file `bug.json`, which the README of `sim/bench/bugs` explains.
+#[derive(Deserialize)]
+struct Bug {
+    deployment: String,
+    program: String,
+    affected: String,
+    fixed: Option<String>,
+    rules: Vec<String>,
+    sign: Option<String>,
+    needs: Option<String>,
+    #[serde(default)]
+    patch: Value,
+}
+
+/// Reads a folder that has one folder for each bug.
+pub(super) fn of_folder(bugs: &Path, servers: &Path) -> Result<Vec<Case>, Error> {
+    let wrong = |path: &Path, why: String| Error::BadInput(format!("{}: {why}", path.display()));
+    let entries = bugs.read_dir().map_err(|why| wrong(bugs, why.to_string()))?;
+    let mut files = Vec::from_iter(
+        entries.flatten().map(|entry| entry.path().join("bug.json")).filter(|it| it.is_file()),
+    );
+    files.sort();
+    let case = |file: &Path| -> Result<Case, String> {
+        let bug: Bug = serde_json::from_slice(&std::fs::read(file).map_err(|why| why.to_string())?)
+            .map_err(|why| why.to_string())?;
+        let releases = [&bug.affected, bug.fixed.as_ref().unwrap_or(&bug.affected)];
+        Ok(Case {
+            name: file.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned(),
+            backend: Backend::Binary,
+            systems: releases
+                .map(|release| system_of(servers, [&bug.deployment, &bug.program, release], &bug.patch)),
+            rules: with_not_whole(bug.rules),
+            log: bug.sign.as_deref().map(Regex::new).transpose().map_err(|why| why.to_string())?,
+            has_fix: bug.fixed.is_some(),
+            folder: bug.deployment,
+            needs: bug.needs.as_deref().map(Regex::new).transpose().map_err(|why| why.to_string())?,
+        })
+    };
+    match files.is_empty() {
+        true => Err(wrong(bugs, "no folder in it has a bug.json".to_owned())),
+        false => files.iter().map(|file| case(file).map_err(|why| wrong(file, why))).collect(),
+    }
+}
+
 impl Case {
+    pub fn is_real(&self) -> bool {
+        self.backend == Backend::Binary
+    }
+
     pub fn subject(&self, is_fixed: bool, gallery: &Path) -> Result<Subject, Error> {
         let text = json!({ "name": self.name, "system": self.systems[usize::from(is_fixed)] }).to_string();
-        let loaded: Loaded = load_at(&text, &gallery.join(self.folder).join("plain.json"))?;
+        let loaded: Loaded = load_at(&text, &gallery.join(&self.folder).join("plain.json"))?;
         self.backend.supports(&loaded.scenario).map_err(Error::BadInput)?;
         Ok(Subject::new(&loaded, self.backend, gallery)?)
     }

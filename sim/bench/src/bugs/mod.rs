@@ -18,6 +18,9 @@ pub struct BugOptions {
     /// `bugs`: search real programs and not the models. The folder has their releases, as in DIR/redis-6.2.6/bin.
     #[arg(long, value_name = "DIR")]
     servers: Option<PathBuf>,
+    /// `bugs`: with --servers, the bugs in this folder, such as sim/bench/bugs/studied.
+    #[arg(long, value_name = "DIR", requires = "servers")]
+    bugs_in: Option<PathBuf>,
     /// `bugs`: only the bugs whose names contain this text.
     #[arg(long, value_name = "TEXT", value_delimiter = ',')]
     bug: Vec<String>,
@@ -58,7 +61,10 @@ pub(super) fn measure(
     let minute = Duration::from_secs(60);
     let (mut cases, mut terms) = match &options.servers {
         Some(servers) => (
-            cases::of_programs(&std::path::absolute(servers)?),
+            match &options.bugs_in {
+                Some(bugs) => cases::of_folder(bugs, &std::path::absolute(servers)?)?,
+                None => cases::of_programs(&std::path::absolute(servers)?),
+            },
             Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 },
         ),
         None => (
@@ -111,36 +117,52 @@ fn finds(
     terms: &Terms,
     out: &mut impl Write,
 ) -> Result<bool, Error> {
-    let (affected, fixed) = (case.subject(false, bench.gallery)?, case.subject(true, bench.gallery)?);
+    let affected = case.subject(false, bench.gallery)?;
     firedrill_engine::backends::binary::drop_snapshots();
     let mut search = Search::new(&affected, seed, None, strategy);
-    let (mut used, mut found, mut others) = (Duration::ZERO, None, Vec::new());
+    let (mut used, mut found, mut lines) = (Duration::ZERO, None, Vec::new());
     while found.is_none() && used < terms.budget {
         let (began, left, known) = (ProcessTime::now(), terms.budget - used, search.findings.len());
         let is_over = |lab: &Lab<'_>| began.elapsed() + lab.programs_cpu() >= left;
         let lab = Lab::new(&affected, 1, &is_over);
-        search.advance(&lab, 1, &mut |_, _| Ok(()))?;
+        let mut has_line = true;
+        search.advance(&lab, 1, &mut |_, new| {
+            has_line = new.zip(case.log.as_ref()).is_none_or(|((_, shown), line)| shown.logs(line));
+            Ok(())
+        })?;
         used += began.elapsed() + lab.programs_cpu();
         let Some(new) = search.findings.get(known).filter(|_| used <= terms.budget) else { continue };
-        let has_sign = case.sign.is_empty() || new.faults.iter().any(|fault| fault.contains(case.sign));
-        match has_sign
-            && new.title().starts_with(case.rule)
-            && new.is_absent_from(&Lab::new(&fixed, 1, &|_| false), terms.other_seeds).unwrap_or(false)
-        {
-            true => found = Some(new.title()),
-            false => others.push(new.title()),
+        let has_sign =
+            case.needs.as_ref().is_none_or(|text| new.details().iter().any(|line| text.is_match(line)));
+        let is_this_bug = has_sign
+            && has_line
+            && (case.rules.is_empty() || case.rules.iter().any(|rule| new.title().starts_with(rule)))
+            && (!case.has_fix
+                || new
+                    .is_absent_from(
+                        &Lab::new(&case.subject(true, bench.gallery)?, 1, &|_| false),
+                        terms.other_seeds,
+                    )
+                    .unwrap_or(false));
+        if is_this_bug {
+            found = Some(new.title());
         }
+        let heading =
+            if is_this_bug { "shown by:".to_owned() } else { format!("not this bug: {}", new.title()) };
+        let details = new.details().into_iter().filter(|_| case.is_real()).map(|line| format!("  {line}"));
+        lines.extend([heading].into_iter().filter(|_| case.is_real() || !is_this_bug).chain(details));
     }
     let result = firedrill_reports::text::printable(found.as_deref().unwrap_or("not found"));
     writeln!(
         out,
-        "  {:<44} seed {seed} {:>6.1} s {:>5} runs  {result}",
+        "  {:<44} seed {seed} {:>6.1} s {:>5} runs {:>5} faults  {result}",
         case.name,
         used.as_secs_f64(),
-        search.runs
+        search.runs,
+        search.effective_faults()
     )?;
-    for other in others {
-        writeln!(out, "      not this bug: {}", firedrill_reports::text::printable(&other))?;
+    for line in lines {
+        writeln!(out, "      {}", firedrill_reports::text::printable(&line))?;
     }
     Ok(found.is_some())
 }
