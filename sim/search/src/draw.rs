@@ -1,5 +1,5 @@
-//! Draws the targets and the commands of a plan, and its random storms. Each storm uses only a few kinds of faults and commands, and
-//! those often, because a mix of everything lets one fault undo what another has prepared (Groce et al., Swarm Testing, ISSTA 2012).
+//! Draws the targets and the commands of a plan, and its random storms. Each storm repeats only a few kinds of faults and commands.
+//! A mix of everything lets one fault undo what another has prepared (Groce et al., Swarm Testing, ISSTA 2012).
 
 use crate::description::Command;
 use crate::dice::Dice;
