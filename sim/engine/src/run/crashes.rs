@@ -6,6 +6,7 @@ use firedrill_checkers::record::programs::Crash;
 use firedrill_checkers::record::{FaultRecord, Records};
 
 const SIGABRT: u8 = 6;
+const AFTER_DELAY_MICROS: u64 = 10_000_000;
 
 /// SIGILL, SIGBUS, SIGFPE and SIGSEGV. A shell reports such an end of its child as the exit code 128 plus the signal.
 const FAULTS_OF_THE_CODE: [u8; 4] = [4, 7, 8, 11];
@@ -30,6 +31,11 @@ pub(super) fn cause<'a>(
         fault.began.at <= crash.at && targets.any(|target| target.name == node)
     };
     records.journal.faults.iter().filter(reaches).find(|fault| match fault.kind.as_str() {
+        // A watchdog ends a server whose disk is slow, but a delay leaves no damage that explains a later end.
+        "disk" if fault.label.ends_with(" hangs") || fault.label.ends_with(" longer for each sync") => {
+            let is_recent = fault.healed.is_none_or(|end| crash.at.0 <= end.at.0 + AFTER_DELAY_MICROS);
+            fault.effects > 0 && is_deliberate(crash) && is_recent
+        }
         // Servers stop on purpose when they cannot trust their disk.
         "disk" | "damage" => fault.effects > 0 && is_deliberate(crash),
         "command" => {
@@ -55,7 +61,7 @@ mod tests {
     use super::*;
     use firedrill_checkers::record::{Instant, NodeClass, NodeIndex, NodeInfo, SimTime};
 
-    /// Whether a fault on `db-1` at 10 s explains a crash.
+    /// Whether a fault on `db-1` from 10 s to 12 s explains a crash.
     fn explains((kind, label): (&str, &str), (node, seconds, how): (&str, u64, &str), log: &str) -> bool {
         let mut records = Records::default();
         let info = |name: &str| NodeInfo {
@@ -72,7 +78,7 @@ mod tests {
             label: label.to_owned(),
             targets: vec![NodeIndex(0)],
             began: Instant { at: SimTime(10_000_000), ..Instant::default() },
-            healed: None,
+            healed: Some(Instant { at: SimTime(12_000_000), ..Instant::default() }),
             effects: 1,
             planned: false,
         });
@@ -102,6 +108,15 @@ mod tests {
         }
         assert!(!explains(disk, ("db-1", 11, "exit code 2"), "[signal SIGSEGV: segmentation violation]"));
         assert!(!explains(("cut", "cut db-1"), ("db-1", 11, "exit code 1"), ""));
+    }
+
+    #[test]
+    fn only_a_disk_error_explains_an_end_long_after_it() {
+        let (soon, late) = (("db-1", 13, "signal 6"), ("db-1", 30, "signal 6"));
+        for label in ["disk of db-1 hangs", "disk of db-1 takes 20ms longer for each sync"] {
+            assert!(explains(("disk", label), soon, "") && !explains(("disk", label), late, ""), "{label}");
+        }
+        assert!(explains(("disk", "disk of db-1 is full"), late, ""));
     }
 
     #[test]
