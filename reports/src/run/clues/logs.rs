@@ -13,6 +13,8 @@ const QUOTE_MAX: usize = 190;
 
 /// The words that mark a line as fatal, and those that mark it as an error, in small letters.
 const FATAL: [&str; 5] = ["fatal", "panic", " c | ", "critical", "[emerg"];
+/// The dump of Redis goes on with its statistics, some of which have the words of errors in their names.
+const FAILED_CONDITIONS: [&str; 3] = ["' is not true", "guru meditation", "crashed by signal"];
 const ERROR: [&str; 10] = [
     "error",
     " e | ",
@@ -281,7 +283,8 @@ impl<'a> Log<'a> {
         let is_python = lines.iter().any(|line| line.contains("Traceback (most recent call last)"));
         let first_with = |words: &[&str]| lines.iter().find(|line| has_any(line, words) && !is_python);
         let own = lines.iter().find(|line| is_error(line) && !has_any(line, &OF_THE_NETWORK) && !is_python);
-        first_with(&FATAL)
+        first_with(&FAILED_CONDITIONS)
+            .or(first_with(&FATAL))
             .or(first_with(&ERROR[..2]).filter(|line| !has_any(line, &OF_THE_NETWORK)))
             .or(own)
             .or(first_with(&ERROR))
