@@ -102,7 +102,7 @@ pub struct UntilWhole {
     /// The time that takes the place of `within` while only the checks of an application fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub application: Option<Span>,
-    /// The last fault ends early when a new primary has taken writes for this long. If that fault lasts forever, the load ends.
+    /// The last fault ends early when a new primary has taken writes for this long, and still does. If that fault lasts forever, the load ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after_failover: Option<Span>,
 }

@@ -91,6 +91,7 @@ impl Harness<'_> {
         if (0..self.strikes.len()).any(|fault| self.is_pending(fault))
             || !(0..self.view.shards()).filter(|shard| self.view.owns_keys(*shard)).all(is_served)
             || now.0 < self.wholeness().served_since.get_or_insert(now).0 + span.micros()
+            || !self.probes_succeed_since(promoted)
         {
             return;
         }
