@@ -18,7 +18,6 @@ settings:
       environment: {ETCDCTL_API: "3", ETCDCTL_USER: "root:drill", ETCD_BCRYPT_COST: "4"}
       settings: {authenticates: true}
       system: {programs: {client: {user: root, password: drill}}}
-    - {}
   compaction:
     - {environment: {ETCD_AUTO_COMPACTION_MODE: periodic, ETCD_AUTO_COMPACTION_RETENTION: 2s}}
     - {environment: {ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: "1"}}

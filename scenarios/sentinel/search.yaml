@@ -33,7 +33,11 @@ settings:
         sentinel:
           auth-user: sentinel
           auth-pass: drill
+          # Without this password, a sentinel whose login fails would have all permissions.
+          client: {password: guarded}
           data:
+            requirepass: guarded
+            masterauth: guarded
             users:
               - sentinel on >drill allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill
   distant zones:

@@ -1,7 +1,7 @@
 include: [recognised/redis]
 client: {protocol: redis}
 # Without a failover, the primary's own log keeps every write that it has synced.
-durable: synced | default(false)
+durable: synced | default(false) and arbiters == 0
 detection: 2
 rejoins: 6
 # A replica gives a silent primary up after 60 s.
@@ -21,13 +21,15 @@ settings:
 commands:
   - target: primary
     words: 'redis: failover'
+    when: &pair data_nodes == 2 and arbiters == 0
     breaks: &loss [lost_writes, linearizability, split_brain]
     then:
       - &lead {target: data-1, words: 'redis: replicaof no one'}
       - &follow {target: data-2, words: 'redis: replicaof data-1 6379'}
-  - {target: data, words: 'redis: replicaof no one', breaks: *loss, then: [*lead, *follow]}
-  - {target: data, words: 'redis: replicaof {node} 6379', breaks: *loss, then: [*lead, *follow]}
+  - {target: data, words: 'redis: replicaof no one', when: *pair, breaks: *loss, then: [*lead, *follow]}
+  - {target: data, words: 'redis: replicaof {node} 6379', when: *pair, breaks: *loss, then: [*lead, *follow]}
   - target: data-2
     words: 'redis: replicaof no one'
+    when: *pair
     breaks: *loss
     then: [{target: data-1, words: 'redis: replicaof data-2 6379'}, *lead, *follow]

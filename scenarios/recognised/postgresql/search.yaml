@@ -1,7 +1,8 @@
 # The commands and settings of PostgreSQL that apply with any manager of failovers. Most commands write another kind of record to the log.
 client: {protocol: postgresql}
 registers: true
-checksummed: [pg_wal/0, pg_control]
+# PostgreSQL takes a damaged record for the end of its log, and so promises nothing for that file.
+checksummed: [pg_control]
 settings:
   archiving:
     - {set_up: "[ ! -d postgres ] || echo \"archive_mode = on\narchive_command = 'mkdir -p /data/archive && cp %p /data/archive/%f'\" >> postgres/postgresql.conf"}
