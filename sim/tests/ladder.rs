@@ -40,7 +40,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "secrets protocols node checkers reports gallery input images worlds libc binary docker deployments systems scenario",
     ),
     ("calibration", "protocols checkers engine"),
-    ("search", "protocols checkers reports input servers engine"),
+    ("search", "secrets protocols checkers reports input servers engine"),
     ("bench", "protocols node checkers reports input engine search"),
     (
         "firedrill",

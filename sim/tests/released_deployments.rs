@@ -140,8 +140,8 @@ fn a_search_checks_the_promises_of_a_released_description() {
         "no loss of writes older than 5 min 00 s",
         "recovery within 14 min 00 s",
         "a failover within 12 min 40 s",
-        "an interrupted one within 60.0 s",
-        "1 further rule",
+        "an interrupted switchover within 60.0 s",
+        "`log /sdown/ == 0`",
     ];
     // The verdict depends on the faults that the single run draws.
     let output = copy_of("search", "promises").command("hunt buggy.json --bugs --runs 1 --out new").output();

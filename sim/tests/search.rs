@@ -115,6 +115,19 @@ fn background_commands_are_sent_and_a_refused_command_has_its_reason() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_promise_counts_as_checked_only_in_runs_that_could_break_it() {
+    let folder = folder("search-judged", &[]);
+    let rules = "rules: [{symptom: a, expect: digests <= 0}, {symptom: b, expect: nodes_down <= 9}]";
+    let risky =
+        "commands: [{target: data, words: bgsave, then: [{target: data, words: bgrewriteaof, risky: true}]}]";
+    folder.write("search.yaml", &format!("settings: {{}}\n{rules}\n{risky}"));
+    let judged = &search(&folder, "--runs 20")["coverage"]["judged"];
+    assert!(judged["a"].is_null() && (1..20).contains(&judged["b"].as_u64().unwrap_or(0)), "{judged}");
+    folder.says("hunt deployment.json --bugs --runs 20", 0, &["checked by no run:", "`digests <= 0`."]);
+}
+
+#[test]
 fn mistakes_in_a_description_are_named() {
     let folder = folder("search-mistakes", &[]);
     for (text, code, words) in [
@@ -123,6 +136,8 @@ fn mistakes_in_a_description_are_named() {
         ("rules: [{symptom: s, expect: log /(/ == 0, after: failure}]", 65, "not a regular expression"),
         ("settings: {hz: [1]}", 6, "leaves out the setting `hz 1`"),
         ("commands: [{target: nobody, words: ping}]", 6, "leaves out the command `ping`"),
+        ("digest: cksum", 6, "Left out: the field `digest`"),
+        ("commands: [{target: data, words: 'redis: ping'}]", 6, "leaves out the command `redis: ping`"),
         ("background: [subscribe news]", 6, "leaves out the command `subscribe news`"),
     ] {
         folder.write("search.yaml", text);

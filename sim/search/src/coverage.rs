@@ -35,6 +35,9 @@ pub(crate) struct Coverage {
     /// The number of runs in which the digests of at least two copies were compared.
     #[serde(default)]
     pub digests: u64,
+    /// For the symptom of each rule, the number of runs that had evidence for that rule.
+    #[serde(default)]
+    pub judged: BTreeMap<String, u64>,
     /// For each setting, the numbers of runs that have worked with it, and that have not.
     #[serde(default)]
     pub settings: BTreeMap<String, [u64; 2]>,
@@ -53,6 +56,7 @@ impl Coverage {
         let (records, origin) = (&ran.outcome.records, &ran.origin);
         let digests = u64::from(ran.measurement.extra.contains_key("digests"));
         let mut own = Coverage { durable_steps: DurableSteps::of(plan, ran), digests, ..Coverage::default() };
+        own.judged = ran.judged.iter().map(|symptom| (symptom.clone(), 1)).collect();
         for seen in &records.observations {
             let Fact::Note(line) = &seen.fact else { continue };
             let is_server = matches!(
@@ -64,7 +68,7 @@ impl Coverage {
                     .templates
                     .entry(template(line))
                     .or_insert(Template { runs: 1, ..Template::default() });
-                if entry.way.is_none() && plan.storm.len() < STEPS_MAX {
+                if entry.way.is_none() && ran.can_grow_to(plan, STEPS_MAX) {
                     let at = (seen.instant.at.0 / 1_000)
                         .checked_sub(*origin)
                         .filter(|at| plan.finale.is_empty() || *at <= plan.storm_ends());
@@ -109,7 +113,11 @@ impl Coverage {
             *known = [known[0] + worked, known[1] + failed];
         }
         self.refusals.extend(other.refusals);
-        for (counts, more) in [(&mut self.faults, other.faults), (&mut self.commands, other.commands)] {
+        for (counts, more) in [
+            (&mut self.faults, other.faults),
+            (&mut self.commands, other.commands),
+            (&mut self.judged, other.judged),
+        ] {
             more.into_iter().for_each(|(name, count)| *counts.entry(name).or_default() += count);
         }
     }

@@ -8,6 +8,7 @@ use crate::rule_name::RuleName;
 use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, PRODUCT, SERVER};
 use firedrill_engine::scenario::{Loaded, decode};
 use firedrill_engine::systems::{SystemConfig, servers};
+use firedrill_engine::world::REDIS_WORDS;
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_servers::formula::{Formula, seconds_in};
 use firedrill_servers::{Catalog, Product};
@@ -49,6 +50,9 @@ pub(crate) struct Description {
     pub arguments: BTreeMap<String, Vec<Value>>,
     pub client: Option<Value>,
     pub include: Vec<String>,
+    /// The fields of the user's own file. A shipped file serves several systems, so it may have parts that do not apply.
+    #[serde(skip)]
+    pub of_user: Value,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -69,6 +73,25 @@ pub(crate) struct Command {
     #[serde(default)]
     pub then: Vec<Command>,
     pub when: Option<Formula>,
+}
+
+impl Command {
+    /// Whether Firedrill sends it itself. Any other command starts a program, which costs far more.
+    pub fn is_built_in(&self) -> bool {
+        self.words.starts_with(REDIS_WORDS)
+    }
+
+    /// Returns it without the steps whose condition does not hold.
+    pub fn applied(
+        &self,
+        applies: &dyn Fn(&Option<Formula>) -> Result<bool, String>,
+    ) -> Result<Option<Command>, String> {
+        if !applies(&self.when)? {
+            return Ok(None);
+        }
+        let then = self.then.iter().filter_map(|next| next.applied(applies).transpose());
+        Ok(Some(Command { then: then.collect::<Result<_, _>>()?, ..self.clone() }))
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -125,11 +148,14 @@ impl Description {
         }
         let mut folders: Vec<PathBuf> = shipped(system, gallery).into_iter().chain(own).collect();
         folders.dedup();
+        let own = folders.last().filter(|it| !it.starts_with(gallery) && !it.starts_with(BUILT_IN));
+        let own = own.map(|it| it.join(FILE)).filter(|file| file.is_file());
         for folder in folders {
             add_folder((&folder, gallery), system, &mut all, &mut files)?;
         }
         let wrong = |error| Error::BadInput(format!("{}: {error}\n  help: {HELP}", loaded.path));
-        let description = serde_json::from_value(all.into()).map_err(wrong)?;
+        let mut description: Description = serde_json::from_value(all.into()).map_err(wrong)?;
+        description.of_user = own.as_deref().map(read).transpose()?.unwrap_or_default().into();
         Ok((description, files.iter().map(|file| file.display().to_string()).collect()))
     }
 }

@@ -8,12 +8,14 @@ pub(crate) struct Dice {
     random: ChaCha8Rng,
     /// A number that stays the same for a whole plan. It chooses the shard of most steps, and the one arbiter that may lose its disk.
     pub favourite: u64,
+    /// Whether storms are kept short.
+    pub is_frugal: bool,
 }
 
 impl Dice {
     pub fn new(seed: u64, purpose: u16, number: u64) -> Dice {
         let mut random = stream(seed, purpose, number as u32, (number >> 32) as u32);
-        Dice { favourite: random.between(0, u32::MAX.into()), random }
+        Dice { favourite: random.between(0, u32::MAX.into()), random, is_frugal: false }
     }
 
     pub fn below(&mut self, limit: u64) -> u64 {
@@ -26,6 +28,14 @@ impl Dice {
 
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> &'a T {
         &items[self.below(items.len() as u64) as usize]
+    }
+
+    pub fn shuffled<T>(&mut self, items: impl IntoIterator<Item = T>) -> Vec<T> {
+        let mut items = Vec::from_iter(items);
+        for last in (1..items.len()).rev() {
+            items.swap(last, self.below(last as u64 + 1) as usize);
+        }
+        items
     }
 
     /// Draws each order of magnitude equally often, since a race may need a millisecond and a timeout a minute.

@@ -8,6 +8,7 @@ use crate::rule_name::RuleName;
 use crate::step::Step;
 use crate::variant::Variant;
 use serde_json::{Value, json};
+use std::ops::Range;
 
 /// Each choice is made in one of this many cases.
 mod odds {
@@ -47,9 +48,8 @@ const TIMINGS: [Timing; 3] = [Timing::SoonAfterItsStart, Timing::During, Timing:
 /// The most kinds of faults and commands that one storm uses.
 const KINDS_MAX: u64 = 5;
 const COMMANDS_MAX: u64 = 8;
-/// The range of the number of steps in a storm.
-const STEPS_MIN: u64 = 8;
-const STEPS_MAX: u64 = 32;
+/// Further steps of the same few kinds would only repeat each other.
+const STEPS_PER_KIND_MAX: u64 = 6;
 /// The longest wait of a fault for its system call.
 const TRIGGER_WAIT_MS: u64 = 2_000;
 
@@ -131,7 +131,9 @@ impl Dice {
         for next in &command.then {
             let at =
                 step.then.last().map_or(0, |last| last.at) + self.scale(100, variant.detection.max(2_000));
-            step.then.push(Step { at, ..self.command(variant, next) });
+            let next = Step { at, ..self.command(variant, next) };
+            step.breaks.extend(&next.breaks);
+            step.then.push(next);
         }
         step
     }
@@ -142,7 +144,7 @@ impl Dice {
         (0..count).map(|_| self.pick(items)).collect()
     }
 
-    pub fn random_storm(&mut self, variant: &Variant) -> Vec<Step> {
+    pub fn random_storm(&mut self, variant: &Variant, length: Range<u64>) -> Vec<Step> {
         let weighted: Vec<Kind> = variant.kinds.iter().flat_map(|kind| vec![*kind; kind.weight()]).collect();
         let kinds = self.some(&weighted, KINDS_MAX);
         let commands = if self.one_in(odds::STORM_HAS_NO_COMMANDS) {
@@ -151,7 +153,8 @@ impl Dice {
             self.some(&variant.commands, COMMANDS_MAX)
         };
         let (mut target, mut steps) = (self.node(variant), Vec::<Step>::new());
-        for _ in 0..self.scale(STEPS_MIN, STEPS_MAX) {
+        let most = STEPS_PER_KIND_MAX * (kinds.len() + commands.len()) as u64;
+        for _ in 0..self.scale(length.start, length.end).min(most) {
             if variant.majority_may_fail && (steps.is_empty() || self.one_in(odds::TARGET_CHANGES)) {
                 target = self.target(variant);
             }

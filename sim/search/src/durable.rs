@@ -49,6 +49,23 @@ struct Way {
     /// The milliseconds from the beginning of the storm.
     at: u64,
     node: String,
+    /// The other data nodes that are down at that time.
+    #[serde(default)]
+    down: Vec<String>,
+}
+
+/// Ends the activity of a point at which the system has lost some of its redundancy.
+const DEGRADED: &str = ", while another member is down";
+
+fn down_at(records: &Records, at: u64) -> Vec<String> {
+    let mut lives = BTreeMap::new();
+    for event in records.journal.life.iter().take_while(|it| it.instant.at.0 / 1_000 <= at) {
+        lives.insert(usize::from(event.node.0), event.life);
+    }
+    let down =
+        lives.into_iter().filter(|(_, life)| matches!(life, Life::Exited | Life::Killed | Life::HostLost));
+    let nodes = down.filter_map(|(node, _)| records.topology.nodes.get(node));
+    nodes.filter(|it| it.class == NodeClass::Data).map(|it| it.name.clone()).collect()
 }
 
 /// Returns the events that change what a node does, each with its time in milliseconds. A role is `None` if it stays.
@@ -120,14 +137,15 @@ impl DurableSteps {
             };
             let at = at.as_millis() as u64;
             let of_path = own.0.entry(format!("{} {}", name_of(*call), path_template(path))).or_default();
-            let point = of_path
-                .entry(activity_at(&events[*node], at))
-                .or_insert(Point { runs: 1, ..Point::default() });
+            let down = Vec::from_iter(down_at(records, at).into_iter().filter(|it| *it != member.name));
+            let activity = activity_at(&events[*node], at) + if down.is_empty() { "" } else { DEGRADED };
+            let point = of_path.entry(activity).or_insert(Point { runs: 1, ..Point::default() });
             if point.way.is_none()
                 && (ran.origin + WATCH_LEAD..until).contains(&at)
-                && plan.storm.len() < STEPS_MAX
+                && ran.can_grow_to(plan, STEPS_MAX)
             {
-                point.way = Some(Way { plan: plan.clone(), at: at - ran.origin, node: member.name.clone() });
+                point.way =
+                    Some(Way { plan: plan.clone(), at: at - ran.origin, node: member.name.clone(), down });
             }
         }
         if let Some((call, activity)) = plan.aimed_at.clone().filter(|_| ran.has_met_triggers) {
@@ -174,7 +192,10 @@ impl DurableSteps {
                 points.values().fold((1, 1), |(runs, strikes), it| (runs + it.runs, strikes + it.strikes));
             for (activity, point) in points.iter().filter(|(_, it)| it.way.is_some()) {
                 let rarity = u64::from(runs.ilog2() + point.runs.max(1).ilog2()) + 2;
-                let rank = (point.strikes + 1) * strikes * rarity * (8 + dice.below(8));
+                // A rename commits earlier work, and a degraded system has no spare copy.
+                let harmless = [!call.starts_with("rename"), !activity.ends_with(DEGRADED)];
+                let rank = harmless.into_iter().fold(rarity, |rank, doubles| rank << u8::from(doubles));
+                let rank = (point.strikes + 1) * strikes * rank * (8 + dice.below(8));
                 best = best.take().into_iter().chain([(rank, call, activity)]).min();
             }
         }
@@ -219,14 +240,15 @@ impl Way {
         let (at, trigger) = (self.at - WATCH_LEAD, Some((event, WATCH_LASTS)));
         let mut returns = at;
         // The others may fail in the same moment, so that the half-changed member is among the first to return.
-        let others = variant.data.iter().filter(|it| **it != self.node && variant.majority_may_fail);
-        let others = if dice.one_in(3) { Vec::from_iter(others) } else { Vec::new() };
+        let is_up = |node: &&String| **node != self.node && !self.down.contains(node);
+        let fail_too = variant.majority_may_fail && dice.below(4) < if self.down.is_empty() { 1 } else { 3 };
+        let others = variant.data.iter().filter(is_up).filter(|_| fail_too);
+        let stops = plan.storm.iter().filter(|it| it.stops());
+        let late = stops.map(Step::end).fold(at, u64::max) - at + variant.detection + variant.rejoins / 2;
         for (turn, node) in [&self.node].into_iter().chain(others).enumerate() {
-            let lasts = if turn > 0 && dice.one_in(2) {
-                variant.detection + variant.rejoins / 4
-            } else {
-                dice.scale(100, 1_000)
-            };
+            // The members that were down have the oldest data, and get the time to form a majority without the others.
+            let is_late = turn > 0 && (!self.down.is_empty() || dice.one_in(2));
+            let lasts = if is_late { late } else { dice.scale(100, 1_000) };
             returns = returns.max(at + lasts);
             plan.storm.push(Step { at, lasts, trigger: trigger.clone(), ..kind.step(node, variant, dice) });
         }

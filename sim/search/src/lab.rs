@@ -1,14 +1,11 @@
-//! Runs plans, and repeats a suspicious one until the suspicion is proven or gone.
+//! Runs plans as scenarios, and counts the time that real programs take.
 
 use crate::plan::Plan;
 use crate::repairs;
-use crate::rule_name::RuleName;
-use crate::rules::{self, Proof, Rule, exited};
-use crate::step::Step;
+use crate::rules::{self, Rule};
 use crate::subject::Subject;
-use crate::variant::Variant;
-use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::Records;
+use crate::verdict::{self, Verdict};
+use firedrill_checkers::measure::Measurement;
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::backends::{Backend, activity, binary};
 use firedrill_engine::run::{self, Detail, Outcome};
@@ -18,11 +15,6 @@ use std::time::Duration;
 
 /// Seeds at this distance branch from the same start of real servers.
 pub(crate) const SEED_STEP: u64 = 4;
-/// A rule that bad luck can break needs this many of so many further seeds.
-const REPEATS: (u64, u64) = (3, 6);
-
-/// Begins the reason of a run that proves nothing.
-pub(crate) const NOT_WHOLE_AT_START: &str = "the system was not whole before any fault: ";
 
 /// The time is over, or the user has interrupted the search.
 #[derive(Clone, Copy, Debug)]
@@ -45,17 +37,25 @@ pub(crate) struct Ran {
     /// Whether no fault of the storm has waited in vain.
     pub has_met_triggers: bool,
     pub durable_steps: Vec<DurableStep>,
+    /// The symptoms of the rules for which it had evidence.
+    pub judged: Vec<String>,
     /// The rules that it breaks. Only the first one is reported.
-    broken: Vec<Rule>,
+    pub broken: Vec<Rule>,
 }
 
 impl Ran {
+    /// Whether its storm is worth a further fault. A broken rule would only break again, and after a damaged file the data has
+    /// one copy less.
+    pub fn can_grow_to(&self, plan: &Plan, steps: usize) -> bool {
+        self.broken.is_empty() && plan.storm.len() < steps && plan.storm.iter().all(|it| it.fault != "damage")
+    }
+
     pub fn first_breaks(&self, rule: &Rule) -> bool {
         self.broken.first().is_some_and(|first| first.is_like(rule))
     }
 
     /// Whether it breaks this rule at all, with any symptom and even beside an earlier rule.
-    fn breaks(&self, rule: &Rule) -> bool {
+    pub fn breaks(&self, rule: &Rule) -> bool {
         self.broken.iter().any(|it| it.expect == rule.expect)
     }
 }
@@ -79,41 +79,7 @@ impl Shown {
     }
 }
 
-/// A finale waits for a whole system, and so may never begin.
-fn finale_began(plan: &Plan, variant: &Variant, records: &Records) -> Option<u64> {
-    let after = if plan.storm.is_empty() {
-        0
-    } else {
-        variant.first_fault + plan.storm.iter().map(|it| it.at + it.lasts).max().unwrap_or(0)
-    };
-    let began = records.journal.faults.iter().map(|it| it.began.at).filter(|at| *at < records.end).rev();
-    let last = began.map(|at| at.0 / 1_000).nth(plan.finale.len().checked_sub(1)?)?;
-    let was_whole = records
-        .roll_calls
-        .as_ref()
-        .and_then(|it| it.spells.last())
-        .is_none_or(|(at, _)| at.0 / 1_000 >= after);
-    (last >= after && was_whole).then_some(last)
-}
-
-/// A procedure that has failed half way leaves a configuration for which nothing is promised.
-fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
-    let failed = records
-        .journal
-        .faults
-        .iter()
-        .filter(|it| it.kind == "command" && it.effects < it.targets.len().max(1) as u64);
-    let parts = plan.storm.iter().flat_map(|step| {
-        step.then.iter().chain((step.fields["each"] == true && !step.then.is_empty()).then_some(step))
-    });
-    // A label hides the passwords among the later words.
-    let beginning = |words: &str| words.split(' ').take(3).collect::<Vec<_>>().join(" ");
-    parts
-        .filter_map(Step::words)
-        .any(|words| failed.clone().any(|fault| fault.label.contains(&beginning(words))))
-}
-
-fn with_log() -> Detail {
+pub(crate) fn with_log() -> Detail {
     Detail { notes: true, ..Detail::default() }
 }
 
@@ -132,7 +98,7 @@ impl<'a> Lab<'a> {
         Duration::from_micros(self.programs_micros.load(Ordering::Relaxed))
     }
 
-    fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
+    pub(crate) fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
         if (self.must_stop)(self) { Err(Stopped) } else { activity::unless_stopped(work).ok_or(Stopped) }
     }
 
@@ -151,20 +117,10 @@ impl<'a> Lab<'a> {
             )?;
             let (outcome, durable_steps) = self.outcome(&scenario, plan.seed);
             let (measurement, records) = (run::measure(&scenario, &outcome.records), &outcome.records);
-            if let Some(problem) = measurement.problems().first() {
-                return Err(problem.clone());
-            } else if !records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok()) {
-                return Err("no write ever succeeded".to_owned());
-            } else if let Some(flaw) = measurement.whole.iter().flat_map(|it| &it.flaws_at_start).next() {
-                return Err(format!("{NOT_WHOLE_AT_START}{}", flaw.what));
-            }
-            let finale_began = finale_began(plan, &variant, records);
-            let broken = self.broken_rules(
-                plan,
-                if finale_began.is_some() { rules } else { of_storm },
-                &measurement,
-                records,
-            )?;
+            let finale_began = verdict::finale_began(plan, &variant, records);
+            let rules = if finale_began.is_some() { rules } else { of_storm };
+            let Verdict { judged, broken } =
+                verdict::of(plan, rules, &self.subject.description.needs_operator, (&measurement, records))?;
             let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
             let planned = scenario.faults.len()
                 - if finale_began.is_some() { 0 } else { plan.finale.len().min(scenario.faults.len()) };
@@ -177,41 +133,10 @@ impl<'a> Lab<'a> {
                 finale_began,
                 has_met_triggers,
                 durable_steps,
+                judged,
                 broken,
             })
         })
-    }
-
-    fn broken_rules(
-        &self,
-        plan: &Plan,
-        mut rules: Vec<Rule>,
-        run: &Measurement,
-        records: &Records,
-    ) -> Result<Vec<Rule>, String> {
-        if has_open_procedure(plan, records) {
-            rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
-        }
-        let checks = |expect: &str| rules.iter().any(|rule| rule.expect == expect);
-        let is_undecided = checks("rpo.writes == 0") && run.rpo.writes.is_none()
-            || checks("linearizable") && matches!(run.linearizable, Linearizability::Unknown { .. });
-        // Among many faults some have no effect, which does not excuse the system.
-        let judged = Measurement { faults_effective: run.faults, ..run.clone() };
-        let mut broken =
-            Vec::from_iter(rules.into_iter().filter_map(|rule| rule.broken_by(&judged, records)));
-        // A server that waits for its operator does not excuse a crash or a wrong answer.
-        if !broken.is_empty()
-            && let Some(reason) = repairs::needed(&self.subject.description.needs_operator, plan, records)
-        {
-            broken.retain(|rule| rule.proof == Proof::AnyRun);
-            if broken.is_empty() {
-                return Err(reason.to_owned());
-            }
-        }
-        match broken.is_empty() && is_undecided {
-            true => Err("lost writes or linearizability could not be checked".to_owned()),
-            false => Ok(broken),
-        }
     }
 
     fn outcome(&self, scenario: &Scenario, seed: u64) -> (Outcome, Vec<DurableStep>) {
@@ -221,69 +146,5 @@ impl<'a> Lab<'a> {
         let (outcome, cost, steps) = binary::run_with_steps(scenario, seed, &with_log());
         self.programs_micros.fetch_add(cost.programs_cpu.as_micros() as u64, Ordering::Relaxed);
         (outcome, steps)
-    }
-
-    /// Follows up the rule that a run has broken, if that is `wanted`.
-    pub(crate) fn prove(
-        &self,
-        plan: &Plan,
-        ran: Ran,
-        wanted: &dyn Fn(&Rule) -> bool,
-    ) -> Result<Option<Shown>, Stopped> {
-        let Some(rule) =
-            ran.broken.first().cloned().filter(|rule| wanted(rule) || rule.name == RuleName::NoRestart)
-        else {
-            return Ok(None);
-        };
-        let mut next = Plan { is_patient: plan.is_patient || rule.proof != Proof::AnyRun, ..plan.clone() };
-        if rule.name == RuleName::NoRestart {
-            next.finale.clear();
-            next.restarted
-                .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
-        }
-        if next != *plan {
-            // The proof of a failed restart has other faults, and must not hide what this run has shown.
-            let is_certain =
-                |it: &&Rule| rule.name == RuleName::NoRestart && it.proof == Proof::AnyRun && wanted(it);
-            let certain = ran.broken.iter().find(is_certain).cloned();
-            return Ok(self.examine(&next, wanted)?.or(certain.map(|rule| Shown {
-                plan: plan.clone(),
-                rule,
-                ran,
-            })));
-        }
-        let is_proven =
-            wanted(&rule) && (rule.proof != Proof::SeveralSeeds || self.repeats(plan, &rule, REPEATS)?);
-        Ok(is_proven.then_some(Shown { plan: next, rule, ran }))
-    }
-
-    pub(crate) fn examine(
-        &self,
-        plan: &Plan,
-        wanted: &dyn Fn(&Rule) -> bool,
-    ) -> Result<Option<Shown>, Stopped> {
-        self.run(plan)?.map_or(Ok(None), |ran| self.prove(plan, ran, wanted))
-    }
-
-    fn repeats(&self, plan: &Plan, rule: &Rule, (mut needed, mut left): (u64, u64)) -> Result<bool, Stopped> {
-        while (1..=left).contains(&needed) {
-            let other = self.run(&Plan { seed: plan.seed + left * SEED_STEP, ..plan.clone() })?;
-            needed -= u64::from(other.is_ok_and(|ran| ran.breaks(rule)));
-            left -= 1;
-        }
-        Ok(needed == 0)
-    }
-
-    /// Whether the run has the same digest when it is made again, without any snapshot.
-    pub(crate) fn replays(&self, Shown { plan, ran, .. }: &Shown) -> Result<bool, Stopped> {
-        let run = if self.subject.backend == Backend::Binary { binary::run_from_beginning } else { run::run };
-        self.unless_stopped(|| {
-            run(&ran.scenario, plan.seed, &with_log()).trace.hex() == ran.outcome.trace.hex()
-        })
-    }
-
-    pub(crate) fn keeps(&self, plan: &Plan, rule: &Rule, others: u64) -> Result<bool, Stopped> {
-        let passes = self.run(plan)?.is_ok_and(|ran| !ran.breaks(rule));
-        Ok(passes && !self.repeats(plan, rule, (1, others))?)
     }
 }

@@ -1,9 +1,10 @@
 //! Searches a system for failures that no scenario describes. This crate implements `firedrill hunt --bugs`, and the library's
 //! promise of compatibility does not cover it.
 //!
-//! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. A `plan` is drawn from these
-//! by `load`, `patterns`, `draw` and `finale`, or it extends an earlier one at a log line (`coverage`) or at a `durable` step. The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the
-//! `rules`. A [`Search`] repeats this and lets `shrink` reduce each finding, and its [`Folder`] keeps the results.
+//! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `mix` decides what kind of `plan`
+//! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw` and `finale`. Others extend an earlier plan at a log line
+//! (`coverage`) or at a `durable` step. The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the `rules`. A bad
+//! `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each finding, and its [`Folder`] keeps the results.
 
 #![forbid(unsafe_code)]
 
@@ -20,11 +21,15 @@ mod kinds;
 mod kubernetes;
 mod lab;
 mod load;
+mod mix;
 mod page;
 mod patterns;
 mod plan;
+mod promises;
+mod proof;
 mod rehearsal;
 mod repairs;
+mod routines;
 mod rule_name;
 mod rules;
 mod search;
@@ -35,6 +40,7 @@ mod subject;
 mod summary;
 mod template;
 mod variant;
+mod verdict;
 
 pub use firedrill_input::Error;
 pub use folder::{Folder, TAG};

@@ -28,7 +28,8 @@ pub(crate) fn settings_of_start(all: &[Vec<Setting>], seed: u64, start: u64) -> 
 }
 
 impl Dice {
-    /// Most runs keep the light load, because further runs are worth more than further operations.
+    /// Most runs have a light load, because further runs are worth more than further operations. A write also overwrites or
+    /// flushes much of the state that a command has left, so many runs are almost idle.
     pub fn load(&mut self, variant: &Variant) -> Vec<Setting> {
         let mut settings = Vec::new();
         let has_registers = variant.has_registers && self.one_in(3);
@@ -41,7 +42,7 @@ impl Dice {
             // A read returns a whole list, so the elements of a list must stay smaller.
             1 => settings
                 .push(load("large values", json!({ "value": if has_registers { "40KiB" } else { "4KiB" } }))),
-            2 | 3 => {
+            2..=4 => {
                 let patch = json!({ "load": { "rate": "0.5/s" }, "probe": { "every": "2s" } });
                 settings.push(Setting { label: QUIET.to_owned(), patch });
             }

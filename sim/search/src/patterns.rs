@@ -4,11 +4,27 @@ use crate::description::Command;
 use crate::dice::Dice;
 use crate::kinds::Kind::{self, *};
 use crate::rule_name::RuleName;
-use crate::step::{Step, span};
+use crate::step::Step;
 use crate::variant::Variant;
 use serde_json::json;
 
 const STOPS: [Kind; 5] = [HostCrash, HostCrash, Crash, Crash, Cut];
+
+type Pattern = fn(&mut Dice, &Variant) -> Option<Vec<Step>>;
+
+/// Each pattern with its weight. Most bugs need only two or three events, and a long storm costs as much as five short ones.
+const PATTERNS: [(usize, Pattern); 10] = [
+    (5, Dice::interrupted_commands),
+    (2, Dice::interrupted_procedure),
+    (3, Dice::simultaneous_commands),
+    (2, |dice, variant| Some(dice.maintenance(variant))),
+    (3, Dice::rolling_fault),
+    (3, Dice::lagging_replica),
+    (3, Dice::successive_failures),
+    (1, Dice::damaged_file),
+    (4, |dice, variant| Some(dice.random_storm(variant, 2..8))),
+    (2, |dice, variant| (!dice.is_frugal).then(|| dice.random_storm(variant, 12..32))),
+];
 
 impl Dice {
     pub fn storm(&mut self, variant: &Variant) -> Vec<Step> {
@@ -18,94 +34,60 @@ impl Dice {
                 steps.push(Step::on_all_nodes(&self.fill_in(words, variant)));
             }
         }
-        let pattern = self.pattern(variant).filter(|steps| !steps.is_empty());
-        steps.extend(pattern.unwrap_or_else(|| self.random_storm(variant)));
+        steps.extend(self.pattern(variant));
+        if !self.is_frugal && self.one_in(4) && steps.iter().all(|step| step.fault != "damage") {
+            let begins =
+                steps.iter().map(Step::end).max().unwrap_or(0) + self.scale(200, variant.rejoins / 4);
+            let rolling = self.rolling_fault(variant).into_iter().flatten();
+            steps.extend(rolling.map(|step| Step { at: begins + step.at, ..step }));
+        }
         steps
     }
 
-    /// Returns `None` for a random storm, or if the system lacks the faults or the commands of the drawn pattern.
-    fn pattern(&mut self, variant: &Variant) -> Option<Vec<Step>> {
-        match self.below(24) {
-            0..=2 => self.interrupted_commands(variant),
-            3..=5 => self.lagging_replica(variant),
-            6..=8 => self.successive_failures(variant),
-            9..=10 => self.simultaneous_commands(variant),
-            11..=13 => Some(self.maintenance(variant)),
-            14 => self.damaged_file(variant),
-            _ => None,
-        }
+    /// Draws again if the system lacks the faults or the commands of a pattern.
+    fn pattern(&mut self, variant: &Variant) -> Vec<Step> {
+        let all = Vec::from_iter(PATTERNS.iter().flat_map(|(weight, pattern)| vec![pattern; *weight]));
+        let mut drawn = (0..all.len()).filter_map(|_| self.pick(&all)(self, variant));
+        drawn.find(|steps| !steps.is_empty()).unwrap_or_default()
     }
 
-    fn fault_among(&mut self, kinds: &[Kind], target: &str, variant: &Variant) -> Option<Step> {
+    pub fn fault_among(&mut self, kinds: &[Kind], target: &str, variant: &Variant) -> Option<Step> {
         let allowed: Vec<&Kind> = kinds.iter().filter(|kind| variant.kinds.contains(kind)).collect();
         (!allowed.is_empty()).then(|| self.pick(&allowed).step(target, variant, self))
     }
 
-    /// A node fails in the middle of a command or a procedure, or just after it. A slow disk stretches the steps of that command.
-    fn interrupted_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
-        let (mut steps, mut at) = (Vec::new(), self.below(500));
-        let count = if variant.majority_may_fail { 6 } else { 1 };
-        for command in self.some(&variant.commands, count) {
-            let command = Step { at, ..self.command(variant, command) };
-            let target = match command.target() {
-                _ if self.one_in(2) || !variant.majority_may_fail => self.node(variant),
-                "primaries" => self.primary(variant),
-                own => own.to_owned(),
-            };
-            let mut fault = self.fault_among(&[&STOPS[..], &[Reset]].concat(), &target, variant)?;
-            fault.lasts = fault.lasts.min(variant.detection);
-            fault.at = at + command.then.first().map_or(self.scale(10, 1_000), |next| next.at / 2);
-            if variant.kinds.contains(&SlowDisk) && self.one_in(4) {
-                let sync = self.scale(20, 500);
-                let lasts = sync + self.below(12 * sync);
-                let slow = Step::new("disk", &target, json!({ "harm": { "slow": span(sync) } }));
-                steps.push(Step { at, lasts, ..slow });
-                fault.at = at + lasts;
+    /// One kind of fault meets the members in turn, as in a rolling restart. Each then reads what the earlier steps have stored.
+    fn rolling_fault(&mut self, variant: &Variant) -> Option<Vec<Step>> {
+        let kinds = [
+            Crash, Crash, Crash, HostCrash, HostCrash, Terminate, NewAddress, NewAddress, Upgrade, Upgrade,
+            Reset,
+        ];
+        let kinds = kinds.into_iter().filter(|it| variant.majority_may_fail && variant.kinds.contains(it));
+        let kind = *self.shuffled(kinds).first()?;
+        let members = match variant.shards {
+            ..=1 => variant.nodes().cloned().collect(),
+            _ => {
+                vec![self.replica(variant), self.primary(variant), self.replica(variant), self.node(variant)]
             }
-            at = fault.end().max(command.end()) + self.scale(variant.rejoins / 8 + 1, variant.rejoins / 2);
-            steps.extend([command, fault]);
+        };
+        let mut steps = Vec::new();
+        for member in self.shuffled(members) {
+            if steps.is_empty() || !self.one_in(4) {
+                let lasts = self.scale(50, (variant.detection / 2).min(2_000));
+                steps.push(Step { lasts, ..kind.step(&member, variant, self) });
+            }
+        }
+        let switchovers = self.shuffled(variant.commands.iter().filter(|it| it.switchover));
+        if let Some(command) = switchovers.first().filter(|_| self.one_in(2)) {
+            let place = 1 + self.below(steps.len() as u64) as usize;
+            steps.insert(place, self.command(variant, command));
+        }
+        let mut at = self.below(500);
+        for step in &mut steps {
+            step.at = at;
+            at = step.end() + self.scale(100, variant.rejoins / 8);
         }
         Some(steps)
-    }
-
-    /// Draws a part of the commands, in the order of the description, in which data is written before it is tidied up.
-    fn routine<'a>(
-        &mut self,
-        variant: &'a Variant,
-        most: u64,
-        is_fit: impl Fn(&Command) -> bool,
-    ) -> Vec<&'a Command> {
-        let all = Vec::from_iter(variant.commands.iter().filter(|it| is_fit(it)));
-        let wanted = self.scale(most / 4, most);
-        all.iter().copied().filter(|_| self.below(all.len() as u64) < wanted).collect()
-    }
-
-    /// One node gets many commands in turn. This reaches the durable steps at which later runs strike.
-    fn maintenance(&mut self, variant: &Variant) -> Vec<Step> {
-        let (node, mut at, mut steps) = (self.pick(&variant.data), 0, Vec::new());
-        for command in self.routine(variant, 16, |it| !it.risky) {
-            let mut step = Step { at, ..self.command(variant, command) };
-            if command.target == "data" && !command.each {
-                step.fields["target"] = node.as_str().into();
-            }
-            at = step.end() + self.scale(100, 500);
-            steps.push(step);
-        }
-        steps
-    }
-
-    /// Several commands wait for a paused node, which then finds them all at once.
-    fn simultaneous_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
-        let target = if self.one_in(3) { self.replica(variant) } else { self.primary(variant) };
-        let mut steps = vec![Step { lasts: 200, ..self.fault_among(&[Pause], &target, variant)? }];
-        let is_for_it =
-            |it: &Command| it.target == "data" || it.target.starts_with(&target[..target.len().min(5)]);
-        for command in self.routine(variant, 32, is_for_it) {
-            let mut step = Step { at: 1 + self.below(150), ..self.command(variant, command) };
-            step.fields["target"] = target.as_str().into();
-            steps.push(step);
-        }
-        Some(steps).filter(|steps| steps.len() > 2)
     }
 
     /// A replica misses commands such as bulk writes and compactions, and another fault may disturb it while it catches up.
@@ -198,6 +180,7 @@ impl Dice {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeSet;
 
     fn variant(majority_may_fail: bool) -> Variant {
         let command = |words: &str| {
@@ -219,9 +202,10 @@ mod tests {
     #[test]
     fn only_one_node_fails_where_a_majority_must_remain() {
         let most = |variant: Variant| {
-            let failures =
-                |steps: Vec<Step>| steps.iter().filter(|it| !it.is_command() && it.fault != "disk").count();
-            (0..200).filter_map(|number| Dice::new(1, 0, number).pattern(&variant)).map(failures).max()
+            let targets = |steps: Vec<Step>| {
+                BTreeSet::from_iter(steps.iter().filter(|it| !it.is_command()).map(Step::target)).len()
+            };
+            (0..400).map(|number| Dice::new(1, 0, number).storm(&variant)).map(targets).max()
         };
         assert_eq!(most(variant(false)), Some(1));
         assert!(most(variant(true)) > Some(1));

@@ -155,7 +155,9 @@ impl Plan {
         let (is_first, mut earlier) = (faults.is_empty(), None);
         let origin = if is_first { end } else { end + wait };
         for step in &self.finale {
-            let step = Step { lasts: gap.map_or(step.lasts, |gap| gap + MARGIN), ..step.clone() };
+            // A primary that clients still reach serves them until it has noticed the cut, and only then does the gap begin.
+            let serves = if step.fields["from"].is_null() { 0 } else { variant.detection };
+            let step = Step { lasts: gap.map_or(step.lasts, |gap| serves + gap + MARGIN), ..step.clone() };
             let at = match earlier.replace(step.at) {
                 _ if !variant.checks_whole => span(origin + step.at).into(),
                 Some(earlier) => json!({ "on": "began", "plus": span(step.at.saturating_sub(earlier)) }),
@@ -184,7 +186,13 @@ impl Plan {
         let within = if finale == Some(Finale::ManualFailover) { wait.max(gap + MARGIN) } else { wait };
         let mut fields = json!({ "within": span(within), "stays": span(stays) });
         if gap > 0 && finale != Some(Finale::Switchover) {
-            fields["after_failover"] = span(if self.is_patient { variant.detection } else { 500 }).into();
+            let watches = match finale {
+                // An operator is faster than the other members, who may object when they notice the failure.
+                Some(Finale::ManualFailover) => 2 * variant.detection + 1_000,
+                _ if self.is_patient => variant.detection,
+                _ => 500,
+            };
+            fields["after_failover"] = span(watches).into();
         }
         (fields, within + stays)
     }

@@ -1,9 +1,10 @@
 //! Tries a system without faults, and leaves out the checks that it cannot pass even then.
 
 use crate::Error;
-use crate::lab::{Lab, NOT_WHOLE_AT_START, Ran};
+use crate::lab::Lab;
 use crate::plan::Plan;
 use crate::subject::Subject;
+use crate::verdict::{NO_DIGEST, NOT_WHOLE_AT_START};
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::Loaded;
 use serde_json::Value;
@@ -17,29 +18,21 @@ impl Subject {
         let mut subject = Subject::described(loaded, backend, gallery)?;
         let library = subject.use_built_in_client();
         let mut ran = subject.rehearse();
-        if let Some((library, why)) = library.zip(ran.as_ref().err()) {
+        if let Some((library, why)) =
+            library.zip(ran.as_ref().err().filter(|why| !why.starts_with(NO_DIGEST)))
+        {
             subject.left_out.push(format!("the built-in client: {}", why.lines().next().unwrap_or_default()));
             subject.base.pointer_mut(CLIENT).into_iter().for_each(|client| *client = library.clone());
             ran = subject.rehearse();
         }
         if let Some(flaw) = ran.as_ref().err().and_then(|why| why.strip_prefix(NOT_WHOLE_AT_START)) {
             subject.left_out.push(format!("the rule `not_whole`: even without faults, {flaw}"));
-            subject.description.whole = Default::default();
+            (subject.description.whole, subject.is_unproven) = (Default::default(), true);
             ran = subject.rehearse();
         }
         // The search reports any other error at its first run.
-        let digests = ran.ok().flatten().map(|ran| ran.outcome.records.digests).unwrap_or_default();
-        let failure = digests
-            .iter()
-            .find(|it| !it.is_ok)
-            .map(|it| format!("on {} its command failed: {}", it.node, it.text));
-        let differ = digests
-            .iter()
-            .any(|one| digests.iter().any(|other| one.shard == other.shard && one.text != other.text));
-        if let Some(why) =
-            failure.or(differ.then(|| "the copies have different ones even without faults".to_owned()))
-        {
-            subject.left_out.push(format!("the digest of all data: {why}"));
+        if let Some(why) = ran.as_ref().err().and_then(|why| why.strip_prefix(NO_DIGEST)) {
+            subject.left_out.push(format!("the digest of all data: its command failed on {why}"));
             subject.description.digest.clear();
         }
         subject.keep_possible_settings(&loaded.scenario);
@@ -54,8 +47,10 @@ impl Subject {
         is_library.then(|| std::mem::replace(client, built_in))
     }
 
-    /// Returns no run if the user has interrupted it.
-    fn rehearse(&self) -> Result<Option<Ran>, String> {
-        Lab::new(self, 1, &|_| false).run(&Plan { seed: 1, ..Plan::default() }).ok().transpose()
+    /// The error says why a run without faults proves nothing.
+    fn rehearse(&self) -> Result<(), String> {
+        Lab::new(self, 1, &|_| false)
+            .run(&Plan { seed: 1, ..Plan::default() })
+            .map_or(Ok(()), |ran| ran.map(drop))
     }
 }

@@ -14,12 +14,29 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
-const DIGESTS: &str = "digests <= 1";
-const NO_TAKEOVER: &str = "a healthy majority does not take over in time";
+pub(crate) const DIGESTS: &str = "digests <= 1";
+
+/// The symptoms of the rules that stand for a promise.
+pub(crate) mod symptoms {
+    pub const CRASH: &str = "a server crashes";
+    pub const LOSS: &str = "acknowledged writes are lost";
+    pub const OLD_LOSS: &str = "old writes are lost";
+    pub const NOT_LINEARIZABLE: &str = "the history is not linearizable";
+    pub const NO_RECOVERY: &str = "writes still fail long after the last fault";
+    pub const COPIES_DIFFER: &str = "the copies still differ long after the last fault";
+    pub const DIGESTS_DIFFER: &str = "the copies have different digests of their data";
+    pub const NOT_WHOLE: &str = "the system is not whole long after the last fault";
+    pub const NO_TAKEOVER: &str = "a healthy majority does not take over in time";
+    pub const SLOW_SWITCHOVER: &str = "a switchover stops writes for too long";
+    pub const SLOW_INTERRUPTION: &str = "an interrupted switchover stops writes for too long";
+}
 
 /// A server that exits without one of these words has given up on purpose, as it may while its peers are missing.
 const SIGNS_OF_A_BUG: [&str; 6] =
     ["panic", "assert", "crashed by signal", "fatal error", "sigsegv", "segmentation fault"];
+
+/// Redis announces all its failures in the same words, and tells them apart in a later line.
+const DETAILS_OF_A_BUG: [&str; 2] = ["' is not true", "guru meditation"];
 
 /// The evidence that a finding needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +59,7 @@ pub(crate) struct Rule {
 /// Returns the rules of a plan, causes before their usual consequences.
 #[rustfmt::skip]
 pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
-    use {Proof::*, RuleName::*};
+    use {Proof::*, RuleName::*, symptoms::*};
     let mut rules = Vec::new();
     let mut add = |applies: bool, proof, name, expect: &str, symptom: &str| {
         rules.extend((applies && !plan.excuses(name)).then(|| Rule { name, symptom: symptom.into(), expect: expect.into(), proof }));
@@ -51,20 +68,20 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     // Kubernetes leaves the containers of a replaced pod down.
     let keeps_nodes = !variant.has_pods();
     add(is_real, AnyRun, Assertion, &format!("log /^{FAILED_ASSERTION}/ == 0"), "an assertion fails");
-    add(is_real, AnyRun, Crash, "crashes == 0", "a server crashes");
+    add(is_real, AnyRun, Crash, "crashes == 0", CRASH);
     add(keeps_nodes, PatientRun, NoRestart, "nodes_down == 0", "a server cannot start again");
     add(is_durable, PatientRun, SplitBrain, "split_brain.grade <= 3", "two primaries acknowledge different writes");
-    add(is_durable, PatientRun, LostWrites, "rpo.writes == 0", "acknowledged writes are lost");
-    add(is_linearizable, AnyRun, Linearizability, "linearizable", "the history is not linearizable");
+    add(is_durable, PatientRun, LostWrites, "rpo.writes == 0", LOSS);
+    add(is_linearizable, AnyRun, Linearizability, "linearizable", NOT_LINEARIZABLE);
     // If a manual failover fails, the rule for that says so.
-    add(plan.kind_of_finale() != Some(Finale::ManualFailover), PatientRun, NoRecovery, "stuck == 0", "writes still fail long after the last fault");
+    add(plan.kind_of_finale() != Some(Finale::ManualFailover), PatientRun, NoRecovery, "stuck == 0", NO_RECOVERY);
     // The metric `converged` also demands that every member runs.
     let must_return = !plan.excuses(NotWhole);
-    add(converges && must_return, PatientRun, Divergence, "converged", "the copies still differ long after the last fault");
-    add(variant.checks_whole, PatientRun, NotWhole, "whole", "the system is not whole long after the last fault");
-    add(converges && variant.base["probe"]["digest"].is_string(), PatientRun, Divergence, DIGESTS, "the copies have different digests of their data");
+    add(converges && must_return, PatientRun, Divergence, "converged", COPIES_DIFFER);
+    add(variant.checks_whole, PatientRun, NotWhole, "whole", NOT_WHOLE);
+    add(converges && variant.base["probe"]["digest"].is_string(), PatientRun, Divergence, DIGESTS, DIGESTS_DIFFER);
     if let Some(age) = variant.replicates_within.map(span) {
-        add(true, PatientRun, LostWrites, &format!("rpo.before_faults <= {age}"), "old writes are lost");
+        add(true, PatientRun, LostWrites, &format!("rpo.before_faults <= {age}"), OLD_LOSS);
     }
     for own in &variant.rules {
         let proof = if own.several_seeds { SeveralSeeds } else { PatientRun };
@@ -75,7 +92,7 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     let in_time = &format!("last_fault.write_gap <= {}", span(gap));
     match plan.kind_of_finale() {
         Some(Finale::Switchover) => {
-            add(true, SeveralSeeds, Switchover, in_time, "a switchover stops writes for too long");
+            add(true, SeveralSeeds, Switchover, in_time, SLOW_SWITCHOVER);
             add(has_primary, SeveralSeeds, Switchover, "last_fault.failovers >= 1", "an accepted switchover does not take place");
         }
         Some(Finale::Failure) => {
@@ -83,7 +100,7 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
             add(has_primary, SeveralSeeds, Failover, "last_fault.failovers <= 1", "one failure causes several failovers");
         }
         Some(Finale::ManualFailover) => add(true, SeveralSeeds, Failover, in_time, "a replica that an operator promotes takes no writes"),
-        _ => add(true, SeveralSeeds, Switchover, in_time, "an interrupted switchover stops writes for too long"),
+        _ => add(true, SeveralSeeds, Switchover, in_time, SLOW_INTERRUPTION),
     }
     rules
 }
@@ -107,11 +124,11 @@ fn missing_step(records: &Records) -> &'static str {
 }
 
 fn telling_line(crash: &Crash) -> Option<&String> {
-    crash
-        .last_lines
-        .iter()
-        .filter(|line| !line.contains("antithesis_assert"))
-        .find(|line| SIGNS_OF_A_BUG.iter().any(|sign| line.to_lowercase().contains(sign)))
+    let lines = crash.last_lines.iter().filter(|line| !line.contains("antithesis_assert"));
+    let with = |signs: &[&str]| {
+        lines.clone().find(|line| signs.iter().any(|sign| line.to_lowercase().contains(sign)))
+    };
+    with(&DETAILS_OF_A_BUG).or(with(&SIGNS_OF_A_BUG))
 }
 
 /// Many servers log their orderly end after the error that has caused it.
@@ -183,7 +200,7 @@ impl Rule {
                     template(&of_member.map_or(what.to_owned(), |rest| format!("a member{rest}")))
                 );
             }
-            _ if self.symptom == NO_TAKEOVER => self.symptom += missing_step(records),
+            _ if self.symptom == symptoms::NO_TAKEOVER => self.symptom += missing_step(records),
             _ => {}
         }
         Some(self)

@@ -1,17 +1,17 @@
 //! Holds the state of a search, and advances it.
 //!
 //! Plans are drawn a generation at a time, and their results are taken in order. The findings therefore depend neither on the number
-//! of threads, nor on where a search was stopped and continued.
+//! of threads, nor on where a search was stopped and continued. Only a shrinking that was stopped may take another way.
 
 use crate::Error;
 use crate::coverage::Coverage;
-use crate::dice::Dice;
-use crate::lab::{Lab, SEED_STEP, Shown, Stopped};
-use crate::load::settings_of_start;
-use crate::plan::{Finale, Plan};
+use crate::lab::{Lab, Shown, Stopped};
+use crate::plan::Plan;
+use crate::proof::Proven;
 use crate::rules::Rule;
 use crate::shrink::shrink;
 use crate::subject::Subject;
+use crate::verdict::is_early_crash;
 use firedrill_engine::backends::{activity, binary};
 use firedrill_engine::campaign::{Part, spread};
 use firedrill_engine::scenario::Scenario;
@@ -19,12 +19,6 @@ use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// This many runs in a row have the same settings, so that real servers start once for all of them.
-const RUNS_PER_START: u64 = 10;
-/// This many runs in a row have the same seed and load too, and so share the time before their first fault.
-const RUNS_PER_LOAD: u64 = 5;
-/// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
-const RUNS_PER_START_SEED: u64 = 60;
 const REASONS_MAX: usize = 10;
 /// One symptom can have several causes, which need different unusual faults.
 const FINDINGS_PER_SYMPTOM: usize = 3;
@@ -47,12 +41,15 @@ pub struct Search {
     pub(crate) inputs: String,
     pub(crate) seed: u64,
     pub(crate) part: Option<Part>,
-    strategy: Strategy,
+    pub(crate) strategy: Strategy,
     pub(crate) promises: Vec<String>,
+    /// The symptom of the rule that checks each of these.
+    #[serde(default)]
+    pub(crate) symptoms: Vec<String>,
     pub(crate) left_out: Vec<String>,
     /// The number of plans that were tried. Repetitions that prove or shrink a finding do not count.
     pub runs: u64,
-    /// A part of the deployment is not simulated, so the search cannot pass.
+    /// A part of the deployment is not simulated, or it fails a check without faults, so the search cannot pass.
     pub is_unproven: bool,
     pub findings: Vec<Finding>,
     pub(crate) coverage: Coverage,
@@ -82,7 +79,13 @@ pub struct Finding {
 /// Is called after each advance, with the index and the run of a finding that is new or has become smaller.
 type Keep<'a> = &'a mut dyn FnMut(&Search, Option<(usize, &Shown)>) -> Result<(), Error>;
 
-type Tried = Result<(Coverage, Option<Shown>), String>;
+/// The result of a plan.
+struct Tried {
+    coverage: Coverage,
+    /// The first rule that its first run has broken.
+    suspicion: Option<Rule>,
+    proven: Proven,
+}
 
 impl Finding {
     fn new(Shown { plan, rule, ran }: &Shown, run: u64, lab: &Lab<'_>) -> Finding {
@@ -115,6 +118,14 @@ impl Finding {
         lab.keeps(&self.plan, &self.rule, others)
     }
 
+    /// Returns the same finding with only the faults and settings that it needs.
+    pub fn shrunk(&self, lab: &Lab<'_>) -> Result<Finding, Stopped> {
+        let Some(mut best) = lab.examine(&self.plan, &|other| other.is_like(&self.rule))? else {
+            return Ok(self.clone());
+        };
+        shrink(lab, &mut best).map(|()| Finding::new(&best, self.run, lab))
+    }
+
     /// Whether a run with this rule is probably the same bug.
     pub(crate) fn explains(&self, rule: &Rule, plan: &Plan) -> bool {
         self.rule.is_like(rule) && self.plan.ingredients().is_subset(&plan.ingredients())
@@ -134,6 +145,7 @@ impl Search {
         let (name, inputs) = (subject.name().to_owned(), subject.digest());
         // The first run has no fault, and shows whether the system works at all.
         let pending = vec![Plan { seed: 1, ..Plan::default() }];
+        let (promises, symptoms) = subject.promises_with_symptoms().into_iter().unzip();
         Search {
             name,
             inputs,
@@ -141,7 +153,9 @@ impl Search {
             part,
             strategy,
             pending,
-            promises: subject.promises(),
+            promises,
+            symptoms,
+            is_unproven: subject.is_unproven,
             left_out: subject.left_out.clone(),
             ..Search::default()
         }
@@ -201,14 +215,27 @@ impl Search {
             !known.iter().any(|it| it.explains(rule, plan))
                 && known.iter().filter(|it| it.rule.is_like(rule)).count() < FINDINGS_PER_SYMPTOM
         };
-        Ok(match lab.run(plan)? {
-            Ok(ran) => Ok((Coverage::of(plan, &ran), lab.prove(plan, ran, &is_new)?)),
-            Err(why) => Err(why),
-        })
+        let ran = match lab.run(plan)? {
+            Ok(ran) => ran,
+            Err(why) => {
+                return Ok(Tried { coverage: Coverage::default(), suspicion: None, proven: Err(why) });
+            }
+        };
+        let (coverage, suspicion) = (Coverage::of(plan, &ran), ran.broken.first().cloned());
+        let is_in_vain = suspicion.as_ref().is_some_and(|rule| !is_new(rule) || self.has_just_found(rule));
+        let proven = if is_in_vain { Ok(None) } else { lab.prove_quickly(plan, ran, &is_new)? };
+        Ok(Tried { coverage, suspicion, proven })
+    }
+
+    /// Whether the findings of this generation are shrunk yet depends on the threads, so only their symptoms count.
+    fn has_just_found(&self, rule: &Rule) -> bool {
+        self.findings[self.known..].iter().any(|known| known.rule.is_like(rule))
     }
 
     /// Books the result of the next plan, and returns its run if that shows something new.
-    fn take(&mut self, tried: Tried) -> Result<Option<Shown>, Error> {
+    fn take(&mut self, Tried { coverage, suspicion, proven }: Tried) -> Result<Option<Shown>, Error> {
+        // One thread knows this finding before the proof and skips that, so several threads must ignore the proof.
+        let tried = if suspicion.is_some_and(|rule| self.has_just_found(&rule)) { Ok(None) } else { proven };
         if let (0, Err(why)) = (self.runs, &tried) {
             return Err(Error::BadInput(format!(
                 "{} does not work even without faults: {why}\n  help: make a scenario of it pass with `firedrill run` first",
@@ -220,66 +247,20 @@ impl Search {
                 1;
         }
         self.runs += 1;
+        self.coverage.add(coverage, self.runs);
         match tried {
-            Ok((coverage, shown)) => {
-                self.coverage.add(coverage, self.runs);
-                // Whether the findings of this generation are shrunk yet depends on the threads, so only their symptoms count.
-                Ok(shown.filter(|new| {
-                    !self.findings[self.known..].iter().any(|known| known.rule.is_like(&new.rule))
-                }))
-            }
+            Ok(shown) => Ok(shown.filter(|new| !self.has_just_found(&new.rule))),
             Err(why) => {
                 let has_room = |why: &&str| {
-                    self.inconclusive.len() < REASONS_MAX || self.inconclusive.contains_key(*why)
+                    self.inconclusive.len() < REASONS_MAX
+                        || self.inconclusive.contains_key(*why)
+                        || is_early_crash(why)
                 };
                 let why = why.lines().next().filter(has_room).unwrap_or("other reasons");
                 *self.inconclusive.entry(why.to_owned()).or_default() += 1;
                 Ok(None)
             }
         }
-    }
-
-    /// Returns at least one plan.
-    fn draw(&mut self, subject: &Subject, number: u64) -> Vec<Plan> {
-        let of_all_parts =
-            |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
-        let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
-        let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
-        let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
-        let strikes = match dice.below(20) {
-            _ if self.strategy != Strategy::Guided => None,
-            0..=3 => self.coverage.durable_steps.strike(subject, &mut dice),
-            4 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
-            _ => None,
-        };
-        if let Some(plans) = strikes.filter(|plans| !plans.is_empty()) {
-            return plans;
-        }
-        let mut of_load = Dice::new(self.seed, 2, of_all_parts(number / RUNS_PER_LOAD));
-        let mut plan = Plan { seed: 1 + start + SEED_STEP * of_load.below(1 << 20), ..Plan::default() };
-        if self.strategy != Strategy::Uniform && !of_start.one_in(16) {
-            plan.settings =
-                settings_of_start(&subject.settings, self.seed, of_all_parts(number / RUNS_PER_START));
-            plan.settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut of_start));
-        }
-        // The run reports settings that contradict each other.
-        let Ok(mut variant) = subject.variant(&plan.settings) else { return vec![plan] };
-        if self.strategy == Strategy::Uniform {
-            (variant.commands, variant.manual_failovers) = Default::default();
-            return vec![Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan }];
-        }
-        if !dice.one_in(4) {
-            plan.finale = dice.finale(&variant);
-        }
-        if plan.finale.is_empty() || plan.kind_of_finale() == Some(Finale::Restart) || !dice.one_in(5) {
-            plan.storm = dice.storm(&variant);
-        }
-        plan.lingers = if dice.one_in(5) { dice.scale(1_000, variant.rejoins) } else { 0 };
-        if subject.draws_load {
-            plan.settings.extend(of_load.load(&variant));
-            plan.settings.extend(dice.burst(&variant, &plan.storm));
-        }
-        vec![plan]
     }
 
     /// Returns false if the lab has stopped.

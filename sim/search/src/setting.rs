@@ -62,7 +62,7 @@ impl Setting {
                     let all =
                         machines.values_mut().filter_map(|it| it["processes"].as_object_mut()).flatten();
                     all.filter(|(_, it)| it["role"].as_str().is_none_or(|role| role == "data"))
-                        .for_each(|(_, process)| change_process(process, key, value));
+                        .try_for_each(|(_, process)| change_process(process, key, value))?;
                 }
                 _ => merge(scenario, &json!({ key: value })),
             }
@@ -80,7 +80,24 @@ fn change_load(workload: &mut Value, changes: &Value) {
     *workload = json!({ kind: load });
 }
 
-fn change_process(process: &mut Value, key: &str, value: &Value) {
+/// Whether further words after a command reach its server. A script, a quoted command or the end of a pipe would drop them.
+fn takes_arguments(command: &Value) -> bool {
+    let words = command.as_array().map(|words| Vec::from_iter(words.iter().map(in_words)).join(" "));
+    let line = words.unwrap_or_else(|| in_words(command));
+    let is_wrapper = |word: &str| {
+        word.ends_with(".sh")
+            || ["sh", "bash", "dash", "tee"].contains(&word.rsplit('/').next().unwrap_or(word))
+    };
+    let last = line.rsplit([';', '&', '\n']).next().unwrap_or_default();
+    let is_quoted = ['\'', '"'].iter().any(|quote| last.matches(*quote).count() % 2 == 1);
+    let is_script = command.is_array() && line.split_whitespace().any(is_wrapper);
+    !(is_quoted || is_script || last.trim().is_empty() || last.split_whitespace().any(is_wrapper))
+}
+
+fn change_process(process: &mut Value, key: &str, value: &Value) -> Result<(), String> {
+    if key == "arguments" && !takes_arguments(&process["command"]) {
+        return Err("the command does not end with the server's own arguments".to_owned());
+    }
     match (key, &mut process["command"]) {
         ("arguments", Value::String(line)) => *line = format!("{line} {}", in_words(value)),
         ("arguments", Value::Array(words)) => {
@@ -89,11 +106,23 @@ fn change_process(process: &mut Value, key: &str, value: &Value) {
         ("environment", _) => merge(&mut process[key], value),
         _ => process[key] = process[key].as_array().into_iter().flatten().chain([value]).cloned().collect(),
     }
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_command_that_ends_with_its_server_takes_arguments() {
+        for command in [json!("bash prepare; exec db --name 'a b'"), json!(["/bin/db", "-a"])] {
+            assert!(takes_arguments(&command), "{command}");
+        }
+        let lines = ["sh -c 'db -a'", "sh -c 'cd /; db'", "./start.sh", "db | tee log", "db &"];
+        for command in lines.map(Value::from).into_iter().chain([json!(["sh", "-c", "cd /; db"])]) {
+            assert!(!takes_arguments(&command), "{command}");
+        }
+    }
 
     #[test]
     fn several_settings_add_to_the_data_processes_and_spare_the_others() {

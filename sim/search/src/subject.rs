@@ -3,6 +3,7 @@
 use crate::Error;
 use crate::description::{Description, FILE, HELP, OwnRule};
 use crate::dice::Dice;
+use crate::kinds::Kind;
 use crate::plan::Plan;
 use crate::setting::Setting;
 use crate::step::Step;
@@ -12,6 +13,7 @@ use firedrill_engine::backends::Backend;
 use firedrill_engine::backends::binary::ASSERTIONS;
 use firedrill_engine::gallery;
 use firedrill_engine::scenario::{self, LoadError, Loaded, Scenario};
+use firedrill_engine::world::REDIS_WORDS;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -43,6 +45,8 @@ pub struct Subject {
     pub sources: Vec<String>,
     /// The parts of the input that the search leaves out, each with the reason.
     pub left_out: Vec<String>,
+    /// Whether the system fails a check even without faults, so that the search cannot pass.
+    pub(crate) is_unproven: bool,
 }
 
 /// Loads a scenario, or makes one without faults from the file of a deployment.
@@ -81,8 +85,16 @@ impl Subject {
             .extend(statistics.map(|rule| format!("the rule `{}`: one run cannot break it", rule.expect)));
         let base = base_of(scenario, &description);
         let draws_load = scenario.workload == Default::default() && scenario.probe == Default::default();
-        let mut subject =
-            Subject { base, backend, description, settings: Vec::new(), draws_load, sources, left_out };
+        let mut subject = Subject {
+            base,
+            backend,
+            description,
+            settings: Vec::new(),
+            draws_load,
+            sources,
+            left_out,
+            is_unproven: false,
+        };
         let wrong =
             |why| Error::BadInput(format!("{FILE} does not fit {}: {why}\n  help: {HELP}", loaded.path));
         subject.check(&Plan::default()).and_then(|()| subject.keep_possible_steps()).map_err(wrong)?;
@@ -93,6 +105,18 @@ impl Subject {
         let mut base = self.base.clone();
         settings.iter().try_for_each(|setting| setting.apply(&mut base))?;
         Variant::new(base, self.backend, &self.description)
+    }
+
+    /// Returns settings that differ only where that shortens the promised times, if it at least halves them.
+    pub(crate) fn hasty_settings(&self, settings: &[Setting]) -> Option<Vec<Setting>> {
+        let time = |settings: &[Setting]| self.variant(settings).map_or(u64::MAX, |it| it.recovery);
+        let mut best = settings.to_vec();
+        for values in &self.settings {
+            let others = Vec::from_iter(best.iter().filter(|it| !values.contains(it)).cloned());
+            let changed = values.iter().map(|value| [&others[..], std::slice::from_ref(value)].concat());
+            best = [best].into_iter().chain(changed).min_by_key(|it| time(it))?;
+        }
+        (time(&best) <= time(settings) / 2).then_some(best)
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -108,7 +132,11 @@ impl Subject {
 
     /// The promises that apply with the system's own settings, in words.
     pub fn promises(&self) -> Vec<String> {
-        self.variant(&[]).map(|variant| variant.promises()).unwrap_or_default()
+        self.promises_with_symptoms().into_iter().map(|(words, _)| words).collect()
+    }
+
+    pub(crate) fn promises_with_symptoms(&self) -> Vec<(String, String)> {
+        self.variant(&[]).map(|variant| crate::promises::of(&variant)).unwrap_or_default()
     }
 
     fn check(&self, plan: &Plan) -> Result<(), String> {
@@ -119,6 +147,7 @@ impl Subject {
 
     fn keep_possible_steps(&mut self) -> Result<(), String> {
         let variant = self.variant(&[])?;
+        self.left_out.extend(unused_fields(&self.description.of_user, &variant));
         let mut dice = Dice::new(0, 0, 0);
         let refusal =
             |step: Step| Plan { storm: vec![step], ..Plan::default() }.scenario(&variant, &[]).err();
@@ -170,6 +199,28 @@ impl Subject {
             self.settings.push(vec![Setting::strict_disk()]);
         }
     }
+}
+
+/// Names the fields of the user's file that this system cannot use.
+fn unused_fields(own: &Value, variant: &Variant) -> Vec<String> {
+    let is_given = |name: &str| ![Value::Null, json!(""), json!([])].contains(&own[name]);
+    let fields = [
+        ("digest", !variant.base["probe"]["digest"].is_null(), "it needs real programs, and `converges`"),
+        ("checksummed", !variant.checksummed.is_empty(), "it needs real programs outside Kubernetes"),
+        ("client", !variant.base["system"]["programs"].is_null(), "it needs a description of programs"),
+    ];
+    let unused = fields.into_iter().filter(|(name, is_used, _)| is_given(name) && !is_used);
+    let mut all = Vec::from_iter(unused.map(|(name, _, why)| format!("the field `{name}`: {why}")));
+    let commands = own["commands"].as_array().into_iter().flatten().filter_map(|it| it["words"].as_str());
+    for words in commands.filter(|words| !variant.is_real && words.starts_with(REDIS_WORDS)) {
+        all.push(format!("the command `{words}`: a model takes its commands without `{REDIS_WORDS}`"));
+    }
+    for kind in [Kind::Dns, Kind::NameVanishes] {
+        if own["faults"][kind.name()] == true && !variant.kinds.contains(&kind) {
+            all.push(format!("the fault `{}`: this system uses no host names", kind.name()));
+        }
+    }
+    all
 }
 
 fn needs_many_runs(rule: &str) -> bool {

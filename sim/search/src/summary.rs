@@ -1,8 +1,9 @@
 //! Reports the findings and the coverage of a search, as text and as JSON.
 
 use crate::folder::{file, replay};
+use crate::rules::symptoms::{LOSS, OLD_LOSS};
 use crate::search::{Finding, Search};
-use crate::variant::{NO_LOSS, NO_OLD_LOSS};
+use crate::verdict::is_early_crash;
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::{count, plural, printable};
 use serde_json::{Value, json};
@@ -41,10 +42,16 @@ impl Finding {
 }
 
 impl Search {
-    /// Whether the lack of findings means nothing, because no fault had an effect or most runs proved nothing.
+    /// Whether the lack of findings means nothing, because no fault had an effect, most runs proved nothing, or a server
+    /// crashed before any fault.
     pub fn is_inconclusive(&self) -> bool {
-        let mut effects = self.coverage.faults.values().chain(self.coverage.commands.values());
-        effects.all(|count| *count == 0) || 2 * self.inconclusive.values().sum::<u64>() > self.runs
+        self.has_early_crash()
+            || self.effective_faults() == 0
+            || 2 * self.inconclusive.values().sum::<u64>() > self.runs
+    }
+
+    fn has_early_crash(&self) -> bool {
+        self.inconclusive.keys().any(|why| is_early_crash(why))
     }
 
     /// Coverage counts as growing if the second half of the runs has added to it.
@@ -56,16 +63,40 @@ impl Search {
         self.coverage.templates.values().filter(|template| template.strikes > 0).count()
     }
 
+    /// A risky command excuses most rules, and only some runs have a failover, so each promise has its own number of runs.
+    fn lines_of_promises(&self) -> Vec<String> {
+        let runs = |symptom: &str| self.coverage.judged.get(symptom).copied().unwrap_or(0);
+        let (mut checked, mut unchecked) = (Vec::new(), Vec::new());
+        for (at, words) in self.promises.iter().enumerate() {
+            // The parts of an earlier release have no such numbers.
+            match self.symptoms.get(at).map(|symptom| runs(symptom)) {
+                Some(0) => unchecked.push(words.as_str()),
+                Some(runs) => checked.push(format!("{words} ({})", plural(runs, "run"))),
+                None => checked.push(words.clone()),
+            }
+        }
+        let mut lines =
+            Vec::from_iter((!checked.is_empty()).then(|| format!("Checked: {}.", checked.join(", "))));
+        lines.extend(
+            (!unchecked.is_empty())
+                .then(|| format!("Promised, but checked by no run: {}.", unchecked.join(", "))),
+        );
+        let is_promised = |symptom: &str| self.symptoms.iter().any(|it| it == symptom);
+        match runs(LOSS) {
+            _ if self.symptoms.is_empty() || is_promised(LOSS) || is_promised(OLD_LOSS) => {}
+            0 => lines.push("Not checked: lost writes, because these settings do not promise to keep them. `firedrill run` measures the loss.".to_owned()),
+            runs => lines.push(format!("Checked with settings that promise it: no lost write ({}).", plural(runs, "run"))),
+        }
+        lines.extend(self.left_out.iter().map(|what| format!("Left out: {what}")));
+        lines
+    }
+
     fn lines_of_coverage(&self) -> Vec<String> {
         let (coverage, steps) = (&self.coverage, &self.coverage.durable_steps);
         let unworkable = coverage.settings.iter().filter(|(_, [worked, _])| *worked == 0);
         let mut lines = Vec::from_iter(
             unworkable.map(|(label, _)| format!("No run with this setting proved anything: {label}")),
         );
-        lines
-            .extend((coverage.digests > 0).then(|| {
-                format!("Compared the digests of all data in {}.", plural(coverage.digests, "run"))
-            }));
         lines.extend((steps.known() > 0).then(|| {
             format!(
                 "Durable steps: a kill or a power loss has met {} of the {} that the runs reached.",
@@ -87,10 +118,7 @@ impl Search {
             .map(|(kind, times)| format!("{} {kind}", count(*times)))
             .collect();
         let commands = plural(coverage.commands.values().sum(), "command");
-        lines.push(format!("Checked: {}.", self.promises.join(", ")));
-        if !self.promises.iter().any(|promise| promise == NO_LOSS || promise.starts_with(NO_OLD_LOSS)) {
-            lines.push("Not checked: lost writes, because these settings do not promise to keep them. `firedrill run` measures the loss.".to_owned());
-        }
+        lines.extend(self.lines_of_promises());
         lines.push(format!("Injected: {}.", [faults, vec![commands]].concat().join(", ")));
         let refused = coverage.commands.iter().filter(|(_, times)| **times == 0);
         lines.extend(refused.map(|(words, _)| {
@@ -114,7 +142,11 @@ impl Search {
                 .map(|(why, runs)| format!("{} proved nothing: {why}", plural(*runs, "run"))),
         );
         let result = match self.findings.len() as u64 {
+            0 if self.has_early_crash() => {
+                "inconclusive, because a server crashed before any fault".to_owned()
+            }
             0 if self.is_inconclusive() => "inconclusive, with too few effective faults".to_owned(),
+            0 if self.is_unproven => "inconclusive, because a part or a check is left out".to_owned(),
             0 => "no findings".to_owned(),
             findings => plural(findings, "finding"),
         };
@@ -142,7 +174,7 @@ impl Search {
             "coverage": {
                 "log_templates": coverage.templates.len(), "aimed_at": self.struck_templates(),
                 "last_new_in_run": coverage.last_new, "growing": self.is_growing(),
-                "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests,
+                "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests, "judged": coverage.judged,
                 "durable_steps": { "known": coverage.durable_steps.known(), "tried": coverage.durable_steps.tried() },
             },
         });

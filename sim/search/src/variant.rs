@@ -4,8 +4,6 @@ use crate::description::{Command, Description, OwnRule};
 use crate::kinds::Kind;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, load_begins, load_text, merge, view_of};
-use firedrill_engine::world::REDIS_WORDS;
-use firedrill_reports::text::{ms, plural};
 use firedrill_servers::formula::{Formula, Scope};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -56,10 +54,6 @@ pub(crate) fn checked(scenario: &Value) -> Result<Scenario, String> {
         other => other.to_string(),
     })
 }
-
-/// The promises about lost writes, in words.
-pub(crate) const NO_LOSS: &str = "no lost write";
-pub(crate) const NO_OLD_LOSS: &str = "no loss of writes older than";
 
 impl Variant {
     pub fn new(mut base: Value, backend: Backend, description: &Description) -> Result<Variant, String> {
@@ -142,9 +136,8 @@ impl Variant {
             self.kinds.extend(applies(&description.faults.get(kind).cloned())?.then_some(kind));
         }
         for command in &description.commands {
-            let can_be_sent = self.is_real || !command.words.starts_with(REDIS_WORDS);
             let list = if command.failover { &mut self.manual_failovers } else { &mut self.commands };
-            list.extend((can_be_sent && applies(&command.when)?).then(|| command.clone()));
+            list.extend(command.applied(&applies)?.filter(|it| self.is_real || !it.is_built_in()));
         }
         for rule in &description.rules {
             self.rules.extend(applies(&rule.when)?.then(|| rule.clone()));
@@ -181,25 +174,5 @@ impl Variant {
 
     pub fn nodes(&self) -> impl Iterator<Item = &String> {
         self.data.iter().chain(&self.arbiters).chain(&self.services)
-    }
-
-    pub fn promises(&self) -> Vec<String> {
-        let flag = |is_promised: bool, words: &str| is_promised.then(|| words.to_owned());
-        let time = |time: Option<u64>, words: &str| time.map(|time| format!("{words} {}", ms(time as f64)));
-        let usual = [
-            flag(self.is_real, "no crash or failed assertion"),
-            flag(self.is_durable, NO_LOSS),
-            time(self.replicates_within, NO_OLD_LOSS),
-            flag(self.is_linearizable, "linearizability"),
-            flag(self.converges, "equal copies"),
-            flag(self.base["probe"]["digest"].is_string(), "equal digests of all data"),
-            flag(self.checks_whole, "a whole system after every run"),
-            time(Some(self.recovery), "recovery within"),
-            time(self.failover, "a failover within"),
-            time(self.switchover, "a switchover within"),
-            time(self.interrupted_switchover, "an interrupted one within"),
-        ];
-        let own = (!self.rules.is_empty()).then(|| plural(self.rules.len() as u64, "further rule"));
-        usual.into_iter().flatten().chain(own).collect()
     }
 }

@@ -15,9 +15,9 @@ fn with_script(name: &str, script: &str) -> Folder {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
     // Twenty sends from one place would take the fast path.
-    let script = r#"[ -e began ] && echo "found $(ls step*) $(cat step*)." && exit
+    let script = r#"[ -e began ] && echo "found $(ls step* | paste -sd,) $(cat step* | paste -sd,)." && exit
         touch began step1
-        (sleep 2; echo first; echo 0 > step1; sync step1; mv step1 step2; exec 3<> /dev/tcp/db-1/6379
+        (sleep 2; echo first; echo 0 > step1; sync step1; mv step1 step2; echo 7 > step3; truncate -s 0 step3; rm step3; exec 3<> /dev/tcp/db-1/6379
         for n in $(seq 30); do printf 'PING\r\n' >&3; echo $n > step2; done) &"#;
     let folder = with_script("triggers", script);
     let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
@@ -26,6 +26,10 @@ fn a_fault_strikes_exactly_at_a_log_line_or_a_system_call() {
         (json!({"on": "after_sync", "matches": "step1$"}), "step1 0"),
         (json!({"on": "before_rename", "matches": "step2"}), "step1 0"),
         (json!({"on": "after_rename", "matches": "step2"}), "step2 0"),
+        (json!({"on": "before_remove", "matches": "step3"}), "step2,step3 0"),
+        (json!({"on": "after_remove", "matches": "step3"}), "step2 0"),
+        (json!({"on": "before_truncate", "matches": "step3"}), "step2,step3 0,7"),
+        (json!({"on": "after_truncate", "matches": "step3"}), "step2,step3 0"),
         (json!({"on": "before_connect", "matches": ":6379$"}), "step2 0"),
         (json!({"on": "after_send", "matches": ":6379$", "nth": 20}), "step2 19"),
     ] {
@@ -66,8 +70,68 @@ fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
             others.replace(' ', ": false, ")
         ),
     );
-    let finding = folder.json("hunt system.json --real --bugs --runs 2 --format json")["findings"][0].take();
+    let finding = folder.json("hunt system.json --real --bugs --runs 6 --format json")["findings"][0].take();
     assert_eq!(finding["replayed"], true, "{finding}");
     assert_eq!(finding["symptom"], "an assertion fails: unlocked");
     assert_eq!(finding["faults"].as_array().map(Vec::len), Some(1));
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn damage_changes_only_a_file_that_matches() {
+    let script = r#"[ -e began ] || { yes | head -c 8192 | tee /data/table > /data/other; touch began; exit; }
+        echo "table has $(wc -c < /data/table) bytes, $(cmp -l /data/table /data/other 2> /dev/null | wc -l) changed"
+        echo "other has $(grep -c y /data/other) lines""#;
+    let folder = with_script("damage", script);
+    let mut scenario: Value = serde_json::from_str(&folder.read("a.json")).expect("it is JSON");
+    let mut run = |(path, harm): (&str, &str), found: &str, code| {
+        scenario["faults"] = json!([{"damage": {"target": "db-1", "at": "2s", "path": path, "harm": harm}}]);
+        let expect =
+            [format!("log /^table has {found} changed/ == 1"), "log /^other has 4096/ == 1".to_owned()];
+        (scenario["duration"], scenario["expect"]) = (json!("6s"), json!(expect));
+        folder.write("a.json", &scenario.to_string());
+        folder.run("run a.json --real", code);
+    };
+    run(("table", "flipped_bit"), "8192 bytes, 1", 0);
+    run(("table", "zeroed_sector"), "8192 bytes, 512", 0);
+    run(("table", "truncated"), r"(\d{1,3}|[1-7]\d{3}|80\d\d|81[0-8]\d|819[01]) bytes, 0", 0);
+    run(("missing", "truncated"), "8192 bytes, 0", 6);
+}
+
+/// The second server has no connection to the first, so only its digest is worth a look.
+fn pair(name: &str) -> Folder {
+    let folder = with_script(name, "");
+    let two = json!({"from": "system.json", "programs": {"machines": {"db": {"count": 2}}}});
+    folder.write("pair.json", &json!({"name": "pair", "system": two, "duration": "5s"}).to_string());
+    folder
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn digests_see_a_key_that_a_command_wrote_to_one_copy() {
+    let folder = pair("digests");
+    let mut scenario: Value = serde_json::from_str(&folder.read("pair.json")).expect("it is JSON");
+    let load = json!({"append": {"clients": 1, "rate": "5/s"}});
+    let probe = json!({"every": "500ms", "digest": "redis: lrange other 0 -1"});
+    let fields = json!({"workload": load, "probe": probe, "expect": ["digests == 1"], "seeds": "1"});
+    firedrill::scenario::merge(&mut scenario, &fields);
+    for (target, is_equal) in [("data", true), ("db-2", false)] {
+        let words = "redis: rpush other 1; rpush other 2";
+        let command = json!({"target": target, "each": true, "at": "2s", "words": words, "unplanned": true});
+        scenario["faults"] = json!([{"command": command}]);
+        folder.write("a.json", &scenario.to_string());
+        let run = folder.json("run a.json --real --format jsonl");
+        assert_eq!(run["measurement"]["extra"]["digests"], if is_equal { 1.0 } else { 2.0 }, "{run}");
+    }
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_server_that_crashes_because_of_a_setting_keeps_the_search_from_passing() {
+    let server = "firedrill node --role data --listen {{ ip }}:6379 --data /data --keep log-always";
+    let command = format!("[ {{{{ keep }}}} != all ] || kill -SEGV $$; exec {server}");
+    let folder = folder("search-early-crash", &process(&json!({"command": command})));
+    let quick = "detection: 200ms\nrejoins: 2s\nfaults: {disk_error: false, host_crash: false}";
+    folder.write("search.yaml", &format!("{quick}\nsettings: {{keep: [all]}}"));
+    folder.says("hunt system.json --real --bugs --runs 21", 6, &["a server crashed before any fault"]);
 }

@@ -168,7 +168,9 @@ pub fn run_with_cost(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcom
 /// Runs one seed, and also returns its cost, and its durable steps if it records notes.
 #[doc(hidden)]
 pub fn run_with_steps(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost, Vec<DurableStep>) {
-    let Ran { outcome, cost, report, .. } = run_with(scenario, seed, detail, Extras::default());
+    // A search makes several runs with each seed.
+    let extras = Extras { keeps_any_start: true, ..Extras::default() };
+    let Ran { outcome, cost, report, .. } = run_with(scenario, seed, detail, extras);
     (outcome, cost, report.durable_steps)
 }
 

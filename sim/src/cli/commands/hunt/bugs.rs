@@ -45,7 +45,7 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
         let subject = Subject::new(&loaded, backend, &cli.scenarios)?;
         let mut new =
             Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, Strategy::Guided);
-        new.is_unproven = is_unproven;
+        new.is_unproven |= is_unproven;
         if backend == crate::backends::Backend::Binary {
             new.bind_to_programs(&loaded.scenario);
         }

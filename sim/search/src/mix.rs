@@ -1,0 +1,71 @@
+//! Decides what kind of plan comes next, and which plans share their settings and their load.
+
+use crate::dice::Dice;
+use crate::lab::SEED_STEP;
+use crate::load::settings_of_start;
+use crate::plan::{Finale, Plan};
+use crate::search::{Search, Strategy};
+use crate::subject::Subject;
+
+/// This many runs in a row have the same settings, so that real servers start once for all of them.
+const RUNS_PER_START: u64 = 10;
+/// This many runs in a row have the same seed and load too, and so share the time before their first fault.
+const RUNS_PER_LOAD: u64 = 5;
+/// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
+const RUNS_PER_START_SEED: u64 = 60;
+/// A slow system gets no more runs than these, so they have more of the cheapest plans.
+const EARLY_RUNS: u64 = 80;
+
+/// Whether a run has only a finale. There are few such plans, so later starts need only one.
+fn is_simple(number: u64) -> bool {
+    number % RUNS_PER_START >= RUNS_PER_START - if number < EARLY_RUNS { 4 } else { 1 }
+}
+
+impl Search {
+    /// Returns at least one plan.
+    pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Vec<Plan> {
+        let of_all_parts =
+            |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
+        let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
+        dice.is_frugal = number < EARLY_RUNS;
+        let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
+        let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
+        let strikes = match dice.below(20) {
+            _ if self.strategy != Strategy::Guided || is_simple(number) => None,
+            0..=3 => self.coverage.durable_steps.strike(subject, &mut dice),
+            4 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
+            _ => None,
+        };
+        if let Some(plans) = strikes.filter(|plans| !plans.is_empty()) {
+            return plans;
+        }
+        let mut of_load = Dice::new(self.seed, 2, of_all_parts(number / RUNS_PER_LOAD));
+        let mut plan = Plan { seed: 1 + start + SEED_STEP * of_load.below(1 << 20), ..Plan::default() };
+        if self.strategy != Strategy::Uniform && !of_start.one_in(16) {
+            plan.settings =
+                settings_of_start(&subject.settings, self.seed, of_all_parts(number / RUNS_PER_START));
+            plan.settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut of_start));
+        }
+        // The run reports settings that contradict each other.
+        let Ok(mut variant) = subject.variant(&plan.settings) else { return vec![plan] };
+        if self.strategy == Strategy::Uniform {
+            (variant.commands, variant.manual_failovers) = Default::default();
+            return vec![Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan }];
+        }
+        if is_simple(number) {
+            // A restart shows only what a storm has left.
+            let mut plans = (0..4).map(|_| Plan { finale: dice.finale(&variant), ..plan.clone() });
+            plan = plans.find(|it| it.kind_of_finale() != Some(Finale::Restart)).unwrap_or(plan.clone());
+        }
+        if plan.finale.is_empty() {
+            plan.finale = if dice.one_in(5) { Vec::new() } else { dice.finale(&variant) };
+            plan.storm = dice.storm(&variant);
+        }
+        plan.lingers = if dice.one_in(6) { dice.scale(1_000, variant.rejoins) } else { 0 };
+        if subject.draws_load {
+            plan.settings.extend(of_load.load(&variant));
+            plan.settings.extend(dice.burst(&variant, &plan.storm));
+        }
+        vec![plan]
+    }
+}

@@ -1,0 +1,119 @@
+//! Repeats a suspicious run until the suspicion is proven or gone.
+
+use crate::lab::{Lab, Ran, SEED_STEP, Shown, Stopped, with_log};
+use crate::plan::Plan;
+use crate::rule_name::RuleName;
+use crate::rules::{Proof, Rule, exited};
+use firedrill_engine::backends::{Backend, binary};
+use firedrill_engine::run;
+
+/// A rule that bad luck can break needs this many of so many further seeds.
+const REPEATS: (u64, u64) = (3, 6);
+/// A run with all the promised time can be a hundred times as long, so these are enough after short runs have made the repeats.
+const PATIENT_REPEATS: (u64, u64) = (1, 2);
+
+/// The error says why a suspicion could be neither proven nor dismissed.
+pub(crate) type Proven = Result<Option<Shown>, String>;
+
+impl Lab<'_> {
+    /// Follows up the first rule that a run has broken, if that is `wanted`.
+    pub(crate) fn prove(
+        &self,
+        plan: &Plan,
+        ran: Ran,
+        wanted: &dyn Fn(&Rule) -> bool,
+    ) -> Result<Proven, Stopped> {
+        self.follow_up(plan, ran, wanted, None)
+    }
+
+    /// Works as `prove`, but first tries the settings with the shortest promises. Those can make a proof twenty times as fast.
+    pub(crate) fn prove_quickly(
+        &self,
+        plan: &Plan,
+        ran: Ran,
+        wanted: &dyn Fn(&Rule) -> bool,
+    ) -> Result<Proven, Stopped> {
+        let suspicion = ran.broken.first().filter(|rule| rule.proof != Proof::AnyRun && wanted(rule));
+        if let Some(rule) = suspicion.filter(|rule| rule.name != RuleName::NoRestart)
+            && let Some(settings) = self.subject.hasty_settings(&plan.settings)
+        {
+            let hasty = Plan { settings, ..plan.clone() };
+            if let Some(again) = self.run(&hasty)?.ok().filter(|it| it.first_breaks(rule))
+                && let Ok(Some(shown)) = self.prove(&hasty, again, wanted)?
+            {
+                return Ok(Ok(Some(shown)));
+            }
+        }
+        self.prove(plan, ran, wanted)
+    }
+
+    /// Short runs have broken the rule `repeated` with several seeds.
+    fn follow_up(
+        &self,
+        plan: &Plan,
+        ran: Ran,
+        wanted: &dyn Fn(&Rule) -> bool,
+        repeated: Option<&Rule>,
+    ) -> Result<Proven, Stopped> {
+        let Some(rule) = ran.broken.first().cloned() else { return Ok(Ok(None)) };
+        let mut next = plan.clone();
+        if rule.name == RuleName::NoRestart {
+            next.finale.clear();
+            next.restarted
+                .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
+        }
+        // Most servers that have exited do start again, and a short run shows that.
+        let tries_restart = next.restarted != plan.restarted;
+        next.is_patient |= rule.proof != Proof::AnyRun && !tries_restart;
+        if !wanted(&rule) && !tries_restart {
+            return Ok(Ok(None));
+        }
+        let repeats = if repeated.is_some_and(|it| it.is_like(&rule)) { PATIENT_REPEATS } else { REPEATS };
+        if rule.proof == Proof::SeveralSeeds && !self.repeats(plan, &rule, repeats)? {
+            return Ok(Ok(None));
+        } else if next == *plan {
+            return Ok(Ok(Some(Shown { plan: next, rule, ran })));
+        }
+        let proven = match self.run(&next)? {
+            Ok(again) => self.follow_up(&next, again, wanted, Some(&rule))?,
+            Err(why) => Err(why),
+        };
+        // The repetition is another run, and must not hide what this one has shown for certain.
+        let certain = ran.broken.iter().find(|it| it.proof == Proof::AnyRun && wanted(it)).cloned();
+        Ok(match (proven, certain) {
+            (Ok(None) | Err(_), Some(rule)) => Ok(Some(Shown { plan: plan.clone(), rule, ran })),
+            (proven, _) => proven,
+        })
+    }
+
+    pub(crate) fn examine(
+        &self,
+        plan: &Plan,
+        wanted: &dyn Fn(&Rule) -> bool,
+    ) -> Result<Option<Shown>, Stopped> {
+        let Ok(ran) = self.run(plan)? else { return Ok(None) };
+        Ok(self.prove(plan, ran, wanted)?.unwrap_or(None))
+    }
+
+    fn repeats(&self, plan: &Plan, rule: &Rule, (mut needed, mut left): (u64, u64)) -> Result<bool, Stopped> {
+        while (1..=left).contains(&needed) {
+            let other = self.run(&Plan { seed: plan.seed + left * SEED_STEP, ..plan.clone() })?;
+            needed -= u64::from(other.is_ok_and(|ran| ran.breaks(rule)));
+            left -= 1;
+        }
+        Ok(needed == 0)
+    }
+
+    /// Whether the run has the same digest when it is made again, without any snapshot.
+    pub(crate) fn replays(&self, Shown { plan, ran, .. }: &Shown) -> Result<bool, Stopped> {
+        let run = if self.subject.backend == Backend::Binary { binary::run_from_beginning } else { run::run };
+        self.unless_stopped(|| {
+            run(&ran.scenario, plan.seed, &with_log()).trace.hex() == ran.outcome.trace.hex()
+        })
+    }
+
+    pub(crate) fn keeps(&self, plan: &Plan, rule: &Rule, others: u64) -> Result<bool, Stopped> {
+        let passes = self.run(plan)?.is_ok_and(|ran| !ran.breaks(rule));
+        Ok(passes && !self.repeats(plan, rule, (1, others))?)
+    }
+}

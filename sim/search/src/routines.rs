@@ -1,0 +1,109 @@
+//! Draws the storms that are built around an operator's commands.
+
+use crate::description::Command;
+use crate::dice::Dice;
+use crate::kinds::Kind::*;
+use crate::step::{Step, span};
+use crate::variant::Variant;
+use serde_json::json;
+
+/// Peers need up to this many milliseconds to connect to a member that has returned.
+const RECONNECTS_WITHIN: u64 = 1_500;
+
+impl Dice {
+    /// A node fails in the middle of a command, or just after it. A slow disk stretches the steps of that command.
+    pub fn interrupted_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
+        let (mut steps, mut at) = (Vec::new(), self.below(500));
+        let count = match () {
+            () if !variant.majority_may_fail => 1,
+            () if self.is_frugal => 1 + self.below(3),
+            () => 3 + self.below(5),
+        };
+        let safe = variant.commands.iter().filter(|it| !it.risky);
+        for command in self.shuffled(safe).into_iter().take(count as usize) {
+            let command = Step { at, ..self.command(variant, command) };
+            let target = match command.target() {
+                _ if self.one_in(2) || !variant.majority_may_fail => self.node(variant),
+                "primaries" => self.primary(variant),
+                own => own.to_owned(),
+            };
+            let kinds = [HostCrash, HostCrash, Crash, Crash, Crash, Cut, Reset];
+            let mut fault = self.fault_among(&kinds, &target, variant)?;
+            fault.lasts = fault.lasts.min(variant.detection / 2);
+            fault.at = at + command.then.first().map_or(self.scale(20, 640), |next| next.at / 2);
+            if variant.kinds.contains(&SlowDisk) && self.one_in(5) {
+                let sync = self.scale(20, 500);
+                let lasts = sync + self.below(12 * sync);
+                let slow = Step::new("disk", &target, json!({ "harm": { "slow": span(sync) } }));
+                steps.push(Step { at, lasts, ..slow });
+                fault.at = at + lasts;
+            }
+            at = fault.end().max(command.end()) + self.scale(variant.rejoins / 8 + 1, variant.rejoins / 3);
+            steps.extend([command, fault]);
+        }
+        Some(steps)
+    }
+
+    /// A fault comes and goes between two steps of a procedure. The operator waits for its end, because a step that fails would
+    /// leave nothing to check.
+    pub fn interrupted_procedure(&mut self, variant: &Variant) -> Option<Vec<Step>> {
+        let procedures = variant.commands.iter().filter(|it| !it.then.is_empty() && !it.risky);
+        let procedure = *self.shuffled(procedures).first()?;
+        let mut procedure = self.command(variant, procedure);
+        let target = if variant.majority_may_fail { self.target(variant) } else { self.node(variant) };
+        let mut fault =
+            self.fault_among(&[HostCrash, Crash, Crash, Reset, Reset, Cut, Pause], &target, variant)?;
+        let next = self.below(procedure.then.len() as u64) as usize;
+        fault.at = procedure.then[next].at;
+        let waits = fault.lasts + RECONNECTS_WITHIN + self.scale(100, variant.rejoins / 4);
+        procedure.then[next..].iter_mut().for_each(|step| step.at += waits);
+        Some(vec![procedure, fault])
+    }
+
+    /// Draws a part of the commands, in the order of the description, in which data is written before it is tidied up.
+    pub fn routine<'a>(
+        &mut self,
+        variant: &'a Variant,
+        most: u64,
+        is_fit: impl Fn(&Command) -> bool,
+    ) -> Vec<&'a Command> {
+        let all = Vec::from_iter(variant.commands.iter().filter(|it| is_fit(it)));
+        let wanted = self.scale(most / 4, if self.is_frugal { most / 2 } else { most });
+        all.iter().copied().filter(|_| self.below(all.len() as u64) < wanted).collect()
+    }
+
+    /// One node gets many commands in turn. This reaches the durable steps at which later runs strike.
+    pub fn maintenance(&mut self, variant: &Variant) -> Vec<Step> {
+        let (node, mut at, mut steps) = (self.pick(&variant.data), 0, Vec::new());
+        for command in self.routine(variant, 16, |it| !it.risky) {
+            let mut step = Step { at, ..self.command(variant, command) };
+            if command.target == "data" && !command.each {
+                step.fields["target"] = node.as_str().into();
+            }
+            at = step.end() + self.scale(100, 500);
+            steps.push(step);
+        }
+        steps
+    }
+
+    /// Several commands wait for a paused node, which then finds them all at once.
+    pub fn simultaneous_commands(&mut self, variant: &Variant) -> Option<Vec<Step>> {
+        let are_cheap =
+            2 * variant.commands.iter().filter(|it| it.is_built_in()).count() > variant.commands.len();
+        let (mut steps, mut at) = (Vec::new(), 0);
+        for _ in 0..if are_cheap { 1 + self.below(4) } else { 1 } {
+            let target = if self.one_in(3) { self.replica(variant) } else { self.primary(variant) };
+            steps.push(Step { at, lasts: 200, ..self.fault_among(&[Pause], &target, variant)? });
+            let is_for_it = |it: &Command| {
+                it.target == "data" || target.starts_with(&it.target.replace("primaries", "primary"))
+            };
+            for command in self.routine(variant, if are_cheap { 32 } else { 8 }, is_for_it) {
+                let mut step = Step { at: at + 1 + self.below(150), ..self.command(variant, command) };
+                step.fields["target"] = target.as_str().into();
+                steps.push(step);
+            }
+            at = steps.iter().map(Step::end).max()? + self.scale(200, 1_000);
+        }
+        Some(steps).filter(|steps| steps.iter().any(Step::is_command))
+    }
+}

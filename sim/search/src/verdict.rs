@@ -1,0 +1,112 @@
+//! Decides which rules a finished run has judged, and which of them it breaks.
+
+use crate::plan::Plan;
+use crate::repairs::{self, Repair};
+use crate::rule_name::RuleName;
+use crate::rules::{DIGESTS, Proof, Rule};
+use crate::step::Step;
+use crate::variant::Variant;
+use firedrill_checkers::expect;
+use firedrill_checkers::measure::{Linearizability, Measurement};
+use firedrill_checkers::record::Records;
+use firedrill_secrets::MASK;
+
+/// Begins the reason of a run that proves nothing.
+pub(crate) const NOT_WHOLE_AT_START: &str = "the system was not whole before any fault: ";
+/// Begins the reason of a run that proves nothing.
+pub(crate) const NO_DIGEST: &str = "the command for the digest failed on ";
+
+pub(crate) struct Verdict {
+    /// The symptoms of the rules for which the run had evidence.
+    pub judged: Vec<String>,
+    pub broken: Vec<Rule>,
+}
+
+/// A finale waits for a whole system, and so may never begin.
+pub(crate) fn finale_began(plan: &Plan, variant: &Variant, records: &Records) -> Option<u64> {
+    let after = if plan.storm.is_empty() {
+        0
+    } else {
+        variant.first_fault + plan.storm.iter().map(|it| it.at + it.lasts).max().unwrap_or(0)
+    };
+    let began = records.journal.faults.iter().map(|it| it.began.at).filter(|at| *at < records.end).rev();
+    let last = began.map(|at| at.0 / 1_000).nth(plan.finale.len().checked_sub(1)?)?;
+    let was_whole = records
+        .roll_calls
+        .as_ref()
+        .and_then(|it| it.spells.last())
+        .is_none_or(|(at, _)| at.0 / 1_000 >= after);
+    (last >= after && was_whole).then_some(last)
+}
+
+/// A procedure that has failed half way leaves a configuration for which nothing is promised.
+fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
+    let faults = records.journal.faults.iter();
+    let failed = faults.filter(|it| it.kind == "command" && it.effects < it.targets.len().max(1) as u64);
+    let mut failed = failed.filter_map(|it| Some(it.label.split_once(": ")?.1));
+    let parts = plan.storm.iter().flat_map(|step| {
+        step.then.iter().chain((step.fields["each"] == true && !step.then.is_empty()).then_some(step))
+    });
+    // A label hides passwords, and may end with the reason for the failure.
+    let shows = |label: &str, words: &str| {
+        label.starts_with(words)
+            || label.split_once(MASK).is_some_and(|(before, _)| words.starts_with(before))
+    };
+    failed.any(|label| parts.clone().filter_map(Step::words).any(|words| shows(label, words)))
+}
+
+/// Whether a run has proved nothing because a server crashed. A refused system call may be the cause, so that is no finding.
+pub(crate) fn is_early_crash(reason: &str) -> bool {
+    reason.contains(" ended with signal ") && reason.contains(" before any fault")
+}
+
+/// Returns the reason if the system did not work even before its first fault.
+fn bad_start(run: &Measurement, records: &Records) -> Option<String> {
+    let has_written = records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok());
+    let flaw = run.whole.iter().flat_map(|it| &it.flaws_at_start).next();
+    let problem = run.problems().first().cloned();
+    problem
+        .or((!has_written).then(|| "no write ever succeeded".to_owned()))
+        .or(flaw.map(|flaw| format!("{NOT_WHOLE_AT_START}{}", flaw.what)))
+}
+
+/// Returns the reason if a promise about the data could not be checked.
+fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Option<String> {
+    let checks = |expect: &str| rules.iter().any(|rule| rule.expect == expect);
+    let is_undecided = checks("rpo.writes == 0") && run.rpo.writes.is_none()
+        || checks("linearizable") && matches!(run.linearizable, Linearizability::Unknown { .. });
+    let failed = records.digests.iter().find(|it| !it.is_ok && checks(DIGESTS));
+    let of_writes = is_undecided.then(|| "lost writes or linearizability could not be checked".to_owned());
+    of_writes.or(failed.map(|it| format!("{NO_DIGEST}{}: {}", it.node, it.text)))
+}
+
+/// The error says why the run proves nothing.
+pub(crate) fn of(
+    plan: &Plan,
+    mut rules: Vec<Rule>,
+    needs_operator: &[Repair],
+    (run, records): (&Measurement, &Records),
+) -> Result<Verdict, String> {
+    if let Some(why) = bad_start(run, records) {
+        return Err(why);
+    }
+    if has_open_procedure(plan, records) {
+        rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
+    }
+    // Among many faults some have no effect, which does not excuse the system.
+    let run = &Measurement { faults_effective: run.faults, ..run.clone() };
+    let is_measured =
+        |rule: &&Rule| expect::parse(&rule.expect).is_ok_and(|it| it.subject.read(run).is_some());
+    let judged = rules.iter().filter(is_measured).map(|rule| rule.symptom.clone()).collect();
+    let mut doubt = missing_evidence(&rules, run, records);
+    let mut broken = Vec::from_iter(rules.into_iter().filter_map(|rule| rule.broken_by(run, records)));
+    // A server that waits for its operator does not excuse a crash or a wrong answer.
+    if let Some(reason) = repairs::needed(needs_operator, plan, records).filter(|_| !broken.is_empty()) {
+        broken.retain(|rule| rule.proof == Proof::AnyRun);
+        doubt = Some(reason.to_owned());
+    }
+    match doubt {
+        Some(why) if broken.is_empty() => Err(why),
+        _ => Ok(Verdict { judged, broken }),
+    }
+}
