@@ -7,7 +7,7 @@ use crate::{Bench, Error};
 use cases::Case;
 use cpu_time::ProcessTime;
 use firedrill_engine::scenario::Span;
-use firedrill_search::{Lab, Search, Strategy};
+use firedrill_search::{Finding, Lab, Search, Strategy, Subject};
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -109,6 +109,33 @@ pub(super) fn measure(
     Ok(())
 }
 
+/// Returns the finding if it is the bug of this case.
+fn shows(
+    bench: &Bench<'_>,
+    case: &Case,
+    (affected, finding): (&Subject, &Finding),
+    terms: &Terms,
+) -> Result<Option<Finding>, Error> {
+    let has_need = |finding: &Finding| {
+        case.needs.as_ref().is_none_or(|text| finding.details().iter().any(|line| text.is_match(line)))
+    };
+    let has_rule = case.rules.is_empty() || case.rules.iter().any(|rule| finding.title().starts_with(rule));
+    if !has_rule || !has_need(finding) {
+        return Ok(None);
+    }
+    if case.has_fix {
+        let fixed = case.subject(true, bench.gallery)?;
+        if !finding.is_absent_from(&Lab::new(&fixed, 1, &|_| false), terms.other_seeds).unwrap_or(false) {
+            return Ok(None);
+        }
+    }
+    // A storm can have the fault of this bug by chance, and show another bug of the same release.
+    Ok(match case.needs {
+        Some(_) => finding.shrunk(&Lab::new(affected, 1, &|_| false)).ok().filter(has_need),
+        None => Some(finding.clone()),
+    })
+}
+
 /// Searches until a finding is absent from the fixed system. The time includes neither that check nor any shrinking.
 fn finds(
     bench: &Bench<'_>,
@@ -132,18 +159,8 @@ fn finds(
         })?;
         used += began.elapsed() + lab.programs_cpu();
         let Some(new) = search.findings.get(known).filter(|_| used <= terms.budget) else { continue };
-        let has_sign =
-            case.needs.as_ref().is_none_or(|text| new.details().iter().any(|line| text.is_match(line)));
-        let is_this_bug = has_sign
-            && has_line
-            && (case.rules.is_empty() || case.rules.iter().any(|rule| new.title().starts_with(rule)))
-            && (!case.has_fix
-                || new
-                    .is_absent_from(
-                        &Lab::new(&case.subject(true, bench.gallery)?, 1, &|_| false),
-                        terms.other_seeds,
-                    )
-                    .unwrap_or(false));
+        let shown = if has_line { shows(bench, case, (&affected, new), terms)? } else { None };
+        let (is_this_bug, new) = (shown.is_some(), shown.as_ref().unwrap_or(new));
         if is_this_bug {
             found = Some(new.title());
         }
