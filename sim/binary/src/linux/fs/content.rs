@@ -238,6 +238,15 @@ impl Cache for Content {
         self.length
     }
 
+    fn end_of_hole(&mut self, offset: u64) -> io::Result<u64> {
+        // The file is about to change, and needs a real one of its own for that anyway.
+        self.make_own()?;
+        Ok(match rustix::fs::seek(self.handle()?, SeekFrom::Data(offset)) {
+            Err(Errno::NXIO) => self.length,
+            data => data.unwrap_or(offset),
+        })
+    }
+
     fn read(&mut self, offset: u64, limit: usize) -> io::Result<Vec<u8>> {
         Content::read(self, offset, limit)
     }

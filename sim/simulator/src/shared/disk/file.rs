@@ -214,15 +214,21 @@ impl History {
         range: Range<u64>,
     ) -> io::Result<Vec<Range<u64>>> {
         let (existing, mut parts) = (range.start..range.end.min(self.length), Vec::new());
-        let whole = range.start.div_ceil(PAGE)..range.end / PAGE;
+        let (whole, mut hole_ends) = (range.start.div_ceil(PAGE)..range.end / PAGE, 0);
         for page in self.allocated.within(pages_of(&existing)).filter(|_| !existing.is_empty()) {
             let part = clip(&existing, page);
+            // At each start, etcd cuts off 64 MB that it has allocated and never written.
+            if part.end <= hole_ends && !self.pages.contains_key(&page) {
+                continue;
+            }
             let before = cache.read(part.start, (part.end - part.start) as usize)?;
             // A block that the file keeps is cleared in place, which can reach the device before the journal does.
             let change = Change::new(stamp, &part, &before, whole.contains(&page), State::Sent(stamp));
             if !change.before.is_empty() || self.pages.contains_key(&page) {
                 self.pages.entry(page).or_default().push(change);
                 parts.push(part);
+            } else {
+                hole_ends = cache.end_of_hole(part.end)?;
             }
         }
         self.allocated.remove(whole.clone());

@@ -77,6 +77,11 @@ pub trait Cache {
     fn read(&mut self, offset: u64, limit: usize) -> io::Result<Vec<u8>>;
     fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()>;
     fn resize(&mut self, length: u64) -> io::Result<()>;
+
+    /// Returns an offset up to which the file is known to hold only zeros, from this one on.
+    fn end_of_hole(&mut self, offset: u64) -> io::Result<u64> {
+        Ok(offset)
+    }
 }
 
 impl Cache for Vec<u8> {
