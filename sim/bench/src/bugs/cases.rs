@@ -55,6 +55,8 @@ pub(super) struct Case {
     pub has_fix: bool,
     /// A text that one of its faults or settings must have, where several bugs share their releases.
     pub needs: Option<Regex>,
+    /// A text that none of them may have when the finding is shrunk.
+    pub excludes: Option<Regex>,
 }
 
 pub(super) fn of_models() -> Vec<Case> {
@@ -64,6 +66,7 @@ pub(super) fn of_models() -> Vec<Case> {
         backend: Backend::Kernel,
         systems: [json!({ folder: settings }), json!({ folder: {} })],
         needs: None,
+        excludes: None,
         rules: Vec::new(),
         log: None,
         has_fix: true,
@@ -100,6 +103,7 @@ pub(super) fn of_programs(servers: &Path) -> Vec<Case> {
             backend: Backend::Binary,
             systems: [affected, fixed].map(system),
             needs: Regex::new(needs).ok().filter(|_| !needs.is_empty()),
+            excludes: None,
             rules: with_not_whole(vec![rule.to_owned()]),
             log: None,
             has_fix: true,
@@ -137,6 +141,7 @@ struct Bug {
     rules: Vec<String>,
     sign: Option<String>,
     needs: Option<String>,
+    excludes: Option<String>,
     #[serde(default)]
     patch: Value,
 }
@@ -152,6 +157,9 @@ pub(super) fn of_folder(bugs: &Path, servers: &Path) -> Result<Vec<Case>, Error>
     let case = |file: &Path| -> Result<Case, String> {
         let bug: Bug = serde_json::from_slice(&std::fs::read(file).map_err(|why| why.to_string())?)
             .map_err(|why| why.to_string())?;
+        let pattern = |text: &Option<String>| {
+            text.as_deref().map(Regex::new).transpose().map_err(|why| why.to_string())
+        };
         let releases = [&bug.affected, bug.fixed.as_ref().unwrap_or(&bug.affected)];
         Ok(Case {
             name: file.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned(),
@@ -159,10 +167,11 @@ pub(super) fn of_folder(bugs: &Path, servers: &Path) -> Result<Vec<Case>, Error>
             systems: releases
                 .map(|release| system_of(servers, [&bug.deployment, &bug.program, release], &bug.patch)),
             rules: with_not_whole(bug.rules),
-            log: bug.sign.as_deref().map(Regex::new).transpose().map_err(|why| why.to_string())?,
+            log: pattern(&bug.sign)?,
             has_fix: bug.fixed.is_some(),
             folder: bug.deployment,
-            needs: bug.needs.as_deref().map(Regex::new).transpose().map_err(|why| why.to_string())?,
+            needs: pattern(&bug.needs)?,
+            excludes: pattern(&bug.excludes)?,
         })
     };
     match files.is_empty() {

@@ -8,6 +8,7 @@ use cases::Case;
 use cpu_time::ProcessTime;
 use firedrill_engine::scenario::Span;
 use firedrill_search::{Finding, Lab, Search, Strategy, Subject};
+use regex_lite::Regex;
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -116,24 +117,24 @@ fn shows(
     (affected, finding): (&Subject, &Finding),
     terms: &Terms,
 ) -> Result<Option<Finding>, Error> {
-    let has_need = |finding: &Finding| {
-        case.needs.as_ref().is_none_or(|text| finding.details().iter().any(|line| text.is_match(line)))
-    };
+    let has = |finding: &Finding, text: &Regex| finding.details().iter().any(|line| text.is_match(line));
+    let has_need = |finding: &Finding| case.needs.as_ref().is_none_or(|text| has(finding, text));
+    let fits = |finding: &Finding| has_need(finding) && !case.excludes.iter().any(|text| has(finding, text));
     let has_rule = case.rules.is_empty() || case.rules.iter().any(|rule| finding.title().starts_with(rule));
     if !has_rule || !has_need(finding) {
         return Ok(None);
     }
-    if case.has_fix {
-        let fixed = case.subject(true, bench.gallery)?;
-        if !finding.is_absent_from(&Lab::new(&fixed, 1, &|_| false), terms.other_seeds).unwrap_or(false) {
-            return Ok(None);
-        }
+    let fixed = case.has_fix.then(|| case.subject(true, bench.gallery)).transpose()?;
+    let is_fixed = |finding: &Finding| {
+        fixed.iter().all(|it| {
+            finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
+        })
+    };
+    if case.needs.is_none() && case.excludes.is_none() && is_fixed(finding) {
+        return Ok(Some(finding.clone()));
     }
-    // A storm can have the fault of this bug by chance, and show another bug of the same release.
-    Ok(match case.needs {
-        Some(_) => finding.shrunk(&Lab::new(affected, 1, &|_| false)).ok().filter(has_need),
-        None => Some(finding.clone()),
-    })
+    // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk.
+    Ok(finding.shrunk(&Lab::new(affected, 1, &|_| false)).ok().filter(|it| fits(it) && is_fixed(it)))
 }
 
 /// Searches until a finding is absent from the fixed system. The time includes neither that check nor any shrinking.
