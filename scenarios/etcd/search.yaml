@@ -2,6 +2,7 @@ client: {protocol: etcd, reads: "{{ reads | default('linearizable') }}"}
 detection: 2 * (election_timeout_ms | default(1000)) / 1000
 rejoins: 6
 linearizable: reads | default('linearizable' if containers else '') == 'linearizable'
+starts_cheaply: true
 registers: true
 checksummed: [.wal, .snap]
 # A release ignores the variables that it does not know, and would refuse such options.
@@ -32,8 +33,9 @@ settings:
 arguments:
   v3: [export ETCDCTL_API=3;]
   size: [1, 100000, 1400000]
-  # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more.
-  count: [10, 10, 100, 100, 5300]
+  count: [10, 10, 30, '{many}']
+  # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more. So many cost as much as 20 runs.
+  many: [100, 100, 100, 100, 300, 5300]
   seconds: [1, 3, 600]
   revision: [0, 1, 1000000]
   physical: ['', --physical]
@@ -54,10 +56,10 @@ commands:
   # The gateway's path depends on the release.
   - target: primary
     words: >-
-      for api in v3 v3beta v3alpha; do curl -sf --fail-early --parallel -d '{"key": "YnVsaw=="}' "http://127.0.0.1:2379/$api/kv/put?[1-{count}]"
+      for api in v3 v3beta v3alpha; do curl -sf --fail-early --parallel --parallel-max 5 -d '{"key": "YnVsaw=="}' "http://127.0.0.1:2379/$api/kv/put?[1-{count}]"
       > /dev/null 2>&1 && exit; done
     when: not authenticates | default(false)
-  - {target: data, words: '{v3} etcdctl role add app; etcdctl user add app:app; etcdctl role grant-permission app read key'}
+  - {target: data, words: '{v3} etcdctl role add app; etcdctl user add app --no-password; etcdctl role grant-permission app read key'}
   - {target: data, words: '{v3} etcdctl {role}'}
   - target: data
     words: '{v3} etcdctl compact {physical} $(etcdctl get x -w fields | sed -n ''s/"Revision" : //p'')'
@@ -77,10 +79,15 @@ commands:
     when: data_nodes > 2
     risky: true
     breaks: [no_restart]
-# These watch the keys of the workload. `etcdctl watch` would end when its member has no leader.
 background:
+  # Only the deletion of a key that is older than a fault can meet what that fault has left.
+  - '{v3} etcdctl put queue/$$ 1'
+  # These watch the keys of the workload. `etcdctl watch` would end when its member has no leader.
   - >-
     for api in v3 v3alpha; do curl -s http://127.0.0.1:2379/$api/watch
     -d '{"create_request": {"key": "aw==", "range_end": "bA==", "start_revision": {revision}} }' > /dev/null 2>&1 & done
+# `etcdctl` costs as much as a second of the whole cluster, but the gateway would need a token, and its path depends on the release.
 digest: >-
+  all=$(curl -sf http://127.0.0.1:2379/v3/kv/range -d '{"key": "AA==", "range_end": "AA==", "serializable": true}' 2> /dev/null) &&
+  echo "$all" | sed 's/ //g; s/"\(member_id\|raft_term\)":"[0-9]*"//g' | md5sum && exit;
   {v3} all=$(etcdctl get "" --from-key --consistency=s -w fields) && echo "$all" | grep -v 'MemberID\|RaftTerm' | md5sum

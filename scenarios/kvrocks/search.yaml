@@ -3,6 +3,7 @@ recovery: (2 * down_after_ms + 4 * failover_timeout_ms) / 1000 + 120
 # Without `use-rsid-psync`, an old primary can keep writes that the others lack.
 converges: rsid_psync
 registers: true
+starts_cheaply: true
 settings:
   sync: [false]
   down_after_ms: [2000]

@@ -1,6 +1,7 @@
 durable: waits_for_ack | default(true) and storage | default('file') == 'file'
 # JetStream acknowledges a message before it has synced it, and so promises nothing for a power loss.
 faults: {host_crash: false}
+starts_cheaply: true
 settings:
   the number of servers:
     - {settings: {replicas: 5}, system: {programs: {machines: {nats: {count: 5}}}}}

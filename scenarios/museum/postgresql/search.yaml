@@ -4,6 +4,7 @@ durable: arbiters == 0
 detection: 2
 # A standby connects again every 5 s, and gives a silent primary up after 60 s.
 rejoins: 8
+starts_cheaply: true
 recovery: 90
 commands:
   - {target: replica, words: pg_ctl promote --no-wait, failover: true, when: arbiters == 0}

@@ -1,4 +1,5 @@
 # The commands of Redis and Valkey that apply in any topology. The keys share the tag `t`, so exactly one primary of a cluster takes them.
+starts_cheaply: true
 registers: real
 checksummed: [.rdb]
 arguments:

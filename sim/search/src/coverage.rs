@@ -16,7 +16,6 @@ use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
 const TEMPLATES_MAX: usize = 5_000;
-const STEPS_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Coverage {
@@ -68,15 +67,16 @@ impl Coverage {
                     .templates
                     .entry(template(line))
                     .or_insert(Template { runs: 1, ..Template::default() });
-                if entry.way.is_none() && ran.can_grow_to(plan, STEPS_MAX) {
-                    let at = (seen.instant.at.0 / 1_000)
-                        .checked_sub(*origin)
-                        .filter(|at| plan.finale.is_empty() || *at <= plan.storm_ends());
+                if entry.way.is_none() && ran.can_grow(plan) {
+                    let at = (seen.instant.at.0 / 1_000).checked_sub(*origin).filter(|at| {
+                        plan.is_short_until(*at) && (plan.finale.is_empty() || *at <= plan.storm_ends())
+                    });
                     entry.way = at.map(|at| (plan.clone(), at));
                 }
             }
         }
-        for (at, fault) in (0..).zip(&records.journal.faults) {
+        let faults = (0..).zip(&records.journal.faults);
+        for (at, fault) in faults.filter(|(_, it)| it.began.at.0 / 1_000 >= origin + plan.inherited) {
             let reason = records.journal.without_effect.get(&at);
             let label =
                 reason.and_then(|why| fault.label.strip_suffix(&format!(" ({why})"))).unwrap_or(&fault.label);
@@ -136,11 +136,12 @@ impl Coverage {
         })?;
         let (mut plan, at) = rare.way.clone()?;
         let variant = subject.variant(&plan.settings).ok()?;
+        dice.follow(plan.seed);
         let kinds: Vec<&Kind> =
             Kind::CLEAN.iter().filter(|it| variant.kinds.contains(it)).chain(&variant.kinds).collect();
         let kind = kinds.get((rare.strikes as usize).checked_rem(kinds.len())?)?;
         rare.strikes += 1;
-        plan.aimed_at = None;
+        (plan.aimed_at, plan.inherited) = (None, 0);
         plan.storm.retain(|step| step.at <= at);
         let target = match plan.storm.iter().find(|step| !step.is_command()) {
             // A role may belong to a second node by now.

@@ -45,6 +45,7 @@ pub(crate) struct Description {
     pub needs_operator: Vec<Repair>,
     pub whole: Formula,
     pub registers: Formula,
+    pub starts_cheaply: Formula,
     pub digest: String,
     pub checksummed: Vec<String>,
     pub arguments: BTreeMap<String, Vec<Value>>,
@@ -79,6 +80,11 @@ impl Command {
     /// Whether Firedrill sends it itself. Any other command starts a program, which costs far more.
     pub fn is_built_in(&self) -> bool {
         self.words.starts_with(REDIS_WORDS)
+    }
+
+    /// Whether all rules hold after it, also if it fails.
+    pub fn is_harmless(&self) -> bool {
+        !self.risky && self.breaks.is_empty() && self.then.is_empty()
     }
 
     /// Returns it without the steps whose condition does not hold.

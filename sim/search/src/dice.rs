@@ -4,18 +4,28 @@ use crate::variant::Variant;
 use firedrill_protocols::contract::{Random, stream};
 use rand_chacha::ChaCha8Rng;
 
+/// The fractions of the golden ratio and of the root of two, in units of 2^-64.
+pub(crate) const STRIDES: [u64; 2] = [0x9e37_79b9_7f4a_7c15, 0x6a09_e667_f3bc_c909];
+
 pub(crate) struct Dice {
     random: ChaCha8Rng,
     /// A number that stays the same for a whole plan. It chooses the shard of most steps, and the one arbiter that may lose its disk.
     pub favourite: u64,
     /// Whether storms are kept short.
     pub is_frugal: bool,
+    /// The number of the plan, from an origin that the seed chooses.
+    pub turn: Option<u64>,
 }
 
 impl Dice {
     pub fn new(seed: u64, purpose: u16, number: u64) -> Dice {
         let mut random = stream(seed, purpose, number as u32, (number >> 32) as u32);
-        Dice { favourite: random.between(0, u32::MAX.into()), random, is_frugal: false }
+        Dice { favourite: random.between(0, u32::MAX.into()), random, is_frugal: false, turn: None }
+    }
+
+    /// Takes the favourite from the seed of a plan, so that the steps which are added to that plan later have the same.
+    pub fn follow(&mut self, seed: u64) {
+        self.favourite = Dice::new(seed, 0, 0).favourite;
     }
 
     pub fn below(&mut self, limit: u64) -> u64 {
@@ -28,6 +38,17 @@ impl Dice {
 
     pub fn pick<'a, T>(&mut self, items: &'a [T]) -> &'a T {
         &items[self.below(items.len() as u64) as usize]
+    }
+
+    /// Picks so that consecutive plans spread evenly over the items. Independent draws would leave some out for a long time.
+    /// Each use needs a `stride` of its own, which is the fraction of an irrational number.
+    pub fn pick_in_turn<'a, T>(&mut self, items: &'a [T], stride: u64) -> &'a T {
+        match self.turn {
+            Some(turn) => {
+                &items[((u128::from(turn.wrapping_mul(stride)) * items.len() as u128) >> 64) as usize]
+            }
+            None => self.pick(items),
+        }
     }
 
     pub fn shuffled<T>(&mut self, items: impl IntoIterator<Item = T>) -> Vec<T> {
@@ -54,5 +75,22 @@ impl Dice {
 
     pub fn node(&mut self, variant: &Variant) -> String {
         self.pick(&Vec::from_iter(variant.nodes())).to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn twice_as_many_turns_as_items_pick_them_all() {
+        let items = Vec::from_iter(0..10);
+        for (stride, first) in
+            STRIDES.into_iter().flat_map(|stride| (0..50).map(move |first| (stride, first)))
+        {
+            let pick = |turn| *Dice { turn: Some(turn), ..Dice::new(1, 0, 0) }.pick_in_turn(&items, stride);
+            assert_eq!(BTreeSet::from_iter((first..first + 20).map(pick)).len(), items.len());
+        }
     }
 }

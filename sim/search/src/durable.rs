@@ -3,6 +3,7 @@
 //! A *point* is a kind of call on a kind of path during one activity, such as a rename to `snap/db` during a defragmentation. A strike
 //! repeats a run up to such a point. The recovery from that strike has points of its own, which later strikes reach in the same way.
 
+use crate::description::Command;
 use crate::dice::Dice;
 use crate::kinds::Kind;
 use crate::lab::Ran;
@@ -20,7 +21,7 @@ use std::collections::BTreeMap;
 
 /// Random names of files would otherwise fill the memory.
 const POINTS_MAX: usize = 2_000;
-const STEPS_MAX: usize = 40;
+const REPEATED_COMMANDS_MAX: usize = 3;
 /// An event explains the steps of a node for this many milliseconds.
 const ACTIVITY_LASTS: u64 = 3_000;
 /// No server keeps its data in these folders.
@@ -142,7 +143,8 @@ impl DurableSteps {
             let point = of_path.entry(activity).or_insert(Point { runs: 1, ..Point::default() });
             if point.way.is_none()
                 && (ran.origin + WATCH_LEAD..until).contains(&at)
-                && ran.can_grow_to(plan, STEPS_MAX)
+                && ran.can_grow(plan)
+                && plan.is_short_until(at - ran.origin)
             {
                 point.way =
                     Some(Way { plan: plan.clone(), at: at - ran.origin, node: member.name.clone(), down });
@@ -204,18 +206,16 @@ impl DurableSteps {
         let (way, is_odd) = (point.way.take()?, point.strikes % 2 == 1);
         point.strikes += 1;
         let variant = subject.variant(&way.plan.settings).ok()?;
+        dice.follow(way.plan.seed);
         // A kill keeps unsynced data, so it matters most after a sync, and a power loss before one.
         let kills_first = call.starts_with("sync") == is_odd;
         let kinds = if kills_first { [Kind::Crash, Kind::HostCrash] } else { [Kind::HostCrash, Kind::Crash] };
         let strikes =
             ["before", "after"].into_iter().zip(kinds).filter(|(_, kind)| variant.kinds.contains(kind));
         let aimed = |plan| Plan { aimed_at: Some((call.clone(), activity.clone())), ..plan };
-        Some(
-            strikes
-                .filter_map(|(side, kind)| way.plan(&variant, (side, &call), kind, dice))
-                .map(aimed)
-                .collect(),
-        )
+        let plans = strikes.filter_map(|(side, kind)| way.plan(&variant, (side, &call), kind, dice));
+        let inherits = |(plan, inherited)| aimed(Plan { inherited, ..plan });
+        Some(plans.zip([0, way.at - WATCH_LEAD]).map(inherits).collect())
     }
 }
 
@@ -229,7 +229,6 @@ impl Way {
     ) -> Option<Plan> {
         let (mut plan, (call, path)) =
             (Plan { finale: Vec::new(), lingers: 0, ..self.plan.clone() }, call.split_once(' ')?);
-        let commands = Vec::from_iter(plan.storm.iter().filter(|it| it.is_command()).cloned());
         plan.storm.retain(|step| step.at <= self.at);
         if !variant.majority_may_fail
             && plan.storm.iter().any(|it| !it.is_command() && it.target() != self.node)
@@ -252,15 +251,36 @@ impl Way {
             returns = returns.max(at + lasts);
             plan.storm.push(Step { at, lasts, trigger: trigger.clone(), ..kind.step(node, variant, dice) });
         }
-        // An operator repeats the work that was interrupted, and it then meets what the first attempt has left.
-        if !dice.one_in(4) {
-            let mut at = returns + variant.rejoins / 2;
-            for command in commands.into_iter().take(STEPS_MAX / 2) {
-                plan.storm.push(Step { at, ..command });
-                at = plan.storm_ends() + 300;
+        if !dice.one_in(6) {
+            let mut at = returns + variant.rejoins / 4;
+            for command in self.later_work(variant, dice) {
+                let step = Step { at, ..command };
+                at = step.end() + 200;
+                plan.storm.push(step);
             }
         }
         plan.finale = if dice.one_in(2) { dice.restart(variant) } else { dice.finale(variant) };
         Some(plan)
+    }
+
+    /// Other work goes on, and an operator repeats what was interrupted. Both then meet what the first attempt has left.
+    fn later_work(&self, variant: &Variant, dice: &mut Dice) -> Vec<Step> {
+        let is_recent = |it: &&Step| it.is_command() && (it.at..it.at + ACTIVITY_LASTS).contains(&self.at);
+        let mut recent = Vec::from_iter(self.plan.storm.iter().filter(is_recent).cloned());
+        recent.sort_by_key(|step| step.at);
+        recent.drain(..recent.len().saturating_sub(REPEATED_COMMANDS_MAX));
+        if !variant.data.contains(&self.node) {
+            return recent;
+        }
+        // The role that the last command has named may belong to another node by now.
+        let on_node = recent
+            .last()
+            .filter(|it| !variant.nodes().any(|name| name == it.target()) && it.fields["each"] != true);
+        let mut on_node = on_node.filter(|it| it.then.is_empty()).cloned();
+        on_node.iter_mut().for_each(|step| step.fields["target"] = self.node.as_str().into());
+        let has_other_work = variant.starts_cheaply && !dice.one_in(4);
+        let other_work =
+            has_other_work.then(|| dice.maintenance_of(&self.node, variant, 48, Command::is_harmless));
+        other_work.into_iter().flatten().chain(recent).chain(on_node).collect()
     }
 }

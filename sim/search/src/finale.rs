@@ -1,9 +1,8 @@
 //! Draws the event that follows a storm.
 
 use crate::description::Command;
-use crate::dice::Dice;
+use crate::dice::{Dice, STRIDES};
 use crate::kinds::Kind::{self, *};
-use crate::plan::Finale;
 use crate::rule_name::RuleName;
 use crate::step::Step;
 use crate::variant::Variant;
@@ -15,50 +14,78 @@ const AFTER_MANUAL_FAILOVER: [RuleName; 7] = {
     [NoRestart, SplitBrain, LostWrites, Linearizability, Divergence, NotWhole, Expectation]
 };
 
+const STOPS: [Kind; 2] = [Crash, HostCrash];
+
+#[derive(Clone, Copy, PartialEq)]
+enum Event {
+    Failure,
+    /// Clients and replicas still reach the primary.
+    CutFromArbiters,
+    Switchover,
+    InterruptedSwitchover,
+    ManualFailover,
+    Restart,
+}
+
+fn kinds_among(kinds: &[Kind], variant: &Variant) -> Vec<Kind> {
+    kinds.iter().copied().filter(|it| variant.kinds.contains(it)).collect()
+}
+
+fn switchovers(variant: &Variant) -> Vec<&Command> {
+    variant.commands.iter().filter(|it| it.switchover && variant.switchover.is_some()).collect()
+}
+
+/// Returns the events for which the system promises something, each as often as it is to be drawn.
+fn events(variant: &Variant) -> Vec<Event> {
+    let fails_over = variant.failover.is_some() && !kinds_among(&Kind::CLEAN, variant).is_empty();
+    let (switches, stops) = (!switchovers(variant).is_empty(), !kinds_among(&STOPS, variant).is_empty());
+    let can_cut_off =
+        !variant.arbiters.is_empty() && variant.kinds.contains(&PartialCut) && variant.has_primary;
+    let weights = [
+        (Event::Failure, 3, fails_over),
+        (Event::CutFromArbiters, 2, fails_over && can_cut_off),
+        (Event::Switchover, 2, switches),
+        (Event::InterruptedSwitchover, 1, fails_over && switches && variant.interrupted_switchover.is_some()),
+        (Event::ManualFailover, 2 * variant.manual_failovers.len().min(2), stops && variant.data.len() > 1),
+        (Event::Restart, 2, variant.majority_may_fail && variant.is_real && stops),
+    ];
+    let possible = weights.into_iter().filter(|(.., applies)| *applies);
+    possible.flat_map(|(event, weight, _)| vec![event; weight]).collect()
+}
+
 impl Dice {
     /// Returns no step if the system promises nothing that a finale could check.
     pub fn finale(&mut self, variant: &Variant) -> Vec<Step> {
-        let kinds =
-            |among: &[Kind]| Vec::from_iter(among.iter().copied().filter(|it| variant.kinds.contains(it)));
-        let (failures, stops) = (kinds(&Kind::CLEAN), kinds(&[Crash, HostCrash]));
-        let switchovers = Vec::from_iter(
-            variant.commands.iter().filter(|it| it.switchover && variant.switchover.is_some()),
-        );
-        let fails_over = variant.failover.is_some() && !failures.is_empty();
-        let weights = [
-            (Finale::Failure, 4, fails_over),
-            (Finale::Switchover, 2, !switchovers.is_empty()),
-            (
-                Finale::InterruptedSwitchover,
-                1,
-                fails_over && !switchovers.is_empty() && variant.interrupted_switchover.is_some(),
-            ),
-            (
-                Finale::ManualFailover,
-                2,
-                !variant.manual_failovers.is_empty() && !stops.is_empty() && variant.data.len() > 1,
-            ),
-            (Finale::Restart, 2, variant.majority_may_fail && variant.is_real && !stops.is_empty()),
-        ];
-        let possible = weights
-            .into_iter()
-            .filter(|(.., applies)| *applies)
-            .flat_map(|(kind, weight, _)| vec![kind; weight]);
-        let possible = Vec::from_iter(possible);
-        if possible.is_empty() {
-            return Vec::new();
-        }
+        let all = events(variant);
+        let event = (!all.is_empty()).then(|| *self.pick_in_turn(&all, STRIDES[0]));
+        event.map(|event| self.steps_of(event, variant)).unwrap_or_default()
+    }
+
+    /// Takes the events in turn, for runs without a storm. A restart shows only what a storm has left.
+    pub fn lone_finale(&mut self, variant: &Variant, turn: u64) -> Vec<Step> {
+        let mut all = events(variant);
+        all.dedup();
+        all.retain(|event| *event != Event::Restart);
+        let event = (turn as usize).checked_rem(all.len()).map(|at| all[at]);
+        event.map(|event| self.steps_of(event, variant)).unwrap_or_default()
+    }
+
+    fn steps_of(&mut self, event: Event, variant: &Variant) -> Vec<Step> {
+        let failures = kinds_among(&Kind::CLEAN, variant);
         // Periodic checks begin with the servers, so the time must vary enough to meet each of their phases.
         let at = self.scale(50, variant.rejoins / 2);
-        let mut steps = match *self.pick(&possible) {
-            Finale::Failure => vec![self.failure(variant, &failures)],
-            Finale::Switchover => vec![self.one_of(&switchovers, variant)],
-            Finale::InterruptedSwitchover => {
-                let failure = self.pick(&failures).step("same", variant, self);
-                vec![self.one_of(&switchovers, variant), Step { at: self.scale(2, 512), ..failure }]
+        let mut steps = match event {
+            Event::Failure => vec![self.failure(variant, &failures)],
+            Event::CutFromArbiters => {
+                vec![Step::new("cut", &self.primary(variant), json!({ "from": "arbiters" }))]
             }
-            Finale::ManualFailover => self.manual_failover(variant, &stops),
-            Finale::Restart => self.restart(variant),
+            Event::Switchover => vec![self.one_of(&switchovers(variant), variant)],
+            Event::InterruptedSwitchover => {
+                let failure = self.pick(&failures).step("same", variant, self);
+                vec![self.one_of(&switchovers(variant), variant), Step { at: self.scale(2, 512), ..failure }]
+            }
+            Event::ManualFailover => self.manual_failover(variant, &kinds_among(&STOPS, variant)),
+            Event::Restart => self.restart(variant),
         };
         steps.iter_mut().for_each(|step| step.at += at);
         steps
@@ -71,13 +98,6 @@ impl Dice {
 
     fn failure(&mut self, variant: &Variant, kinds: &[Kind]) -> Step {
         let primary = self.primary(variant);
-        if !variant.arbiters.is_empty()
-            && variant.kinds.contains(&PartialCut)
-            && variant.has_primary
-            && self.one_in(3)
-        {
-            return Step::new("cut", &primary, json!({ "from": "arbiters" }));
-        }
         let kind = *self.pick(kinds);
         if variant.arbiters.len() < 3 || !variant.base["machines"].is_null() || self.one_in(2) {
             return kind.step(&primary, variant, self);
@@ -100,7 +120,7 @@ impl Dice {
     }
 
     pub fn restart(&mut self, variant: &Variant) -> Vec<Step> {
-        let kinds = Vec::from_iter([Crash, HostCrash].into_iter().filter(|it| variant.kinds.contains(it)));
+        let kinds = kinds_among(&STOPS, variant);
         let possible = variant.majority_may_fail && !kinds.is_empty();
         Vec::from_iter(possible.then(|| Step { lasts: 200, ..self.pick(&kinds).step("data", variant, self) }))
     }

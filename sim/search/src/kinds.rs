@@ -60,6 +60,10 @@ impl Kind {
         }
     }
 
+    pub fn restarts(self) -> bool {
+        matches!(self, Crash | HostCrash | Terminate | NameVanishes | NewAddress | WipedArbiter | Upgrade)
+    }
+
     pub fn needs_names(self) -> bool {
         matches!(self, Dns | NameVanishes)
     }

@@ -46,8 +46,8 @@ pub(crate) struct Ran {
 impl Ran {
     /// Whether its storm is worth a further fault. A broken rule would only break again, and after a damaged file the data has
     /// one copy less.
-    pub fn can_grow_to(&self, plan: &Plan, steps: usize) -> bool {
-        self.broken.is_empty() && plan.storm.len() < steps && plan.storm.iter().all(|it| it.fault != "damage")
+    pub fn can_grow(&self, plan: &Plan) -> bool {
+        self.broken.is_empty() && plan.storm.iter().all(|it| it.fault != "damage")
     }
 
     pub fn first_breaks(&self, rule: &Rule) -> bool {

@@ -8,6 +8,7 @@
 
 #![forbid(unsafe_code)]
 
+mod barrage;
 mod coverage;
 mod description;
 mod dice;

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 /// Each setting has a random stream of its own, from this number on.
 const FIRST_PURPOSE: u16 = 100;
+const SLOW_DETECTION_MS: u64 = 10_000;
 const QUIET: &str = "a load that leaves the servers idle for seconds";
 
 fn load(label: &str, changes: Value) -> Setting {
@@ -29,23 +30,27 @@ pub(crate) fn settings_of_start(all: &[Vec<Setting>], seed: u64, start: u64) -> 
 
 impl Dice {
     /// Most runs have a light load, because further runs are worth more than further operations. A write also overwrites or
-    /// flushes much of the state that a command has left, so many runs are almost idle.
-    pub fn load(&mut self, variant: &Variant) -> Vec<Setting> {
+    /// flushes much of the state that a command has left, so storms with many commands are mostly idle.
+    pub fn load(&mut self, variant: &Variant, storm: &[Step]) -> Vec<Setting> {
         let mut settings = Vec::new();
-        let has_registers = variant.has_registers && self.one_in(3);
+        let has_registers = variant.has_registers && self.one_in(2);
         if has_registers {
-            let changes = json!({ "kind": "register", "reads": "30%", "cas": "25%", "removes": "25%" });
+            let changes =
+                json!({ "kind": "register", "keys": 24, "reads": "30%", "cas": "25%", "removes": "25%" });
             settings.push(load("overwrites, removals and compare-and-set", changes));
         }
+        let commands = storm.iter().filter(|it| it.is_command()).count();
+        // Clients that look for a primary can cost more than the servers do, and a slow failover lets them look for long.
+        let prefers_quiet = variant.detection >= SLOW_DETECTION_MS || 3 * commands > storm.len();
         match self.below(8) {
-            0 => settings.push(load("many clients", json!({ "clients": 6, "rate": "30/s" }))),
-            // A read returns a whole list, so the elements of a list must stay smaller.
-            1 => settings
-                .push(load("large values", json!({ "value": if has_registers { "40KiB" } else { "4KiB" } }))),
-            2..=4 => {
+            turn if turn < if prefers_quiet { 6 } else { 3 } => {
                 let patch = json!({ "load": { "rate": "0.5/s" }, "probe": { "every": "2s" } });
                 settings.push(Setting { label: QUIET.to_owned(), patch });
             }
+            5 => settings.push(load("many clients", json!({ "clients": 6, "rate": "30/s" }))),
+            // A read returns a whole list, so the elements of a list must stay smaller.
+            6 => settings
+                .push(load("large values", json!({ "value": if has_registers { "40KiB" } else { "4KiB" } }))),
             _ => {}
         }
         settings

@@ -3,7 +3,7 @@
 use crate::dice::Dice;
 use crate::lab::SEED_STEP;
 use crate::load::settings_of_start;
-use crate::plan::{Finale, Plan};
+use crate::plan::Plan;
 use crate::search::{Search, Strategy};
 use crate::subject::Subject;
 
@@ -13,12 +13,14 @@ const RUNS_PER_START: u64 = 10;
 const RUNS_PER_LOAD: u64 = 5;
 /// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
 const RUNS_PER_START_SEED: u64 = 60;
-/// A slow system gets no more runs than these, so they have more of the cheapest plans.
+/// A system with expensive starts gets no more runs than these, so they have more of the cheapest plans.
 const EARLY_RUNS: u64 = 80;
 
-/// Whether a run has only a finale. There are few such plans, so later starts need only one.
-fn is_simple(number: u64) -> bool {
-    number % RUNS_PER_START >= RUNS_PER_START - if number < EARLY_RUNS { 4 } else { 1 }
+/// Counts the runs that have only a finale, if this is one of them. There are few such plans, so most starts need only one.
+fn turn_of_lone_finale(number: u64, is_frugal: bool) -> Option<u64> {
+    let per_start = if is_frugal { 3 } else { 1 };
+    (number % RUNS_PER_START < per_start)
+        .then_some(number / RUNS_PER_START * per_start + number % RUNS_PER_START)
 }
 
 impl Search {
@@ -27,13 +29,16 @@ impl Search {
         let of_all_parts =
             |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
         let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
-        dice.is_frugal = number < EARLY_RUNS;
+        dice.is_frugal = number < EARLY_RUNS && !subject.starts_cheaply;
+        dice.turn = Some(Dice::new(self.seed, 3, 0).favourite + of_all_parts(number));
+        let lone_turn = turn_of_lone_finale(number, dice.is_frugal);
         let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
         let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
         let strikes = match dice.below(20) {
-            _ if self.strategy != Strategy::Guided || is_simple(number) => None,
-            0..=3 => self.coverage.durable_steps.strike(subject, &mut dice),
-            4 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
+            // The first runs have reached only the steps of a calm system.
+            _ if self.strategy != Strategy::Guided || lone_turn.is_some() || number < RUNS_PER_START => None,
+            0..=4 => self.coverage.durable_steps.strike(subject, &mut dice),
+            5 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
             _ => None,
         };
         if let Some(plans) = strikes.filter(|plans| !plans.is_empty()) {
@@ -41,6 +46,7 @@ impl Search {
         }
         let mut of_load = Dice::new(self.seed, 2, of_all_parts(number / RUNS_PER_LOAD));
         let mut plan = Plan { seed: 1 + start + SEED_STEP * of_load.below(1 << 20), ..Plan::default() };
+        dice.follow(plan.seed);
         if self.strategy != Strategy::Uniform && !of_start.one_in(16) {
             plan.settings =
                 settings_of_start(&subject.settings, self.seed, of_all_parts(number / RUNS_PER_START));
@@ -52,18 +58,14 @@ impl Search {
             (variant.commands, variant.manual_failovers) = Default::default();
             return vec![Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan }];
         }
-        if is_simple(number) {
-            // A restart shows only what a storm has left.
-            let mut plans = (0..4).map(|_| Plan { finale: dice.finale(&variant), ..plan.clone() });
-            plan = plans.find(|it| it.kind_of_finale() != Some(Finale::Restart)).unwrap_or(plan.clone());
-        }
+        plan.finale = lone_turn.map(|turn| dice.lone_finale(&variant, turn)).unwrap_or_default();
         if plan.finale.is_empty() {
             plan.finale = if dice.one_in(5) { Vec::new() } else { dice.finale(&variant) };
             plan.storm = dice.storm(&variant);
         }
         plan.lingers = if dice.one_in(6) { dice.scale(1_000, variant.rejoins) } else { 0 };
         if subject.draws_load {
-            plan.settings.extend(of_load.load(&variant));
+            plan.settings.extend(of_load.load(&variant, &plan.storm));
             plan.settings.extend(dice.burst(&variant, &plan.storm));
         }
         vec![plan]

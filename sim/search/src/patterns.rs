@@ -1,7 +1,7 @@
 //! Draws storms. Beside the random ones, there are short ones in an order that a random storm rarely has.
 
 use crate::description::Command;
-use crate::dice::Dice;
+use crate::dice::{Dice, STRIDES};
 use crate::kinds::Kind::{self, *};
 use crate::rule_name::RuleName;
 use crate::step::Step;
@@ -12,18 +12,19 @@ const STOPS: [Kind; 5] = [HostCrash, HostCrash, Crash, Crash, Cut];
 
 type Pattern = fn(&mut Dice, &Variant) -> Option<Vec<Step>>;
 
-/// Each pattern with its weight. Most bugs need only two or three events, and a long storm costs as much as five short ones.
-const PATTERNS: [(usize, Pattern); 10] = [
-    (5, Dice::interrupted_commands),
-    (2, Dice::interrupted_procedure),
+/// Each pattern with its weight.
+const PATTERNS: [(usize, Pattern); 11] = [
+    (9, Dice::barrage),
+    (3, Dice::interrupted_commands),
+    (3, Dice::interrupted_procedure),
     (3, Dice::simultaneous_commands),
     (2, |dice, variant| Some(dice.maintenance(variant))),
     (3, Dice::rolling_fault),
     (3, Dice::lagging_replica),
     (3, Dice::successive_failures),
     (1, Dice::damaged_file),
-    (4, |dice, variant| Some(dice.random_storm(variant, 2..8))),
-    (2, |dice, variant| (!dice.is_frugal).then(|| dice.random_storm(variant, 12..32))),
+    (2, |dice, variant| Some(dice.random_storm(variant, 2..8))),
+    (1, |dice, variant| (!dice.is_frugal).then(|| dice.random_storm(variant, 12..32))),
 ];
 
 impl Dice {
@@ -35,7 +36,9 @@ impl Dice {
             }
         }
         steps.extend(self.pattern(variant));
-        if !self.is_frugal && self.one_in(4) && steps.iter().all(|step| step.fault != "damage") {
+        // Restarts would repair the connections and settings that a procedure has left in a bad state.
+        let may_go_on = steps.iter().all(|step| step.fault != "damage" && step.then.is_empty());
+        if !self.is_frugal && self.one_in(4) && may_go_on {
             let begins =
                 steps.iter().map(Step::end).max().unwrap_or(0) + self.scale(200, variant.rejoins / 4);
             let rolling = self.rolling_fault(variant).into_iter().flatten();
@@ -47,8 +50,9 @@ impl Dice {
     /// Draws again if the system lacks the faults or the commands of a pattern.
     fn pattern(&mut self, variant: &Variant) -> Vec<Step> {
         let all = Vec::from_iter(PATTERNS.iter().flat_map(|(weight, pattern)| vec![pattern; *weight]));
-        let mut drawn = (0..all.len()).filter_map(|_| self.pick(&all)(self, variant));
-        drawn.find(|steps| !steps.is_empty()).unwrap_or_default()
+        let first = self.pick_in_turn(&all, STRIDES[1])(self, variant);
+        let others = (0..all.len()).filter_map(|_| self.pick(&all)(self, variant));
+        first.into_iter().chain(others).find(|steps| !steps.is_empty()).unwrap_or_default()
     }
 
     pub fn fault_among(&mut self, kinds: &[Kind], target: &str, variant: &Variant) -> Option<Step> {
@@ -209,6 +213,17 @@ mod tests {
         };
         assert_eq!(most(variant(false)), Some(1));
         assert!(most(variant(true)) > Some(1));
+    }
+
+    #[test]
+    fn only_servers_that_start_cheaply_restart_often_in_a_barrage() {
+        let most = |starts_cheaply| {
+            let variant = Variant { starts_cheaply, ..variant(true) };
+            let barrages = (0..100).filter_map(|number| Dice::new(1, 0, number).barrage(&variant));
+            barrages.map(|steps| steps.iter().filter(|it| it.stops()).count()).max()
+        };
+        assert_eq!(most(false), Some(2));
+        assert!(most(true) > Some(20));
     }
 
     #[test]

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 const MARGIN: u64 = 3_000;
 /// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
 const START_WITHIN: u64 = 30_000;
+const REPEATED_STEPS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Plan {
@@ -34,6 +35,9 @@ pub(crate) struct Plan {
     /// The call and the activity of the durable step at which it strikes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aimed_at: Option<(String, String)>,
+    /// Its storm is not simulated up to this time, but taken from the run before it. Those faults must not be counted again.
+    #[serde(default)]
+    pub inherited: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,6 +55,11 @@ pub(crate) enum Finale {
 impl Plan {
     pub fn storm_ends(&self) -> u64 {
         self.storm.iter().map(Step::end).max().unwrap_or(0)
+    }
+
+    /// Whether a strike at this time is affordable. It must repeat all steps before it.
+    pub fn is_short_until(&self, at: u64) -> bool {
+        self.storm.iter().filter(|step| step.at <= at).count() <= REPEATED_STEPS_MAX
     }
 
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
@@ -183,7 +192,11 @@ impl Plan {
             _ if self.is_patient => variant.usual_recovery().min(wait),
             _ => 0,
         });
-        let within = if finale == Some(Finale::ManualFailover) { wait.max(gap + MARGIN) } else { wait };
+        let within = match finale {
+            // The gap may begin only when the other members notice the failure.
+            Some(Finale::ManualFailover) => wait.max(2 * variant.detection + gap + MARGIN),
+            _ => wait,
+        };
         let mut fields = json!({ "within": span(within), "stays": span(stays) });
         if gap > 0 && finale != Some(Finale::Switchover) {
             let watches = match finale {
@@ -195,5 +208,21 @@ impl Plan {
             fields["after_failover"] = span(watches).into();
         }
         (fields, within + stays)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_manual_failover_is_watched_until_a_gap_that_begins_late_is_too_long() {
+        let variant =
+            Variant { detection: 5_000, rejoins: 12_000, failover: Some(30_000), ..Variant::default() };
+        let finale =
+            vec![Step::new("crash", "primary", json!({})), Step::new("command", "replica", json!({}))];
+        let plan = Plan { finale, ..Plan::default() };
+        let (_, watched) = plan.pace(&variant, variant.usual_recovery());
+        assert!(Some(watched - variant.detection) > plan.allowed_gap(&variant));
     }
 }

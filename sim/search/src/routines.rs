@@ -44,20 +44,24 @@ impl Dice {
         Some(steps)
     }
 
-    /// A fault comes and goes between two steps of a procedure. The operator waits for its end, because a step that fails would
+    /// Faults come and go between two steps of a procedure. The operator waits for their end, because a step that fails would
     /// leave nothing to check.
     pub fn interrupted_procedure(&mut self, variant: &Variant) -> Option<Vec<Step>> {
         let procedures = variant.commands.iter().filter(|it| !it.then.is_empty() && !it.risky);
         let procedure = *self.shuffled(procedures).first()?;
         let mut procedure = self.command(variant, procedure);
-        let target = if variant.majority_may_fail { self.target(variant) } else { self.node(variant) };
-        let mut fault =
-            self.fault_among(&[HostCrash, Crash, Crash, Reset, Reset, Cut, Pause], &target, variant)?;
         let next = self.below(procedure.then.len() as u64) as usize;
-        fault.at = procedure.then[next].at;
-        let waits = fault.lasts + RECONNECTS_WITHIN + self.scale(100, variant.rejoins / 4);
+        let (mut faults, mut at) = (Vec::new(), procedure.then[next].at);
+        for _ in 0..if variant.majority_may_fail && variant.starts_cheaply { 1 + self.below(3) } else { 1 } {
+            let target = if variant.majority_may_fail { self.target(variant) } else { self.node(variant) };
+            let kinds = [HostCrash, Crash, Crash, Reset, Reset, Cut, Pause];
+            let fault = Step { at, ..self.fault_among(&kinds, &target, variant)? };
+            at = fault.end() + self.scale(100, RECONNECTS_WITHIN);
+            faults.push(fault);
+        }
+        let waits = at - procedure.then[next].at + RECONNECTS_WITHIN + self.scale(100, variant.rejoins / 4);
         procedure.then[next..].iter_mut().for_each(|step| step.at += waits);
-        Some(vec![procedure, fault])
+        Some([vec![procedure], faults].concat())
     }
 
     /// Draws a part of the commands, in the order of the description, in which data is written before it is tidied up.
@@ -74,11 +78,22 @@ impl Dice {
 
     /// One node gets many commands in turn. This reaches the durable steps at which later runs strike.
     pub fn maintenance(&mut self, variant: &Variant) -> Vec<Step> {
-        let (node, mut at, mut steps) = (self.pick(&variant.data), 0, Vec::new());
-        for command in self.routine(variant, 16, |it| !it.risky) {
+        let node = self.pick(&variant.data);
+        self.maintenance_of(node, variant, 16, |it| !it.risky)
+    }
+
+    pub fn maintenance_of(
+        &mut self,
+        node: &str,
+        variant: &Variant,
+        most: u64,
+        is_fit: fn(&Command) -> bool,
+    ) -> Vec<Step> {
+        let (mut at, mut steps) = (0, Vec::new());
+        for command in self.routine(variant, most, is_fit) {
             let mut step = Step { at, ..self.command(variant, command) };
             if command.target == "data" && !command.each {
-                step.fields["target"] = node.as_str().into();
+                step.fields["target"] = node.into();
             }
             at = step.end() + self.scale(100, 500);
             steps.push(step);

@@ -41,6 +41,7 @@ pub struct Subject {
     pub(crate) settings: Vec<Vec<Setting>>,
     /// Whether the scenario leaves the load to the search.
     pub(crate) draws_load: bool,
+    pub(crate) starts_cheaply: bool,
     /// The files that the description comes from.
     pub sources: Vec<String>,
     /// The parts of the input that the search leaves out, each with the reason.
@@ -91,6 +92,7 @@ impl Subject {
             description,
             settings: Vec::new(),
             draws_load,
+            starts_cheaply: false,
             sources,
             left_out,
             is_unproven: false,
@@ -147,6 +149,7 @@ impl Subject {
 
     fn keep_possible_steps(&mut self) -> Result<(), String> {
         let variant = self.variant(&[])?;
+        self.starts_cheaply = variant.starts_cheaply;
         self.left_out.extend(unused_fields(&self.description.of_user, &variant));
         let mut dice = Dice::new(0, 0, 0);
         let refusal =

@@ -38,6 +38,7 @@ pub(crate) struct Variant {
     pub kinds: Vec<Kind>,
     pub checks_whole: bool,
     pub has_registers: bool,
+    pub starts_cheaply: bool,
     pub checksummed: Vec<String>,
     pub arguments: BTreeMap<String, Vec<String>>,
     pub commands: Vec<Command>,
@@ -112,6 +113,8 @@ impl Variant {
         let has_reads = scenario.workload.kind() != "queue";
         self.checks_whole = scope.holds(&description.whole)?;
         self.has_registers = scope.holds(&description.registers)?;
+        self.starts_cheaply =
+            !self.is_real || !self.has_pods() && scope.holds(&description.starts_cheaply)?;
         self.settles =
             needed("settles", &description.settles)?.max(if self.checks_whole { FIRST_ROLL_CALL } else { 0 });
         self.first_fault += self.settles;

@@ -1,0 +1,75 @@
+//! Draws storms of many short faults in a row. They need no recovery in between, so they try far more moments in the same time,
+//! and most of them meet a member that is still recovering from the last one.
+
+use crate::dice::Dice;
+use crate::kinds::Kind::{self, *};
+use crate::step::Step;
+use crate::variant::Variant;
+
+/// The others leave a member down or in a lasting state, in which further faults would have no effect.
+const KINDS: [Kind; 11] =
+    [Crash, HostCrash, Terminate, NewAddress, Pause, Suspend, Cut, PartialCut, SlowLink, SlowDisk, Reset];
+const ROUNDS: [u64; 2] = [20, 60];
+/// One expensive start can cost as much as all other faults together.
+const EXPENSIVE_STARTS_MAX: usize = 2;
+/// After one round in this many, the system gets the time to notice a fault and to make progress.
+const ROUNDS_PER_REST: u64 = 8;
+const REST_MAX_MS: u64 = 3_000;
+
+impl Dice {
+    pub fn barrage(&mut self, variant: &Variant) -> Option<Vec<Step>> {
+        let allowed = KINDS.into_iter().filter(|it| variant.kinds.contains(it));
+        let weighted = Vec::from_iter(allowed.flat_map(|kind| vec![kind; kind.weight()]));
+        let mild = Vec::from_iter(weighted.iter().copied().filter(|it| !it.restarts()));
+        let (kinds, mild) = (self.some(&weighted, 3), self.some(&mild, 3));
+        let commands = Vec::from_iter(variant.commands.iter().filter(|it| it.is_harmless()));
+        // A few commands can build on each other, and with all of them, each meets a fault soon after it.
+        let is_survey = variant.starts_cheaply && self.one_in(3);
+        let commands = if is_survey { Vec::from_iter(&commands) } else { self.some(&commands, 8) };
+        let rounds_per_command = if is_survey {
+            1
+        } else if variant.starts_cheaply {
+            6
+        } else {
+            12
+        };
+        // Commands need a system that works.
+        let count = if variant.majority_may_fail && !is_survey { 1 + self.below(3) } else { 1 };
+        let targets = Vec::from_iter((0..count).map(|_| self.member(variant)));
+        let rest = variant.detection.min(REST_MAX_MS);
+        let (pace, mut at) = (self.scale(100, rest / 2), self.below(500));
+        let (mut steps, mut starts) = (Vec::new(), 0);
+        for _ in 0..self.scale(ROUNDS[0], ROUNDS[1]) {
+            if !commands.is_empty() && self.one_in(rounds_per_command) {
+                let command = **self.pick(&commands);
+                steps.push(Step { at, ..self.command(variant, command) });
+                at += self.scale(if is_survey { 40 } else { 2 }, 320);
+            }
+            let can_start = variant.starts_cheaply || starts < EXPENSIVE_STARTS_MAX && self.one_in(8);
+            let among = if can_start { &kinds } else { &mild };
+            if among.is_empty() {
+                continue;
+            }
+            let (kind, target) = (**self.pick(among), self.pick(&targets));
+            let lasts = self.scale(20, pace);
+            starts += usize::from(kind.restarts());
+            steps.push(Step { at, lasts, ..kind.step(target, variant, self) });
+            at += lasts
+                + if self.one_in(ROUNDS_PER_REST) {
+                    self.scale(rest / 2, rest)
+                } else {
+                    self.scale(20, pace)
+                };
+        }
+        Some(steps)
+    }
+
+    /// A role moves with each failover, and nobody has it meanwhile. Most names of a sharded system belong to other shards.
+    fn member(&mut self, variant: &Variant) -> String {
+        match self.below(if variant.shards > 1 { 3 } else { 6 }) {
+            0 if variant.majority_may_fail => self.primary(variant),
+            1 if variant.majority_may_fail => self.replica(variant),
+            _ => self.node(variant),
+        }
+    }
+}
