@@ -9,7 +9,8 @@ fn folder(name: &str, quirks: &[&str]) -> Folder {
         json!({"sentinel": {"down-after-milliseconds": "1s", "failover-timeout": "5s", "quirks": quirks}});
     folder.write("deployment.json", &system.to_string());
     let rule = r"{symptom: a sentinel forgets another one, expect: 'log.repeats /^[+]sentinel sentinel (\S+)/ == 0'}";
-    folder.write("search.yaml", &format!("settings: {{replicas: [3]}}\nrecovery: 60s\nrules: [{rule}]\n"));
+    // A replica whose primary loses power during their handshake waits for 60 s.
+    folder.write("search.yaml", &format!("settings: {{replicas: [3]}}\nrecovery: 90s\nrules: [{rule}]\n"));
     folder
 }
 
