@@ -144,6 +144,22 @@ def refuses_reads(cluster: Cluster, replica: int) -> bool:
     return False
 
 
+def switches_again(after: float, site: Site) -> Figures:
+    """A replica takes over by `CLUSTER FAILOVER`, hands the role back, and is asked to take over once more."""
+    old, new = 0, 3
+    with Cluster(site) as cluster:
+        began = time.time()
+        for taker, giver, waits in (new, old, 1), (old, new, after):
+            until(lambda: cluster.info(taker, "master_link_status") == "up")
+            cluster.ask(taker, "CLUSTER", "FAILOVER")
+            until(lambda: cluster.is_replica(giver))
+            time.sleep(waits)
+        cluster.ask(new, "CLUSTER", "FAILOVER")
+        time.sleep(7)
+        elections = len(cluster.log(new, began, "Starting a failover election"))
+        return {"stays a replica": cluster.is_replica(new), "elections": elections, "won": cluster.won(began, new)}
+
+
 def promote_by_hand(group: Group, replica: int) -> None:
     """Asks the first sentinel for a failover to this replica, and returns before the other replica follows it."""
     leader = group.watchers[0]
@@ -202,6 +218,7 @@ CASES: dict[str, dict[str, Callable[[Site], Figures]]] = {
     "frozen-replica": {"one replica frozen": partial(handed_over, True), "both well": partial(handed_over, False)},
     "target-returns": {"the move was finished": partial(target_returns, True), "it is still open": partial(target_returns, False)},
     "sub-replica": {"the replicas are cut for 3 s": partial(sibling_hears_late, True), "no cut": partial(sibling_hears_late, False)},
+    "old-votes": {"again after 3 s": partial(switches_again, 3), "after 25 s": partial(switches_again, 25)},
     "shared-epoch": {
         "a sentinel forgets its state": partial(promoted_dies, True, 5),
         "also without a delay of full syncs": partial(promoted_dies, True, 0),
