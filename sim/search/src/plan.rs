@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 const MARGIN: u64 = 3_000;
 /// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
 const START_WITHIN: u64 = 30_000;
+const COMMAND_LASTS: u64 = 5_000;
 const REPEATED_STEPS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -60,6 +61,15 @@ impl Plan {
     /// Whether a strike at this time is affordable. It must repeat all steps before it.
     pub fn is_short_until(&self, at: u64) -> bool {
         self.storm.iter().filter(|step| step.at <= at).count() <= REPEATED_STEPS_MAX
+    }
+
+    /// Whether a command of a procedure can set off a fault. The run then counts that command as done, although it was cut short.
+    pub fn strikes_within_procedure(&self) -> bool {
+        let overlaps = |procedure: &Step| {
+            let mut triggered = self.storm.iter().filter_map(|it| Some((it.at, it.trigger.as_ref()?.1)));
+            triggered.any(|(at, waits)| at + waits >= procedure.at && at <= procedure.end() + COMMAND_LASTS)
+        };
+        self.storm.iter().filter(|it| !it.then.is_empty()).any(overlaps)
     }
 
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
@@ -214,6 +224,19 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_triggered_fault_during_a_procedure_can_cut_its_command_short() {
+        let command = |at| Step { at, ..Step::new("command", "data", json!({})) };
+        let procedure = Step { then: vec![command(1_000)], ..command(10_000) };
+        let strikes = |at, trigger| {
+            let fault = Step { at, trigger, ..Step::new("crash", "cause", json!({})) };
+            Plan { storm: vec![procedure.clone(), fault], ..Plan::default() }.strikes_within_procedure()
+        };
+        let trigger = || Some((json!({}), 2_000));
+        assert!(strikes(10_999, trigger()));
+        assert!(!strikes(10_999, None) && !strikes(1_000, trigger()) && !strikes(30_000, trigger()));
+    }
 
     #[test]
     fn a_manual_failover_is_watched_until_a_gap_that_begins_late_is_too_long() {

@@ -90,7 +90,7 @@ pub(crate) fn of(
     if let Some(why) = bad_start(run, records) {
         return Err(why);
     }
-    if has_open_procedure(plan, records) {
+    if has_open_procedure(plan, records) || plan.strikes_within_procedure() {
         rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
     }
     // Among many faults some have no effect, which does not excuse the system.
