@@ -34,7 +34,7 @@ arguments:
   v3: [export ETCDCTL_API=3;]
   size: [1, 100000, 1400000]
   count: [10, 10, 30, '{many}']
-  # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more. So many cost as much as 20 runs.
+  # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more. That is slow, so it is rare.
   many: [100, 100, 100, 100, 300, 5300]
   seconds: [1, 3, 600]
   revision: [0, 1, 1000000]
@@ -80,13 +80,13 @@ commands:
     risky: true
     breaks: [no_restart]
 background:
-  # Only the deletion of a key that is older than a fault can meet what that fault has left.
+  # A later command deletes this key, which a member could bring back from a file that a fault has left.
   - '{v3} etcdctl put queue/$$ 1'
   # These watch the keys of the workload. `etcdctl watch` would end when its member has no leader.
   - >-
     for api in v3 v3alpha; do curl -s http://127.0.0.1:2379/$api/watch
     -d '{"create_request": {"key": "aw==", "range_end": "bA==", "start_revision": {revision}} }' > /dev/null 2>&1 & done
-# `etcdctl` costs as much as a second of the whole cluster, but the gateway would need a token, and its path depends on the release.
+# `curl` starts faster than `etcdctl`, which is needed only with authentication, or if the release has another path for its gateway.
 digest: >-
   all=$(curl -sf http://127.0.0.1:2379/v3/kv/range -d '{"key": "AA==", "range_end": "AA==", "serializable": true}' 2> /dev/null) &&
   echo "$all" | sed 's/ //g; s/"\(member_id\|raft_term\)":"[0-9]*"//g' | md5sum && exit;

@@ -6,7 +6,7 @@ use crate::kinds::Kind::{self, *};
 use crate::step::Step;
 use crate::variant::Variant;
 
-/// The others leave a member down or in a lasting state, in which further faults would have no effect.
+/// Other kinds of faults leave a member down or changed for long, so that further faults would have no effect.
 const KINDS: [Kind; 11] =
     [Crash, HostCrash, Terminate, NewAddress, Pause, Suspend, Cut, PartialCut, SlowLink, SlowDisk, Reset];
 const ROUNDS: [u64; 2] = [20, 60];
@@ -23,7 +23,7 @@ impl Dice {
         let mild = Vec::from_iter(weighted.iter().copied().filter(|it| !it.restarts()));
         let (kinds, mild) = (self.some(&weighted, 3), self.some(&mild, 3));
         let commands = Vec::from_iter(variant.commands.iter().filter(|it| it.is_harmless()));
-        // A few commands can build on each other, and with all of them, each meets a fault soon after it.
+        // A survey draws from all commands, and follows each with a fault. Other storms repeat a few commands, which build on each other.
         let is_survey = variant.starts_cheaply && self.one_in(3);
         let commands = if is_survey { Vec::from_iter(&commands) } else { self.some(&commands, 8) };
         let rounds_per_command = if is_survey {
@@ -33,7 +33,7 @@ impl Dice {
         } else {
             12
         };
-        // Commands need a system that works.
+        // A survey strikes only one member, because its commands need a majority that works.
         let count = if variant.majority_may_fail && !is_survey { 1 + self.below(3) } else { 1 };
         let targets = Vec::from_iter((0..count).map(|_| self.member(variant)));
         let rest = variant.detection.min(REST_MAX_MS);
@@ -64,7 +64,8 @@ impl Dice {
         Some(steps)
     }
 
-    /// A role moves with each failover, and nobody has it meanwhile. Most names of a sharded system belong to other shards.
+    /// Usually names a node, because a fault aimed at `primary` has no effect during a failover. In a sharded system it more often
+    /// names a role, because that keeps the faults in one shard.
     fn member(&mut self, variant: &Variant) -> String {
         match self.below(if variant.shards > 1 { 3 } else { 6 }) {
             0 if variant.majority_may_fail => self.primary(variant),

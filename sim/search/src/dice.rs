@@ -13,7 +13,7 @@ pub(crate) struct Dice {
     pub favourite: u64,
     /// Whether storms are kept short.
     pub is_frugal: bool,
-    /// The number of the plan, from an origin that the seed chooses.
+    /// The number of the plan plus an offset from the search's seed. Without it, `pick_in_turn` picks at random.
     pub turn: Option<u64>,
 }
 

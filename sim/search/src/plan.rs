@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 const MARGIN: u64 = 3_000;
 /// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
 const START_WITHIN: u64 = 30_000;
+/// A command may still be running this many milliseconds after it was sent.
 const COMMAND_LASTS: u64 = 5_000;
 const REPEATED_STEPS_MAX: usize = 16;
 
@@ -36,7 +37,7 @@ pub(crate) struct Plan {
     /// The call and the activity of the durable step at which it strikes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aimed_at: Option<(String, String)>,
-    /// Its storm is not simulated up to this time, but taken from the run before it. Those faults must not be counted again.
+    /// Up to this time, the storm comes from the snapshot of the previous run, which has already counted those faults.
     #[serde(default)]
     pub inherited: u64,
 }
