@@ -95,6 +95,13 @@ impl Lab<'_> {
         Ok(self.prove(plan, ran, wanted)?.unwrap_or(None))
     }
 
+    /// Makes the run of a finding again, which needs no second proof.
+    pub(crate) fn show_again(&self, plan: &Plan, rule: &Rule) -> Result<Option<Shown>, Stopped> {
+        let Ok(ran) = self.run(plan)? else { return Ok(None) };
+        let rule = ran.broken.iter().find(|it| it.is_like(rule)).cloned();
+        Ok(rule.map(|rule| Shown { plan: plan.clone(), rule, ran }))
+    }
+
     fn repeats(&self, plan: &Plan, rule: &Rule, (mut needed, mut left): (u64, u64)) -> Result<bool, Stopped> {
         while (1..=left).contains(&needed) {
             let other = self.run(&Plan { seed: plan.seed + left * SEED_STEP, ..plan.clone() })?;

@@ -74,6 +74,9 @@ pub struct Finding {
     pub(crate) disk_mode: String,
     /// Whether the shrunk run had the same digest in a replay. It is `None` until shrinking is complete.
     pub(crate) replays: Option<bool>,
+    /// A smaller plan without a proof, from which a shrinking that was stopped continues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    suspect: Option<Plan>,
 }
 
 /// Is called after each advance, with the index and the run of a finding that is new or has become smaller.
@@ -110,6 +113,7 @@ impl Finding {
             flags,
             disk_mode: ran.measurement.programs.iter().map(|it| it.disk_mode.clone()).collect(),
             replays: None,
+            suspect: None,
         }
     }
 
@@ -120,10 +124,10 @@ impl Finding {
 
     /// Returns the same finding with only the faults and settings that it needs.
     pub fn shrunk(&self, lab: &Lab<'_>) -> Result<Finding, Stopped> {
-        let Some(mut best) = lab.examine(&self.plan, &|other| other.is_like(&self.rule))? else {
+        let Some(mut best) = lab.show_again(&self.plan, &self.rule)? else {
             return Ok(self.clone());
         };
-        shrink(lab, &mut best).map(|()| Finding::new(&best, self.run, lab))
+        shrink(lab, &mut best, &mut None).map(|()| Finding::new(&best, self.run, lab))
     }
 
     /// Whether a run with this rule is probably the same bug.
@@ -266,14 +270,15 @@ impl Search {
     /// Returns false if the lab has stopped.
     fn shrink_findings(&mut self, lab: &Lab<'_>, keep: Keep<'_>) -> Result<bool, Error> {
         while let Some(at) = self.findings.iter().position(|finding| finding.replays.is_none()) {
-            let Finding { plan, rule, run, .. } = &self.findings[at];
-            let Ok(again) = lab.examine(plan, &|other| other.is_like(rule)) else { return Ok(false) };
+            let Finding { plan, rule, run, suspect, .. } = &self.findings[at];
+            let Ok(again) = lab.show_again(plan, rule) else { return Ok(false) };
             let Some(mut best) = again else {
                 self.findings[at].replays = Some(false);
                 continue;
             };
-            let replays = shrink(lab, &mut best).and_then(|()| lab.replays(&best)).ok();
-            self.findings[at] = Finding { replays, ..Finding::new(&best, *run, lab) };
+            let mut suspect = suspect.clone();
+            let replays = shrink(lab, &mut best, &mut suspect).and_then(|()| lab.replays(&best)).ok();
+            self.findings[at] = Finding { replays, suspect, ..Finding::new(&best, *run, lab) };
             keep(self, Some((at, &best)))?;
             if replays.is_none() {
                 return Ok(false);

@@ -4,32 +4,56 @@
 use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
+use crate::rules::{Proof, Rule};
 
 /// Tries a smaller plan, and returns it if it still shows the finding.
 type Attempt<'a> = &'a mut dyn FnMut(Plan) -> Result<Option<Plan>, Stopped>;
 
-/// Leaves the smallest proven run so far in `best`, also when it is stopped.
-pub(crate) fn shrink(lab: &Lab<'_>, best: &mut Shown) -> Result<(), Stopped> {
-    // A proof takes long runs or several seeds, so at first only the smallest plan gets one.
+/// Leaves the smallest proven run so far in `best`. If it is stopped, `suspect` has the smallest plan that still lacks its proof.
+pub(crate) fn shrink(lab: &Lab<'_>, best: &mut Shown, suspect: &mut Option<Plan>) -> Result<(), Stopped> {
     let rule = best.rule.clone();
-    let mut suspects =
-        |plan: Plan| Ok(lab.run(&plan)?.is_ok_and(|ran| ran.first_breaks(&rule)).then_some(plan));
-    let smallest = reduce(Plan { is_patient: false, ..best.plan.clone() }, &mut suspects)?;
+    // A short run may show only that the system is slow, where a patient one shows the finding.
+    let may_hide =
+        |it: &Rule| it.is_like(&rule) || matches!(it.name, RuleName::NoRecovery | RuleName::NotWhole);
+    let (mut rejected, mut hopeless) = (Vec::new(), Vec::new());
+    let first = suspect.clone().unwrap_or_else(|| Plan { is_patient: false, ..best.plan.clone() });
+    // A proof takes long runs or several seeds, so at first only the smallest plan gets one.
+    let mut suspects = |plan: Plan| {
+        if rejected.contains(&plan) {
+            return Ok(None);
+        }
+        match lab.run(&plan)? {
+            Ok(ran) if ran.first_breaks(&rule) => {
+                match rule.proof {
+                    Proof::AnyRun => *best = Shown { plan: plan.clone(), rule: ran.broken[0].clone(), ran },
+                    _ => *suspect = Some(plan.clone()),
+                }
+                return Ok(Some(plan));
+            }
+            Ok(ran) if ran.broken.iter().any(|it| may_hide(it) || it.name == RuleName::NoRestart) => {}
+            _ => hopeless.push(plan.clone()),
+        }
+        rejected.push(plan);
+        Ok(None)
+    };
+    let smallest = reduce(first, &mut suspects)?;
     let is_same = Plan { is_patient: best.plan.is_patient, ..smallest.clone() } == best.plan;
     let start = best.plan.clone();
     let mut proves = |plan: Plan| {
-        let is_slow = |name| matches!(name, RuleName::NoRecovery | RuleName::NotWhole);
         let plan = Plan { is_patient: false, restarted: Vec::new(), ..plan };
-        let shown = lab.examine(&plan, &|other| other.is_like(&rule) || is_slow(other.name))?;
-        Ok(shown.filter(|it| it.rule.is_like(&rule)).map(|shown| {
-            *best = shown;
-            best.plan.clone()
-        }))
+        if hopeless.contains(&plan) {
+            return Ok(None);
+        }
+        let Some(shown) = lab.examine(&plan, &may_hide)?.filter(|it| it.rule.is_like(&rule)) else {
+            hopeless.push(plan);
+            return Ok(None);
+        };
+        *best = shown;
+        Ok(Some(best.plan.clone()))
     };
-    if is_same && !start.is_patient || !is_same && proves(smallest)?.is_some() {
-        return Ok(());
-    }
-    reduce(start, &mut proves).map(drop)
+    let is_done = is_same && !start.is_patient || !is_same && proves(smallest)?.is_some();
+    *suspect = None;
+    if is_done { Ok(()) } else { reduce(start, &mut proves).map(drop) }
 }
 
 fn reduce(mut plan: Plan, attempt: Attempt<'_>) -> Result<Plan, Stopped> {
