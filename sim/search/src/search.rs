@@ -12,7 +12,7 @@ use crate::rules::Rule;
 use crate::shrink::shrink;
 use crate::subject::Subject;
 use crate::verdict::is_early_crash;
-use firedrill_engine::backends::{activity, binary};
+use firedrill_engine::backends::binary;
 use firedrill_engine::campaign::{Part, spread};
 use firedrill_engine::scenario::Scenario;
 use firedrill_reports::text::ms;
@@ -172,10 +172,8 @@ impl Search {
 
     /// Starts the real programs once and remembers their digests, so that other programs cannot continue this search.
     pub fn bind_to_programs(&mut self, scenario: &Scenario) {
-        let started =
-            activity::unless_stopped(|| binary::branch_measured(scenario, 1, Some(Default::default())));
-        let prints =
-            started.and_then(|(outcome, _)| outcome.records.programs).unwrap_or_default().fingerprints;
+        let (started, _) = binary::branch_measured(scenario, 1, Some(Default::default()));
+        let prints = started.records.programs.unwrap_or_default().fingerprints;
         let digests: String = BTreeSet::from_iter(prints.files.into_values()).into_iter().collect();
         self.inputs += &format!("-{:016x}", xxhash_rust::xxh3::xxh3_64(digests.as_bytes()));
     }
