@@ -16,6 +16,9 @@ use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
 const TEMPLATES_MAX: usize = 5_000;
+/// A fault makes any command fail for these reasons, so they say nothing about that command.
+const SILENCES: [&str; 3] =
+    ["no answer in time", "the node could not be reached", "the connection broke before an answer came"];
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Coverage {
@@ -26,7 +29,7 @@ pub(crate) struct Coverage {
     pub faults: BTreeMap<String, u64>,
     /// For each command that was tried, how often it succeeded.
     pub commands: BTreeMap<String, u64>,
-    /// For each command that has failed, the last reason.
+    /// For each command that a server has refused, the last reason.
     #[serde(default)]
     pub refusals: BTreeMap<String, String>,
     #[serde(default)]
@@ -82,7 +85,8 @@ impl Coverage {
                 reason.and_then(|why| fault.label.strip_suffix(&format!(" ({why})"))).unwrap_or(&fault.label);
             let count = match label.split_once(": ").filter(|_| fault.kind == "command") {
                 Some((_, words)) => {
-                    own.refusals.extend(reason.map(|why| (template(words), why.clone())));
+                    let refusal = reason.filter(|why| !SILENCES.contains(&why.as_str()));
+                    own.refusals.extend(refusal.map(|why| (template(words), why.clone())));
                     own.commands.entry(template(words))
                 }
                 None => own.faults.entry(fault.kind.clone()),

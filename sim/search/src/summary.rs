@@ -91,6 +91,24 @@ impl Search {
         lines
     }
 
+    fn lines_of_commands(&self) -> Vec<String> {
+        let failed = self.coverage.commands.iter().filter(|(_, times)| **times == 0);
+        let (mut lines, mut unanswered) = (Vec::new(), 0);
+        for (words, _) in failed {
+            match self.coverage.refusals.get(words) {
+                Some(why) => lines.push(format!("This command never succeeded: {words} ({why})")),
+                None => unanswered += 1,
+            }
+        }
+        lines.extend((unanswered > 0).then(|| {
+            format!(
+                "{} never got an answer, which a fault can cause. `--format json` lists all commands with their successes.",
+                plural(unanswered, "command")
+            )
+        }));
+        lines
+    }
+
     fn lines_of_coverage(&self) -> Vec<String> {
         let (coverage, steps) = (&self.coverage, &self.coverage.durable_steps);
         let unworkable = coverage.settings.iter().filter(|(_, [worked, _])| *worked == 0);
@@ -120,11 +138,7 @@ impl Search {
         let commands = plural(coverage.commands.values().sum(), "command");
         lines.extend(self.lines_of_promises());
         lines.push(format!("Injected: {}.", [faults, vec![commands]].concat().join(", ")));
-        let refused = coverage.commands.iter().filter(|(_, times)| **times == 0);
-        lines.extend(refused.map(|(words, _)| {
-            let why = coverage.refusals.get(words).map(|why| format!(" ({why})")).unwrap_or_default();
-            format!("This command never succeeded: {words}{why}")
-        }));
+        lines.extend(self.lines_of_commands());
         lines.extend(self.lines_of_coverage());
         lines.push(match coverage.templates.len() as u64 {
             0 => "Coverage: unknown, because no server has logged a line.".to_owned(),
