@@ -6,7 +6,8 @@ detection: down_after_milliseconds
 rejoins: 20
 # A failed attempt is repeated after two failover timeouts. TILT mode and `repl-timeout` can add 90 s.
 recovery: 2 * down_after_milliseconds + 4 * failover_timeout + 120
-failover: down_after_milliseconds + 4 * failover_timeout + 10 if replicas > 0 and sentinels > 2
+# The last event may take one sentinel away together with the primary.
+failover: down_after_milliseconds + 4 * failover_timeout + 10 if replicas > 0 and sentinels > 2 and (quorum | default(0, true)) < sentinels
 switchover: 15 if data_nodes > 1 and arbiters > 0
 faults:
   wiped_arbiter: sentinels > 2

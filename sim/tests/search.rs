@@ -36,6 +36,20 @@ fn a_finding_is_shrunk_and_fails_as_a_regression_test_until_the_bug_is_gone() {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_finding_keeps_the_setting_that_allows_its_command() {
+    let folder = folder("search-condition", &[]);
+    let command = "{target: arbiter, words: sentinel reset mymaster, when: replicas == 3}";
+    let rule = "{symptom: it is reset, expect: log /reset-master/ == 0}";
+    folder.write(
+        "search.yaml",
+        &format!("settings: {{replicas: [3]}}\ncommands: [{command}]\nrules: [{rule}]"),
+    );
+    let finding = &search(&folder, "--runs 30")["findings"][0];
+    assert_eq!((&finding["symptom"], &finding["settings"]), (&json!("it is reset"), &json!(["replicas 3"])));
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn neither_threads_nor_a_continuation_change_a_search() {
     let folder = folder("search-same", &["forgets_peers_on_switch"]);
     search(&folder, "--runs 24 --jobs 1 --out a");
@@ -135,6 +149,11 @@ fn mistakes_in_a_description_are_named() {
         ("durable: true\nrecovry: 5s", 65, "search.yaml:2"),
         ("recovery: 2 * ttl", 65, "cannot evaluate `2 * ttl`"),
         ("rules: [{symptom: s, expect: log /(/ == 0, after: failure}]", 65, "not a regular expression"),
+        (
+            "commands: [{target: data, words: a, failover: true, then: [{target: data, words: b}]}]",
+            65,
+            "cannot have `then`",
+        ),
         ("settings: {hz: [1]}", 6, "leaves out the setting `hz 1`"),
         ("commands: [{target: nobody, words: ping}]", 6, "leaves out the command `ping`"),
         ("digest: cksum", 6, "Left out: the field `digest`"),

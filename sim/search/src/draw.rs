@@ -126,6 +126,7 @@ impl Dice {
         let at_risk = RuleName::AT_RISK.iter().filter(|_| command.risky);
         let mut step = Step {
             breaks: command.breaks.iter().chain(at_risk).copied().collect(),
+            source: command.words.clone(),
             ..Step::new("command", &target, fields)
         };
         for next in &command.then {

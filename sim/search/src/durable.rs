@@ -273,9 +273,9 @@ impl Way {
             return recent;
         }
         // The role that the last command has named may belong to another node by now.
-        let on_node = recent
-            .last()
-            .filter(|it| !variant.nodes().any(|name| name == it.target()) && it.fields["each"] != true);
+        // A command for replicas could destroy the data of a primary, whereas a replica refuses what is meant for a primary.
+        let names_primary = |it: &&Step| it.target().starts_with("primar") && it.fields["each"] != true;
+        let on_node = recent.last().filter(names_primary);
         let mut on_node = on_node.filter(|it| it.then.is_empty()).cloned();
         on_node.iter_mut().for_each(|step| step.fields["target"] = self.node.as_str().into());
         let has_other_work = variant.starts_cheaply && !dice.one_in(4);

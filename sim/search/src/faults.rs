@@ -8,6 +8,10 @@ use serde_json::{Value, json};
 
 impl Kind {
     pub fn step(self, target: &str, variant: &Variant, dice: &mut Dice) -> Step {
+        Step { source: self.name(), ..self.details(target, variant, dice) }
+    }
+
+    fn details(self, target: &str, variant: &Variant, dice: &mut Dice) -> Step {
         // Only one arbiter ever loses its disk, so that a majority keeps its memory.
         let wiped = variant
             .arbiters
@@ -19,7 +23,10 @@ impl Kind {
             WipedArbiter if wiped.is_some() => ("crash", json!({ "data": "wiped" })),
             Crash | WipedArbiter => ("crash", json!({})),
             NameVanishes => ("crash", json!({ "name_vanishes": true })),
-            NewAddress => (*dice.pick(&["crash", "host_crash"]), json!({ "new_address": true })),
+            NewAddress => {
+                let loses_power = !dice.one_in(2) && variant.kinds.contains(&HostCrash);
+                (if loses_power { "host_crash" } else { "crash" }, json!({ "new_address": true }))
+            }
             HostCrash => ("host_crash", json!({})),
             Upgrade => return Step { lasts: 1_000, ..Step::new("upgrade", target, json!({})) },
             Terminate => ("terminate", json!({})),

@@ -103,8 +103,12 @@ impl Dice {
             return kind.step(&primary, variant, self);
         }
         // A majority of the arbiters remains. The machine of the primary may have another one, so only the two processes fail.
-        let kind = if matches!(kind, HostCrash | Cut) { Crash } else { kind };
-        kind.step(&format!("{primary}+{}", self.pick(&variant.arbiters)), variant, self)
+        let both = format!("{primary}+{}", self.pick(&variant.arbiters));
+        match kind {
+            HostCrash | Cut if kinds.contains(&Crash) => Crash.step(&both, variant, self),
+            HostCrash | Cut => kind.step(&primary, variant, self),
+            _ => kind.step(&both, variant, self),
+        }
     }
 
     fn manual_failover(&mut self, variant: &Variant, stops: &[Kind]) -> Vec<Step> {

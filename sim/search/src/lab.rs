@@ -106,6 +106,9 @@ impl<'a> Lab<'a> {
     pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, String>, Stopped> {
         self.unless_stopped(|| {
             let variant = self.subject.variant(&plan.settings)?;
+            if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
+                return Err(format!("these settings do not allow `{}`", step.source));
+            }
             let (rules, of_storm) = (
                 rules::of(plan, &variant),
                 rules::of(&Plan { finale: Vec::new(), ..plan.clone() }, &variant),

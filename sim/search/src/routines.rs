@@ -114,7 +114,9 @@ impl Dice {
             };
             for command in self.routine(variant, if are_cheap { 32 } else { 8 }, is_for_it) {
                 let mut step = Step { at: at + 1 + self.below(150), ..self.command(variant, command) };
-                step.fields["target"] = target.as_str().into();
+                if !command.each {
+                    step.fields["target"] = target.as_str().into();
+                }
                 steps.push(step);
             }
             at = steps.iter().map(Step::end).max()? + self.scale(200, 1_000);

@@ -20,6 +20,9 @@ pub(crate) struct Step {
     /// The commands that complete a procedure, with times from `at` on. Shrinking must not separate them from it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub then: Vec<Step>,
+    /// The kind of fault or the description's command from which it was drawn.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub source: String,
 }
 
 pub(crate) fn span(millis: u64) -> String {

@@ -2,6 +2,7 @@
 
 use crate::description::{Command, Description, OwnRule};
 use crate::kinds::Kind;
+use crate::step::Step;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, load_begins, load_text, merge, view_of};
 use firedrill_servers::formula::{Formula, Scope};
@@ -10,6 +11,8 @@ use std::collections::BTreeMap;
 
 /// The first roll call needs a write that is a second old, and a fault that came earlier would be delayed.
 const FIRST_ROLL_CALL: u64 = 2_200;
+/// The promised times allow for probes that are this many milliseconds apart.
+const USUAL_PROBES: u64 = 500;
 
 /// A system with certain settings. Times count in milliseconds.
 #[derive(Default)]
@@ -121,9 +124,12 @@ impl Variant {
         self.detection = needed("detection", &description.detection)?;
         self.rejoins = needed("rejoins", &description.rejoins)?;
         self.recovery = needed("recovery", &description.recovery)?;
-        self.failover = scope.millis(&description.failover)?;
-        self.switchover = scope.millis(&description.switchover)?;
-        self.interrupted_switchover = scope.millis(&description.interrupted_switchover)?;
+        // A gap lasts from one successful probe to the next, so rarer probes make it longer.
+        let blur = (scenario.probe.every.micros() / 1_000).saturating_sub(USUAL_PROBES);
+        let gap = |formula| scope.millis(formula).map(|time| time.map(|time| time + blur));
+        self.failover = gap(&description.failover)?;
+        self.switchover = gap(&description.switchover)?;
+        self.interrupted_switchover = gap(&description.interrupted_switchover)?;
         self.replicates_within = scope.millis(&description.replicates_within)?;
         self.is_durable = scope.holds(&description.durable)?;
         self.is_linearizable = scope.holds(&description.linearizable)? && has_reads;
@@ -139,6 +145,12 @@ impl Variant {
             self.kinds.extend(applies(&description.faults.get(kind).cloned())?.then_some(kind));
         }
         for command in &description.commands {
+            if (command.switchover || command.failover) && !command.then.is_empty() {
+                return Err(format!(
+                    "the command `{}` is timed as a switchover or a failover, so it cannot have `then`; put all its steps into `words`",
+                    command.words
+                ));
+            }
             let list = if command.failover { &mut self.manual_failovers } else { &mut self.commands };
             list.extend(command.applied(&applies)?.filter(|it| self.is_real || !it.is_built_in()));
         }
@@ -163,6 +175,18 @@ impl Variant {
             };
             self.base["probe"]["digest"] =
                 self.arguments.iter().fold(description.digest.clone(), first_value).into();
+        }
+    }
+
+    /// Whether the description allows this step with these settings, which may differ from those for which it was drawn.
+    pub fn allows(&self, step: &Step) -> bool {
+        let mut commands = self.commands.iter().chain(&self.manual_failovers);
+        match step.source.as_str() {
+            "" => true,
+            words if step.is_command() => {
+                commands.any(|it| it.words == words && it.then.len() == step.then.len())
+            }
+            kind => self.kinds.iter().any(|it| it.name() == kind),
         }
     }
 
