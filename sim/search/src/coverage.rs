@@ -74,7 +74,7 @@ impl Coverage {
                     let at = (seen.instant.at.0 / 1_000).checked_sub(*origin).filter(|at| {
                         plan.is_short_until(*at) && (plan.finale.is_empty() || *at <= plan.storm_ends())
                     });
-                    entry.way = at.map(|at| (plan.clone(), at));
+                    entry.way = at.map(|at| (plan.until(at), at));
                 }
             }
         }

@@ -61,6 +61,7 @@ impl Dice {
 
     /// Draws each order of magnitude equally often, since a race may need a millisecond and a timeout a minute.
     pub fn scale(&mut self, low: u64, high: u64) -> u64 {
+        let low = low.max(1);
         let from = low << self.below(u64::from((high.saturating_sub(1) / low).max(1).ilog2()) + 1);
         self.random.between(from, high.clamp(from, 2 * from))
     }

@@ -146,8 +146,8 @@ impl DurableSteps {
                 && ran.can_grow(plan)
                 && plan.is_short_until(at - ran.origin)
             {
-                point.way =
-                    Some(Way { plan: plan.clone(), at: at - ran.origin, node: member.name.clone(), down });
+                let at = at - ran.origin;
+                point.way = Some(Way { plan: plan.until(at), at, node: member.name.clone(), down });
             }
         }
         if let Some((call, activity)) = plan.aimed_at.clone().filter(|_| ran.has_met_triggers) {

@@ -126,7 +126,7 @@ impl<'a> Lab<'a> {
                 verdict::of(plan, rules, &self.subject.description.needs_operator, (&measurement, records))?;
             let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
             let planned = scenario.faults.len()
-                - if finale_began.is_some() { 0 } else { plan.finale.len().min(scenario.faults.len()) };
+                - if finale_began.is_some() { 0 } else { plan.faults_of_finale().min(scenario.faults.len()) };
             let (origin, has_met_triggers) = (variant.first_fault, began >= planned);
             Ok(Ran {
                 scenario,

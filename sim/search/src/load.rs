@@ -47,7 +47,9 @@ impl Dice {
                 let patch = json!({ "load": { "rate": "0.5/s" }, "probe": { "every": "2s" } });
                 settings.push(Setting { label: QUIET.to_owned(), patch });
             }
-            5 => settings.push(load("many clients", json!({ "clients": 6, "rate": "30/s" }))),
+            turn if turn == if prefers_quiet { 7 } else { 5 } => {
+                settings.push(load("many clients", json!({ "clients": 6, "rate": "30/s" })));
+            }
             // A read returns a whole list, so the elements of a list must stay smaller.
             6 => settings
                 .push(load("large values", json!({ "value": if has_registers { "40KiB" } else { "4KiB" } }))),

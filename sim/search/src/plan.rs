@@ -18,7 +18,7 @@ const MARGIN: u64 = 3_000;
 /// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
 const START_WITHIN: u64 = 30_000;
 /// A command may still be running this many milliseconds after it was sent.
-const COMMAND_LASTS: u64 = 5_000;
+pub(crate) const COMMAND_LASTS: u64 = 5_000;
 const REPEATED_STEPS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub(crate) struct Plan {
     pub finale: Vec<Step>,
     /// Whether the system gets all the time that it has promised. Most runs wait less, and are repeated if that was too short.
     pub is_patient: bool,
-    /// The servers that have exited by themselves. They are started again after the storm, as a supervisor would do it.
+    /// The servers that have exited by themselves. They are started again after all faults, as a supervisor would do it.
     pub restarted: Vec<String>,
     /// The time for which the run goes on when the system is whole at last. Some damage shows only at a periodic check.
     #[serde(default)]
@@ -62,6 +62,18 @@ impl Plan {
     /// Whether a strike at this time is affordable. It must repeat all steps before it.
     pub fn is_short_until(&self, at: u64) -> bool {
         self.storm.iter().filter(|step| step.at <= at).count() <= REPEATED_STEPS_MAX
+    }
+
+    /// Returns the part that a strike at this time repeats.
+    pub fn until(&self, at: u64) -> Plan {
+        let storm = self.storm.iter().filter(|step| step.at <= at).cloned().collect();
+        let (settings, restarted) = (self.settings.clone(), self.restarted.clone());
+        Plan { storm, settings, restarted, finale: Vec::new(), aimed_at: None, ..*self }
+    }
+
+    /// The restart of servers that have exited follows the finale, because the finale may be what made them exit.
+    pub fn faults_of_finale(&self) -> usize {
+        self.finale.len() + usize::from(!self.finale.is_empty() && !self.restarted.is_empty())
     }
 
     /// Whether a command of a procedure can set off a fault. The run then counts that command as done, although it was cut short.
@@ -105,9 +117,10 @@ impl Plan {
         }
     }
 
-    /// Lists its unusual faults. A finding that needs one of them cannot explain a run without it.
+    /// Lists its commands and its unusual faults. A finding that needs one of them cannot explain a run without it.
     pub fn ingredients(&self) -> BTreeSet<String> {
         let of_step = |step: &Step| match step.fault.as_str() {
+            "command" => Some(step.source.clone()).filter(|words| !words.is_empty()),
             "damage" | "upgrade" => Some(step.fault.clone()),
             "disk" if step.fields["harm"].as_str().is_some_and(|harm| harm != "stuck") => {
                 Some("disk error".to_owned())
@@ -143,11 +156,17 @@ impl Plan {
         let mut faults: Vec<Value> =
             self.storm.iter().flat_map(|step| step.written(variant.first_fault)).collect();
         let mut end = variant.first_fault + self.storm_ends();
+        let of_storm = faults.len();
+        let last_lasts;
+        (end, last_lasts) = self.add_finale(variant, &mut faults, end, wait);
         if !self.restarted.is_empty() {
             end += variant.rejoins;
-            faults.extend(Step::new("crash", &self.restarted.join("+"), json!({})).written(end));
+            let at = match variant.checks_whole && faults.len() > of_storm {
+                true => json!({ "on": "began", "plus": span(last_lasts + variant.rejoins) }),
+                false => span(end).into(),
+            };
+            faults.push(Step::new("crash", &self.restarted.join("+"), json!({})).starting_at(at));
         }
-        end = self.add_finale(variant, &mut faults, end, wait);
         let mut scenario = variant.base.clone();
         if !expect.iter().any(|text| text.contains("linearizable")) {
             scenario["linearizability_budget"] = 0.into();
@@ -166,13 +185,13 @@ impl Plan {
         checked(&scenario)
     }
 
-    /// Returns the latest time at which the finale ends, if the storm ends at `end`.
-    fn add_finale(&self, variant: &Variant, faults: &mut Vec<Value>, mut end: u64, wait: u64) -> u64 {
+    /// Returns the latest time at which the finale ends, if the storm ends at `end`, and the length of its last step.
+    fn add_finale(&self, variant: &Variant, faults: &mut Vec<Value>, mut end: u64, wait: u64) -> (u64, u64) {
         let gap = self.allowed_gap(variant);
         if gap.is_none() && self.kind_of_finale() != Some(Finale::Restart) {
-            return end;
+            return (end, 0);
         }
-        let (is_first, mut earlier) = (faults.is_empty(), None);
+        let (is_first, mut earlier, mut lasts) = (faults.is_empty(), None, 0);
         let origin = if is_first { end } else { end + wait };
         for step in &self.finale {
             // A primary that clients still reach serves them until it has noticed the cut, and only then does the gap begin.
@@ -187,9 +206,9 @@ impl Plan {
                 }
             };
             faults.push(step.starting_at(at));
-            end = end.max(origin + step.end());
+            (end, lasts) = (end.max(origin + step.end()), step.lasts);
         }
-        end
+        (end, lasts)
     }
 
     /// Returns the field `until_whole`, and the longest time for which it lets the load go on after the last fault.
@@ -209,7 +228,7 @@ impl Plan {
             _ => wait,
         };
         let mut fields = json!({ "within": span(within), "stays": span(stays) });
-        if gap > 0 && finale != Some(Finale::Switchover) {
+        if gap > 0 && finale != Some(Finale::Switchover) && self.restarted.is_empty() {
             let watches = match finale {
                 // An operator is faster than the other members, who may object when they notice the failure.
                 Some(Finale::ManualFailover) => 2 * variant.detection + 1_000,
@@ -237,6 +256,19 @@ mod tests {
         let trigger = || Some((json!({}), 2_000));
         assert!(strikes(10_999, trigger()));
         assert!(!strikes(10_999, None) && !strikes(1_000, trigger()) && !strikes(30_000, trigger()));
+    }
+
+    #[test]
+    fn a_finding_that_needs_a_command_does_not_explain_a_run_without_it() {
+        let with = |words: &[&str]| {
+            let step = |words: &&str| Step {
+                source: (*words).to_owned(),
+                ..Step::new("command", "data", json!({}))
+            };
+            Plan { storm: words.iter().map(step).collect(), ..Plan::default() }.ingredients()
+        };
+        assert!(with(&["compact"]).is_subset(&with(&["save", "compact"])));
+        assert!(!with(&["compact"]).is_subset(&with(&["save"])));
     }
 
     #[test]

@@ -58,7 +58,9 @@ impl Lab<'_> {
         let Some(rule) = ran.broken.first().cloned() else { return Ok(Ok(None)) };
         let mut next = plan.clone();
         if rule.name == RuleName::NoRestart {
-            next.finale.clear();
+            if ran.finale_began.is_none() {
+                next.finale.clear();
+            }
             next.restarted
                 .extend(exited(&ran.outcome.records).into_iter().filter(|it| !plan.restarted.contains(it)));
         }

@@ -88,7 +88,8 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
         add(own.after.is_none() || own.after == plan.occasion(), proof, Expectation, &own.expect, &own.symptom);
     }
     let may_stay_broken = plan.storm.iter().any(|step| step.breaks.contains(&NotWhole));
-    let Some(gap) = plan.allowed_gap(variant).filter(|_| !may_stay_broken) else { return rules };
+    // A restart of servers that have exited is the last fault, so the metrics below would describe that.
+    let Some(gap) = plan.allowed_gap(variant).filter(|_| !may_stay_broken && plan.restarted.is_empty()) else { return rules };
     let in_time = &format!("last_fault.write_gap <= {}", span(gap));
     match plan.kind_of_finale() {
         Some(Finale::Switchover) => {

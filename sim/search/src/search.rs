@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 const REASONS_MAX: usize = 10;
-/// One symptom can have several causes, which need different unusual faults.
+/// One symptom can have several causes, which need different commands or unusual faults.
 const FINDINGS_PER_SYMPTOM: usize = 3;
 
 /// The way in which plans are drawn. The benchmark compares the default with the others.
@@ -133,6 +133,11 @@ impl Finding {
     /// Whether a run with this rule is probably the same bug.
     pub(crate) fn explains(&self, rule: &Rule, plan: &Plan) -> bool {
         self.rule.is_like(rule) && self.plan.ingredients().is_subset(&plan.ingredients())
+    }
+
+    /// Whether a search that knows this finding would leave out the other one.
+    pub fn hides(&self, other: &Finding) -> bool {
+        self.explains(&other.rule, &other.plan)
     }
 
     pub fn title(&self) -> String {

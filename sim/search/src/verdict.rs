@@ -1,6 +1,6 @@
 //! Decides which rules a finished run has judged, and which of them it breaks.
 
-use crate::plan::Plan;
+use crate::plan::{COMMAND_LASTS, Plan};
 use crate::repairs::{self, Repair};
 use crate::rule_name::RuleName;
 use crate::rules::{DIGESTS, Proof, Rule};
@@ -30,7 +30,7 @@ pub(crate) fn finale_began(plan: &Plan, variant: &Variant, records: &Records) ->
         variant.first_fault + plan.storm.iter().map(|it| it.at + it.lasts).max().unwrap_or(0)
     };
     let began = records.journal.faults.iter().map(|it| it.began.at).filter(|at| *at < records.end).rev();
-    let last = began.map(|at| at.0 / 1_000).nth(plan.finale.len().checked_sub(1)?)?;
+    let last = began.map(|at| at.0 / 1_000).nth(plan.faults_of_finale().checked_sub(1)?)?;
     let was_whole = records
         .roll_calls
         .as_ref()
@@ -53,6 +53,19 @@ fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
             || label.split_once(MASK).is_some_and(|(before, _)| words.starts_with(before))
     };
     failed.any(|label| parts.clone().filter_map(Step::words).any(|words| shows(label, words)))
+}
+
+/// Whether a strike may have cut a command of a procedure short. It must then have stopped a node that had just got a command.
+fn has_struck_procedure(plan: &Plan, records: &Records) -> bool {
+    let (commands, faults): (Vec<_>, Vec<_>) =
+        records.journal.faults.iter().partition(|it| it.kind == "command");
+    let mut pairs = commands.iter().flat_map(|command| faults.iter().map(move |fault| (command, fault)));
+    plan.strikes_within_procedure()
+        && pairs.any(|(command, fault)| {
+            let after = fault.began.at.0.checked_sub(command.began.at.0);
+            after.is_some_and(|micros| micros / 1_000 <= COMMAND_LASTS)
+                && fault.targets.iter().any(|node| command.targets.contains(node))
+        })
 }
 
 /// Whether a run has proved nothing because a server crashed. A refused system call may be the cause, so that is no finding.
@@ -90,7 +103,7 @@ pub(crate) fn of(
     if let Some(why) = bad_start(run, records) {
         return Err(why);
     }
-    if has_open_procedure(plan, records) || plan.strikes_within_procedure() {
+    if has_open_procedure(plan, records) || has_struck_procedure(plan, records) {
         rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
     }
     // Among many faults some have no effect, which does not excuse the system.

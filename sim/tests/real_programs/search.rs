@@ -78,6 +78,23 @@ fn a_failed_assertion_of_the_antithesis_sdk_is_a_finding() {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_server_that_refuses_to_start_after_the_last_event_is_a_finding() {
+    let server = "firedrill node --role data --listen {{ ip }}:6379 --data /data --keep log-always";
+    // Only a power loss empties /dev/shm, so the kill with which the search restarts the server cannot cause this.
+    let check =
+        "[ -e lock -a ! -e /dev/shm/lock ] && echo stale lock && exit 1; touch lock /dev/shm/lock; sync";
+    let folder =
+        folder("search-last-event", &process(&json!({"command": format!("{check}; exec {server}")})));
+    let others = "crash pause terminate suspend cut partial_cut slow_link slow_disk disk_error clock dns name_vanishes reset ";
+    let times = "detection: 200ms\nrejoins: 2s\nrecovery: 3s\nfailover: 1s";
+    folder.write("search.yaml", &format!("{times}\nfaults: {{{}}}", others.replace(' ', ": false, ")));
+    // The second run has no storm.
+    let finding = folder.json("hunt system.json --real --bugs --runs 2 --format json")["findings"][0].take();
+    assert_eq!(finding["symptom"], "a server cannot start again: stale lock", "{finding}");
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn damage_changes_only_a_file_that_matches() {
     let script = r#"[ -e began ] || { yes | head -c 8192 | tee /data/table > /data/other; touch began; exit; }
         echo "table has $(wc -c < /data/table) bytes, $(cmp -l /data/table /data/other 2> /dev/null | wc -l) changed"

@@ -161,6 +161,13 @@ fn finds(
         used += began.elapsed() + lab.programs_cpu();
         let Some(new) = search.findings.get(known).filter(|_| used <= terms.budget) else { continue };
         let shown = if has_line { shows(bench, case, (&affected, new), terms)? } else { None };
+        // `hunt` shrinks each finding at once, and a shrunk finding hides more of the later ones.
+        let is_hidden = || {
+            let lab = Lab::new(&affected, 1, &|_| false);
+            let mut alike = search.findings[..known].iter().filter(|it| it.title() == new.title());
+            alike.any(|earlier| earlier.shrunk(&lab).is_ok_and(|it| it.hides(new)))
+        };
+        let shown = shown.filter(|_| !is_hidden());
         let (is_this_bug, new) = (shown.is_some(), shown.as_ref().unwrap_or(new));
         if is_this_bug {
             found = Some(new.title());
