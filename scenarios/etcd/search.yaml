@@ -66,8 +66,11 @@ commands:
   - {target: data, words: '{v3} etcdctl defrag'}
   - {target: data, words: '{v3} etcdctl snapshot save /tmp/backup.db'}
   - {target: data, words: '{v3} etcdctl endpoint hashkv && etcdctl alarm disarm'}
+  # This command connects twice, and the second time it refuses a user from the environment.
   - target: primary
-    words: '{v3} etcdctl move-leader $(etcdctl member list | grep " {node}," | cut -d, -f1)'
+    words: >-
+      {v3} id=$(etcdctl member list | grep " {node}," | cut -d, -f1);
+      env -u ETCDCTL_USER etcdctl move-leader ${ETCDCTL_USER:+--user=$ETCDCTL_USER} $id
     when: data_nodes > 1
   # A learner does not vote, so one that never starts leaves the quorum as it is.
   - target: data
@@ -86,8 +89,8 @@ background:
   - >-
     for api in v3 v3alpha; do curl -s http://127.0.0.1:2379/$api/watch
     -d '{"create_request": {"key": "aw==", "range_end": "bA==", "start_revision": {revision}} }' > /dev/null 2>&1 & done
-# `curl` starts faster than `etcdctl`, which is needed only with authentication, or if the release has another path for its gateway.
+# `curl` starts faster than `etcdctl`, which is needed only with authentication.
 digest: >-
-  all=$(curl -sf http://127.0.0.1:2379/v3/kv/range -d '{"key": "AA==", "range_end": "AA==", "serializable": true}' 2> /dev/null) &&
-  echo "$all" | sed 's/ //g; s/"\(member_id\|raft_term\)":"[0-9]*"//g' | md5sum && exit;
+  for api in v3 v3beta v3alpha; do all=$(curl -sf http://127.0.0.1:2379/$api/kv/range -d '{"key": "AA==", "range_end": "AA==", "serializable": true}' 2> /dev/null) &&
+  echo "$all" | sed 's/ //g; s/"\(member_id\|raft_term\)":"[0-9]*"//g' | md5sum && exit; done;
   {v3} all=$(etcdctl get "" --from-key --consistency=s -w fields) && echo "$all" | grep -v 'MemberID\|RaftTerm' | md5sum
