@@ -246,6 +246,9 @@ impl Linux {
             Err(Halt::Done) => return Ok(if self.threads.contains_key(id) { Next::Run } else { Next::Rest }),
         };
         self.trace_call(&call, result);
+        if result == -i64::from(rustix::io::Errno::NOENT.raw_os_error()) {
+            self.unlist_durable_step(&call);
+        }
         if self.stops_after(&call) {
             self.supervisor.page.set(field::CALLS_LEFT, 0);
         }

@@ -55,7 +55,10 @@ impl Linux {
                 return Ok(0);
             }
             self.begin_request(call, Request::Sync, Some(inode));
-            self.cover(call, scope, Some(id))?;
+            self.cover(call, scope.clone(), Some(id))?;
+            if self.durable_steps.is_some() && !self.storage(call.node).volume(inode).has_changes(&scope) {
+                self.unlist_durable_step(call);
+            }
         }
         self.await_device(call)
     }

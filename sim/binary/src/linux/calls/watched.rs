@@ -26,19 +26,31 @@ impl Linux {
 
     /// Unlike a watch, this does not change the run.
     fn list_durable_step(&mut self, call: &Call) {
-        use Sysno::{
-            fdatasync, fsync, ftruncate, rename, renameat, renameat2, rmdir, truncate, unlink, unlinkat,
-        };
-        if self.durable_steps.as_ref().is_some_and(|steps| steps.len() < DURABLE_STEPS_MAX)
-            && let Some(
-                fsync | fdatasync | rename | renameat | renameat2 | unlink | unlinkat | rmdir | truncate
-                | ftruncate,
-            ) = Sysno::new(call.number as usize)
-            && let Some((family, path)) = self.family_and_subject(call)
-        {
+        if let Some((family, path)) = self.as_durable_step(call) {
             let at = Duration::from_nanos(self.now.saturating_sub(self.origin));
             let step = DurableStep { at, node: call.node, call: family, path: path.into() };
             self.durable_steps.iter_mut().for_each(|steps| steps.push(step.clone()));
+        }
+    }
+
+    /// Takes back a call that has changed nothing. A crash there leaves the same files as one at the step before it.
+    pub(in crate::linux) fn unlist_durable_step(&mut self, call: &Call) {
+        if let Some((family, path)) = self.as_durable_step(call)
+            && let Some(steps) = &mut self.durable_steps
+        {
+            steps.pop_if(|last| (last.node, last.call, &*last.path) == (call.node, family, &*path));
+        }
+    }
+
+    fn as_durable_step(&self, call: &Call) -> Option<(Syscall, String)> {
+        use Sysno::{
+            fdatasync, fsync, ftruncate, rename, renameat, renameat2, rmdir, truncate, unlink, unlinkat,
+        };
+        self.durable_steps.as_ref().filter(|steps| steps.len() < DURABLE_STEPS_MAX)?;
+        match Sysno::new(call.number as usize)? {
+            fsync | fdatasync | rename | renameat | renameat2 | unlink | unlinkat | rmdir | truncate
+            | ftruncate => self.family_and_subject(call),
+            _ => None,
         }
     }
 

@@ -144,6 +144,10 @@ impl History {
         self.layout_changed.max(if with_inode { self.inode_changed } else { 0 })
     }
 
+    pub(super) fn has_changes(&self) -> bool {
+        !self.pages.is_empty() || !self.resizes.is_empty()
+    }
+
     pub(super) fn has_delayed_blocks(&self) -> bool {
         self.has_delayed_blocks
     }

@@ -309,6 +309,17 @@ impl Volume {
         self.names.take_stored()
     }
 
+    /// Whether the file or the folder has a change that a power loss could still take back.
+    pub fn has_changes(&self, scope: &Scope) -> bool {
+        match scope {
+            Scope::File(file, _) | Scope::Data(file, _) => {
+                self.files.get(file).is_some_and(History::has_changes)
+            }
+            Scope::Folder(folder) => self.names.has_changes_in(*folder),
+            Scope::Everything => true,
+        }
+    }
+
     /// Begins a sync. If it `fails`, its pages count as clean from now on, although the device does not have them.
     pub fn begin_sync(&mut self, scope: Scope, fails: bool) -> Pending {
         let stamp = self.stamp();

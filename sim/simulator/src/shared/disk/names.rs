@@ -36,6 +36,10 @@ impl Names {
         self.unsynced.iter().map(|(stamp, _)| *stamp)
     }
 
+    pub(super) fn has_changes_in(&self, folder: u64) -> bool {
+        self.unsynced.iter().flat_map(|(_, places)| places).any(|place| place.folder == Some(folder))
+    }
+
     pub(super) fn take_stored(&mut self) -> Vec<Stamp> {
         std::mem::take(&mut self.stored)
     }

@@ -482,3 +482,69 @@ fn all_that_was_promised_survives_any_sequence_of_calls_in_both_modes() {
         promises.check(&it, &story);
     }
 }
+
+/// A file that knows where its zeros end, and counts its reads.
+struct Sparse(Vec<u8>, usize);
+
+impl Cache for Sparse {
+    fn length(&self) -> u64 {
+        self.0.length()
+    }
+
+    fn read(&mut self, offset: u64, limit: usize) -> io::Result<Vec<u8>> {
+        self.1 += 1;
+        Cache::read(&mut self.0, offset, limit)
+    }
+
+    fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        Cache::write(&mut self.0, offset, bytes)
+    }
+
+    fn resize(&mut self, length: u64) -> io::Result<()> {
+        Cache::resize(&mut self.0, length)
+    }
+
+    fn end_of_hole(&mut self, offset: u64) -> io::Result<u64> {
+        Ok(offset + self.0[offset as usize..].iter().take_while(|byte| **byte == 0).count() as u64)
+    }
+}
+
+#[test]
+fn a_truncation_skips_holes_and_can_still_be_taken_back() {
+    let truncated = |mode, file: &mut dyn Cache, seed| {
+        let mut volume = Volume::new(mode);
+        volume.allocate(DATA, file, 0..64 * PAGE);
+        volume.write(DATA, file, 20 * PAGE, &[0; 9]).unwrap();
+        volume.resize(DATA, file, 7).unwrap();
+        let mut files = [(DATA, &mut *file as &mut dyn Cache)].into_iter();
+        volume.lose_power(&mut files, &mut stream(seed, 0, 0, 0)).unwrap();
+    };
+    let mut bytes = vec![0; 64 * PAGE as usize];
+    for page in [0, 20, 40] {
+        bytes[page * PAGE as usize + 8] = b'o';
+    }
+    let mut has_returned = false;
+    for (mode, seed) in MODES.into_iter().flat_map(|mode| (0..20).map(move |seed| (mode, seed))) {
+        let (mut plain, mut sparse) = (bytes.clone(), Sparse(bytes.clone(), 0));
+        truncated(mode, &mut plain, seed);
+        truncated(mode, &mut sparse, seed);
+        assert!(plain == sparse.0 && sparse.1 < 16, "{mode:?}, seed {seed}: {} reads", sparse.1);
+        has_returned |= sparse.0 == bytes;
+    }
+    assert!(has_returned);
+}
+
+#[test]
+fn only_a_file_or_a_folder_that_has_changed_since_its_sync_has_changes() {
+    for mode in MODES {
+        let mut it = Machine::new(mode);
+        let scopes =
+            [Scope::File(DATA, WHOLE), Scope::Folder(7), Scope::File(OTHER, WHOLE), Scope::Folder(8)];
+        let changed = |it: &Machine| scopes.each_ref().map(|scope| it.volume.has_changes(scope));
+        it.write(DATA, 0, b"x");
+        it.change(&[((7, b'a'), Some(DATA))]);
+        assert_eq!(changed(&it), [true, true, false, false]);
+        scopes[..2].iter().for_each(|scope| it.sync(scope.clone()));
+        assert_eq!(changed(&it), [false; 4]);
+    }
+}
