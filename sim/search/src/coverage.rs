@@ -17,8 +17,13 @@ use std::collections::BTreeMap;
 /// A server that logs random words would otherwise fill the memory.
 const TEMPLATES_MAX: usize = 5_000;
 /// A fault makes any command fail for these reasons, so they say nothing about that command.
-const SILENCES: [&str; 3] =
-    ["no answer in time", "the node could not be reached", "the connection broke before an answer came"];
+const SILENCES: [&str; 5] = [
+    "no answer in time",
+    "the node could not be reached",
+    "the connection broke before an answer came",
+    "there was no such node",
+    "refused: signal 9",
+];
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Coverage {
@@ -85,7 +90,8 @@ impl Coverage {
                 reason.and_then(|why| fault.label.strip_suffix(&format!(" ({why})"))).unwrap_or(&fault.label);
             let count = match label.split_once(": ").filter(|_| fault.kind == "command") {
                 Some((_, words)) => {
-                    let refusal = reason.filter(|why| !SILENCES.contains(&why.as_str()));
+                    let words = plan.source_of(words);
+                    let refusal = reason.filter(|why| !SILENCES.iter().any(|it| why.starts_with(it)));
                     own.refusals.extend(refusal.map(|why| (template(words), why.clone())));
                     own.commands.entry(template(words))
                 }

@@ -70,12 +70,15 @@ fn down_at(records: &Records, at: u64) -> Vec<String> {
 }
 
 /// Returns the events that change what a node does, each with its time in milliseconds. A role is `None` if it stays.
-fn activities(records: &Records, node: usize) -> Vec<(u64, String, Option<bool>)> {
+fn activities(plan: &Plan, records: &Records, node: usize) -> Vec<(u64, String, Option<bool>)> {
     let is_it = |index: u16| usize::from(index) == node;
     let mut all = Vec::new();
     for fault in &records.journal.faults {
-        let words =
-            fault.label.split_once(": ").filter(|_| fault.kind == "command").map(|(_, words)| gist(words));
+        let words = fault
+            .label
+            .split_once(": ")
+            .filter(|_| fault.kind == "command")
+            .map(|(_, words)| gist(plan.source_of(words)));
         match words {
             Some(words) if fault.targets.iter().any(|it| is_it(it.0)) => all.push((fault.began, words, None)),
             Some(_) => all.push((fault.began, "a command on another node".to_owned(), None)),
@@ -122,7 +125,8 @@ fn name_of(call: Syscall) -> &'static str {
 impl DurableSteps {
     pub fn of(plan: &Plan, ran: &Ran) -> DurableSteps {
         let (mut own, records) = (DurableSteps::default(), &ran.outcome.records);
-        let events = Vec::from_iter((0..records.topology.nodes.len()).map(|node| activities(records, node)));
+        let events =
+            Vec::from_iter((0..records.topology.nodes.len()).map(|node| activities(plan, records, node)));
         // A strike replaces the finale, and needs the load to go on.
         let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe);
         let until = ran.finale_began.or(last_probe.map(|it| it.invoked.at.0 / 1_000)).unwrap_or(0);
@@ -140,11 +144,14 @@ impl DurableSteps {
             let of_path = own.0.entry(format!("{} {}", name_of(*call), path_template(path))).or_default();
             let down = Vec::from_iter(down_at(records, at).into_iter().filter(|it| *it != member.name));
             let activity = activity_at(&events[*node], at) + if down.is_empty() { "" } else { DEGRADED };
+            // The rarest steps often come late in a long storm, so each path gets one way however long that is.
+            let is_affordable = of_path.values().all(|it| it.way.is_none())
+                || plan.is_short_until(at.saturating_sub(ran.origin));
             let point = of_path.entry(activity).or_insert(Point { runs: 1, ..Point::default() });
             if point.way.is_none()
                 && (ran.origin + WATCH_LEAD..until).contains(&at)
                 && ran.can_grow(plan)
-                && plan.is_short_until(at - ran.origin)
+                && is_affordable
             {
                 let at = at - ran.origin;
                 point.way = Some(Way { plan: plan.until(at), at, node: member.name.clone(), down });
@@ -163,17 +170,21 @@ impl DurableSteps {
             points.into_iter().map(move |(activity, it)| (call.clone(), activity, it))
         }) {
             let is_new = self.0.get(&call).is_none_or(|points| !points.contains_key(&activity));
-            if is_new && known >= POINTS_MAX {
+            // A new path tells more than a further activity at a known one.
+            if is_new && known >= if self.0.contains_key(&call) { POINTS_MAX } else { 2 * POINTS_MAX } {
                 continue;
             }
             known += usize::from(is_new);
-            let point = self.0.entry(call).or_default().entry(activity).or_default();
+            let of_path = self.0.entry(call).or_default();
+            let has_way = of_path.values().any(|it| it.way.is_some());
+            let point = of_path.entry(activity).or_default();
             (point.runs, point.strikes, point.hits) =
                 (point.runs + new.runs, point.strikes + new.strikes, point.hits + new.hits);
             // The start of a recent run still has its snapshot.
             let is_as_good =
                 |way: &Way| point.way.as_ref().is_none_or(|old| way.at <= old.at + ACTIVITY_LASTS);
-            point.way = new.way.filter(is_as_good).or(point.way.take());
+            let is_affordable = |way: &Way| !has_way || way.plan.is_short_until(way.at);
+            point.way = new.way.filter(is_affordable).filter(is_as_good).or(point.way.take());
         }
         known > before
     }

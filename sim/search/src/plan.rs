@@ -59,9 +59,16 @@ impl Plan {
         self.storm.iter().map(Step::end).max().unwrap_or(0)
     }
 
-    /// Whether a strike at this time is affordable. It must repeat all steps before it.
+    /// Whether a strike at this time is cheap. It must repeat all steps before it.
     pub fn is_short_until(&self, at: u64) -> bool {
         self.storm.iter().filter(|step| step.at <= at).count() <= REPEATED_STEPS_MAX
+    }
+
+    /// Returns the description's words for a command in a run's records, which are the same for all its arguments.
+    pub fn source_of<'a>(&'a self, label: &'a str) -> &'a str {
+        let steps = self.steps().flat_map(|step| [step].into_iter().chain(&step.then));
+        let sent = steps.filter(|step| step.is_shown_by(label) && !step.source.is_empty());
+        sent.max_by_key(|step| step.words().map(str::len)).map_or(label, |step| &step.source)
     }
 
     /// Returns the part that a strike at this time repeats.

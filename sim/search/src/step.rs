@@ -2,6 +2,7 @@
 
 use crate::rule_name::RuleName;
 use firedrill_engine::scenario::merge;
+use firedrill_secrets::MASK;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -54,6 +55,14 @@ impl Step {
 
     pub fn words(&self) -> Option<&str> {
         self.fields["words"].as_str()
+    }
+
+    /// Whether it is the command of this label, which hides passwords and may end with the reason for a failure.
+    pub fn is_shown_by(&self, label: &str) -> bool {
+        self.words().is_some_and(|words| {
+            label.starts_with(words)
+                || label.split_once(MASK).is_some_and(|(before, _)| words.starts_with(before))
+        })
     }
 
     pub fn target(&self) -> &str {

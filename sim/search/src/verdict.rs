@@ -4,12 +4,10 @@ use crate::plan::{COMMAND_LASTS, Plan};
 use crate::repairs::{self, Repair};
 use crate::rule_name::RuleName;
 use crate::rules::{DIGESTS, Proof, Rule};
-use crate::step::Step;
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::Records;
-use firedrill_secrets::MASK;
 
 /// Begins the reason of a run that proves nothing.
 pub(crate) const NOT_WHOLE_AT_START: &str = "the system was not whole before any fault: ";
@@ -47,12 +45,7 @@ fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
     let parts = plan.storm.iter().flat_map(|step| {
         step.then.iter().chain((step.fields["each"] == true && !step.then.is_empty()).then_some(step))
     });
-    // A label hides passwords, and may end with the reason for the failure.
-    let shows = |label: &str, words: &str| {
-        label.starts_with(words)
-            || label.split_once(MASK).is_some_and(|(before, _)| words.starts_with(before))
-    };
-    failed.any(|label| parts.clone().filter_map(Step::words).any(|words| shows(label, words)))
+    failed.any(|label| parts.clone().any(|step| step.is_shown_by(label)))
 }
 
 /// Whether a strike may have cut a command of a procedure short. It must then have stopped a node that had just got a command.
