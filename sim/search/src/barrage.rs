@@ -22,9 +22,11 @@ impl Dice {
         let weighted = Vec::from_iter(allowed.flat_map(|kind| vec![kind; kind.weight()]));
         let mild = Vec::from_iter(weighted.iter().copied().filter(|it| !it.restarts()));
         let (kinds, mild) = (self.some(&weighted, 3), self.some(&mild, 3));
-        let commands = Vec::from_iter(variant.commands.iter().filter(|it| it.is_harmless()));
         // A survey draws from all commands, and follows each with a fault. Other storms repeat a few commands, which build on each other.
         let is_survey = variant.starts_cheaply && self.one_in(3);
+        // A run with one risky command checks no more than a run with many.
+        let takes_risks = is_survey && self.one_in(3);
+        let commands = Vec::from_iter(variant.commands.iter().filter(|it| takes_risks || it.is_harmless()));
         let commands = if is_survey { Vec::from_iter(&commands) } else { self.some(&commands, 8) };
         let rounds_per_command = if is_survey {
             1

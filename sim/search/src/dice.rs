@@ -13,6 +13,8 @@ pub(crate) struct Dice {
     pub favourite: u64,
     /// Whether storms are kept short.
     pub is_frugal: bool,
+    /// Whether each list of numbers gives its last value, which is the largest.
+    pub is_extreme: bool,
     /// The number of the plan plus an offset from the search's seed. Without it, `pick_in_turn` picks at random.
     pub turn: Option<u64>,
 }
@@ -20,7 +22,13 @@ pub(crate) struct Dice {
 impl Dice {
     pub fn new(seed: u64, purpose: u16, number: u64) -> Dice {
         let mut random = stream(seed, purpose, number as u32, (number >> 32) as u32);
-        Dice { favourite: random.between(0, u32::MAX.into()), random, is_frugal: false, turn: None }
+        Dice {
+            favourite: random.between(0, u32::MAX.into()),
+            random,
+            is_frugal: false,
+            is_extreme: false,
+            turn: None,
+        }
     }
 
     /// Takes the favourite from the seed of a plan, so that the steps which are added to that plan later have the same.

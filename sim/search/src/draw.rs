@@ -101,7 +101,12 @@ impl Dice {
             let known = part.split_once('}').filter(|_| depth > 0 && !filled.ends_with('$'));
             match known.and_then(|(name, rest)| Some((variant.arguments.get(name)?, rest))) {
                 Some((values, rest)) => {
-                    let value = self.pick(values);
+                    let is_size = values[0].parse::<u64>().is_ok();
+                    let value = if self.is_extreme && is_size {
+                        &values[values.len() - 1]
+                    } else {
+                        self.pick(values)
+                    };
                     filled.extend([&self.fill_in_within(value, variant, depth - 1), rest]);
                 }
                 None => filled.extend(["{", part]),
@@ -215,6 +220,23 @@ impl Dice {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn extreme_commands_have_the_largest_sizes_and_any_other_words() {
+        let argument = |name: &str, values: [&str; 2]| (name.to_owned(), values.map(String::from).into());
+        let arguments =
+            [argument("size", ["1", "{large}"]), argument("large", ["8", "9"]), argument("verb", ["a", "b"])];
+        let variant = Variant { arguments: arguments.into(), ..Variant::default() };
+        let fill = |number| {
+            let mut dice = Dice::new(1, 0, number);
+            dice.is_extreme = true;
+            dice.fill_in("{verb} {size}", &variant)
+        };
+        assert_eq!(
+            std::collections::BTreeSet::from_iter((0..20).map(fill)),
+            ["a 9", "b 9"].map(String::from).into()
+        );
+    }
 
     #[test]
     fn only_the_names_of_arguments_are_replaced() {

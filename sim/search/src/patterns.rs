@@ -123,6 +123,8 @@ impl Dice {
             !it.switchover && !it.risky && ["data", "primary", "primaries"].contains(&&*it.target)
         };
         let commands = self.routine(variant, 12, is_for_primary);
+        // Only a replica that has missed very much needs a full copy.
+        self.is_extreme = self.one_in(2);
         for (command, turn) in commands.iter().zip(1..) {
             let mut step = Step {
                 at: begins + turn * lasts / (commands.len() as u64 + 2),
@@ -133,6 +135,7 @@ impl Dice {
             }
             steps.push(step);
         }
+        self.is_extreme = false;
         Some(steps)
     }
 
