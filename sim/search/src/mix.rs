@@ -5,6 +5,7 @@ use crate::lab::SEED_STEP;
 use crate::load::settings_of_start;
 use crate::plan::Plan;
 use crate::search::{Search, Strategy};
+use crate::setting::STRICT_DISK;
 use crate::subject::Subject;
 
 /// This many runs in a row have the same settings, so that real servers start once for all of them.
@@ -51,6 +52,12 @@ impl Search {
             plan.settings =
                 settings_of_start(&subject.settings, self.seed, of_all_parts(number / RUNS_PER_START));
             plan.settings.retain(|setting| self.coverage.is_worth_trying(setting, &mut of_start));
+            // A server that needs more than POSIX promises shows that again and again, and each symptom costs a proof and a shrinking.
+            let of_disk =
+                self.findings.iter().filter(|it| it.plan.ingredients().contains(STRICT_DISK)).count();
+            if of_disk > 0 && !of_start.one_in(2 * of_disk as u64) {
+                plan.settings.retain(|setting| setting.label != STRICT_DISK);
+            }
         }
         // The run reports settings that contradict each other.
         let Ok(mut variant) = subject.variant(&plan.settings) else { return vec![plan] };
