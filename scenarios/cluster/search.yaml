@@ -39,6 +39,8 @@ settings:
     - {network: {latency: {p50: 60ms, p99: 100ms}}}
   uneven latency, with a timeout that allows for it:
     - {network: {latency: {p50: 50ms, p99: 400ms}}, system: {cluster: {cluster-node-timeout: 5s}}}
+arguments:
+  state: [importing, migrating, node]
 commands:
   - {target: replica, words: 'redis: cluster failover', switchover: true}
   - {target: replica, words: 'redis: cluster failover force'}
@@ -51,6 +53,11 @@ commands:
   - {target: data, words: 'redis: config set cluster-announce-hostname name-{count}'}
   - {target: replica, words: 'redis: cluster reset soft; cluster meet {node} 7000', risky: true}
   - {target: primary, words: 'redis: cluster delslots {count}; cluster addslots {count}', risky: true}
+  - {target: data, words: 'redis: cluster flushslots; cluster reset hard', risky: true}
+  # Firedrill replaces the name of a node with its id in these.
+  - {target: data, words: 'cluster forget {node}', risky: true}
+  - {target: data, words: 'cluster replicate {node}', risky: true}
+  - {target: primary, words: 'cluster setslot {count} {state} {node}', risky: true}
   # The model knows only these.
   - {target: replica, words: cluster failover, switchover: true, when: not real}
   - {target: replica, words: cluster failover force, when: not real}

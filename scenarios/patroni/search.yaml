@@ -25,13 +25,17 @@ settings:
     - {set_up: "printf '\\ntags: {clonefrom: true, replicatefrom: db-{{ number - 1 }}}\\n' >> patroni.yml"}
   the third API of etcd:
     - {set_up: "sed -i 's/^etcd:/etcd3:/' patroni.yml"}
+arguments:
+  mode: [fast, immediate]
+  change: [-p work_mem=8MB, -p wal_keep_size=64MB, -s master_stop_timeout=5]
 commands:
+  - {target: data, words: 'pg_ctl stop --pgdata=postgres --no-wait --mode={mode}', when: not containers}
   - {target: primary, words: patronictl -c patroni.yml switchover --force, switchover: true, when: not containers}
   - {target: data, words: 'patronictl -c patroni.yml restart drill {node} --force', when: not containers}
   - {target: data, words: patronictl -c patroni.yml reload drill --force, when: not containers}
   - {target: data, words: 'patronictl -c patroni.yml reinit drill {node} --force', when: not containers, breaks: [lost_writes, no_recovery, not_whole]}
   - {target: data, words: 'patronictl -c patroni.yml failover --candidate {node} --force', when: not containers, breaks: [lost_writes, split_brain]}
-  - {target: data, words: patronictl -c patroni.yml edit-config --force -p work_mem=8MB, when: not containers}
+  - {target: data, words: 'patronictl -c patroni.yml edit-config --force {change}', when: not containers}
   - target: data
     words: patronictl -c patroni.yml pause
     when: not containers

@@ -51,6 +51,9 @@ commands:
   - {target: arbiter, words: 'redis: sentinel set {group} parallel-syncs {count}', when: arbiters > 0}
   # A sentinel that has forgotten the others can count a majority alone.
   - {target: arbiter, words: 'redis: sentinel reset {group}', when: arbiters > 0, risky: true}
+  - {target: arbiter, words: 'redis: sentinel set {group} down-after-milliseconds {millis}', when: arbiters > 0, risky: true}
+  - {target: arbiter, words: 'redis: sentinel remove {group}; sentinel monitor {group} {node} 6379 2', when: arbiters > 0, risky: true}
+  - {target: arbiter, words: 'redis: client kill type normal; sentinel ckquorum {group}; sentinel info-cache {group}', when: arbiters > 0}
   - {target: data, words: 'redis: config set replica-priority {count}'}
   - {target: replica, words: 'redis: replicaof no one', breaks: [switchover, failover]}
   - {target: data, words: 'redis: replicaof {node} 6379', risky: true}

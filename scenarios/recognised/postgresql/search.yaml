@@ -24,6 +24,18 @@ arguments:
   index: [btree (id), hash (id), brin (id), 'gin ((array[id]))', 'gist (int4range(id, id + 1))', 'spgist (int4range(id, id + 1))']
   rewrite: [vacuum other, vacuum full other, vacuum freeze, reindex table other, truncate other, alter table other set unlogged; alter table other set logged]
   end: [commit, rollback]
+  statement:
+    - select setval('other_id_seq', {rows}); alter sequence other_id_seq restart
+    - do \$\$ begin for n in 1..100 loop begin insert into other default values; exception when others then end; end loop; end \$\$
+    - select lo_from_bytea(0, repeat('x', {size})::bytea); select lo_unlink(min(oid)) from pg_largeobject_metadata
+    - create temporary table brief as select generate_series(1, {rows}); create unlogged table if not exists loose as table brief
+    - drop materialized view if exists summary; create materialized view summary as select {rows}; refresh materialized view summary
+    - alter table other alter id type bigint; analyze other
+    - vacuum full pg_class
+    - notify news; lock other; select pg_sleep(1)
+  helper: [checkpointer, background writer, walwriter, walsender, walreceiver, startup, autovacuum launcher]
+  # If the server has no such process, the command fails.
+  pid: ['$({sql} -c "select min(pid) from pg_stat_activity where backend_type = ''{helper}''")']
 commands:
   - {target: primary, words: '{other} -c "insert into other (value) select repeat(md5(n::text), 10) from generate_series(1, {rows}) n"'}
   - {target: primary, words: '{other} -c "update other set value = id; delete from other where id % 3 = 0"'}
@@ -37,11 +49,17 @@ commands:
   - {target: primary, words: '{sql} -c "{end} prepared ''one''"'}
   - {target: primary, words: '{sql} -c "select pg_logical_emit_message(true, ''large'', repeat(''x'', {size}))"'}
   - {target: primary, words: '{other} -c "{rewrite}"'}
+  - {target: primary, words: '{other} -c "{statement}"'}
   - {target: primary, words: '{sql} -c "drop table if exists other"'}
   - {target: primary, words: '{sql} -c "drop database if exists second" -c "create database second"'}
   - {target: primary, words: '{sql} -c "select pg_switch_wal()"'}
   - {target: data, words: '{sql} -c checkpoint'}
   - {target: data, words: '{sql} -c "select pg_create_physical_replication_slot(''spare'', true, true), pg_sleep(1)"'}
+  - {target: primary, words: '{sql} -c "select pg_create_logical_replication_slot(''changes'', ''pgoutput'', true), pg_sleep(1)"'}
+  - {target: data, words: '{sql} -c "alter system set work_mem = 8192" -c "select pg_reload_conf()"'}
+  # The kernel kills one process when memory is short, and the server then recovers without a restart of its first process.
+  - {target: data, words: 'kill -KILL {pid}'}
+  - {target: data, words: 'pid={pid}; kill -STOP $pid && (sleep 3; kill -CONT $pid) > /dev/null 2>&1 &'}
   - {target: primary, words: '{sql} -c "select pg_terminate_backend(pid) from pg_stat_replication"'}
   - {target: replica, words: '{sql} -c "begin isolation level repeatable read; select count(*) from other; select pg_sleep(2)"'}
   - {target: replica, words: '{sql} -c "select pg_wal_replay_pause(), pg_sleep(1)" -c "select pg_wal_replay_resume()"', breaks: [not_whole, divergence]}
