@@ -135,7 +135,7 @@ fn telling_line(crash: &Crash) -> Option<&String> {
 /// Many servers log their orderly end after the error that has caused it.
 fn last_complaint(crash: &Crash) -> Option<&String> {
     let with = |word: &str| crash.last_lines.iter().rfind(|line| line.to_lowercase().contains(word));
-    ["panic", "fatal"]
+    ["panic", "fatal", "exception"]
         .into_iter()
         .find_map(with)
         .or(crash.last_lines.iter().rfind(|line| !message_of(line).is_empty()))
