@@ -84,7 +84,11 @@ impl Subject {
         let statistics = description.rules.extract_if(.., |rule| needs_many_runs(&rule.expect));
         left_out
             .extend(statistics.map(|rule| format!("the rule `{}`: one run cannot break it", rule.expect)));
-        let base = base_of(scenario, &description);
+        let mut base = base_of(scenario, &description);
+        // A scenario does not remember that it has named the default mode, which keeps the search from trying the other one.
+        if serde_json::from_str::<Value>(&loaded.text).is_ok_and(|file| file["disk"]["mode"].is_string()) {
+            base["disk"]["mode"] = scenario.disk.mode.name().into();
+        }
         let draws_load = scenario.workload == Default::default() && scenario.probe == Default::default();
         let mut subject = Subject {
             base,

@@ -152,3 +152,20 @@ fn a_server_that_crashes_because_of_a_setting_keeps_the_search_from_passing() {
     folder.write("search.yaml", &format!("{quick}\nsettings: {{keep: [all]}}"));
     folder.says("hunt system.json --real --bugs --runs 21", 6, &["a server crashed before any fault"]);
 }
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_disk_mode_that_the_scenario_names_is_kept() {
+    let folder = with_script("search-disk-mode", "");
+    folder.write("search.yaml", "detection: 200ms\nrejoins: 2s\nmajority_may_fail: false");
+    for (disk, draws_strict) in [(json!({}), true), (json!({"mode": "ext4"}), false)] {
+        folder.write("b.json", &json!({"name": "b", "system": "system.json", "disk": disk}).to_string());
+        // The plans of a whole generation are stored, so this draws them without running them.
+        folder
+            .json(&format!("hunt b.json --real --bugs --runs 2 --seed 2 --out {draws_strict} --format json"));
+        assert_eq!(
+            folder.read(&format!("{draws_strict}/search.state")).contains("the disk mode strict"),
+            draws_strict
+        );
+    }
+}
