@@ -18,7 +18,7 @@ const MARGIN: u64 = 3_000;
 /// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
 const START_WITHIN: u64 = 30_000;
 /// A command may still be running this many milliseconds after it was sent.
-pub(crate) const COMMAND_LASTS: u64 = 5_000;
+pub(crate) const COMMAND_LASTS: u64 = 30_000;
 const REPEATED_STEPS_MAX: usize = 16;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -262,7 +262,7 @@ mod tests {
         };
         let trigger = || Some((json!({}), 2_000));
         assert!(strikes(10_999, trigger()));
-        assert!(!strikes(10_999, None) && !strikes(1_000, trigger()) && !strikes(30_000, trigger()));
+        assert!(!strikes(10_999, None) && !strikes(1_000, trigger()) && !strikes(50_000, trigger()));
     }
 
     #[test]

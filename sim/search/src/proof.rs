@@ -3,7 +3,7 @@
 use crate::lab::{Lab, Ran, SEED_STEP, Shown, Stopped, with_log};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
-use crate::rules::{Proof, Rule, exited};
+use crate::rules::{Proof, Rule, exited, has_exited_before};
 use firedrill_engine::backends::{Backend, binary};
 use firedrill_engine::run;
 
@@ -58,7 +58,8 @@ impl Lab<'_> {
         let Some(rule) = ran.broken.first().cloned() else { return Ok(Ok(None)) };
         let mut next = plan.clone();
         if rule.name == RuleName::NoRestart {
-            if ran.finale_began.is_none() {
+            // A finale at a fixed time also meets a system in which a member is still down, and nothing is promised for that.
+            if ran.finale_began.is_none_or(|began| has_exited_before(&ran.outcome.records, began)) {
                 next.finale.clear();
             }
             next.restarted

@@ -11,7 +11,7 @@ use firedrill_checkers::record::programs::{Crash, Digest};
 use firedrill_checkers::record::{Fact, Life, Mark, Records};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
 pub(crate) const DIGESTS: &str = "digests <= 1";
@@ -153,6 +153,12 @@ pub(crate) fn exited(records: &Records) -> BTreeSet<String> {
         }
     }
     names
+}
+
+/// Whether a server that is still down has exited before this time, in milliseconds.
+pub(crate) fn has_exited_before(records: &Records, at: u64) -> bool {
+    let last = BTreeMap::from_iter(records.journal.life.iter().map(|event| (event.node.0, event)));
+    last.values().any(|event| event.life == Life::Exited && event.instant.at.0 / 1_000 < at)
 }
 
 fn last_refusal<'a>(run: &'a Measurement, records: &Records) -> Option<&'a Crash> {

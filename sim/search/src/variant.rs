@@ -2,6 +2,7 @@
 
 use crate::description::{Command, Description, OwnRule};
 use crate::kinds::Kind;
+use crate::rule_name::RuleName;
 use crate::step::Step;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::{LoadError, Scenario, load_begins, load_text, merge, view_of};
@@ -184,7 +185,10 @@ impl Variant {
         match step.source.as_str() {
             "" => true,
             words if step.is_command() => {
-                commands.any(|it| it.words == words && it.then.len() == step.then.len())
+                let excuses = |rules: &[RuleName]| rules.iter().all(|rule| step.breaks.contains(rule));
+                let has_same_risks =
+                    |it: &Command| excuses(&it.breaks) && (!it.risky || excuses(&RuleName::AT_RISK));
+                commands.any(|it| it.words == words && it.then.len() == step.then.len() && has_same_risks(it))
             }
             kind => self.kinds.iter().any(|it| it.name() == kind),
         }
