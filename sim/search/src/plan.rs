@@ -9,6 +9,7 @@ use crate::setting::{STRICT_DISK, Setting};
 use crate::step::{Step, span};
 use crate::variant::{Variant, checked};
 use firedrill_engine::scenario::{Scenario, merge};
+use firedrill_secrets::MASK;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -67,7 +68,9 @@ impl Plan {
     /// Returns the description's words for a command in a run's records, which are the same for all its arguments.
     pub fn source_of<'a>(&'a self, label: &'a str) -> &'a str {
         let steps = self.steps().flat_map(|step| [step].into_iter().chain(&step.then));
-        let sent = steps.filter(|step| step.is_shown_by(label) && !step.source.is_empty());
+        // Only the label hides a password.
+        let sent =
+            steps.filter(|step| step.is_shown_by(label) && !step.source.is_empty() && !label.contains(MASK));
         sent.max_by_key(|step| step.words().map(str::len)).map_or(label, |step| &step.source)
     }
 
