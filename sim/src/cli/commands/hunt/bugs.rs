@@ -38,7 +38,10 @@ pub(super) struct Args {
 pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
     let (began, backend) = (Instant::now(), args.real.for_search()?);
     let mut loaded = system(cli, args)?;
+    // Only the text as it was written shows whether the user has chosen the default disk mode.
+    let written = loaded.text.clone();
     args.real.prepare(&mut loaded)?;
+    loaded.text = written;
     let is_unproven = select::warn_if_incomplete(std::slice::from_ref(&loaded));
     let asked = signals::listen();
     stopped::search(asked, args.format == Form::Json, || {
