@@ -55,9 +55,9 @@ commands:
   - {target: primary, words: 'redis: cluster delslots {count}; cluster addslots {count}', risky: true}
   - {target: data, words: 'redis: cluster flushslots; cluster reset hard', risky: true}
   # Firedrill replaces the name of a node with its id in these.
-  - {target: data, words: 'cluster forget {node}', risky: true}
-  - {target: data, words: 'cluster replicate {node}', risky: true}
-  - {target: primary, words: 'cluster setslot {count} {state} {node}', risky: true}
+  - {target: data, words: 'cluster forget {node}', risky: true, when: not containers}
+  - {target: data, words: 'cluster replicate {node}', risky: true, when: not containers}
+  - {target: primary, words: 'cluster setslot {count} {state} {node}', risky: true, when: not containers}
   # The model knows only these.
   - {target: replica, words: cluster failover, switchover: true, when: not real}
   - {target: replica, words: cluster failover force, when: not real}

@@ -33,7 +33,7 @@ arguments:
     - alter table other alter id type bigint; analyze other
     - vacuum full pg_class
     - notify news; lock other; select pg_sleep(1)
-  helper: [checkpointer, background writer, walwriter, walsender, walreceiver, startup, autovacuum launcher]
+  helper: [checkpointer, background writer, walwriter, walsender, walreceiver, autovacuum launcher]
   # If the server has no such process, the command fails.
   pid: ['$({sql} -c "select min(pid) from pg_stat_activity where backend_type = ''{helper}''")']
 commands:
@@ -59,7 +59,7 @@ commands:
   - {target: data, words: '{sql} -c "alter system set work_mem = 8192" -c "select pg_reload_conf()"'}
   # The kernel kills one process when memory is short, and the server then recovers without a restart of its first process.
   - {target: data, words: 'kill -KILL {pid}'}
-  - {target: data, words: 'pid={pid}; kill -STOP $pid && (sleep 3; kill -CONT $pid) > /dev/null 2>&1 &'}
+  - {target: data, words: 'pid={pid}; kill -STOP $pid && { (sleep 3; kill -CONT $pid) > /dev/null 2>&1 & }'}
   - {target: primary, words: '{sql} -c "select pg_terminate_backend(pid) from pg_stat_replication"'}
   - {target: replica, words: '{sql} -c "begin isolation level repeatable read; select count(*) from other; select pg_sleep(2)"'}
   - {target: replica, words: '{sql} -c "select pg_wal_replay_pause(), pg_sleep(1)" -c "select pg_wal_replay_resume()"', breaks: [not_whole, divergence]}
