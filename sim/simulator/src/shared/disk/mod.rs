@@ -313,7 +313,9 @@ impl Volume {
     pub fn has_changes(&self, scope: &Scope) -> bool {
         match scope {
             Scope::File(file, _) | Scope::Data(file, _) => {
-                self.files.get(file).is_some_and(History::has_changes)
+                let is_uncommitted =
+                    |it: &History| self.mode == DiskMode::Ext4 && it.last_journaled(false) > self.committed;
+                self.files.get(file).is_some_and(|it| it.has_changes() || is_uncommitted(it))
             }
             Scope::Folder(folder) => self.names.has_changes_in(*folder),
             Scope::Everything => true,

@@ -546,5 +546,8 @@ fn only_a_file_or_a_folder_that_has_changed_since_its_sync_has_changes() {
         assert_eq!(changed(&it), [true, true, false, false]);
         scopes[..2].iter().for_each(|scope| it.sync(scope.clone()));
         assert_eq!(changed(&it), [false; 4]);
+        // Only on ext4 does the sync of an empty file store anything, namely its name.
+        it.volume.create(9);
+        assert_eq!(it.volume.has_changes(&Scope::File(9, WHOLE)), mode == DiskMode::Ext4);
     }
 }
