@@ -158,7 +158,9 @@ impl Folder {
             .iter()
             .flat_map(|(path, part)| part.findings.iter().enumerate().map(move |it| (path, it)))
             .collect();
-        all.sort_by_key(|(_, (_, finding))| (finding.replays != Some(true), finding.faults.len()));
+        all.sort_by_key(|(_, (_, finding))| {
+            (finding.replays != Some(true), finding.plan.ingredients().len(), finding.faults.len())
+        });
         for (path, (from, finding)) in all {
             if !whole.findings.iter().any(|known| known.explains(&finding.rule, &finding.plan)) {
                 let to = whole.findings.len();
