@@ -135,11 +135,6 @@ impl Finding {
         self.rule.is_like(rule) && self.plan.ingredients().is_subset(&plan.ingredients())
     }
 
-    /// Whether a search that knows this finding would leave out the other one.
-    pub fn hides(&self, other: &Finding) -> bool {
-        self.explains(&other.rule, &other.plan)
-    }
-
     pub fn title(&self) -> String {
         format!("{}: {}", self.rule.name, self.rule.symptom)
     }

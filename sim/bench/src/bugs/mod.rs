@@ -110,19 +110,21 @@ pub(super) fn measure(
     Ok(())
 }
 
-/// Returns the finding if it is the bug of this case.
+/// Whether the finding is the bug of this case. If it has the bug's rule, it may be shrunk.
 fn shows(
     bench: &Bench<'_>,
     case: &Case,
-    (affected, finding): (&Subject, &Finding),
-    terms: &Terms,
-) -> Result<Option<Finding>, Error> {
+    (affected, finding): (&Subject, &mut Finding),
+    (has_line, terms): (bool, &Terms),
+) -> Result<bool, Error> {
     let has = |finding: &Finding, text: &Regex| finding.details().iter().any(|line| text.is_match(line));
-    let has_need = |finding: &Finding| case.needs.as_ref().is_none_or(|text| has(finding, text));
-    let fits = |finding: &Finding| has_need(finding) && !case.excludes.iter().any(|text| has(finding, text));
+    let fits = |finding: &Finding| {
+        case.needs.iter().all(|text| has(finding, text))
+            && !case.excludes.iter().any(|text| has(finding, text))
+    };
     let has_rule = case.rules.is_empty() || case.rules.iter().any(|rule| finding.title().starts_with(rule));
-    if !has_rule || !has_need(finding) {
-        return Ok(None);
+    if !has_rule {
+        return Ok(false);
     }
     let fixed = case.has_fix.then(|| case.subject(true, bench.gallery)).transpose()?;
     let is_fixed = |finding: &Finding| {
@@ -130,11 +132,14 @@ fn shows(
             finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
         })
     };
-    if case.needs.is_none() && case.excludes.is_none() && is_fixed(finding) {
-        return Ok(Some(finding.clone()));
+    if has_line && case.needs.is_none() && case.excludes.is_none() && is_fixed(finding) {
+        return Ok(true);
     }
-    // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk.
-    Ok(finding.shrunk(&Lab::new(affected, 1, &|_| false)).ok().filter(|it| fits(it) && is_fixed(it)))
+    // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
+    // and their search goes on with the shrunk finding, which hides other runs than the whole storm does.
+    let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &|_| false)) else { return Ok(false) };
+    *finding = shrunk;
+    Ok(has_line && fits(finding) && is_fixed(finding))
 }
 
 /// Searches until a finding is absent from the fixed system. The time includes neither that check nor any shrinking.
@@ -159,16 +164,8 @@ fn finds(
             Ok(())
         })?;
         used += began.elapsed() + lab.programs_cpu();
-        let Some(new) = search.findings.get(known).filter(|_| used <= terms.budget) else { continue };
-        let shown = if has_line { shows(bench, case, (&affected, new), terms)? } else { None };
-        // `hunt` shrinks each finding at once, and a shrunk finding hides more of the later ones.
-        let is_hidden = || {
-            let lab = Lab::new(&affected, 1, &|_| false);
-            let mut alike = search.findings[..known].iter().filter(|it| it.title() == new.title());
-            alike.any(|earlier| earlier.shrunk(&lab).is_ok_and(|it| it.hides(new)))
-        };
-        let shown = shown.filter(|_| !is_hidden());
-        let (is_this_bug, new) = (shown.is_some(), shown.as_ref().unwrap_or(new));
+        let Some(new) = search.findings.get_mut(known).filter(|_| used <= terms.budget) else { continue };
+        let is_this_bug = shows(bench, case, (&affected, new), (has_line, terms))?;
         if is_this_bug {
             found = Some(new.title());
         }
