@@ -24,8 +24,7 @@ impl Dice {
         let weighted = Vec::from_iter(allowed.flat_map(|kind| vec![kind; kind.weight()]));
         let mild = Vec::from_iter(weighted.iter().copied().filter(|it| !it.restarts()));
         let (mut kinds, mild) = (self.some(&weighted, 3), self.some(&mild, 3));
-        // A survey draws from all commands, and follows each with a fault. Other storms repeat a few commands, which build on each other.
-        let is_survey = variant.starts_cheaply && self.one_in(2);
+        let is_survey = self.is_survey;
         // Only a restart shows what a command has stored, and a kill leaves most of that.
         if is_survey && variant.kinds.contains(&Crash) {
             kinds.extend(vec![&Crash; kinds.len()]);
@@ -33,23 +32,22 @@ impl Dice {
         // A run with one risky command checks no more than a run with many.
         let takes_risks = is_survey && self.one_in(3);
         let commands = Vec::from_iter(variant.commands.iter().filter(|it| takes_risks || it.is_harmless()));
+        // Other storms repeat a few commands, which build on each other.
         let commands = if is_survey { Vec::from_iter(&commands) } else { self.some(&commands, 8) };
-        let rounds_per_command = if is_survey {
-            1
-        } else if variant.starts_cheaply {
-            6
-        } else {
-            12
-        };
+        let rounds_per_command = if variant.starts_cheaply { 6 } else { 12 };
         // A survey strikes only one member, because its commands need a majority that works.
         let count = if variant.majority_may_fail && !is_survey { 1 + self.below(3) } else { 1 };
         let targets = Vec::from_iter((0..count).map(|_| self.member(variant)));
         let rest = variant.detection.min(REST_MAX_MS);
         let (pace, mut at) = (self.scale(100, rest / 2), self.below(500));
         let (mut steps, mut starts) = (Vec::new(), 0);
-        for _ in 0..self.scale(ROUNDS[0], ROUNDS[1]) {
-            if !commands.is_empty() && self.one_in(rounds_per_command) {
-                let command = **self.pick(&commands);
+        let rounds = self.scale(ROUNDS[0], ROUNDS[1]) as usize;
+        // In the order of the description, a command finds the things that it changes. In a random order, many are refused.
+        let first = if commands.len() > rounds { self.below(commands.len() as u64) as usize } else { 0 };
+        for round in first..first + rounds {
+            if !commands.is_empty() && (is_survey || self.one_in(rounds_per_command)) {
+                let command =
+                    if is_survey { *commands[round % commands.len()] } else { **self.pick(&commands) };
                 steps.push(Step { at, ..self.command(variant, command) });
                 at += if is_survey { self.scale(80, 640) } else { self.scale(2, 320) };
             }

@@ -13,6 +13,8 @@ pub(crate) struct Dice {
     pub favourite: u64,
     /// Whether storms are kept short.
     pub is_frugal: bool,
+    /// Whether the storm goes through all commands, and follows each with a fault.
+    pub is_survey: bool,
     /// Whether each list of numbers gives its last value, which is the largest.
     pub is_extreme: bool,
     /// The number of the plan plus an offset from the search's seed. Without it, `pick_in_turn` picks at random.
@@ -26,6 +28,7 @@ impl Dice {
             favourite: random.between(0, u32::MAX.into()),
             random,
             is_frugal: false,
+            is_survey: false,
             is_extreme: false,
             turn: None,
         }

@@ -33,11 +33,14 @@ impl Search {
         dice.is_frugal = number < EARLY_RUNS && !subject.starts_cheaply;
         dice.turn = Some(Dice::new(self.seed, 3, 0).favourite + of_all_parts(number));
         let lone_turn = turn_of_lone_finale(number, dice.is_frugal);
+        // A bug may need one command together with several settings, so every start gets all commands once.
+        dice.is_survey = subject.starts_cheaply && number % RUNS_PER_START == 1;
         let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
         let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
         let strikes = match dice.below(20) {
             // The first runs have reached only the steps of a calm system.
-            _ if self.strategy != Strategy::Guided || lone_turn.is_some() || number < RUNS_PER_START => None,
+            _ if self.strategy != Strategy::Guided || number < RUNS_PER_START => None,
+            _ if lone_turn.is_some() || dice.is_survey => None,
             0..=4 => self.coverage.durable_steps.strike(subject, &mut dice),
             5 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
             _ => None,

@@ -50,7 +50,10 @@ impl Dice {
     /// Draws again if the system lacks the faults or the commands of a pattern.
     fn pattern(&mut self, variant: &Variant) -> Vec<Step> {
         let all = Vec::from_iter(PATTERNS.iter().flat_map(|(weight, pattern)| vec![pattern; *weight]));
-        let first = self.pick_in_turn(&all, STRIDES[1])(self, variant);
+        let first = match self.is_survey {
+            true => self.barrage(variant),
+            false => self.pick_in_turn(&all, STRIDES[1])(self, variant),
+        };
         let others = (0..all.len()).filter_map(|_| self.pick(&all)(self, variant));
         first.into_iter().chain(others).find(|steps| !steps.is_empty()).unwrap_or_default()
     }
@@ -227,6 +230,18 @@ mod tests {
         };
         assert_eq!(most(false), Some(2));
         assert!(most(true) > Some(20));
+    }
+
+    #[test]
+    fn a_survey_has_all_commands_in_their_order() {
+        let variant = Variant { starts_cheaply: true, ..variant(true) };
+        for number in 0..20 {
+            let mut dice = Dice::new(1, 0, number);
+            dice.is_survey = true;
+            let storm = dice.storm(&variant);
+            let words = Vec::from_iter(storm.iter().filter_map(Step::words).take(4));
+            assert_eq!(words, ["write", "compact", "defragment", "write"]);
+        }
     }
 
     #[test]
