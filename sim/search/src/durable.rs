@@ -29,6 +29,8 @@ const VOLATILE: [&str; 4] = ["/dev/", "/proc/", "/run/", "/tmp/"];
 /// A fault begins only when a thread's time slice ends, so the watch must begin a little earlier than its step.
 const WATCH_LEAD: u64 = 2;
 const WATCH_LASTS: u64 = 2_000;
+/// The last command gets this many milliseconds to finish.
+const REST_BEFORE_RESTART: u64 = 500;
 
 /// The points, by their call with its path, and by their activity.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -262,6 +264,7 @@ impl Way {
             returns = returns.max(at + lasts);
             plan.storm.push(Step { at, lasts, trigger: trigger.clone(), ..kind.step(node, variant, dice) });
         }
+        let ends_with_restart = dice.one_in(2);
         if !dice.one_in(6) {
             let mut at = returns + variant.rejoins / 4;
             for command in self.later_work(variant, dice) {
@@ -269,8 +272,17 @@ impl Way {
                 at = step.end() + 200;
                 plan.storm.push(step);
             }
+            // Its memory can hide what that work has made of its files.
+            if variant.starts_cheaply && !ends_with_restart {
+                let restart = dice.fault_among(&[Kind::Crash], &self.node, variant);
+                plan.storm.extend(restart.map(|step| Step {
+                    at: at + REST_BEFORE_RESTART,
+                    lasts: 200,
+                    ..step
+                }));
+            }
         }
-        plan.finale = if dice.one_in(2) { dice.restart(variant) } else { dice.finale(variant) };
+        plan.finale = if ends_with_restart { dice.restart(variant) } else { dice.finale(variant) };
         Some(plan)
     }
 
@@ -289,9 +301,9 @@ impl Way {
         let on_node = recent.last().filter(names_primary);
         let mut on_node = on_node.filter(|it| it.then.is_empty()).cloned();
         on_node.iter_mut().for_each(|step| step.fields["target"] = self.node.as_str().into());
-        let has_other_work = variant.starts_cheaply && !dice.one_in(4);
-        let other_work =
-            has_other_work.then(|| dice.maintenance_of(&self.node, variant, 48, Command::is_harmless));
+        let other_work = variant
+            .starts_cheaply
+            .then(|| dice.maintenance_of(&self.node, variant, 48, Command::is_harmless));
         other_work.into_iter().flatten().chain(recent).chain(on_node).collect()
     }
 }
