@@ -12,6 +12,8 @@ files:
   words: mysql mysqld mariadb galera xtradb pxc proxysql innodbcluster
   names: "*.cnf my.ini"
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
+signs:
+  - {kind: torn-relay-log, log: [Relay log read failure], means: "cannot read its relay log, and replicates only after `RESET REPLICA`", explains: [redundancy, outage]}
 # These statements need MySQL 8.0.26 or later.
 standby:
   shell: |
