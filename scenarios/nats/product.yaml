@@ -17,6 +17,8 @@ without:
 warnings:
   - the clients use a stream of their own with up to three replicas, and your streams survive as much only with `num_replicas`
   - JetStream acknowledges a message before it has synced it, so all-restart loses writes with the default settings
+whole:
+  - {http: /healthz, port: 8222, lacks: '"status": ?"(unavailable|error)".*', flaw: is not healthy}
 files:
   words: nats
   names: nats*.conf

@@ -24,6 +24,10 @@ without:
 warnings:
   - the clients use a quorum queue of their own, and a classic queue does not survive the loss of its node
   - a leader that is cut off keeps its role but can confirm nothing, so long-cut shows two primaries without a lost write
+whole:
+  - {send: "", counts: ^, flaw: takes no connections}
+signs:
+  - {kind: boot-failed, log: [Error during startup], means: gave up its start, explains: [redundancy, outage]}
 files:
   words: rabbitmq
   names: rabbitmq*.conf rabbitmq.config advanced.config

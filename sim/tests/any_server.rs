@@ -158,6 +158,25 @@ mod programs {
     }
 
     #[test]
+    fn a_member_of_a_queue_is_whole_only_when_it_takes_connections_again() {
+        // The clients share no memory, so the final read lists more messages than they can have sent.
+        let client = "while read -r line; do case $line in *read_list*) echo ok [$(seq -s, 99)];; *) echo ok;; esac; done";
+        let patch = json!({
+            "faults": [{"crash": {"target": "db-1", "at": "3s", "restart_after": "1s"}}],
+            "expect": ["whole", "rpo.unexpected < 99"],
+        });
+        for (second_start, exit, words) in
+            [("exec sleep 100", 4, "db-1 does not answer"), ("true", 0, "PASS")]
+        {
+            let server = format!(
+                "echo leads; test -e started && {second_start}; touch started
+                 exec perl -MIO::Socket -e '$s = IO::Socket::INET->new(LocalPort => 1, Listen => 9, ReuseAddr => 1); 1 while $s->accept'"
+            );
+            folder("queue-whole", &server, client, &patch).says("run a.json --real", exit, &[words]);
+        }
+    }
+
+    #[test]
     fn a_machine_misses_its_own_name_during_the_fault_even_after_a_restart() {
         let server = "while :; do getent hosts db-1 > /dev/null && own=found || own=missing
             getent hosts db-2 > /dev/null && echo own name $own; sleep 2; done";

@@ -58,6 +58,7 @@ impl Entry {
                 Ok(exchange(port, &member.login, &words.replace("{group}", &quoted(&member.group))))
             }
             (None, Some(path), None, None) => Ok(until_closed(wire::request("GET", path, HTTP_1_0, &[], ""))),
+            (None, None, Some(text), None) if text.is_empty() => Ok(only_connects(port)),
             (None, None, Some(text), None) => Ok(until_closed(text.clone().into_bytes())),
             (None, None, None, Some(words)) => {
                 let environment = member.environment.clone();
@@ -98,6 +99,16 @@ impl Entry {
             }
         }))
     }
+}
+
+fn only_connects(port: u16) -> Query {
+    Query::Exchange { port, request: Vec::new(), is_complete: |_| true }
+}
+
+/// Returns a question that shows only whether a member has opened its port. A server that is still starting often has not.
+#[doc(hidden)]
+pub fn takes_connections(node: usize, port: u16) -> Question {
+    Question::new(node, Way::Ask(only_connects(port)), "takes no connections", |_| Answer::Counted(0))
 }
 
 /// Returns the line with which a server has refused to answer.

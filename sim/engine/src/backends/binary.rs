@@ -12,9 +12,11 @@ use crate::run::{Detail, Injected, Outcome, Setup, drive_with_plans, kernel_sett
 use crate::scenario::{Scenario, Span, Workload, layout_of, load_begins};
 use crate::systems::{RealPrograms, SIMULATED, SystemUnderTest, Visit};
 use crate::world::Layout;
+use firedrill_binary::roll_call::Question;
 use firedrill_binary::{Branching, Command, Deployment, Exit, KnownLoop, ProgramWorld, Report, Values};
 use firedrill_checkers::record::programs::{Crash, Programs};
 use firedrill_checkers::record::{NodeIndex, SimTime};
+use firedrill_deployments::roll_call;
 use firedrill_protocols::contract::System;
 use firedrill_secrets::run::mask;
 use std::time::Duration;
@@ -259,6 +261,17 @@ fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras,
     }
 }
 
+/// Returns the questions of the roll calls for programs outside containers.
+fn questions_of(scenario: &Scenario, deployment: &Deployment, port: &dyn Fn(usize) -> u16) -> Vec<Question> {
+    let mut questions = roll_call::questions_for_programs(deployment, port);
+    // No copy of a queue can be read, so a member that hangs in its start would count as whole.
+    if matches!(scenario.workload, Workload::Queue(_)) {
+        let servers = deployment.programs.iter().filter(|(_, program)| !program.is_client);
+        questions.extend(servers.map(|(node, _)| roll_call::takes_connections(*node, port(*node))));
+    }
+    questions
+}
+
 fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept: &mut Kept) -> Ran {
     struct Go<'a>(&'a Scenario, u64, &'a Detail, Extras, &'a mut Kept);
     impl Visit for Go<'_> {
@@ -273,10 +286,8 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             (deployment.disk_mode, deployment.mtu) = (scenario.disk.mode, scenario.network.mtu);
             if !scenario.system.runs_containers() {
                 let port = |node: usize| layout.address(NodeIndex(node as u16)).port();
-                deployment.questions =
-                    firedrill_deployments::roll_call::questions_for_programs(&deployment, &port);
-                deployment.consoles =
-                    firedrill_deployments::roll_call::consoles_for_programs(&deployment, &port);
+                deployment.questions = questions_of(scenario, &deployment, &port);
+                deployment.consoles = roll_call::consoles_for_programs(&deployment, &port);
             }
             extras.add_to(&mut deployment, &layout)?;
             let setup = Setup::new(scenario, system, &layout).watched(detail.watch).branching(detail.branch);
