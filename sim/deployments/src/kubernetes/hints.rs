@@ -42,7 +42,7 @@ pub(super) fn reworded(message: &str) -> String {
         ("Give the project", "Give an object"),
         ("SERVICE COMMAND", "POD COMMAND"),
         ("Add a service", "Add a Job"),
-        ("manual compose", "manual kubernetes"),
+        ("manual compose", "manual helm"),
     ];
     words.iter().fold(message.into_owned(), |text, (old, new)| text.replace(old, new))
 }

@@ -212,7 +212,7 @@ fn assumed(config: &Config) -> Vec<String> {
         .map_or("stay on their node".to_owned(), |time| format!("attach to any node in {time}"));
     vec![
         format!(
-            "the cluster has {} in {} and Kubernetes' default timings, and its volumes {volumes} (`firedrill manual kubernetes` has the hints)",
+            "the cluster has {} in {} and Kubernetes' default timings, and its volumes {volumes} (`firedrill manual helm` has the hints)",
             plural(config.nodes.into(), "node"),
             plural(config.zones.min(config.nodes).into(), "zone")
         ),

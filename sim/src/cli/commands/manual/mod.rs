@@ -5,6 +5,9 @@ mod reference;
 
 use crate::cli::{Exit, Failure};
 
+/// The name of `kubernetes.md`. Scripts rely on `firedrill manual kubernetes` to print the template of a Job.
+const KUBERNETES_GUIDE: &str = "helm";
+
 /// Name and text of every page, in reading order.
 const PAGES: &[(&str, &str)] = &[
     ("install", include_str!("../../../../manual/install.md")),
@@ -32,7 +35,7 @@ const PAGES: &[(&str, &str)] = &[
     ("hand-over", include_str!("../../../../manual/hand-over.md")),
     ("tls", include_str!("../../../../manual/tls.md")),
     ("docker", include_str!("../../../../manual/docker.md")),
-    ("kubernetes", include_str!("../../../../manual/kubernetes.md")),
+    (KUBERNETES_GUIDE, include_str!("../../../../manual/kubernetes.md")),
     ("images", include_str!("../../../../manual/images.md")),
     ("speed", include_str!("../../../../manual/speed.md")),
     ("clients", include_str!("../../../../manual/clients.md")),
@@ -121,7 +124,8 @@ fn next_link(page: &str) -> Option<(&str, &str, &str)> {
 /// What prints the target of a link.
 fn command(target: &str) -> Option<&'static str> {
     let file = target.split('#').next()?;
-    let page = PAGES.iter().find(|(name, _)| file.strip_suffix(".md") == Some(*name)).map(|(name, _)| *name);
+    let stem = if file == "kubernetes.md" { Some(KUBERNETES_GUIDE) } else { file.strip_suffix(".md") };
+    let page = PAGES.iter().find(|(name, _)| stem == Some(*name)).map(|(name, _)| *name);
     page.or_else(|| FILES.iter().find(|(_, path, _)| file == *path).map(|(name, ..)| *name))
 }
 
@@ -148,6 +152,12 @@ mod tests {
         let files =
             std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/manual")).expect("it is committed");
         assert_eq!(files.count(), PAGES.len() + 1, "the pages and their list");
+    }
+
+    #[test]
+    fn no_template_hides_a_page() {
+        assert_eq!(std::collections::BTreeSet::from_iter(super::names()).len(), PAGES.len() + FILES.len());
+        assert_eq!(with_commands("[Charts](kubernetes.md#hints)"), "Charts (`firedrill manual helm`)\n");
     }
 
     #[test]
