@@ -6,7 +6,6 @@ use iced_x86::{Decoder, DecoderOptions, Instruction, MemorySize, Mnemonic, OpKin
 use nix::libc::user_regs_struct;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::io;
 
 pub const BREAKPOINT: u8 = 0xcc;
@@ -46,7 +45,7 @@ struct Follower<'a> {
     instructions: BTreeMap<u64, Instruction>,
     /// The states since the one that later states are compared with.
     states: Vec<State>,
-    /// The bytes at each address, as they were when an instruction since then first touched them.
+    /// The bytes at each address that was touched, as they were in the first of these states.
     memory: BTreeMap<u64, Vec<u8>>,
     /// The operands of each comparison, at each of its turns.
     comparisons: BTreeMap<u64, Vec<[u64; 2]>>,
@@ -248,6 +247,21 @@ impl<'a> Follower<'a> {
         is_accessed.then(|| parts.into_iter().fold(0, u64::wrapping_add))
     }
 
+    /// Records the bytes at an address before its first use. They may include a neighbour that has changed since the first state,
+    /// such as the next slot of the stack, so the neighbours' records take precedence.
+    fn touch(&mut self, address: u64) {
+        if self.memory.contains_key(&address) {
+            return;
+        }
+        let (mut bytes, reach) = (bytes_at(self.tracee.memory(), address), ACCESS_MAX as u64);
+        for (at, first) in self.memory.range(address.saturating_sub(reach)..address.saturating_add(reach)) {
+            let shared = bytes.iter_mut().skip(at.saturating_sub(address) as usize);
+            let earlier = first.iter().skip(address.saturating_sub(*at) as usize);
+            shared.zip(earlier).for_each(|(byte, earlier)| *byte = *earlier);
+        }
+        self.memory.insert(address, bytes);
+    }
+
     /// Executes and records the next instruction, unless that cannot be followed.
     fn step(&mut self) -> io::Result<bool> {
         let state = self.state();
@@ -260,9 +274,7 @@ impl<'a> Follower<'a> {
         let pushes = matches!(instruction.mnemonic(), Mnemonic::Push | Mnemonic::Call);
         for address in operand.into_iter().chain(pushes.then(|| state.general[STACK_POINTER].wrapping_sub(8)))
         {
-            if let Entry::Vacant(unknown) = self.memory.entry(address) {
-                unknown.insert(bytes_at(memory, address));
-            }
+            self.touch(address);
         }
         if matches!(instruction.mnemonic(), Mnemonic::Cmp | Mnemonic::Test) {
             let in_memory = operand.map_or(0, |address| number_at(memory, address) as u64);

@@ -147,6 +147,11 @@ int main(int count, char **words) {
         pthread_create(&(pthread_t){0}, 0, raise_locked_flag, 0);
         for (pthread_mutex_lock(&flag_lock); !flag; pthread_mutex_lock(&flag_lock)) pthread_mutex_unlock(&flag_lock);
     }
+    if (IS("neighbours")) {
+        static volatile int slots[4];
+        pthread_create(&(pthread_t){0}, 0, raise_flag, 0);
+        while (!flag) for (int at = 7; at >= 0; at--) slots[at % 4] = at / 4;
+    }
     if (IS("wrap")) {
         static volatile unsigned char small;
         pthread_create(&(pthread_t){0}, 0, raise_flag, 0);
