@@ -226,6 +226,7 @@ impl Case {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn every_figure_and_claim_of_the_summary_agrees_with_the_runs() {
     let mut seen = std::collections::BTreeSet::new();
     for seed in 1..=400 {

@@ -51,6 +51,7 @@ fn exit(folder: &Path, scenario: &str) -> Option<i32> {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_deployment_under_sentinel_becomes_fifteen_scenarios_that_run() {
     let (folder, said) = made("sentinel", &[SENTINEL, DATA]);
     assert_eq!(said["wrote"].as_array().map(Vec::len), Some(16), "{said}");

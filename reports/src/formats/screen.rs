@@ -540,6 +540,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn a_gallery_fits_one_screen_with_its_failures_first() {
         for width in [80, 100] {
             let text = screen(&gallery(100), width);

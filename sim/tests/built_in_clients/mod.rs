@@ -41,6 +41,7 @@ fn change(folder: &Folder, patch: &Value) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_server_with_a_log_passes_repeatably_and_one_without_loses_writes() {
     let durable = folder("log", &json!({}), &json!({}));
     let first = durable.run("run a.json --real --format jsonl", 0);
@@ -153,6 +154,7 @@ fn exact_recovery(folder: &Folder, faults: &Value) -> f64 {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_resolution_makes_the_recovery_time_independent_of_the_deadline() {
     let folder = folder("resolution", &json!({}), &json!({}));
     for (kind, lasts) in [("cut", 2_300), ("cut", 2_900), ("pause", 1_000)] {

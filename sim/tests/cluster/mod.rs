@@ -79,6 +79,7 @@ fn registers_are_read_on_every_node_as_lists_are() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn slots_move_with_their_keys_and_nobody_notices() {
     for name in ["cluster/slots-move-under-load", "cluster/slots-move-atomically"] {
         let measurement = measured(&scenario(name), 1);

@@ -894,6 +894,7 @@ fn the_kernel_keeps_every_promise() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn turmoil_keeps_every_promise() {
     let broken = play_all(|layout| Box::new(Turmoil::new(layout, settings(), Rc::new(FRAMES))));
     assert!(broken.is_empty(), "{}", broken.join("\n"));

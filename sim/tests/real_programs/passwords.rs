@@ -26,6 +26,7 @@ fn change(folder: &Folder, patch: &Value) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn logs_timelines_and_inspections_show_no_password() {
     let folder = talkative("passwords-outputs", "Tulip-setting");
     // Seed 5 continues a snapshot of the start of seed 1, so it does not see the start script make up its password.

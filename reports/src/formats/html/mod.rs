@@ -388,6 +388,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn twenty_scenarios_stay_below_a_megabyte() {
         let mut campaign = sample::campaign(sample::Size::Full);
         while campaign.scenarios.len() < 20 {
