@@ -272,7 +272,7 @@ impl Way {
                 at = step.end() + 200;
                 plan.storm.push(step);
             }
-            // Its memory can hide what that work has made of its files.
+            // The server's memory can hide damage that these commands did to its files, and a restart reveals it.
             if variant.starts_cheaply && !ends_with_restart {
                 let restart = dice.fault_among(&[Kind::Crash], &self.node, variant);
                 plan.storm.extend(restart.map(|step| Step {
