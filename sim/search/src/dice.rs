@@ -13,7 +13,7 @@ pub(crate) struct Dice {
     pub favourite: u64,
     /// Whether storms are kept short.
     pub is_frugal: bool,
-    /// Whether the storm goes through all commands, and follows each with a fault.
+    /// Whether the storm sends the commands in their order, as many as it has rounds, and follows each with a fault.
     pub is_survey: bool,
     /// Whether each list of numbers gives its last value, which is the largest.
     pub is_extreme: bool,

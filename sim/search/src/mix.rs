@@ -33,7 +33,7 @@ impl Search {
         dice.is_frugal = number < EARLY_RUNS && !subject.starts_cheaply;
         dice.turn = Some(Dice::new(self.seed, 3, 0).favourite + of_all_parts(number));
         let lone_turn = turn_of_lone_finale(number, dice.is_frugal);
-        // A bug may need one command together with several settings, so every start gets all commands once.
+        // A bug may need one command together with several settings, so every start gets one survey of the commands.
         dice.is_survey = subject.starts_cheaply && number % RUNS_PER_START == 1;
         let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
         let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
