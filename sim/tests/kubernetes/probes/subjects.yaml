@@ -190,7 +190,8 @@ items:
       containers:
         - <<: *main
           args: ["(sleep 15; touch /pod/sick; sleep 10; rm /pod/sick) & exec redis-server --protected-mode no"]
-          readinessProbe: {exec: {command: [test, "!", -e, /pod/sick]}, periodSeconds: 2, failureThreshold: 1}
+          # A single probe can fail because the container exits during it.
+          readinessProbe: {exec: {command: [test, "!", -e, /pod/sick]}, periodSeconds: 2, failureThreshold: 2}
           lifecycle: {preStop: {sleep: {seconds: 10}}}
   - <<: *pod
     metadata: {name: client, labels: {group: client}}
