@@ -32,7 +32,6 @@ VERDICT, RECOVERY, LOSS = "exit code", "recovery", "lost writes"
 KNOWN: dict[tuple[str, str], set[str]] = {
     ("cluster/slots-move-and-the-target-dies", "valkey-8"): {VERDICT},
     ("sentinel/clients-read-from-replicas", "redis-7.0"): {VERDICT},
-    ("sentinel/cut-off-with-its-sentinel", "redis-7.0"): {VERDICT},
     ("sentinel/disk-full-primary-is-replaced", "redis-7.0"): {VERDICT},
     ("sentinel/disk-full-primary-is-replaced", "redis-7.2"): {VERDICT},
     ("sentinel/disk-full-primary-is-replaced", "redis-8"): {VERDICT},
