@@ -1,0 +1,96 @@
+use super::*;
+use crate::Catalog;
+
+/// Returns the text after the built-in advice whose sentence has these words, or why it is unchanged.
+fn after(words: &str, text: &str) -> String {
+    let mut all = Catalog::built_in().products().iter().flat_map(|product| &product.advice);
+    let advice = all.find(|it| it.change.contains(words)).expect(words);
+    let variables = BTreeMap::from([("SET".to_owned(), "yes".to_owned())]);
+    match locate(&advice.edits, &[text], &Context { member: "app", variables: &variables }) {
+        Located::Lines(changes) => changed_text(text, 0, &changes),
+        other => format!("{other:?}"),
+    }
+}
+
+#[test]
+fn an_option_is_changed_however_it_is_written() {
+    for (before, expected) in [
+        ("# appendonly no\r\nappendonly no\r\n", "# appendonly no\r\nappendonly yes\r\n"),
+        ("redis-server --appendonly ${UNSET:-no} --port 1\n", "redis-server --appendonly yes --port 1\n"),
+        ("[redis-server, --appendonly, 'no']\n", "[redis-server, --appendonly, 'yes']\n"),
+        ("- REDIS_APPENDONLY=no\n", "- REDIS_APPENDONLY=yes\n"),
+        ("--appendonly ${SET:-no}\n", "Needless"),
+        ("--appendonly $$OF_THE_CONTAINER\n", "Nowhere"),
+        ("image: redis\n", "Nowhere"),
+    ] {
+        assert_eq!(after("appendonly yes", before), expected);
+    }
+}
+
+#[test]
+fn a_new_option_is_written_as_its_neighbour_is() {
+    for (words, before, expected) in [
+        ("appendonly yes", "  save 60 1\n  save 9 9", "  save 60 1\n  appendonly yes\n  save 9 9"),
+        (
+            "appendonly yes",
+            "server --save \"\" --port 1\n",
+            "server --appendonly \"yes\" --save \"\" --port 1\n",
+        ),
+        (
+            "appendonly yes",
+            "a --save 60 1\nb --save 9 1\n",
+            "a --appendonly yes --save 60 1\nb --appendonly yes --save 9 1\n",
+        ),
+        ("appendonly yes", "protected-mode no\nsentinel monitor shop a 1 2\n", "Nowhere"),
+        ("appendonly yes", "redis-sentinel s.conf --protected-mode no\n", "Nowhere"),
+        (
+            "appendonly yes",
+            "[\"server\", \"--save\", \"1\"]\n",
+            "[\"server\", \"--appendonly\", \"yes\", \"--save\", \"1\"]\n",
+        ),
+        (
+            "milliseconds 3000",
+            "sentinel monitor shop a 1 2\n",
+            "sentinel monitor shop a 1 2\nsentinel down-after-milliseconds shop 3000\n",
+        ),
+        (
+            "use_pg_rewind",
+            "postgresql:\n  use_slots: true\n",
+            "postgresql:\n  use_slots: true\n  use_pg_rewind: true\n",
+        ),
+        ("election-timeout", "  ETCD_NAME: a\n", "Needless"),
+    ] {
+        assert_eq!(after(words, before), expected);
+    }
+}
+
+#[test]
+fn a_timeout_is_never_made_longer() {
+    assert_eq!(after("milliseconds 5000", "sentinel down-after-milliseconds a 3000\n"), "Needless");
+    assert_eq!(
+        after("milliseconds 5000", "sentinel down-after-milliseconds a 30000\n"),
+        "sentinel down-after-milliseconds a 5000\n"
+    );
+}
+
+#[test]
+fn a_step_within_a_mapping_leaves_the_others_alone() {
+    let services =
+        "db:\n  image: a\n  restart: \"no\"\n  depends_on:\n    app:\n      condition: b\napp:\n  image: a\n";
+    assert_eq!(
+        after("restart: unless", services),
+        services.replace("\napp:\n", "\napp:\n  restart: unless-stopped\n")
+    );
+    let waits = "app:\n  image: a\n  depends_on:\n    db:\n      restart: true\n";
+    assert_eq!(after("restart: unless", waits), waits.replace("app:\n", "app:\n  restart: unless-stopped\n"));
+    assert_eq!(after("restart: unless", "app: {image: a}\n"), "app: {restart: unless-stopped, image: a}\n");
+    let probes = "readinessProbe:\n  failureThreshold: 1\nlivenessProbe:\n  failureThreshold: 1\n";
+    assert_eq!(after("liveness probe", probes), format!("{}2\n", probes.trim_end()));
+}
+
+#[test]
+fn a_flag_is_removed_from_a_list_and_a_variable_with_its_line() {
+    assert_eq!(after("unsafe-no-fsync", "command: [etcd, --unsafe-no-fsync]\n"), "command: [etcd]\n");
+    assert_eq!(after("unsafe-no-fsync", "a: b\n  ETCD_UNSAFE_NO_FSYNC: \"true\"\n"), "a: b\n");
+    assert_eq!(after("unsafe-no-fsync", "command: [etcd]\n"), "Needless");
+}
