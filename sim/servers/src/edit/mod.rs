@@ -6,7 +6,8 @@
 #[cfg(test)]
 mod tests;
 
-use regex_lite::{Captures, Regex};
+use regex_lite::{Captures, Match, Regex};
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 /// Stands for the name of the member that shows the cause.
@@ -70,14 +71,14 @@ pub fn locate(edits: &[Edit], texts: &[&str], context: &Context<'_>) -> Located 
         let line = |file: usize, (index, text): (usize, &str)| {
             let changed =
                 all.iter().rfind(|it| (it.file, it.index) == (file, index) && !it.before.is_empty());
-            Line { file, index, text: changed.map_or(text, |it| &it.after).to_owned() }
+            Line::new(file, index, changed.map_or(text, |it| &it.after))
         };
         let lines = texts
             .iter()
             .enumerate()
             .flat_map(|(file, text)| text.lines().enumerate().map(move |it| (file, it)));
         let mut lines: Vec<Line> = lines.map(|(file, it)| line(file, it)).collect();
-        lines.retain(|line| !line.text.trim_start().starts_with('#') && !line.text.trim().is_empty());
+        lines.retain(|line| !line.text.trim().is_empty());
         let Some(found) = edit.apply(&lines, context) else { return Located::Nowhere };
         for changed in found {
             let is_same = |it: &&mut Changed| {
@@ -119,16 +120,25 @@ pub fn changed_text(text: &str, file: usize, changes: &[Changed]) -> String {
 struct Line {
     file: usize,
     index: usize,
+    /// The part before the comment.
     text: String,
+    comment: String,
 }
 
 impl Line {
-    fn becomes(&self, after: String) -> Changed {
-        Changed { file: self.file, index: self.index, before: self.text.clone(), after }
+    fn new(file: usize, index: usize, whole: &str) -> Line {
+        let (text, comment) = whole.split_at(start_of_comment(whole).unwrap_or(whole.len()));
+        Line { file, index, text: text.to_owned(), comment: comment.to_owned() }
+    }
+
+    /// A line that becomes empty loses its comment too.
+    fn becomes(&self, text: String) -> Changed {
+        let after = if text.trim().is_empty() { text } else { text + &self.comment };
+        Changed { file: self.file, index: self.index, before: self.text.clone() + &self.comment, after }
     }
 
     fn followed_by(&self, after: String) -> Changed {
-        Changed { before: String::new(), ..self.becomes(after) }
+        Changed { file: self.file, index: self.index, before: String::new(), after }
     }
 
     fn depth(&self) -> usize {
@@ -136,11 +146,38 @@ impl Line {
     }
 }
 
+/// As in YAML and the shell, a `#` begins a comment only at the start of a word, and outside of quotes. The spaces before it count too.
+fn start_of_comment(line: &str) -> Option<usize> {
+    let (mut quote, mut characters) = (None, line.char_indices());
+    while let Some((at, character)) = characters.next() {
+        match (character, quote) {
+            ('\\', None | Some('"')) => _ = characters.next(),
+            ('"' | '\'', None) => quote = Some(character),
+            ('#', None) if at == 0 || line[..at].ends_with(char::is_whitespace) => {
+                return Some(line[..at].trim_end().len());
+            }
+            _ if quote == Some(character) => quote = None,
+            _ => {}
+        }
+    }
+    None
+}
+
+fn is_on(value: &str) -> bool {
+    ["on", "true", "yes"].iter().any(|word| value.eq_ignore_ascii_case(word))
+}
+
+/// Returns whether a value is a word in lower case that does not mean on or off.
+fn is_plain_word(value: &str) -> bool {
+    let word = value.split(|c: char| !c.is_lowercase()).next().unwrap_or_default();
+    !is_on(word) && !["", "off", "false", "no"].contains(&word)
+}
+
 /// Matches an option and its value as in `name value`, `name: value`, `--name=value`, `"--name", "value"` and `PREFIX_NAME=value`.
 fn pattern(option: &str) -> Regex {
     let (name, word) = option.strip_suffix(" *").map_or((option, ""), |name| (name, r"\S+\s+"));
     let name = regex_lite::escape(&name.replace('_', "-")).replace(r"\-", "[-_]");
-    let value = r#"\$\{[^}]*\}|[^\s"',\]}#\\]*"#;
+    let value = r#"\$\{[^}]*\}|[^\s"',;\]}#\\]*"#;
     let text = format!(
         r#"(?:^|[^\w.-]|--|\b[A-Z]+_)(?<name>(?i:{name}))(?<between>["']?(?:\s*[:=]\s*|,\s*|\s+){word}["']?)(?<value>{value})"#
     );
@@ -175,8 +212,8 @@ impl Edit {
             );
         }
         let Some(key) = &self.within else {
-            let is_set = lines.iter().any(|line| pattern_matches(&self.option, line));
-            return if is_set { self.replace(lines, context) } else { self.add_beside(lines) };
+            let values = self.values(lines);
+            return if values.is_empty() { self.add_beside(lines) } else { self.replace(values, context) };
         };
         let key = regex_lite::escape(&key.replace(MEMBER, context.member));
         let head = Regex::new(&format!(r#"^[\s-]*["']?{key}["']?:\s*(?:&\S+\s*)?(?:\{{|$)"#)).ok()?;
@@ -205,8 +242,9 @@ impl Edit {
         let depth = block.get(1).map_or(0, Line::depth);
         let own: Vec<Line> =
             block.iter().filter(|line| line.depth() <= depth.max(block[0].depth())).cloned().collect();
-        if own.iter().any(|line| pattern_matches(&self.option, line)) {
-            return self.replace(&own, context);
+        let values = self.values(&own);
+        if !values.is_empty() {
+            return self.replace(values, context);
         }
         let (head, entry) = (&block[0], format!("{}: {}", self.option, self.to));
         Some(match self.default.as_ref().filter(|default| self.is_needed(default)) {
@@ -220,7 +258,6 @@ impl Edit {
 
     fn is_needed(&self, value: &str) -> bool {
         let number = |text: &str| text.trim_end_matches('s').parse::<f64>().ok();
-        let is_on = |text: &str| ["on", "true", "yes"].iter().any(|word| text.eq_ignore_ascii_case(word));
         match (self.above, self.below) {
             (None, None) => !(value.eq_ignore_ascii_case(&self.to) || is_on(value) && is_on(&self.to)),
             (above, below) => number(value).is_some_and(|it| {
@@ -229,16 +266,37 @@ impl Edit {
         }
     }
 
-    fn replace(&self, lines: &[Line], context: &Context<'_>) -> Option<Vec<Changed>> {
-        let (pattern, mut changes) = (pattern(&self.option), Vec::new());
-        for line in lines {
-            let Some(value) = pattern
-                .captures(&line.text)
-                .and_then(|found| found.name("value"))
-                .filter(|it| !it.is_empty())
-            else {
-                continue;
-            };
+    /// Returns the lines that set the option, each with its value.
+    fn values<'a>(&self, lines: &'a [Line]) -> Vec<(&'a Line, Match<'a>)> {
+        // The pattern is too slow for each line of a large manifest, and for each of its mappings.
+        let first_word = self.option.split(['-', '_', ' ']).next().unwrap_or_default().to_lowercase();
+        let pattern = LazyCell::new(|| pattern(&self.option));
+        let value = |line: &'a Line| {
+            pattern.captures_iter(&line.text).find_map(|found| Some((line, self.value(line, &found)?)))
+        };
+        lines.iter().filter(|line| line.text.to_lowercase().contains(&first_word)).filter_map(value).collect()
+    }
+
+    /// Returns `None` for a sentence such as "appendonly is off". Its second word is no value if the option takes a number or
+    /// a switch, or if further words follow.
+    fn value<'a>(&self, line: &Line, found: &Captures<'a>) -> Option<Match<'a>> {
+        let value = found.name("value").filter(|it| !it.is_empty())?;
+        let is_marked =
+            line.text[..found.name("name")?.start()].ends_with("--") || found["between"].contains([':', '=']);
+        let goes_on = line.text[value.end()..].trim_start().starts_with(char::is_alphabetic);
+        let is_sentence = is_plain_word(value.as_str()) && (goes_on || !is_plain_word(&self.to));
+        (is_marked || !is_sentence).then_some(value)
+    }
+
+    fn replace(&self, mut values: Vec<(&Line, Match<'_>)>, context: &Context<'_>) -> Option<Vec<Changed>> {
+        // A template such as `ttl: {{ ttl }}` follows the setting of that name, if one of the files has it.
+        let template = ["{{", &self.option, "}}"].concat();
+        values.retain(|(line, value)| !line.text[value.start()..].replace(' ', "").starts_with(&template));
+        if values.is_empty() {
+            return None;
+        }
+        let mut changes = Vec::new();
+        for (line, value) in values {
             if self.is_needed(value_of(value.as_str(), context)?) {
                 changes.push(
                     line.becomes([&line.text[..value.start()], &self.to, &line.text[value.end()..]].concat()),
@@ -311,11 +369,4 @@ impl Edit {
             line.becomes(format!("{before}{own_quote}--{option}{glue}{after}"))
         })
     }
-}
-
-fn pattern_matches(option: &str, line: &Line) -> bool {
-    // Compiling a pattern for each line of a large manifest would take seconds.
-    let first_word = option.split(['-', '_', ' ']).next().unwrap_or_default().to_lowercase();
-    line.text.to_lowercase().contains(&first_word)
-        && pattern(option).captures(&line.text).is_some_and(|it| !it["value"].is_empty())
 }

@@ -94,3 +94,63 @@ fn a_flag_is_removed_from_a_list_and_a_variable_with_its_line() {
     assert_eq!(after("unsafe-no-fsync", "a: b\n  ETCD_UNSAFE_NO_FSYNC: \"true\"\n"), "a: b\n");
     assert_eq!(after("unsafe-no-fsync", "command: [etcd]\n"), "Needless");
 }
+
+#[test]
+fn a_sentence_that_names_an_option_does_not_set_it() {
+    for (words, sentence, neighbour, added) in [
+        ("failsafe_mode", r#""failsafe_mode is off by default","#, "ttl: 30", "failsafe_mode: true"),
+        ("start_timeout", r#""primary_start_timeout is 300 s""#, "ttl: 30", "primary_start_timeout: 0"),
+        ("appendonly yes", "echo 'without appendonly mode'", "save 60 1", "appendonly yes"),
+        ("appendonly yes", "about: no appendonly, for speed", "save 60 1", "appendonly yes"),
+        ("appendfsync", "about: appendfsync has its default", "appendonly yes", "appendfsync always"),
+    ] {
+        let text = format!("{sentence}\n{neighbour}\n");
+        assert_eq!(after(words, &text), format!("{text}{added}\n"));
+    }
+}
+
+#[test]
+fn a_setting_among_other_words_is_still_changed() {
+    for (words, text, old, new) in [
+        ("appendonly yes", "echo appendonly stays off; server --appendonly no\n", " no", " yes"),
+        ("appendonly yes", "redis-cli config set appendonly no save ''\n", " no", " yes"),
+        ("appendfsync", "echo appendfsync everysec >> redis.conf\n", "everysec", "always"),
+        ("appendfsync", "redis-cli config set appendfsync everysec; echo done\n", "everysec", "always"),
+        ("appendfsync", "server --appendfsync everysec redis.conf\n", "everysec", "always"),
+    ] {
+        assert_eq!(after(words, text), text.replace(old, new));
+    }
+}
+
+#[test]
+fn a_comment_at_the_end_of_a_line_is_neither_read_nor_changed() {
+    for (words, before, expected) in [
+        (
+            "appendonly yes",
+            "a --save 1 # --appendonly yes\n",
+            "a --appendonly yes --save 1 # --appendonly yes\n",
+        ),
+        ("appendonly yes", "image: redis # --save 1\n", "Nowhere"),
+        ("appendonly yes", "a --name 'b #1' --appendonly no # c\n", "a --name 'b #1' --appendonly yes # c\n"),
+        ("appendonly yes", "\"a\\\" #1 --appendonly no\"\n", "\"a\\\" #1 --appendonly yes\"\n"),
+        ("unsafe-no-fsync", "command: etcd # never --unsafe-no-fsync\n", "Needless"),
+        ("unsafe-no-fsync", "a: b\nETCD_UNSAFE_NO_FSYNC: 1 # fast\n", "a: b\n"),
+        (
+            "restart: unless",
+            "app: # web\n  image: a\n",
+            "app: # web\n  restart: unless-stopped\n  image: a\n",
+        ),
+    ] {
+        assert_eq!(after(words, before), expected);
+    }
+}
+
+#[test]
+fn a_template_is_changed_through_its_setting_of_the_same_name() {
+    let (setting, template) =
+        ("\"synchronous_mode\": false,\n", "synchronous_mode: {{ synchronous_mode }}\n");
+    let both = format!("{setting}{template}");
+    assert_eq!(after("synchronous_mode", &both), both.replace("false", "true"));
+    assert_eq!(after("synchronous_mode", template), "Nowhere");
+    assert_eq!(after("synchronous_mode", &both.replace("{{ ", "{{ not ")), "Nowhere");
+}
