@@ -117,6 +117,8 @@ def measure(path: Path, folder: Path) -> Json:
         for node in cluster.nodes:
             make = f"truncate -s 2G /disk.img; mkfs.{kind} -q /disk.img"
             as_root(node, f"cp -a /data /files; {make}; {MOUNT}; cp -a /files/. /data; chown nobody: /data")
+            # Otherwise an early power loss empties the configuration, and the failed start looks like a finding.
+            as_root(node, "sync --file-system /data")
     cluster.form()
     writers = [cluster.client(f"writer-{number}", cluster.data) for number in range(WRITERS)]
     for writer in writers:
