@@ -6,12 +6,16 @@
 #[cfg(test)]
 mod tests;
 
-use regex_lite::{Captures, Match, Regex};
+use regex_lite::{Captures, Regex};
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// Stands for the name of the member that shows the cause.
 const MEMBER: &str = "{member}";
+/// After the name of an option, these words show that the text is a sentence.
+const NO_VALUES: [&str; 12] =
+    ["and", "can", "for", "has", "in", "is", "must", "or", "should", "to", "was", "will"];
 
 /// One step of a change. The manual's page `folders` explains the fields.
 #[derive(Clone, Debug, Default)]
@@ -177,7 +181,7 @@ fn is_plain_word(value: &str) -> bool {
 fn pattern(option: &str) -> Regex {
     let (name, word) = option.strip_suffix(" *").map_or((option, ""), |name| (name, r"\S+\s+"));
     let name = regex_lite::escape(&name.replace('_', "-")).replace(r"\-", "[-_]");
-    let value = r#"\$\{[^}]*\}|[^\s"',;\]}#\\]*"#;
+    let value = r#"\$\{[^}]*\}|[^\s"',\]}#\\]*"#;
     let text = format!(
         r#"(?:^|[^\w.-]|--|\b[A-Z]+_)(?<name>(?i:{name}))(?<between>["']?(?:\s*[:=]\s*|,\s*|\s+){word}["']?)(?<value>{value})"#
     );
@@ -266,8 +270,8 @@ impl Edit {
         }
     }
 
-    /// Returns the lines that set the option, each with its value.
-    fn values<'a>(&self, lines: &'a [Line]) -> Vec<(&'a Line, Match<'a>)> {
+    /// Returns the lines that set the option, each with the place of its value.
+    fn values<'a>(&self, lines: &'a [Line]) -> Vec<(&'a Line, Range<usize>)> {
         // The pattern is too slow for each line of a large manifest, and for each of its mappings.
         let first_word = self.option.split(['-', '_', ' ']).next().unwrap_or_default().to_lowercase();
         let pattern = LazyCell::new(|| pattern(&self.option));
@@ -277,29 +281,28 @@ impl Edit {
         lines.iter().filter(|line| line.text.to_lowercase().contains(&first_word)).filter_map(value).collect()
     }
 
-    /// Returns `None` for a sentence such as "appendonly is off". Its second word is no value if the option takes a number or
-    /// a switch, or if further words follow.
-    fn value<'a>(&self, line: &Line, found: &Captures<'a>) -> Option<Match<'a>> {
+    /// Returns `None` for a sentence such as "appendonly is off". No plain word can be the value of a number or a switch.
+    fn value(&self, line: &Line, found: &Captures<'_>) -> Option<Range<usize>> {
         let value = found.name("value").filter(|it| !it.is_empty())?;
         let is_marked =
             line.text[..found.name("name")?.start()].ends_with("--") || found["between"].contains([':', '=']);
-        let goes_on = line.text[value.end()..].trim_start().starts_with(char::is_alphabetic);
-        let is_sentence = is_plain_word(value.as_str()) && (goes_on || !is_plain_word(&self.to));
-        (is_marked || !is_sentence).then_some(value)
+        // In a script, a semicolon ends the command.
+        let word = value.as_str().trim_end_matches(';');
+        let is_sentence = NO_VALUES.contains(&word) || is_plain_word(word) && !is_plain_word(&self.to);
+        (is_marked || !is_sentence).then(|| value.start()..value.start() + word.len())
     }
 
-    fn replace(&self, mut values: Vec<(&Line, Match<'_>)>, context: &Context<'_>) -> Option<Vec<Changed>> {
-        // A template such as `ttl: {{ ttl }}` follows the setting of that name, if one of the files has it.
-        let template = ["{{", &self.option, "}}"].concat();
-        values.retain(|(line, value)| !line.text[value.start()..].replace(' ', "").starts_with(&template));
-        if values.is_empty() {
-            return None;
+    fn replace(&self, mut values: Vec<(&Line, Range<usize>)>, context: &Context<'_>) -> Option<Vec<Changed>> {
+        // In a description of programs, the template `ttl: {{ ttl }}` follows the setting `"ttl": 30`.
+        let (setting, template) = (format!("\"{}\":", self.option), ["{{", &self.option, "}}"].concat());
+        if values.iter().any(|(line, _)| line.text.contains(&setting)) {
+            values.retain(|(line, value)| !line.text[value.start..].replace(' ', "").starts_with(&template));
         }
         let mut changes = Vec::new();
         for (line, value) in values {
-            if self.is_needed(value_of(value.as_str(), context)?) {
+            if self.is_needed(value_of(&line.text[value.clone()], context)?) {
                 changes.push(
-                    line.becomes([&line.text[..value.start()], &self.to, &line.text[value.end()..]].concat()),
+                    line.becomes([&line.text[..value.start], &self.to, &line.text[value.end..]].concat()),
                 );
             }
         }

@@ -116,6 +116,8 @@ fn a_setting_among_other_words_is_still_changed() {
         ("appendonly yes", "redis-cli config set appendonly no save ''\n", " no", " yes"),
         ("appendfsync", "echo appendfsync everysec >> redis.conf\n", "everysec", "always"),
         ("appendfsync", "redis-cli config set appendfsync everysec; echo done\n", "everysec", "always"),
+        ("appendfsync", "redis-cli config set appendfsync everysec appendonly yes\n", "everysec", "always"),
+        ("appendonly yes", "server --masterauth 'a;b'\n", "--", "--appendonly 'yes' --"),
         ("appendfsync", "server --appendfsync everysec redis.conf\n", "everysec", "always"),
     ] {
         assert_eq!(after(words, text), text.replace(old, new));
@@ -152,5 +154,6 @@ fn a_template_is_changed_through_its_setting_of_the_same_name() {
     let both = format!("{setting}{template}");
     assert_eq!(after("synchronous_mode", &both), both.replace("false", "true"));
     assert_eq!(after("synchronous_mode", template), "Nowhere");
+    assert_eq!(after("synchronous_mode", &format!("{template}APP_SYNCHRONOUS_MODE: no\n")), "Nowhere");
     assert_eq!(after("synchronous_mode", &both.replace("{{ ", "{{ not ")), "Nowhere");
 }
