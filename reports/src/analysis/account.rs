@@ -3,7 +3,7 @@
 
 use super::clients::answered_before;
 use super::cover::advice::some_scenarios;
-use super::cover::objectives::{Row, longest_outage, loss_in_words, outage_of, row};
+use super::cover::objectives::{Row, longest_outage, loss_in_words, outage_of, row, shown_gap};
 use super::cover::{listed, seconds};
 use super::damage;
 use super::headline::{expected_damage, runs_without_success};
@@ -140,8 +140,9 @@ impl<'a> Account<'a> {
     fn slowest_recovery(&self) -> Option<String> {
         let failovers = self.counted.iter().filter(|result| result.summary.restore.is_none());
         let all = failovers.filter_map(|result| Some((longest_outage(result)?, *result)));
+        let shown = |(span, result): &(_, &ScenarioResult)| shown_gap(result).unwrap_or(*span).ms;
         let (span, result) =
-            all.max_by(|(a, _), (b, _)| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)))?;
+            all.max_by(|a, b| a.0.censored.cmp(&b.0.censored).then(shown(a).total_cmp(&shown(b))))?;
         let (s, time) = (&result.summary, outage_of(result));
         if span.censored {
             return Some(format!(

@@ -6,7 +6,7 @@ pub use crate::text::Mood;
 
 use super::account::Account;
 use super::clients::{answered_before, answered_earlier, hung, largest, waited};
-use super::cover::objectives::Row;
+use super::cover::objectives::{Row, shown_gap};
 use super::damage;
 use crate::result::comparison::Change;
 use crate::result::{
@@ -342,9 +342,10 @@ fn answers_that_did_not_last(scenarios: &[&ScenarioSummary]) -> Option<String> {
 /// two writes that were kept, and in which scenario.
 fn longest_gap(account: &Account<'_>) -> Option<(String, String)> {
     let longest = |scenario: &ScenarioResult| scenario.gathered().longest_gap;
-    let gaps = account.results().iter().filter_map(|s| Some((longest(s)?, &s.summary)));
+    let gaps = account.results().iter().filter_map(|s| Some((longest(s)?, s)));
     let order = |(a, _): &(Span, _), (b, _): &(Span, _)| (a.censored, a.ms).partial_cmp(&(b.censored, b.ms));
-    let (gap, s) = gaps.max_by(|a, b| order(a, b).unwrap_or(Ordering::Equal))?;
+    let (gap, result) = gaps.max_by(|a, b| order(a, b).unwrap_or(Ordering::Equal))?;
+    let (s, shown) = (&result.summary, shown_gap(result).unwrap_or(gap));
     if gap.ms == 0.0 {
         return Some(("Not at all".to_owned(), "Every write probe was acknowledged.".to_owned()));
     }
@@ -352,7 +353,7 @@ fn longest_gap(account: &Account<'_>) -> Option<(String, String)> {
     let no_answer = answered_before(s, gap.ms).and_then(|_| longest_no_answer(&scenarios));
     let why = "no fault struck from which to count a recovery";
     Some((
-        outage_and_recovery(&waited(&gap), no_answer.map(|(_, longest)| longest)),
+        outage_and_recovery(&waited(&shown), no_answer.map(|(_, longest)| longest)),
         format!("The longest time between two writes that were kept, in {}: {why}.", s.name),
     ))
 }
@@ -599,7 +600,7 @@ mod tests {
             }
             answers(campaign)[1].short.clone()
         };
-        assert_eq!(gap(&mut campaign, 7_550.0), "Up to 7.50 s");
+        assert_eq!(gap(&mut campaign, 7_550.0), "Up to 7.55 s");
         assert_eq!(gap(&mut campaign, 52.0), "Not at all", "that is how far probes are apart");
     }
 

@@ -9,7 +9,7 @@ use crate::analysis::clients::{
     remarks, reported,
 };
 use crate::analysis::cover::advice::{paragraph, steps};
-use crate::analysis::cover::objectives::{Row, longest_gap, unnoticed_ms};
+use crate::analysis::cover::objectives::{Row, shown_gap, unnoticed_ms};
 use crate::analysis::cover::sentences::no_advice;
 use crate::analysis::damage;
 use crate::analysis::headline::{longest_phase, over_target};
@@ -296,7 +296,7 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
         Some(restore) => table.row(["restore", &crate::analysis::restore::outcome(restore)]),
         None => table.row(["recovery", &recovery(result, row)]),
     }
-    if let Some(gap) = longest_gap(result).filter(|gap| gap.ms > 0.0 && s.rto_ms.samples > 0) {
+    if let Some(gap) = shown_gap(result).filter(|_| s.rto_ms.samples > 0) {
         table.row([
             "write gap",
             &format!("{} between two writes that were kept", crate::analysis::clients::waited(&gap)),
@@ -431,8 +431,7 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
     for scenario in scenarios {
         let s = &scenario.summary;
         // The table shows the figure that the objective applies to, as the report does.
-        let [median, slowest] = match longest_gap(scenario).filter(|gap| gap.ms > 0.0 && s.rto_ms.samples > 0)
-        {
+        let [median, slowest] = match shown_gap(scenario).filter(|_| s.rto_ms.samples > 0) {
             Some(gap) => {
                 ["write gap".to_owned(), format!("{}{}", if gap.censored { "> " } else { "" }, ms(gap.ms))]
             }

@@ -201,13 +201,19 @@ pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
     longest_gap(result).or(recovery)
 }
 
-/// The longest gap between writes, if the objective applies to it or if there is no recovery time.
-pub(crate) fn longest_gap(result: &ScenarioResult) -> Option<Span> {
+/// The outage in the longest gap between writes, if the objective applies to that gap or if there is no recovery time.
+fn longest_gap(result: &ScenarioResult) -> Option<Span> {
     let s = &result.summary;
     let limits_gap = limit(s, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() != "rto");
     // Stored results can have a gap of 0 although no earlier write was kept, and "0 s" would hide that outage.
     let misses_outage = |gap: &Span| gap.ms == 0.0 && s.rpo.runs_with_nothing_left > 0;
     result.gathered().longest_gap.filter(|gap| limits_gap && !misses_outage(gap) || s.rto_ms.samples == 0)
+}
+
+/// The write gap that a report shows. Unlike its outage, it includes the interval between two probes, as the objective does.
+pub(crate) fn shown_gap(result: &ScenarioResult) -> Option<Span> {
+    let outage = longest_gap(result).filter(|outage| outage.ms > 0.0)?;
+    Some(Span { ms: unnoticed_ms(result).unwrap_or(outage.ms), ..outage })
 }
 
 pub(crate) fn outage_in_words(outage: Span) -> String {
@@ -223,7 +229,7 @@ pub(crate) fn unnoticed_ms(result: &ScenarioResult) -> Option<f64> {
 
 /// The longest recovery of a scenario in words.
 pub(crate) fn outage_of(result: &ScenarioResult) -> String {
-    match (longest_outage(result), unnoticed_ms(result)) {
+    match (shown_gap(result).or(longest_outage(result)), unnoticed_ms(result)) {
         (None, _) => NOT_MEASURED.to_owned(),
         (Some(Span { ms: 0.0, censored: false }), Some(gap)) => {
             format!("under {:.1} s", (gap / 100.0).floor() / 10.0 + 0.1)
@@ -233,9 +239,10 @@ pub(crate) fn outage_of(result: &ScenarioResult) -> String {
 }
 
 fn recovery(result: &ScenarioResult) -> Measured {
-    let (s, span) = (&result.summary, longest_outage(result));
+    let (s, gap) = (&result.summary, shown_gap(result));
+    let span = gap.or(longest_outage(result));
     let mut value = outage_of(result);
-    if longest_gap(result).is_some_and(|gap| gap.ms > 0.0) {
+    if gap.is_some() {
         value += " (write gap)";
     }
     let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.rto_ms.target) {
@@ -411,6 +418,7 @@ mod tests {
         let m = &mut line.measurement;
         m.rto.first = Some(Span { ms: 12_000.0, censored: false });
         m.rto.write_gap = Some(Span { ms: 13_000.0, censored: false });
+        m.rto.resolution_ms = Some(250.0);
         (m.rpo.writes, m.rpo.span_ms, m.failover.count) = (Some(30), Some(2_500.0), 1);
         let judge = |text: &&str| {
             let expectation = parse(text).unwrap();
@@ -441,6 +449,11 @@ mod tests {
             "13.0 s (write gap) / 20 s | 2.5 s (30 writes)! / no loss | Missed | "
         );
         assert_eq!(cells(&["rpo.writes <= 200"]), "12.0 s / – | 2.5 s (30 writes) / 200 writes | Met | ");
+    }
+
+    #[test]
+    fn a_write_gap_that_barely_misses_its_objective_is_shown_above_it() {
+        assert!(cells(&["write_gap.max <= 12900ms"]).starts_with("13.0 s (write gap)! / 12.9 s"));
     }
 
     #[test]
