@@ -5,6 +5,7 @@ usage: report_page.py PATH-OF-firedrill
 exit: 0 it works, 1 it does not, 77 Chromium or its driver is not installed
 """
 import functools
+import json
 import re
 import subprocess
 import sys
@@ -29,8 +30,18 @@ class Jenkins(SimpleHTTPRequestHandler):
         pass
 
 
+def lighten(drills: Path) -> None:
+    """The advice takes hundreds of runs, and few of them need the full load. The drills that lose writes keep it for their wide figures."""
+    for path in drills.glob("*.json"):
+        if path.stem not in ("deployment", "long-cut", "process-killed", "rolling-upgrade", "volume-lost"):
+            drill = json.loads(path.read_text())
+            drill["workload"]["append"]["rate"] = "5/s"
+            drill["workload"]["append"].pop("phases", None)
+            path.write_text(json.dumps(drill | {"probe": {"every": "500ms"}}))
+
+
 def write_report(program: str, folder: Path) -> Path:
-    """Writes the longest usual summary: ten scenarios, advice, and a baseline from which much has changed."""
+    """Writes the longest usual summary: all standard drills, advice, and a baseline from which much has changed."""
     def run(*arguments: str) -> None:
         code = subprocess.run([program, *arguments], cwd=folder, stdout=subprocess.DEVNULL, check=False).returncode
         check(code in (0, 1, 3, 7), f"firedrill {' '.join(arguments)} gives a verdict", code)
@@ -41,9 +52,11 @@ def write_report(program: str, folder: Path) -> Path:
 
     configure(4000)
     run("new", "--from", "sentinel.conf", "--rto", "10s", "--rpo", "1s", "--out", "drills")
+    lighten(folder / "drills")
     run("run", "drills", "--runs", "1", "--save-baseline", "baseline.jsonl")
     configure(12000)
     run("new", "--update", "--out", "drills")
+    lighten(folder / "drills")
     run("run", "drills", "--runs", "1", "--baseline", "baseline.jsonl", "--advise", "--out", "results")
     return folder / "results" / "report.html"
 
@@ -51,6 +64,7 @@ def write_report(program: str, folder: Path) -> Path:
 def on_paper(page: Path) -> None:
     with Browser() as browser:
         browser.open(str(page))
+        check("With 1 to 3" in page.read_text(), "the summary has three measured changes", page)
         pages = len(re.findall(rb"/Type\s*/Page\b", browser.print_a4()))
         check(pages == 2, "the summary prints on two pages", pages)
         browser.click(".cover td a")
