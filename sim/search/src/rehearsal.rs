@@ -1,19 +1,20 @@
 //! Tries a system without faults, and leaves out the checks that it cannot pass even then.
 
 use crate::Error;
-use crate::lab::Lab;
+use crate::lab::{Lab, Ran};
 use crate::plan::Plan;
 use crate::subject::Subject;
 use crate::verdict::{NO_DIGEST, NOT_WHOLE_AT_START};
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::Loaded;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 const CLIENT: &str = "/system/programs/client";
 
 impl Subject {
-    /// Fails if the description is invalid, or if containers cannot be started to learn it. It makes one to three runs.
+    /// Fails if the description is invalid, or if the system does not work without faults. It makes one to four runs.
     pub fn new(loaded: &Loaded, backend: Backend, gallery: &Path) -> Result<Subject, Error> {
         let mut subject = Subject::described(loaded, backend, gallery)?;
         let library = subject.use_built_in_client();
@@ -30,11 +31,12 @@ impl Subject {
             (subject.description.whole, subject.is_unproven) = (Default::default(), true);
             ran = subject.rehearse();
         }
-        // The search reports any other error at its first run.
         if let Some(why) = ran.as_ref().err().and_then(|why| why.strip_prefix(NO_DIGEST)) {
             subject.left_out.push(format!("the digest of all data: its command failed on {why}"));
             subject.description.digest.clear();
+            ran = subject.rehearse();
         }
+        subject.programs = ran.map_err(|why| subject.does_not_work(&why))?;
         subject.keep_possible_settings(&loaded.scenario);
         Ok(subject)
     }
@@ -47,10 +49,13 @@ impl Subject {
         is_library.then(|| std::mem::replace(client, built_in))
     }
 
-    /// The error says why a run without faults proves nothing.
-    fn rehearse(&self) -> Result<(), String> {
+    /// Returns the digests of the programs. The error says why a run without faults proves nothing.
+    fn rehearse(&self) -> Result<BTreeSet<String>, String> {
+        let digests = |ran: Ran| {
+            ran.outcome.records.programs.unwrap_or_default().fingerprints.files.into_values().collect()
+        };
         Lab::new(self, 1, &|_| false)
             .run(&Plan { seed: 1, ..Plan::default() })
-            .map_or(Ok(()), |ran| ran.map(drop))
+            .map_or(Ok(BTreeSet::new()), |ran| ran.map(digests))
     }
 }

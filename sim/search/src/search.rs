@@ -13,9 +13,7 @@ use crate::rules::Rule;
 use crate::shrink::{Trail, shrink};
 use crate::subject::Subject;
 use crate::verdict::is_early_crash;
-use firedrill_engine::backends::binary;
 use firedrill_engine::campaign::{Part, spread};
-use firedrill_engine::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -100,14 +98,6 @@ impl Search {
         self.coverage.faults.values().sum()
     }
 
-    /// Starts the real programs once and remembers their digests, so that other programs cannot continue this search.
-    pub fn bind_to_programs(&mut self, scenario: &Scenario) {
-        let (started, _) = binary::branch_measured(scenario, 1, Some(Default::default()));
-        let prints = started.records.programs.unwrap_or_default().fingerprints;
-        let digests: String = BTreeSet::from_iter(prints.files.into_values()).into_iter().collect();
-        self.inputs += &format!("-{:016x}", xxhash_rust::xxh3::xxh3_64(digests.as_bytes()));
-    }
-
     /// Searches until all parts together have made `runs`, or until the lab stops. It shrinks each finding when that is due, and all at its end.
     pub fn run(&mut self, lab: &Lab<'_>, runs: u64, keep: Keep<'_>) -> Result<(), Error> {
         let runs = self
@@ -142,7 +132,7 @@ impl Search {
         let batch = &self.pending[..most.min(self.pending.len().min(size) as u64) as usize];
         for tried in spread(batch, lab.threads.min(batch.len()), |plan| self.try_plan(lab, plan)) {
             let Ok(tried) = tried else { return Ok(false) };
-            let shown = self.take(tried)?;
+            let shown = self.take(lab.subject, tried)?;
             self.findings.extend(shown.as_ref().map(|shown| Finding::new(shown, self.runs, lab)));
             keep(self, shown.as_ref().map(|shown| (self.findings.len() - 1, shown)))?;
         }
@@ -175,14 +165,15 @@ impl Search {
     }
 
     /// Books the result of the next plan, and returns its run if that shows something new.
-    fn take(&mut self, Tried { coverage, suspicion, proven }: Tried) -> Result<Option<Shown>, Error> {
+    fn take(
+        &mut self,
+        subject: &Subject,
+        Tried { coverage, suspicion, proven }: Tried,
+    ) -> Result<Option<Shown>, Error> {
         // One thread knows this finding before the proof and skips that, so several threads must ignore the proof.
         let tried = if suspicion.is_some_and(|rule| self.has_just_found(&rule)) { Ok(None) } else { proven };
         if let (0, Err(why)) = (self.runs, &tried) {
-            return Err(Error::BadInput(format!(
-                "{} does not work even without faults: {why}\n  help: make a scenario of it pass with `firedrill run` first",
-                self.name
-            )));
+            return Err(subject.does_not_work(why));
         }
         for setting in self.pending.remove(0).settings.iter().filter(|it| it.patch.get("load").is_none()) {
             self.coverage.settings.entry(setting.label.clone()).or_default()[usize::from(tried.is_err())] +=

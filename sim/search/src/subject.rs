@@ -15,6 +15,7 @@ use firedrill_engine::gallery;
 use firedrill_engine::scenario::{self, LoadError, Loaded, Scenario};
 use firedrill_engine::world::REDIS_WORDS;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The fields of a scenario that describe the deployment and its load. The search chooses all others.
@@ -48,6 +49,8 @@ pub struct Subject {
     pub left_out: Vec<String>,
     /// Whether the system fails a check even without faults, so that the search cannot pass.
     pub(crate) is_unproven: bool,
+    /// The digests of the programs, libraries, images and manifests that a run without faults has used.
+    pub(crate) programs: BTreeSet<String>,
 }
 
 /// Loads a scenario, or makes one without faults from the file of a deployment.
@@ -100,6 +103,7 @@ impl Subject {
             sources,
             left_out,
             is_unproven: false,
+            programs: BTreeSet::new(),
         };
         let wrong =
             |why| Error::BadInput(format!("{FILE} does not fit {}: {why}\n  help: {HELP}", loaded.path));
@@ -131,6 +135,13 @@ impl Subject {
         (time(&best) <= time(settings) / 2).then_some(best)
     }
 
+    pub(crate) fn does_not_work(&self, why: &str) -> Error {
+        Error::BadInput(format!(
+            "{} does not work even without faults: {why}\n  help: make a scenario of it pass with `firedrill run` first",
+            self.name()
+        ))
+    }
+
     pub(crate) fn name(&self) -> &str {
         self.base["name"].as_str().unwrap_or_default()
     }
@@ -139,7 +150,8 @@ impl Subject {
     pub(crate) fn digest(&self) -> String {
         let inputs =
             json!([self.base, self.backend.name(), self.description, firedrill_engine::campaign::ENGINE]);
-        format!("{:016x}", xxhash_rust::xxh3::xxh3_64(inputs.to_string().as_bytes()))
+        let text = self.programs.iter().fold(inputs.to_string(), |text, digest| text + digest);
+        format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))
     }
 
     /// The promises that apply with the system's own settings, in words.

@@ -202,3 +202,22 @@ fn the_scenario_or_the_description_can_keep_the_search_from_the_strict_disk() {
         assert_eq!(state.contains(r#""mode":"strict""#), out == "drawn", "{out}");
     }
 }
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn only_the_same_programs_can_continue_a_search() {
+    let tools = Folder::new("search-tools");
+    let tool = tools.0.join("tool").display().to_string();
+    let mut patch = process(&json!({"set_up": [tool]}));
+    patch["needs"] = json!({&tool: "tool"});
+    let folder = folder("search-programs", &patch);
+    folder.write("search.yaml", "detection: 200ms\nrejoins: 2s\nstrict_disk: false");
+    let install = |from| std::fs::copy(from, &tool).expect("it can be copied");
+    let search = "hunt system.json --real --bugs --format json --runs";
+    install("/bin/true");
+    for runs in [1, 2] {
+        assert_eq!(folder.json(&format!("{search} {runs}"))["runs"], runs);
+    }
+    install("/bin/echo");
+    folder.says(&format!("{search} 3"), 2, &["another system, program"]);
+}

@@ -48,12 +48,11 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
     let asked = signals::listen();
     stopped::search(asked, args.format == Form::Json, || {
         let subject = Subject::new(&loaded, backend, &cli.scenarios)?;
+        // An interrupted rehearsal has not seen the programs, so no later search could continue this one.
+        activity::leave_if_stopped();
         let mut new =
             Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, Strategy::Guided);
         new.is_unproven |= is_unproven;
-        if backend == crate::backends::Backend::Binary {
-            new.bind_to_programs(&loaded.scenario);
-        }
         let (folder, mut search) = Folder::open(&args.out, new)?;
         introduce(&subject, &search, loaded.scenario.system.runs_containers());
         let time = args.r#for.or(args.runs.is_none().then_some(super::TIME)).map(|time| time.0);
