@@ -88,6 +88,12 @@ impl Dice {
     pub fn node(&mut self, variant: &Variant) -> String {
         self.pick(&Vec::from_iter(variant.nodes())).to_string()
     }
+
+    /// Draws the other end of a link, because a fault between a node and itself has no effect. A lone node has only its clients.
+    pub fn peer_of(&mut self, target: &str, variant: &Variant) -> String {
+        let others = Vec::from_iter(variant.nodes().filter(|node| *node != target));
+        if variant.nodes().count() == 1 { "clients".to_owned() } else { self.pick(&others).to_string() }
+    }
 }
 
 #[cfg(test)]

@@ -34,9 +34,9 @@ impl Kind {
             Suspend => ("suspend", json!({})),
             Cut => ("cut", json!({})),
             Reset if dice.one_in(2) => return Step::new("reset", target, json!({})),
-            Reset => return Step::new("reset", target, json!({ "from": dice.node(variant) })),
-            PartialCut => ("cut", partial_cut(variant, dice)),
-            SlowLink => ("slow", slow_link(variant, dice)),
+            Reset => return Step::new("reset", target, json!({ "from": dice.peer_of(target, variant) })),
+            PartialCut => ("cut", partial_cut(target, variant, dice)),
+            SlowLink => ("slow", slow_link(target, variant, dice)),
             SlowDisk if dice.one_in(3) => ("disk", json!({ "harm": "stuck" })),
             SlowDisk => ("disk", json!({ "harm": { "slow": span(dice.scale(20, 2_000)) } })),
             DiskError => ("disk", json!({ "harm": dice.pick(&["full", "failing", "failing_once"]) })),
@@ -50,18 +50,19 @@ impl Kind {
     }
 }
 
-fn partial_cut(variant: &Variant, dice: &mut Dice) -> Value {
+fn partial_cut(target: &str, variant: &Variant, dice: &mut Dice) -> Value {
     match dice.below(5) {
         4 if !variant.arbiters.is_empty() => json!({ "from": "arbiters" }),
         0 => json!({ "direction": dice.pick(&["inbound", "outbound"]) }),
-        1 => json!({ "from": dice.node(variant) }),
+        1 => json!({ "from": dice.peer_of(target, variant) }),
+        _ if variant.nodes().count() == 1 => json!({ "from": "clients" }),
         2 if variant.majority_may_fail && !variant.has_pods() => json!({ "shape": "bridge" }),
         // Clients still reach the target, so a deposed primary can acknowledge their writes.
         _ => json!({ "from": if variant.arbiters.is_empty() { "data" } else { "data+arbiters" } }),
     }
 }
 
-fn slow_link(variant: &Variant, dice: &mut Dice) -> Value {
+fn slow_link(target: &str, variant: &Variant, dice: &mut Dice) -> Value {
     let mut fields = match dice.one_in(3) {
         true => json!({ "loss": format!("{}%", dice.scale(2, 40)) }),
         false => {
@@ -69,7 +70,30 @@ fn slow_link(variant: &Variant, dice: &mut Dice) -> Value {
         }
     };
     if dice.one_in(2) {
-        fields["from"] = dice.node(variant).into();
+        fields["from"] = dice.peer_of(target, variant).into();
     }
     fields
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    fn other_ends(target: &str, nodes: &[&str]) -> Vec<String> {
+        let variant = Variant { data: nodes.iter().map(|it| it.to_string()).collect(), ..Variant::default() };
+        let draw = |number| {
+            [Reset, PartialCut, SlowLink].map(|it| it.step(target, &variant, &mut Dice::new(1, 0, number)))
+        };
+        let ends = (0..200).flat_map(draw).filter_map(|step| step.fields["from"].as_str().map(str::to_owned));
+        Vec::from_iter(BTreeSet::from_iter(ends))
+    }
+
+    #[test]
+    fn a_named_or_lone_node_gets_no_fault_on_a_link_to_itself() {
+        assert_eq!(other_ends("a", &["a", "b", "c"]), ["b", "c", "data"]);
+        for target in ["a", "primary"] {
+            assert_eq!(other_ends(target, &["a"]), ["clients"]);
+        }
+    }
 }
