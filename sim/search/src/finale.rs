@@ -53,6 +53,18 @@ fn events(variant: &Variant) -> Vec<Event> {
     possible.flat_map(|(event, weight, _)| vec![event; weight]).collect()
 }
 
+/// A restart is omitted, because it only reveals damage from an earlier storm.
+fn lone_events(variant: &Variant) -> Vec<Event> {
+    let mut all = events(variant);
+    all.dedup();
+    all.retain(|event| *event != Event::Restart);
+    all
+}
+
+pub(crate) fn count_of_lone_finales(variant: &Variant) -> u64 {
+    lone_events(variant).len() as u64
+}
+
 impl Dice {
     /// Returns no step if the system promises nothing that a finale could check.
     pub fn finale(&mut self, variant: &Variant) -> Vec<Step> {
@@ -61,11 +73,9 @@ impl Dice {
         event.map(|event| self.steps_of(event, variant)).unwrap_or_default()
     }
 
-    /// Takes the events in turn, for runs without a storm. A restart shows only what a storm has left.
+    /// Takes the events in turn, for runs without a storm.
     pub fn lone_finale(&mut self, variant: &Variant, turn: u64) -> Vec<Step> {
-        let mut all = events(variant);
-        all.dedup();
-        all.retain(|event| *event != Event::Restart);
+        let all = lone_events(variant);
         let event = (turn as usize).checked_rem(all.len()).map(|at| all[at]);
         event.map(|event| self.steps_of(event, variant)).unwrap_or_default()
     }

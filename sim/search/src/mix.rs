@@ -1,6 +1,7 @@
 //! Decides what kind of plan comes next, and which plans share their settings and their load.
 
 use crate::dice::Dice;
+use crate::finale::count_of_lone_finales;
 use crate::lab::SEED_STEP;
 use crate::load::settings_of_start;
 use crate::plan::Plan;
@@ -67,6 +68,8 @@ impl Search {
             (variant.commands, variant.manual_failovers) = Default::default();
             return vec![Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan }];
         }
+        // A system with few events would otherwise get the same one twice with the same settings.
+        let lone_turn = lone_turn.filter(|_| number % RUNS_PER_START < count_of_lone_finales(&variant));
         plan.finale = lone_turn.map(|turn| dice.lone_finale(&variant, turn)).unwrap_or_default();
         if plan.finale.is_empty() {
             plan.finale = if dice.one_in(5) { Vec::new() } else { dice.finale(&variant) };
