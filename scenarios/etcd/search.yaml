@@ -31,7 +31,8 @@ settings:
     - {environment: {ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true", ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME: 5s}}
     - {environment: {ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT: "true", ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT_PERSIST: "true"}}
 arguments:
-  v3: [export ETCDCTL_API=3;]
+  # These variables reach only `etcdctl`, which would spend much of its short life on collecting garbage and switching threads.
+  v3: [export ETCDCTL_API=3 GOGC=off GOMAXPROCS=1;]
   size: [1, 100000, 1400000]
   count: [10, 10, 30, '{many}']
   # A leader keeps 5,000 entries for slow followers, and sends a snapshot to those that lack more. That is slow, so it is rare.
@@ -91,8 +92,12 @@ background:
   - >-
     for api in v3 v3alpha; do curl -s http://127.0.0.1:2379/$api/watch
     -d '{"create_request": {"key": "aw==", "range_end": "bA==", "start_revision": {revision}} }' > /dev/null 2>&1 & done
-# `curl` starts faster than `etcdctl`, which is needed only with authentication.
+# `curl` starts faster than `etcdctl`, which is needed only with authentication. The data stays out of variables, because dash reads
+# a command substitution 128 bytes at a time. dash has no `pipefail`, so `try` reports a failure on descriptor 3.
 digest: >-
-  for api in v3 v3beta v3alpha; do all=$(curl -sf http://127.0.0.1:2379/$api/kv/range -d '{"key": "AA==", "range_end": "AA==", "serializable": true}' 2> /dev/null) &&
-  echo "$all" | sed 's/ //g; s/"\(member_id\|raft_term\)":"[0-9]*"//g' | md5sum && exit; done;
-  {v3} all=$(etcdctl get "" --from-key --consistency=s -w fields) && echo "$all" | grep -v 'MemberID\|RaftTerm' | md5sum
+  try() { "$@" || echo failed >&3; };
+  strip() { try sed '/^"\(MemberID\|RaftTerm\)"/d; /^"/b; s/ //g; s/"\(member_id\|raft_term\)":"[0-9]*"//g'; };
+  sum() { all=$({ try "$@" | strip | md5sum; } 3>&1) && [ "$all" = "${all%failed*}" ] && echo "$all"; };
+  [ -n "$ETCDCTL_USER" ] || for api in v3 v3beta v3alpha; do
+  sum curl -sf http://127.0.0.1:2379/$api/kv/range -d '{"key": "AA==", "range_end": "AA==", "serializable": true}' 2> /dev/null && exit; done;
+  {v3} sum etcdctl get "" --from-key --consistency=s -w fields
