@@ -30,6 +30,12 @@ settings:
   checks of its own:
     - {environment: {ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: "true", ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME: 5s}}
     - {environment: {ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT: "true", ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT_PERSIST: "true"}}
+  # In a new store, the commands that delete or overwrite keys would find nothing that is older than the faults.
+  the store at the start:
+    - environment: {KEYS: queue/old}
+      once: &fill "{% if number == 1 %}for key in $KEYS; do ETCDCTL_API=3 etcdctl put $key 1 || exit; done{% endif %}"
+    - {environment: {KEYS: queue/old a}, once: *fill}
+    - {environment: {KEYS: queue/old b large}, once: *fill}
 arguments:
   # These variables reach only `etcdctl`, which would spend much of its short life on collecting garbage and switching threads.
   v3: [export ETCDCTL_API=3 GOGC=off GOMAXPROCS=1;]
