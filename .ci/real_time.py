@@ -282,22 +282,27 @@ def measure(drill: Path, folder: Path) -> Json:
 
     threading.Timer(seconds(fault["at"]), strike).start()
     limit = seconds(fault["for"] if kind == "cut" else scenario["duration"])
-    acknowledged, recovery, is_down = set(), 0.0, False
+    acknowledged, recovery, slow_until, is_down = set(), 0.0, 0.0, False
     # An outage may begin late, and a second one counts for nothing.
-    while not struck or time.monotonic() < struck[0] + (limit if is_down else recovery + 5):
+    watched = 5.0
+    while not struck or time.monotonic() - struck[0] < (limit if is_down else watched):
         sent = time.monotonic()
         is_ok = prober.ask("append", "k0", deadline, str(sent))[0]
         acknowledged |= {str(sent)} if is_ok else set()
         is_good = is_ok and time.monotonic() - sent <= deadline
+        # Writes that only just meet their deadline here can miss it in the simulation.
+        if struck and (not is_good or time.monotonic() - sent > deadline / 2):
+            slow_until = time.monotonic() - struck[0]
         if struck and not recovery:
             recovery = time.monotonic() - struck[0] if is_down and is_good else 0.0
             is_down = not is_good
+        watched = max(recovery + 5, min(limit, slow_until + 5))
         time.sleep(every - (time.monotonic() - sent) % every)
     reader = cluster.client("reader", [node for node in cluster.data if kind == "crash" or node is not victim])
     # The killed node may still be starting, and a client turns to the next node after a failure.
     reads = (reader.ask("read_list", "k0", 60) for _ in cluster.data if not is_down)
     lost = next((len(acknowledged - set(json.loads(values))) for is_read, values in reads if is_read), None)
-    return {"rto": limit if is_down else recovery, "lost": lost}
+    return {"rto": limit if is_down else recovery, "lost": lost, "slow_until": round(slow_until, 1)}
 
 
 def in_real_time(drill: Path, keep: Path | None, script: str = __file__) -> Json:
@@ -351,7 +356,8 @@ def main() -> int:
     has_difference = False
     for drill in arguments.drills:
         real = [in_real_time(drill, arguments.keep) for _ in range(arguments.runs)]
-        print(f"{drill}\n  real time   {summary(real)}", flush=True)
+        print(f"{drill}\n  real time   {summary(real)}")
+        print(f"              slow or failed writes until {sorted(run['slow_until'] for run in real)} s", flush=True)
         if arguments.firedrill:
             virtual = simulated(arguments.firedrill, drill, arguments.runs)
             print(
