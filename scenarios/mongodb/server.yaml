@@ -1,7 +1,7 @@
 about: a replica set of MongoDB with 3 members, electionTimeoutMillis 10000, w majority
 switchover: /usr/bin/python3 admin.py step-down
 warnings:
-  - after the primary's machine is lost, each write can take 2 s until 35 s have passed, so some seeds of machine-lost and similar drills miss their target
+  - writes can stay slow for 35 s after the primary's machine is lost, so machine-lost, second-failover and restart-after-failover can miss their targets
 unsafe_settings:
   drill: long-cut
   changes:
