@@ -10,7 +10,9 @@ log_from: db
 # A secondary stands for election 10 to 11.5 s after it last heard of the primary, and heartbeats are 2 s apart. If the old
 # primary is silent, the other secondary tries to reach it for about 7 s more, and no write has a majority until then.
 detection: 8s
-recovery: 30s
+# A secondary reports its progress at least every 5 s, and waits 30 s for the answer of a silent primary (`sync_source_feedback.cpp`).
+# Until that wait ends, each write waits for a heartbeat. So a healthy replica set can be slow for 35 s, and for one more heartbeat.
+recovery: 40s
 round: 2s
 rejoins: 20s
 signs:

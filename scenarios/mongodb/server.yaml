@@ -1,7 +1,7 @@
 about: a replica set of MongoDB with 3 members, electionTimeoutMillis 10000, w majority
 switchover: /usr/bin/python3 admin.py step-down
 warnings:
-  - writes can stay slow for 35 s after the primary's machine is lost, so machine-lost, second-failover and restart-after-failover can miss their targets
+  - writes can stay slow for 35 s after the primary falls silent, so frozen, long-cut and the drills that lose its machine can miss a shorter target
 unsafe_settings:
   drill: long-cut
   changes:
