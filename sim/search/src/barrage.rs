@@ -7,7 +7,7 @@ use crate::step::Step;
 use crate::variant::Variant;
 
 /// Other kinds of faults leave a member down or changed for long, so that further faults would have no effect.
-pub(crate) const KINDS: [Kind; 11] =
+const KINDS: [Kind; 11] =
     [Crash, HostCrash, Terminate, NewAddress, Pause, Suspend, Cut, PartialCut, SlowLink, SlowDisk, Reset];
 const ROUNDS: [u64; 2] = [20, 60];
 /// One expensive start can cost as much as all other faults together.

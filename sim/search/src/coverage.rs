@@ -163,7 +163,7 @@ impl Coverage {
             Kind::CLEAN.iter().filter(|it| variant.kinds.contains(it)).chain(&variant.kinds).collect();
         let kind = kinds.get((rare.strikes as usize).checked_rem(kinds.len())?)?;
         rare.strikes += 1;
-        plan.inherited = 0;
+        (plan.aimed_at, plan.inherited) = (None, 0);
         plan.storm.retain(|step| step.at <= at);
         let target = match plan.storm.iter().find(|step| !step.is_command()) {
             // A role may belong to a second node by now.

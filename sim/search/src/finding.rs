@@ -1,7 +1,7 @@
 //! Defines a finding, and decides which later runs show the same bug.
 
 use crate::lab::{Lab, Shown, Stopped};
-use crate::plan::Plan;
+use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
 use crate::shrink::{Trail, shrink};
 use firedrill_reports::text::ms;
@@ -93,7 +93,7 @@ impl Finding {
     pub(crate) fn needs(&self, runs: u64) -> BTreeSet<String> {
         match () {
             () if runs < self.is_due_at => self.first_faults.clone(),
-            () if !self.plan.is_short_until(u64::MAX) => self.plan.unusual_faults(),
+            () if self.plan.storm.len() > REPEATED_STEPS_MAX => self.plan.unusual_faults(),
             () => self.plan.ingredients(),
         }
     }

@@ -35,6 +35,8 @@ pub(crate) struct Ran {
     /// The time at which the storm began, in milliseconds.
     pub origin: u64,
     pub finale_began: Option<u64>,
+    /// Whether no fault of the storm has waited in vain.
+    pub has_met_triggers: bool,
     pub durable_steps: Vec<DurableStep>,
     /// The symptoms of the rules for which it had evidence.
     pub judged: Vec<String>,
@@ -142,8 +144,21 @@ impl<'a> Lab<'a> {
             let rules = if finale_began.is_some() { rules } else { of_storm };
             let Verdict { judged, broken } =
                 verdict::of(plan, rules, &self.subject.description.needs_operator, (&measurement, records))?;
-            let origin = variant.first_fault;
-            Ok(Ran { scenario, outcome, measurement, origin, finale_began, durable_steps, judged, broken })
+            let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
+            let planned = scenario.faults.len()
+                - if finale_began.is_some() { 0 } else { plan.faults_of_finale().min(scenario.faults.len()) };
+            let (origin, has_met_triggers) = (variant.first_fault, began >= planned);
+            Ok(Ran {
+                scenario,
+                outcome,
+                measurement,
+                origin,
+                finale_began,
+                has_met_triggers,
+                durable_steps,
+                judged,
+                broken,
+            })
         })
     }
 

@@ -2,7 +2,7 @@
 //! promise of compatibility does not cover it.
 //!
 //! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `mix` decides what kind of `plan`
-//! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw`, `noise` and `finale`. Others extend an earlier plan at a log line
+//! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw` and `finale`. Others extend an earlier plan at a log line
 //! (`coverage`) or at a `durable` step. The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the `rules`. A bad
 //! `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each `finding`, and its [`Folder`] keeps the results.
 
@@ -24,7 +24,6 @@ mod kubernetes;
 mod lab;
 mod load;
 mod mix;
-mod noise;
 mod page;
 mod patterns;
 mod plan;

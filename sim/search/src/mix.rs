@@ -8,7 +8,6 @@ use crate::plan::Plan;
 use crate::search::{Search, Strategy};
 use crate::setting::STRICT_DISK;
 use crate::subject::Subject;
-use firedrill_engine::campaign::Part;
 
 /// This many runs in a row have the same settings, so that real servers start once for all of them.
 const RUNS_PER_START: u64 = 10;
@@ -16,8 +15,6 @@ const RUNS_PER_START: u64 = 10;
 const RUNS_PER_LOAD: u64 = 5;
 /// Settings come again, and their snapshot serves only the same seed of the start. A start can cost as much as several runs.
 const RUNS_PER_START_SEED: u64 = 60;
-/// A volley comes before this run of each start. That run follows the survey, so no pair of strikes can take its place.
-const TURN_OF_VOLLEY: u64 = 2;
 /// A system with expensive starts gets no more runs than these, so they have more of the cheapest plans.
 const EARLY_RUNS: u64 = 80;
 
@@ -28,25 +25,11 @@ fn turn_of_lone_finale(number: u64, is_frugal: bool) -> Option<u64> {
         .then_some(number / RUNS_PER_START * per_start + number % RUNS_PER_START)
 }
 
-fn of_all_parts(part: Option<Part>, own: u64) -> u64 {
-    part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1)
-}
-
 impl Search {
-    /// Returns at least one plan. A volley gets no number, so that it takes the turn of no pattern and no last event.
-    pub(crate) fn draw(&mut self, subject: &Subject, drawn: u64) -> Vec<Plan> {
-        let number = drawn - self.volleys;
-        let is_due = self.strategy == Strategy::Guided
-            && subject.starts_cheaply
-            && number % RUNS_PER_START == TURN_OF_VOLLEY;
-        let mut dice = Dice::new(self.seed, 4, of_all_parts(self.part, number));
-        let volley = is_due.then(|| self.coverage.durable_steps.volley(subject, &mut dice)).flatten();
-        self.volleys += u64::from(volley.is_some());
-        volley.into_iter().chain(self.draw_numbered(subject, number)).collect()
-    }
-
-    fn draw_numbered(&mut self, subject: &Subject, number: u64) -> Vec<Plan> {
-        let of_all_parts = |own| of_all_parts(self.part, own);
+    /// Returns at least one plan.
+    pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Vec<Plan> {
+        let of_all_parts =
+            |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
         let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
         dice.is_frugal = number < EARLY_RUNS && !subject.starts_cheaply;
         dice.turn = Some(Dice::new(self.seed, 3, 0).favourite + of_all_parts(number));
@@ -99,7 +82,6 @@ impl Search {
                 plan.settings.extend(dice.burst(&variant, &plan.storm));
             }
         }
-        plan.storm.extend(dice.noise(&variant, &plan.storm));
         vec![plan]
     }
 }

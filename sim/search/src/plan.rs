@@ -35,6 +35,9 @@ pub(crate) struct Plan {
     /// The time for which the run goes on when the system is whole at last. Some damage shows only at a periodic check.
     #[serde(default)]
     pub lingers: u64,
+    /// The call and the activity of the durable step at which it strikes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aimed_at: Option<(String, String)>,
     /// Up to this time, the storm comes from the snapshot of the previous run, which has already counted those faults.
     #[serde(default)]
     pub inherited: u64,
@@ -57,9 +60,9 @@ impl Plan {
         self.storm.iter().map(Step::end).max().unwrap_or(0)
     }
 
-    /// Whether a strike at this time is cheap. It must repeat all steps before it. Noise does not count, because it is almost free.
+    /// Whether a strike at this time is cheap. It must repeat all steps before it.
     pub fn is_short_until(&self, at: u64) -> bool {
-        self.storm.iter().filter(|step| step.at <= at && !step.is_noise).count() <= REPEATED_STEPS_MAX
+        self.storm.iter().filter(|step| step.at <= at).count() <= REPEATED_STEPS_MAX
     }
 
     /// Returns the description's words for a command in a run's records, which are the same for all its arguments.
@@ -75,7 +78,7 @@ impl Plan {
     pub fn until(&self, at: u64) -> Plan {
         let storm = self.storm.iter().filter(|step| step.at <= at).cloned().collect();
         let (settings, restarted) = (self.settings.clone(), self.restarted.clone());
-        Plan { storm, settings, restarted, finale: Vec::new(), ..*self }
+        Plan { storm, settings, restarted, finale: Vec::new(), aimed_at: None, ..*self }
     }
 
     /// The restart of servers that have exited follows the finale, because the finale may be what made them exit.

@@ -61,9 +61,6 @@ pub struct Search {
     /// The number of runs before that generation.
     #[serde(default)]
     generation: u64,
-    /// The number of plans so far that are volleys.
-    #[serde(default)]
-    pub(crate) volleys: u64,
 }
 
 /// Is called after each advance, with the index and the run of a finding that is new or has become smaller.

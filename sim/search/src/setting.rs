@@ -50,11 +50,6 @@ impl Setting {
         ["clients", "value", "phases"].iter().any(|field| !self.patch["load"][field].is_null())
     }
 
-    /// Whether runs with and without it can share a start of the servers.
-    pub fn changes_only_clients(&self) -> bool {
-        self.patch.as_object().is_some_and(|all| all.keys().all(|key| key == "load" || key == "probe"))
-    }
-
     pub fn strict_disk() -> Setting {
         Setting { label: STRICT_DISK.to_owned(), patch: json!({ "disk": { "mode": "strict" } }) }
     }

@@ -117,7 +117,6 @@ impl<'a> Reduction<'a> {
         if let Some(at) = shows_at.filter(|at| self.plan.storm.iter().any(|step| step.at > *at)) {
             self.change(|plan| *plan = plan.until(at))?;
         }
-        self.change(|plan| plan.storm.retain(|step| !step.is_noise))?;
         self.change(|plan| plan.finale.clear())?;
         self.change(|plan| plan.settings.retain(|setting| !setting.adds_load()))?;
         loop {

@@ -6,9 +6,6 @@ use firedrill_secrets::MASK;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// The faults that end a process.
-pub(crate) const STOPS: [&str; 3] = ["crash", "host_crash", "terminate"];
-
 /// A fault or a command. Its times are milliseconds from the beginning of the storm or of the finale.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Step {
@@ -27,12 +24,6 @@ pub(crate) struct Step {
     /// The kind of fault or the description's command from which it was drawn.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub source: String,
-    /// The durable step for which it waits, as a call with the template of its path.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub aimed_at: Option<String>,
-    /// Whether it is one of the short faults that fill the waits of a storm.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_noise: bool,
 }
 
 pub(crate) fn span(millis: u64) -> String {
@@ -59,7 +50,7 @@ impl Step {
     }
 
     pub fn stops(&self) -> bool {
-        STOPS.contains(&self.fault.as_str())
+        matches!(self.fault.as_str(), "crash" | "host_crash" | "terminate")
     }
 
     pub fn is_disk_error(&self) -> bool {

@@ -126,26 +126,6 @@ fn a_server_that_refuses_to_start_after_the_last_event_is_a_finding() {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn one_run_strikes_at_many_durable_steps() {
-    let folder = with_script("search-volley", "");
-    let renames =
-        |file| json!({"target": "data", "words": format!("touch /data/new; mv /data/new /data/{file}")});
-    let commands = json!(["a", "b", "c", "d", "e", "f"].map(renames));
-    let others = "host_crash terminate pause suspend cut partial_cut slow_link slow_disk disk_error clock dns name_vanishes reset ";
-    let times = "detection: 400ms\nrejoins: 2s\nrecovery: 3s\nstarts_cheaply: true";
-    let faults = others.replace(' ', ": false, ");
-    folder.write("search.yaml", &format!("{times}\ncommands: {commands}\nfaults: {{{faults}}}"));
-    let tried = |runs| {
-        let result = folder.json(&format!("hunt system.json --real --bugs --runs {runs} --format json"));
-        result["coverage"]["durable_steps"]["tried"].as_u64().expect("it is counted")
-    };
-    // The run between these two is the first volley.
-    let [before, after] = [13, 14].map(tried);
-    assert!(before == 0 && after >= 5, "{before}, {after}");
-}
-
-#[test]
-#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn damage_changes_only_a_file_that_matches() {
     let script = r#"[ -e began ] || { yes | head -c 8192 | tee /data/table > /data/other; touch began; exit; }
         echo "table has $(wc -c < /data/table) bytes, $(cmp -l /data/table /data/other 2> /dev/null | wc -l) changed"

@@ -1,32 +1,24 @@
 //! Names what a node is doing when it takes a durable step.
 
 use crate::plan::Plan;
-use crate::step::{STOPS, gist};
-use firedrill_checkers::record::{Fact, FaultRecord, Life, NodeClass, Records, Role};
+use crate::step::gist;
+use firedrill_checkers::record::{Fact, Life, NodeClass, Records, Role};
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 /// An event explains the steps of a node for this many milliseconds.
 pub(super) const ACTIVITY_LASTS: u64 = 3_000;
 /// Ends the activity of a point at which the system has lost some of its redundancy.
 pub(super) const DEGRADED: &str = ", while another member is down";
 
-/// Members that fail at the very moment of a step were still up when it began.
-pub(super) fn down_before(records: &Records, at: Duration) -> Vec<String> {
+pub(super) fn down_at(records: &Records, at: u64) -> Vec<String> {
     let mut lives = BTreeMap::new();
-    for event in records.journal.life.iter().take_while(|it| u128::from(it.instant.at.0) < at.as_micros()) {
+    for event in records.journal.life.iter().take_while(|it| it.instant.at.0 / 1_000 <= at) {
         lives.insert(usize::from(event.node.0), event.life);
     }
     let down =
         lives.into_iter().filter(|(_, life)| matches!(life, Life::Exited | Life::Killed | Life::HostLost));
     let nodes = down.filter_map(|(node, _)| records.topology.nodes.get(node));
     nodes.filter(|it| it.class == NodeClass::Data).map(|it| it.name.clone()).collect()
-}
-
-/// Whether a fault was short and ended no process. Its end would hide the command or the start that really explains a step.
-fn is_slight(fault: &FaultRecord) -> bool {
-    let lasted = fault.healed.map(|end| end.at.0.saturating_sub(fault.began.at.0) / 1_000);
-    !STOPS.contains(&fault.kind.as_str()) && lasted.is_some_and(|time| time < ACTIVITY_LASTS)
 }
 
 /// Returns the events that change what a node does, each with its time in milliseconds. A role is `None` if it stays.
@@ -42,7 +34,6 @@ pub(super) fn activities(plan: &Plan, records: &Records, node: usize) -> Vec<(u6
         match words {
             Some(words) if fault.targets.iter().any(|it| is_it(it.0)) => all.push((fault.began, words, None)),
             Some(_) => all.push((fault.began, "a command on another node".to_owned(), None)),
-            None if is_slight(fault) => {}
             None => all.extend(fault.healed.map(|at| (at, "the end of a fault".to_owned(), None))),
         }
     }

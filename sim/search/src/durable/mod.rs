@@ -4,24 +4,20 @@
 //! repeats a run up to such a point. The recovery from that strike has points of its own, which later strikes reach in the same way.
 
 mod activity;
-mod volley;
 mod way;
 
 use crate::dice::Dice;
 use crate::kinds::Kind;
 use crate::lab::Ran;
 use crate::plan::Plan;
-use crate::step::Step;
 use crate::subject::Subject;
 use crate::template::path_template;
-use crate::variant::Variant;
-use activity::{ACTIVITY_LASTS, DEGRADED, activities, activity_at, down_before};
-use firedrill_checkers::record::{FaultRecord, NodeClass, NodeIndex, Purpose};
+use activity::{ACTIVITY_LASTS, DEGRADED, activities, activity_at, down_at};
+use firedrill_checkers::record::{NodeClass, Purpose};
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::world::Syscall;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 use way::{WATCH_LEAD, Way};
 
 /// Random names of files would otherwise fill the memory.
@@ -37,9 +33,6 @@ pub(crate) struct DurableSteps(BTreeMap<String, BTreeMap<String, Point>>);
 struct Point {
     runs: u64,
     strikes: u64,
-    /// The volleys that have aimed at it. They are counted apart, because a run with a single strike tests more of what follows it.
-    #[serde(default)]
-    volleys: u64,
     /// The strikes that have met their step.
     hits: u64,
     /// A recent run that reaches it. Each is used once, so that further strikes meet other circumstances.
@@ -63,7 +56,6 @@ impl DurableSteps {
         // A strike replaces the finale, and needs the load to go on.
         let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe);
         let until = ran.finale_began.or(last_probe.map(|it| it.invoked.at.0 / 1_000)).unwrap_or(0);
-        let mut strikes = strikes_that_began(plan, ran);
         for DurableStep { at, node, call, path, .. } in &ran.durable_steps {
             let member = records
                 .topology
@@ -74,20 +66,14 @@ impl DurableSteps {
             else {
                 continue;
             };
-            let down = Vec::from_iter(down_before(records, *at).into_iter().filter(|it| *it != member.name));
             let at = at.as_millis() as u64;
-            let call = format!("{} {}", name_of(*call), path_template(path));
-            let hit = strikes.iter().position(|it| it.0 == call && it.1 == *node && it.2.contains(&at));
-            let of_path = own.0.entry(call).or_default();
+            let of_path = own.0.entry(format!("{} {}", name_of(*call), path_template(path))).or_default();
+            let down = Vec::from_iter(down_at(records, at).into_iter().filter(|it| *it != member.name));
             let activity = activity_at(&events[*node], at) + if down.is_empty() { "" } else { DEGRADED };
             // The rarest steps often come late in a long storm, so each path gets one way however long that is.
             let is_affordable = of_path.values().all(|it| it.way.is_none())
                 || plan.is_short_until(at.saturating_sub(ran.origin));
-            let point = of_path.entry(activity).or_default();
-            match hit.map(|at| strikes.swap_remove(at)) {
-                Some(_) => point.hits += 1,
-                None => point.runs = 1,
-            }
+            let point = of_path.entry(activity).or_insert(Point { runs: 1, ..Point::default() });
             if point.way.is_none()
                 && (ran.origin + WATCH_LEAD..until).contains(&at)
                 && ran.can_grow(plan)
@@ -96,6 +82,9 @@ impl DurableSteps {
                 let at = at - ran.origin;
                 point.way = Some(Way { plan: plan.until(at), at, node: member.name.clone(), down });
             }
+        }
+        if let Some((call, activity)) = plan.aimed_at.clone().filter(|_| ran.has_met_triggers) {
+            own.0.entry(call).or_default().entry(activity).or_default().hits = 1;
         }
         own
     }
@@ -130,72 +119,39 @@ impl DurableSteps {
         self.0.values().map(BTreeMap::len).sum()
     }
 
-    /// A call that a fault has prevented might have changed nothing, so its point counts only if a run has also completed it.
     pub fn tried(&self) -> usize {
-        self.0.values().flat_map(BTreeMap::values).filter(|point| point.hits > 0 && point.runs > 0).count()
+        self.0.values().flat_map(BTreeMap::values).filter(|point| point.hits > 0).count()
     }
 
     /// Returns two plans for a rare point that has had few strikes. The second continues from the snapshot that the first leaves.
     pub fn strike(&mut self, subject: &Subject, dice: &mut Dice) -> Option<Vec<Plan>> {
-        let (call, activity) = self.rarest(|point| point.strikes, |_| true, dice)?;
+        let mut best = None;
+        for (call, points) in &self.0 {
+            let (runs, strikes) =
+                points.values().fold((1, 1), |(runs, strikes), it| (runs + it.runs, strikes + it.strikes));
+            for (activity, point) in points.iter().filter(|(_, it)| it.way.is_some()) {
+                let rarity = u64::from(runs.ilog2() + point.runs.max(1).ilog2()) + 2;
+                // A rename commits earlier work, and a degraded system has no spare copy.
+                let harmless = [!call.starts_with("rename"), !activity.ends_with(DEGRADED)];
+                let rank = harmless.into_iter().fold(rarity, |rank, doubles| rank << u8::from(doubles));
+                let rank = (point.strikes + 1) * strikes * rank * (8 + dice.below(8));
+                best = best.take().into_iter().chain([(rank, call, activity)]).min();
+            }
+        }
+        let (call, activity) = best.map(|(_, call, activity)| (call.clone(), activity.clone()))?;
         let point = self.0.get_mut(&call)?.get_mut(&activity)?;
         let (way, is_odd) = (point.way.take()?, point.strikes % 2 == 1);
         point.strikes += 1;
         let variant = subject.variant(&way.plan.settings).ok()?;
         dice.follow(way.plan.seed);
-        let strikes = sides_and_kinds(&call, is_odd, &variant).into_iter();
+        // A kill keeps unsynced data, so it matters most after a sync, and a power loss before one.
+        let kills_first = call.starts_with("sync") == is_odd;
+        let kinds = if kills_first { [Kind::Crash, Kind::HostCrash] } else { [Kind::HostCrash, Kind::Crash] };
+        let strikes =
+            ["before", "after"].into_iter().zip(kinds).filter(|(_, kind)| variant.kinds.contains(kind));
+        let aimed = |plan| Plan { aimed_at: Some((call.clone(), activity.clone())), ..plan };
         let plans = strikes.filter_map(|(side, kind)| way.plan(&variant, (side, &call), kind, dice));
-        let inherits = |(plan, inherited)| Plan { inherited, ..plan };
+        let inherits = |(plan, inherited)| aimed(Plan { inherited, ..plan });
         Some(plans.zip([0, way.at - WATCH_LEAD]).map(inherits).collect())
     }
-
-    /// Returns the call and the activity of a rare point that has had few `tries`, and has a way that fits.
-    fn rarest(
-        &self,
-        tries: fn(&Point) -> u64,
-        fits: impl Fn(&Way) -> bool,
-        dice: &mut Dice,
-    ) -> Option<(String, String)> {
-        let mut best = None;
-        for (call, points) in &self.0 {
-            let (runs, of_path) =
-                points.values().fold((1, 1), |(runs, sum), it| (runs + it.runs, sum + tries(it)));
-            for (activity, point) in points.iter().filter(|(_, it)| it.way.as_ref().is_some_and(&fits)) {
-                let rarity = u64::from(runs.ilog2() + point.runs.max(1).ilog2()) + 2;
-                // A rename commits earlier work, and a degraded system has no spare copy.
-                let harmless = [!call.starts_with("rename"), !activity.ends_with(DEGRADED)];
-                let rank = harmless.into_iter().fold(rarity, |rank, doubles| rank << u8::from(doubles));
-                let rank = (tries(point) + 1) * of_path * rank * (8 + dice.below(8));
-                best = best.take().into_iter().chain([(rank, call, activity)]).min();
-            }
-        }
-        best.map(|(_, call, activity)| (call.clone(), activity.clone()))
-    }
-}
-
-/// Returns a fault for each side of a call. The two faults change places with each try of a point.
-fn sides_and_kinds(call: &str, is_odd: bool, variant: &Variant) -> Vec<(&'static str, Kind)> {
-    // A kill keeps unsynced data, so it matters most after a sync, and a power loss before one.
-    let kills_first = call.starts_with("sync") == is_odd;
-    let kinds = if kills_first { [Kind::Crash, Kind::HostCrash] } else { [Kind::HostCrash, Kind::Crash] };
-    ["before", "after"].into_iter().zip(kinds).filter(|(_, kind)| variant.kinds.contains(kind)).collect()
-}
-
-/// Returns the call and the node of each strike that has begun, and the span from the beginning of its wait to its injection.
-fn strikes_that_began<'a>(plan: &'a Plan, ran: &Ran) -> Vec<(&'a str, usize, RangeInclusive<u64>)> {
-    let records = &ran.outcome.records;
-    let of_step = |step: &'a Step| {
-        let (call, (_, waits)) = step.aimed_at.as_deref().zip(step.trigger.as_ref())?;
-        let from = ran.origin + step.at;
-        let is_it = |fault: &&FaultRecord| {
-            let name = |node: &NodeIndex| &records.topology.nodes[usize::from(node.0)].name;
-            let has_target =
-                step.target() == "cause" || fault.targets.iter().any(|it| name(it) == step.target());
-            let is_in_time = (from..=from + waits).contains(&(fault.began.at.0 / 1_000));
-            fault.kind == step.fault && fault.began.at < records.end && is_in_time && has_target
-        };
-        let fault = records.journal.faults.iter().rfind(is_it)?;
-        Some((call, usize::from(fault.targets.first()?.0), from..=fault.began.at.0 / 1_000))
-    };
-    plan.storm.iter().filter_map(of_step).collect()
 }

@@ -9,7 +9,7 @@ use crate::step::Step;
 use crate::template::path_pattern;
 use crate::variant::Variant;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
 const REPEATED_COMMANDS_MAX: usize = 3;
 /// A fault begins only when a thread's time slice ends, so the watch must begin a little earlier than its step.
@@ -29,22 +29,24 @@ pub(super) struct Way {
     pub down: Vec<String>,
 }
 
-/// Returns the trigger for one side of a call, which comes with the template of its path. Without `by`, any member can make the call.
-pub(super) fn event((side, call): (&str, &str), by: Option<&str>) -> Value {
-    let (call, path) = call.split_once(' ').unwrap_or((call, ""));
-    json!({ "on": format!("{side}_{call}"), "matches": path_pattern(path), "by": by })
-}
-
 impl Way {
-    pub fn plan(&self, variant: &Variant, aim: (&str, &str), kind: Kind, dice: &mut Dice) -> Option<Plan> {
-        let mut plan = Plan { finale: Vec::new(), lingers: 0, ..self.plan.clone() };
+    pub fn plan(
+        &self,
+        variant: &Variant,
+        (side, call): (&str, &str),
+        kind: Kind,
+        dice: &mut Dice,
+    ) -> Option<Plan> {
+        let (mut plan, (call, path)) =
+            (Plan { finale: Vec::new(), lingers: 0, ..self.plan.clone() }, call.split_once(' ')?);
         plan.storm.retain(|step| step.at <= self.at);
         if !variant.majority_may_fail
             && plan.storm.iter().any(|it| !it.is_command() && it.target() != self.node)
         {
             return None;
         }
-        let (at, trigger) = (self.at - WATCH_LEAD, Some((event(aim, Some(&self.node)), WATCH_LASTS)));
+        let event = json!({ "on": format!("{side}_{call}"), "matches": path_pattern(path), "by": self.node });
+        let (at, trigger) = (self.at - WATCH_LEAD, Some((event, WATCH_LASTS)));
         let mut returns = at;
         // The others may fail in the same moment, so that the half-changed member is among the first to return.
         let is_up = |node: &&String| **node != self.node && !self.down.contains(node);
@@ -57,8 +59,7 @@ impl Way {
             let is_late = turn > 0 && (!self.down.is_empty() || dice.one_in(2));
             let lasts = if is_late { late } else { dice.scale(100, 1_000) };
             returns = returns.max(at + lasts);
-            let (trigger, aimed_at) = (trigger.clone(), (turn == 0).then(|| aim.1.to_owned()));
-            plan.storm.push(Step { at, lasts, trigger, aimed_at, ..kind.step(node, variant, dice) });
+            plan.storm.push(Step { at, lasts, trigger: trigger.clone(), ..kind.step(node, variant, dice) });
         }
         let ends_with_restart = dice.one_in(2);
         if !dice.one_in(6) {
