@@ -114,7 +114,8 @@ pub(crate) fn profile(ledger: &Ledger, fields: &serde_json::Value, hints: &str) 
     Ok(profile)
 }
 
-fn of_survey(survey: Survey, profile: Profile) -> Draft {
+#[doc(hidden)]
+pub fn of_survey(survey: Survey, profile: Profile) -> Draft {
     Draft {
         summary: format!(
             "{} in {}",

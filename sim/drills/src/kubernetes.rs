@@ -99,7 +99,8 @@ fn check_inputs(files: &[(PathBuf, String)], inputs: &Request) -> Result<(), Err
     Ok(())
 }
 
-fn of_survey(ledger: &Ledger, survey: Survey) -> Result<Draft, Error> {
+#[doc(hidden)]
+pub fn of_survey(ledger: &Ledger, survey: Survey) -> Result<Draft, Error> {
     let mut profile = profile(ledger, &survey.profile, "firedrill/hints")?;
     for (name, why) in crate::programs::cluster::without(&survey.pods) {
         profile.without.entry(name.to_owned()).or_insert_with(|| why.to_owned());

@@ -6,11 +6,12 @@ use crate::discovery::watch::{Formation, Route};
 use crate::discovery::{Subject, summary};
 use firedrill_compose::{NetworkMode, Restart, Service};
 use firedrill_contract::units::Span;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// The result of a project's first start. It holds no password.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Survey {
     /// The system, with its containers and digests.

@@ -10,12 +10,13 @@ use firedrill_kubelet::object::{Object, containers_of, has_ended};
 use firedrill_kubelet::{Cluster, Slot, node_place};
 use firedrill_reports::text::plural;
 use firedrill_terms::CompactSort;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The result of the first start of manifests. It holds no password.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Survey {
     /// The system, with its containers and digests.
@@ -48,7 +49,7 @@ pub struct Survey {
 }
 
 /// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PodFacts {
     pub count: usize,
@@ -70,7 +71,7 @@ pub struct PodFacts {
 }
 
 /// A pod as the first start has shown it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SeenPod {
     /// The name by which faults know it.

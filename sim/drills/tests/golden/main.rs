@@ -1,0 +1,104 @@
+//! Compares the drills of stored deployments with those that they gave before. No container runs.
+//!
+//! Each `NAME.json` beside this file is a [`Case`], and `NAME.txt` has its report and its drills. `UPDATE_GOLDEN=1` renews those texts.
+//! To store a new survey, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. The renewal then
+//! starts the containers once, with the images of `FIREDRILL_IMAGES`.
+
+use firedrill_deployments::{compose, kubernetes};
+use firedrill_drills::{Draft, Profile, Request};
+use firedrill_input::{Error, Ledger};
+use firedrill_scenario::Span;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+const FOLDER: &str = "tests/golden";
+
+/// A survey or the name of a description, with the options of `firedrill new`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Case {
+    compose: Option<compose::Survey>,
+    kubernetes: Option<kubernetes::Survey>,
+    system: Option<String>,
+    rto: Option<Span>,
+    rpo: Option<Span>,
+    upgrade_to: Option<String>,
+}
+
+fn read<T: serde::de::DeserializeOwned>(path: &Path) -> T {
+    let text = std::fs::read_to_string(path).expect("the file was listed");
+    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+fn files_in(folder: &Path, extension: &str) -> BTreeSet<PathBuf> {
+    let paths = std::fs::read_dir(folder).expect("the folder exists").map(|entry| entry.unwrap().path());
+    paths.filter(|path| path.extension().is_some_and(|own| own == extension)).collect()
+}
+
+/// Completes a survey that has only its `config`.
+fn record_survey(path: &Path) {
+    let mut case: Value = read(path);
+    let is_new = |kind: &&str| case[*kind].as_object().is_some_and(|fields| fields.len() == 1);
+    let Some(kind) = ["compose", "kubernetes"].into_iter().find(is_new) else { return };
+    firedrill_deployments::images::use_images(
+        &Vec::from_iter(std::env::var_os("FIREDRILL_IMAGES").map(PathBuf::from)),
+        false,
+    );
+    let config = &case[kind]["config"];
+    case[kind] = match kind {
+        "compose" => json!(compose::Config::deserialize(config).unwrap().surveyed().unwrap()),
+        _ => json!(kubernetes::Config::deserialize(config).unwrap().surveyed().unwrap()),
+    };
+    std::fs::write(path, format!("{case:#}\n")).expect("the case can be written");
+}
+
+fn draft(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
+    let case: Case = read(&request.from[0]);
+    match case.compose {
+        Some(survey) => {
+            let profile = Profile::of_value(survey.profile.clone()).map_err(Error::BadInput)?;
+            Ok(firedrill_drills::compose::of_survey(survey, profile))
+        }
+        None => firedrill_drills::kubernetes::of_survey(ledger, case.kubernetes.expect("it has a survey")),
+    }
+}
+
+/// Returns the report of a case, followed by its drills as they are written.
+fn written(path: &Path) -> Result<String, Error> {
+    let (case, out): (Case, _) = (read(path), tempfile::tempdir().expect("there is room"));
+    let mut request = Request::default();
+    request.from.extend(case.system.is_none().then(|| path.to_owned()));
+    (request.rto, request.rpo) = (case.rto.map(|time| time.0), case.rpo.map(|time| time.0));
+    (request.system, request.upgrade_to) = (case.system, case.upgrade_to);
+    request.out = out.path().to_owned();
+    let mut text = firedrill_drills::write(&request, draft)?.findings();
+    for file in files_in(out.path(), "json").iter().filter(|file| !file.ends_with("deployment.json")) {
+        text += &std::fs::read_to_string(file).expect("the file was listed");
+    }
+    Ok(text)
+}
+
+#[test]
+fn stored_deployments_get_their_stored_drills() {
+    let (renews, mut changes) = (std::env::var_os("UPDATE_GOLDEN").is_some(), Vec::new());
+    let cases = files_in(Path::new(FOLDER), "json");
+    assert!(cases.len() >= 12, "{cases:?}");
+    for case in cases {
+        if renews {
+            record_survey(&case);
+        }
+        let now = written(&case).unwrap_or_else(|error| format!("error: {error}\n"));
+        let path = case.with_extension("txt");
+        let stored = std::fs::read_to_string(&path).unwrap_or_default();
+        if renews {
+            std::fs::write(path, now).expect("the text can be written");
+        } else if now != stored {
+            let line = now.lines().zip(stored.lines()).take_while(|(now, stored)| now == stored).count();
+            let [now, stored] = [&now, &stored].map(|text| text.lines().nth(line).unwrap_or("the end"));
+            changes.push(format!("{}:{}\n  stored: {stored}\n  now:    {now}", path.display(), line + 1));
+        }
+    }
+    assert!(changes.is_empty(), "{}\nIf this is intended, renew with UPDATE_GOLDEN=1.", changes.join("\n"));
+}
