@@ -1,10 +1,11 @@
 //! Turns a deployment of real programs into what the world of [`firedrill_binary`] runs. No model takes part.
 //!
 //! There are three kinds: a [`compose`] project, manifests for [`kubernetes`], and a description of installed [`programs`]. Each is a
-//! [`RealSystem`]. The first two say nothing about roles, so a `survey` starts them once while `discovery` watches. Its result is all
-//! that the drills need.
+//! [`RealSystem`]. The first two say nothing about roles, so a `survey` starts them once while `discovery` watches. Each kind gives a
+//! `topology`, which is all that the drills need.
 
 pub mod compose;
+mod containers;
 mod discovery;
 pub mod host;
 pub mod images;
@@ -17,7 +18,11 @@ mod real_programs;
 pub mod redis_text;
 pub mod roll_call;
 mod survey;
+#[doc(hidden)]
+pub mod topology;
 
+#[doc(hidden)]
+pub use containers::Containers;
 pub use real_programs::{Findings, RealPrograms};
 
 use firedrill_checkers::measure::Voters;

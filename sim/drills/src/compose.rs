@@ -1,16 +1,13 @@
 //! Drafts the deployment that runs the containers of a Compose project as they are. It starts them once to find their roles.
 
 use crate::Request;
-use crate::containers::Docker;
 use crate::draft::Draft;
 use crate::folder::record::seen_from;
-use crate::profile::{Profile, checked_catalog, millis};
+use crate::profile::checked_catalog;
 use firedrill_compose::{Omission, Project};
-use firedrill_deployments::compose::{Config, Survey};
+use firedrill_deployments::compose::Config;
 use firedrill_input::Error;
 use firedrill_input::{Ledger, Place};
-use firedrill_reports::text::plural;
-use serde_json::json;
 use std::path::{Path, PathBuf};
 
 /// Reads the project of these files, and starts it once.
@@ -45,8 +42,8 @@ pub fn draft(
     let mut survey = config.surveyed().map_err(|why| not_started(&why, &project))?;
     let out = without_links(&inputs.out);
     set_paths(&mut survey.config, &|path| seen_from(&out, path));
-    let profile = profile(ledger, &survey.profile, &format!("{}: x-firedrill", project.hints_place))?;
-    let mut deployment = of_survey(survey, profile);
+    let hints = format!("{}: x-firedrill", project.hints_place);
+    let mut deployment = Draft::of_containers(ledger, survey.into(), &hints)?;
     account(&project, &request, &mut deployment);
     Ok(deployment)
 }
@@ -90,68 +87,6 @@ fn unset_variables(project: &Project) -> Option<String> {
     (!names.is_empty()).then(|| format!("these variables are not set, so they are empty: {names}"))
 }
 
-/// Checks the profile of a survey. Errors begin with `hints`, which says where the user has changed it.
-pub(crate) fn profile(ledger: &Ledger, fields: &serde_json::Value, hints: &str) -> Result<Profile, Error> {
-    let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
-    let profile = Profile::of_value(fields.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
-    let written = json!([
-        profile.switchover,
-        profile.rejoin,
-        profile.renew,
-        profile.burst,
-        profile.checkpoint,
-        profile.repairs,
-        Vec::from_iter(profile.restore.iter().flat_map(|it| it.commands())),
-        Vec::from_iter(profile.sites.iter().flat_map(|it| it.commands())),
-        profile.drills
-    ]);
-    let mut hidden = written.clone();
-    ledger.secrets().hide_in_file(&mut hidden);
-    if hidden != written {
-        let help = "let the command read a variable of its container, as in `$$PASSWORD`";
-        return Err(refusal("this would write a password into the drills", help));
-    }
-    Ok(profile)
-}
-
-#[doc(hidden)]
-pub fn of_survey(survey: Survey, profile: Profile) -> Draft {
-    Draft {
-        summary: format!(
-            "{} in {}",
-            survey.software,
-            plural(survey.config.containers.len() as u64, "container")
-        ),
-        system: json!({ "compose": survey.config }),
-        detection_ms: millis(profile.detection),
-        warnings: [survey.warnings, crate::quorum::warnings(&survey.quorums), profile.warnings.clone()]
-            .concat(),
-        assumed: survey.assumed,
-        cannot: [survey.left_out, survey.not_simulated.clone()].concat(),
-        not_simulated: survey.not_simulated,
-        profile,
-        docker: Some(Docker {
-            choices: survey.choices,
-            stop_grace_ms: millis(survey.stop_grace),
-            restarts: survey.restarts,
-            stop_graces_ms: survey
-                .stop_graces
-                .into_iter()
-                .map(|(name, grace)| (name, millis(grace)))
-                .collect(),
-            without_restart: survey.without_restart,
-            alike: survey.alike,
-            has_primary: survey.config.has_primary,
-            primary: survey.primary,
-            measures_loss: survey.measures_loss,
-            compares_copies: survey.compares_copies,
-            asks_sentinels: survey.asks_sentinels,
-            ..Docker::default()
-        }),
-        ..Draft::default()
-    }
-}
-
 /// Adds what the parser left out, and what it took from outside the named files.
 fn account(project: &Project, request: &firedrill_compose::Request, deployment: &mut Draft) {
     let name = |path: &Path| path.file_name().unwrap_or_default().display().to_string();
@@ -161,10 +96,8 @@ fn account(project: &Project, request: &firedrill_compose::Request, deployment: 
         item.place.file = name(Path::new(&item.place.file));
         deployment.breaks_unseen(item.to_string());
     }
-    if let Some(docker) = &mut deployment.docker {
-        let pair = |item: &Omission| (item.reason.clone(), item.name.clone());
-        docker.without_effect = project.without_effect.iter().map(pair).collect();
-    }
+    let pair = |item: &Omission| (item.reason.clone(), item.name.clone());
+    deployment.without_effect = project.without_effect.iter().map(pair).collect();
     deployment.warnings.extend(unset_variables(project));
     deployment
         .used

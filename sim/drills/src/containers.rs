@@ -1,36 +1,58 @@
-//! Holds what only a deployment of containers has: the facts from their first start, and the user's experiments.
+//! Drafts a deployment of containers from their first start, and holds the user's experiments on them.
 
-use firedrill_deployments::kubernetes::PodFacts;
+use crate::draft::Draft;
+use crate::profile::{Profile, millis};
+use firedrill_deployments::topology::FirstStart;
+use firedrill_input::{Error, Ledger};
 use firedrill_scenario::NOT_SIMULATED;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
-/// The facts that the drills and the report need about containers that run as they are.
-#[derive(Debug, Default)]
-pub(crate) struct Docker {
-    /// The roles and the client that were chosen, in words.
-    pub choices: Vec<String>,
-    /// The time for which `docker stop` waits before it kills the primary.
-    pub stop_grace_ms: u64,
-    /// Whether the primary has a restart policy.
-    pub restarts: bool,
-    /// The time for which `docker stop` waits for each container, in ms.
-    pub stop_graces_ms: BTreeMap<String, u64>,
-    pub without_restart: Vec<String>,
-    /// The data nodes, arbiters and proxies, in groups whose members differ only in their names.
-    pub alike: Vec<Vec<String>>,
-    pub has_primary: bool,
-    /// The data node that was the primary at the first start.
-    pub primary: Option<String>,
-    /// Whether the workload writes and reads back, which a plain HTTP check does not.
-    pub measures_loss: bool,
-    /// Whether each data node can be read at the end.
-    pub compares_copies: bool,
-    pub asks_sentinels: bool,
-    /// It is set if the containers run in Kubernetes.
-    pub pods: Option<PodFacts>,
-    /// The reason and the name of each key that cannot affect a failover.
-    pub without_effect: Vec<(String, String)>,
+impl Draft {
+    /// Drafts the deployment that a first start has shown.
+    ///
+    /// # Errors
+    /// The hint `drills` is invalid. The error begins with `hints`, which says where the user has written it.
+    #[doc(hidden)]
+    pub fn of_containers(ledger: &Ledger, start: FirstStart, hints: &str) -> Result<Draft, Error> {
+        let profile = profile(ledger, &start.profile, hints)?;
+        Ok(Draft {
+            summary: start.summary,
+            system: start.system,
+            topology: start.topology,
+            choices: start.choices,
+            detection_ms: millis(profile.detection),
+            warnings: [start.warnings, crate::quorum::warnings(&start.quorums), profile.warnings.clone()]
+                .concat(),
+            assumed: start.assumed,
+            cannot: [start.left_out, start.not_simulated.clone()].concat(),
+            not_simulated: start.not_simulated,
+            profile,
+            ..Draft::default()
+        })
+    }
+}
+
+fn profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profile, Error> {
+    let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
+    let profile = Profile::of_value(fields.clone()).map_err(|why| refusal(&why, crate::profile::HELP))?;
+    let written = json!([
+        profile.switchover,
+        profile.rejoin,
+        profile.renew,
+        profile.burst,
+        profile.checkpoint,
+        profile.repairs,
+        Vec::from_iter(profile.restore.iter().flat_map(|it| it.commands())),
+        Vec::from_iter(profile.sites.iter().flat_map(|it| it.commands())),
+        profile.drills
+    ]);
+    let mut hidden = written.clone();
+    ledger.secrets().hide_in_file(&mut hidden);
+    if hidden != written {
+        let help = "let the command read a variable of its container, as in `$$PASSWORD`";
+        return Err(refusal("this would write a password into the drills", help));
+    }
+    Ok(profile)
 }
 
 /// An experiment, a schedule or a workflow of Chaos Mesh, in the words of a scenario.

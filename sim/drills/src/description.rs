@@ -1,10 +1,14 @@
-//! Reads a description of real programs, and answers what the drills ask about it.
+//! Reads a description of real programs, with the files that it includes.
 
 use crate::folder::COPIES;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::programs;
+use firedrill_deployments::topology::Topology;
 use firedrill_gallery as gallery;
 use firedrill_input::Error;
 use firedrill_input::Place;
 use firedrill_scenario::{decode, merge};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,7 +21,9 @@ const BASES_MAX: usize = 4;
 /// Reads a system. As in a scenario, `from` names another file whose system this one changes.
 pub(crate) fn load(path: &Path) -> Result<Value, Error> {
     let system = load_with_bases(path, BASES_MAX)?;
-    match nodes_with_role(&system["programs"], "data").is_empty() {
+    // An invalid field gets a more exact error when the drills are written.
+    let lacks_data = topology(&system).is_some_and(|topology| topology.names(NodeRole::Data).is_empty());
+    match lacks_data || !system["programs"].is_object() {
         true => {
             Err(Place::of(path).error("this is no system `programs` with a process that holds data", HELP))
         }
@@ -86,71 +92,13 @@ pub(crate) fn copy_files(parts: Vec<&mut Value>) -> Result<Vec<(String, String)>
     Ok(copies.into_iter().collect())
 }
 
-/// Returns the name, the number of machines and the description of each kind of process.
-fn processes(programs: &Value) -> impl Iterator<Item = (&String, u64, &Value)> {
-    programs["machines"].as_object().into_iter().flatten().flat_map(|(_, machines)| {
-        let count = machines["count"].as_u64().unwrap_or(1).min(u16::MAX.into());
-        machines["processes"]
-            .as_object()
-            .into_iter()
-            .flatten()
-            .map(move |(kind, process)| (kind, count, process))
-    })
-}
-
-/// Returns the names of the nodes with a role, such as `arbiter`, in a system `programs` or `compose`.
-pub(crate) fn nodes_with_role(programs: &Value, role: &str) -> Vec<String> {
-    if let Some(containers) = programs["containers"].as_array() {
-        let own = containers.iter().filter(|node| node["role"] == role);
-        return own.filter_map(|node| node["name"].as_str()).map(str::to_owned).collect();
+/// Returns the topology of a system `programs`, unless its fields are invalid.
+pub(crate) fn topology(system: &Value) -> Option<Topology> {
+    let mut topology = Topology::from(&programs::Config::deserialize(&system["programs"]).ok()?);
+    if system["programs"]["warmup"].is_null() {
+        topology.warmup = Default::default();
     }
-    processes(programs)
-        .filter(|(.., process)| process["role"].as_str().unwrap_or("data") == role)
-        .flat_map(|(kind, count, _)| (1..=count).map(move |number| format!("{kind}-{number}")))
-        .collect()
-}
-
-/// Returns the names of the processes in a system `programs`, in groups whose members differ only in their names.
-pub(crate) fn alike_nodes(programs: &Value) -> Vec<Vec<String>> {
-    let mut groups = Vec::new();
-    for (kind, count, process) in processes(programs) {
-        let names = (1..=count).map(|number| format!("{kind}-{number}"));
-        let templates = json!([process["command"], process["environment"], process["files"]]).to_string();
-        match ["number ==", "number !=", "number >", "number <", "name ==", "[number"]
-            .iter()
-            .any(|it| templates.contains(it))
-        {
-            true => groups.extend(names.map(|name| vec![name])),
-            false if count > 0 => groups.push(names.collect()),
-            false => {}
-        }
-    }
-    groups
-}
-
-/// Whether the loss of a node's machine may take a data node along. In Kubernetes, the scheduler decides that.
-pub(crate) fn may_be_beside_data(programs: &Value, node: &str) -> bool {
-    if let Some(containers) = programs["containers"].as_array() {
-        let own = containers.iter().find(|it| it["name"] == node).unwrap_or(&Value::Null);
-        let is_beside = |other: &Value| own["machine"].is_string() && other["machine"] == own["machine"];
-        return own["pod"].is_string() || containers.iter().any(|it| it["role"] == "data" && is_beside(it));
-    }
-    let kind = node.rsplit_once('-').map_or(node, |(kind, _)| kind);
-    let machines = programs["machines"].as_object().into_iter().flat_map(|all| all.values());
-    let mut beside =
-        machines.filter_map(|it| it["processes"].as_object()).filter(|all| all.contains_key(kind)).flatten();
-    beside.any(|(_, process)| process["role"].as_str().unwrap_or("data") == "data")
-}
-
-/// Whether a process can say that it is the primary.
-pub(crate) fn has_primary(programs: &Value) -> bool {
-    programs["has_primary"] == true
-        || processes(programs).any(|(.., process)| {
-            let status = &process["status"];
-            [&process["log"]["primary"], &status["events"]["primary"], &status["protocol"]]
-                .iter()
-                .any(|way| !way.is_null())
-        })
+    Some(topology)
 }
 
 pub(crate) fn read(path: &Path) -> Result<String, Error> {

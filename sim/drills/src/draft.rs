@@ -1,16 +1,19 @@
 //! Defines `Draft`, which holds all that is known about a deployment before its drills are written.
 
-use crate::containers::{Docker, Experiment};
+use crate::catalog::{self, Omission};
+use crate::containers::Experiment;
 use crate::expect::Objectives;
+use crate::fit::Fit;
 use crate::profile::{Profile, millis};
-use crate::programs::{self, Drills};
 use crate::{Files, Model};
 use firedrill_deployments::kubernetes::SeenPod;
+use firedrill_deployments::topology::{Route, Topology};
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_input::Error;
 use firedrill_scenario::NOT_SIMULATED;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::path::Path;
 
 /// A deployment as the `system` of a scenario, with an account of how it was read.
 #[derive(Default)]
@@ -26,8 +29,14 @@ pub struct Draft {
     pub profile: Profile,
     /// If it is set, its drills replace the standard ones.
     pub model: Option<Model>,
-    /// It is set if the drills run the containers of a Compose project or of manifests.
-    pub(crate) docker: Option<Docker>,
+    /// It is empty for a model.
+    pub(crate) topology: Topology,
+    /// The roles and the client that were chosen for containers, in words.
+    pub(crate) choices: Vec<String>,
+    /// The reason and the name of each key of a Compose file that cannot affect a failover.
+    pub(crate) without_effect: Vec<(String, String)>,
+    /// The standard drills that the deployment does not get. Making its files fills this in.
+    pub(crate) omitted: Vec<Omission>,
     /// The user's experiments of Chaos Mesh on real pods.
     pub experiments: Vec<Experiment>,
     /// The options that the simulation uses, with their values.
@@ -53,7 +62,18 @@ pub struct Draft {
 impl Draft {
     /// Returns the pods that have run, if the deployment consists of manifests.
     pub fn pods(&self) -> Option<&[SeenPod]> {
-        Some(&self.docker.as_ref()?.pods.as_ref()?.seen)
+        Some(&self.topology.pods()?.seen)
+    }
+
+    /// Reads the topology of a system that is a description. A reader may have changed the system until now.
+    pub(crate) fn read_description(&mut self, folder: &Path) -> Result<(), Error> {
+        if self.model.is_none() && !self.topology.runs_containers() {
+            match crate::description::topology(&self.system) {
+                Some(topology) => self.topology = topology,
+                None => crate::folder::check_system(folder, &self.system, &self.copies)?,
+            }
+        }
+        Ok(())
     }
 
     /// Notes something that is known to break failovers and cannot be simulated.
@@ -80,14 +100,14 @@ impl Draft {
     pub(crate) fn load(&self, objectives: Objectives) -> Option<String> {
         let of_model = self.model.as_ref().map(|model| model.load.clone());
         of_model.or_else(|| {
-            (!self.drills(objectives).is_managed() && self.profile.only != ["restore"])
-                .then(|| programs::assumed_load(&self.system["programs"]))
+            (self.topology.managed.is_none() && self.profile.only != ["restore"])
+                .then(|| self.fit(objectives).assumed_load())
         })
     }
 
     /// Says what the drills of restores and sites assume, and fails if the profile leaves no drill.
     pub(crate) fn describe_disasters(&mut self, objectives: Objectives) -> Result<(), Error> {
-        let zones = self.docker.as_ref().and_then(|it| it.pods.as_ref()).map(|pods| &pods.zones);
+        let zones = self.topology.pods().map(|pods| &pods.zones);
         if let Some(sites) = &mut self.profile.sites {
             if zones.is_some() && !sites.members.is_empty() {
                 return Err(Error::BadInput(
@@ -98,40 +118,38 @@ impl Draft {
             zones.into_iter().for_each(|zones| (sites.members, sites.are_zones) = (zones.clone(), true));
             sites.check_members().map_err(|why| Error::BadInput(why.to_owned()))?;
         }
-        let drills = self.drills(objectives);
-        let unknown = self.profile.only.iter().find(|start| !drills.has_drill(start));
+        let unknown = self.profile.only.iter().find(|start| !catalog::offers(&self.fit(objectives), start));
         if let Some(start) = unknown {
             return Err(Error::BadInput(format!(
                 "`only` has `{start}`, and the name of no drill begins with that"
             )));
         } else if let Some(node) =
-            self.profile.sites.as_ref().and_then(|it| it.data_node_without_site(drills.programs))
+            self.profile.sites.as_ref().and_then(|it| it.data_node_without_site(&self.topology))
         {
             return Err(Error::BadInput(format!(
                 "the data node {node} is in no site\n  help: add it to `members` of `sites`"
             )));
         }
         let warnings =
-            Vec::from_iter(self.profile.sites.iter().flat_map(|sites| sites.warnings(drills.programs)));
+            Vec::from_iter(self.profile.sites.iter().flat_map(|sites| sites.warnings(&self.topology)));
         self.warnings.extend(warnings);
         self.assumed.extend(self.profile.restore.as_ref().map(|it| it.assumed()));
         Ok(())
     }
 
     /// Shows a user who has only checks how to measure lost writes too.
-    pub(crate) fn add_example_of_lost_writes(&mut self, objectives: Objectives) {
-        let drills = self.drills(objectives);
-        if drills.tests_application() && drills.programs["application"].is_null() {
+    pub(crate) fn add_example_of_lost_writes(&mut self) {
+        if self.topology.application.is_some() && !matches!(self.topology.route, Route::Application(_)) {
             let name = format!("{}/lost-writes.yaml", crate::COPIES);
             self.notes.push(format!(
                 "{name} shows the hint that also measures lost writes through your application"
             ));
-            self.piped.push((name, programs::application::LOST_WRITES_EXAMPLE.to_owned()));
+            self.piped.push((name, include_str!("lost-writes.yaml").to_owned()));
         }
     }
 
     /// Returns the deployment's file and its drills, by their names.
-    pub(crate) fn files(&self, objectives: Objectives, prefix: &str) -> Files {
+    pub(crate) fn files(&mut self, objectives: Objectives, prefix: &str) -> Files {
         let mut shared = self.system.clone();
         if !self.not_simulated.is_empty() {
             shared[NOT_SIMULATED] = json!(self.not_simulated);
@@ -143,17 +161,15 @@ impl Draft {
         [vec![(DEPLOYMENT.to_owned(), shared)], drills].concat()
     }
 
-    fn standard_drills(&self, objectives: Objectives, prefix: &str) -> Files {
-        let drills = self.drills(objectives);
-        let experiments =
-            self.experiments.iter().filter_map(|it| Some(it.file(drills.of_experiment(it)?, prefix)));
-        drills.files(prefix).into_iter().chain(experiments).collect()
+    fn standard_drills(&mut self, objectives: Objectives, prefix: &str) -> Files {
+        let fit = Fit::new(&self.topology, &self.profile, objectives);
+        let selection = catalog::select(&fit);
+        self.omitted = selection.omitted;
+        let experiments = self.experiments.iter().filter_map(|it| fit.file_of_experiment(it, prefix));
+        selection.plans.iter().map(|(name, plan)| fit.file(name, plan, prefix)).chain(experiments).collect()
     }
 
-    pub(crate) fn drills(&self, objectives: Objectives) -> Drills<'_> {
-        let docker = self.docker.as_ref();
-        let kind = docker.map_or("programs", |it| if it.pods.is_some() { "kubernetes" } else { "compose" });
-        let recovery = objectives.time_for_failover_ms(self.usual_recovery_ms());
-        Drills { programs: &self.system[kind], docker, profile: &self.profile, objectives, recovery }
+    pub(crate) fn fit(&self, objectives: Objectives) -> Fit<'_> {
+        Fit::new(&self.topology, &self.profile, objectives)
     }
 }

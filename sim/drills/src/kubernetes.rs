@@ -1,18 +1,15 @@
 //! Drafts the deployment that runs manifests as they are. It applies them once to find their pods and roles.
 
 use crate::Request;
-use crate::compose::{profile, without_links};
-use crate::containers::Docker;
+use crate::compose::without_links;
 use crate::draft::Draft;
 use crate::folder::COPIES;
 use crate::folder::record::seen_from;
-use crate::profile::{checked_catalog, millis};
+use crate::profile::checked_catalog;
 use crate::request::is_pipe;
-use firedrill_deployments::kubernetes::{Config, Survey, separate_secrets};
+use firedrill_deployments::kubernetes::{Config, separate_secrets};
 use firedrill_input::Error;
 use firedrill_input::{Ledger, Place};
-use firedrill_reports::text::plural;
-use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -55,7 +52,7 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
     let mut survey = config.surveyed().map_err(Error::BadInput)?;
     let out = without_links(&inputs.out);
     set_paths(&mut survey.config, Path::new(COPIES), &|path| seen_from(&out, path));
-    let mut deployment = of_survey(ledger, survey)?;
+    let mut deployment = Draft::of_containers(ledger, survey.into(), "firedrill/hints")?;
     if stored.iter().any(|(name, _)| *name == STORED[1]) {
         deployment.piped.push((format!("{COPIES}/.gitignore"), format!("{}*\n", STORED[1])));
         deployment.notes.push(format!("git ignores {COPIES}/{}, which has the Secrets. Every run needs it, and `--update` writes it again", STORED[1]));
@@ -97,36 +94,4 @@ fn check_inputs(files: &[(PathBuf, String)], inputs: &Request) -> Result<(), Err
         return Err(Error::Usage("with --real, manifests run as they are\n  help: leave out --version, --chart, --profile and --env-file".to_owned()));
     }
     Ok(())
-}
-
-#[doc(hidden)]
-pub fn of_survey(ledger: &Ledger, survey: Survey) -> Result<Draft, Error> {
-    let mut profile = profile(ledger, &survey.profile, "firedrill/hints")?;
-    for (name, why) in crate::programs::cluster::without(&survey.pods) {
-        profile.without.entry(name.to_owned()).or_insert_with(|| why.to_owned());
-    }
-    let pods = survey.config.containers.iter().filter(|container| container.name == container.pod).count();
-    Ok(Draft {
-        summary: format!("{} in {}", survey.software, plural(pods as u64, "pod")),
-        system: json!({ "kubernetes": survey.config }),
-        detection_ms: millis(profile.detection),
-        warnings: [survey.warnings, crate::quorum::warnings(&survey.quorums), profile.warnings.clone()]
-            .concat(),
-        assumed: survey.assumed,
-        cannot: [survey.left_out, survey.config.omissions.clone()].concat(),
-        not_simulated: survey.config.omissions,
-        profile,
-        docker: Some(Docker {
-            choices: survey.choices,
-            measures_loss: survey.measures_loss,
-            compares_copies: survey.compares_copies,
-            asks_sentinels: survey.asks_sentinels,
-            alike: survey.alike,
-            has_primary: survey.has_primary,
-            primary: survey.primary,
-            pods: Some(survey.pods),
-            ..Docker::default()
-        }),
-        ..Draft::default()
-    })
 }

@@ -2,21 +2,24 @@
 //!
 //! 1. A [`Draft`] holds what is known about the deployment. [`compose`] and [`kubernetes`] draft one by starting the containers
 //!    once, and a [`Server`] by reading its folder. The translation in `firedrill-import` drafts one for a [`Model`].
-//! 2. [`standard`] lists the drills. `programs` fits them to the draft's [`Profile`], with those of Kubernetes, and
-//!    [`expect`] gives them the user's objectives.
+//! 2. `catalog` lists the drills. Each asks the deployment's `platform` for its faults, `fit` gives it the times of the draft's
+//!    [`Profile`], and [`expect`] the user's objectives.
 //! 3. `folder` writes or updates the files, and a [`Report`] says what happened.
 
+mod catalog;
 pub mod compose;
 mod containers;
 mod description;
 mod draft;
 pub mod expect;
+mod fault;
+mod fit;
 mod folder;
 pub mod kubernetes;
 mod model;
 mod objectives;
+mod platform;
 mod profile;
-mod programs;
 mod quorum;
 mod report;
 mod request;
@@ -25,13 +28,15 @@ mod servers;
 pub mod standard;
 mod upgrade;
 
+#[doc(hidden)]
+pub use catalog::manual_page;
 pub use containers::Experiment;
 pub use draft::Draft;
 pub use folder::{COPIES, Files};
 pub use model::{Model, NodeConfig};
-pub use profile::Profile;
 #[doc(hidden)]
-pub use programs::cluster::DELETE;
+pub use platform::kubernetes::DELETE;
+pub use profile::Profile;
 pub use quorum::tolerates_no_loss;
 pub use report::{Report, entry_for};
 pub use request::Request;
@@ -73,9 +78,10 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
         Some(system) => Server::find(system)?.into_draft()?,
         None => read(ledger, &options)?,
     };
+    deployment.read_description(&options.out)?;
     options.upgrade_to.iter().try_for_each(|release| deployment.upgrade_to(release))?;
     deployment.remove_repetitions();
-    let runs_containers = deployment.docker.is_some();
+    let runs_containers = deployment.topology.runs_containers();
     options.check_stored_checks(ledger.secrets(), runs_containers)?;
     earlier.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
     // The parser of Compose projects keeps a ledger of its own.
@@ -98,7 +104,7 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
         Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms, first_detection_ms };
     objectives.report(&mut deployment);
     deployment.describe_disasters(objectives)?;
-    deployment.add_example_of_lost_writes(objectives);
+    deployment.add_example_of_lost_writes();
     deployment.assumed.extend(deployment.load(objectives));
     let mut files = deployment.files(objectives, &record.prefix);
     // Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.

@@ -10,7 +10,7 @@ impl Objectives {
     pub(crate) fn report(self, deployment: &mut Draft) {
         let time = |ms: u64| text::ms(ms as f64);
         let (usual, detection) = (deployment.usual_recovery_ms(), deployment.detection_ms);
-        let is_managed = deployment.drills(self).is_managed();
+        let is_managed = deployment.topology.managed.is_some();
         match self.rto_ms {
             Some(rto) => deployment.used.push(format!("RTO {}", time(rto))),
             None if is_managed => deployment.assumed.push(format!(
@@ -38,7 +38,7 @@ impl Objectives {
             }
         }
         match self.rpo_ms {
-            given if deployment.docker.as_ref().is_some_and(|docker| !docker.measures_loss) => {
+            given if !deployment.topology.measures_loss() => {
                 if given.is_some() {
                     deployment.breaks_unseen("the loss of data that --rpo limits, because the workload only checks for answers".to_owned());
                 }
@@ -75,7 +75,7 @@ impl Objectives {
     /// Adds the terms on which the deployment counts as whole again.
     fn report_whole(self, deployment: &mut Draft) {
         if deployment.model.is_none() && deployment.profile.whole_within.is_none() {
-            let within = text::ms(deployment.drills(self).whole_within() as f64);
+            let within = text::ms(deployment.fit(self).whole_within() as f64);
             deployment.assumed.push(format!(
                 "the deployment must be whole again within {within} after a fault has ended (`firedrill manual whole` has the hints)"
             ));

@@ -1,5 +1,6 @@
 //! The report of an import, as text and as JSON.
 
+use crate::catalog::Omission;
 use crate::expect::Objectives;
 use crate::folder::Changes;
 use crate::{COPIES, Draft, NodeConfig, Request};
@@ -43,6 +44,8 @@ struct Content {
     ignored: Vec<String>,
     cannot: Vec<String>,
     notes: Vec<String>,
+    /// The standard drills of real programs that the deployment does not get.
+    omitted: Vec<Omission>,
     not_simulated: Vec<String>,
     not_understood: Vec<NotUnderstood>,
     /// Every key and variable that a reviewed list declares harmless, by the reason.
@@ -95,16 +98,17 @@ impl Report {
             harmless.map(|item| format!("{NOT_UNDERSTOOD}, but without effect: {}", describe(item)));
         let needs_programs = deployment.model.is_none() || options.real;
         let model = deployment.model.unwrap_or_default();
-        let missing = deployment.profile.without.iter().map(|(name, why)| format!("no {name} drill: {why}"));
-        let notes = harmless.chain(deployment.notes).chain(missing);
-        let notes = notes.chain(blocking_note(&changes.not_simulated)).chain(model.closing_notes);
+        let notes = harmless.chain(deployment.notes).chain(omissions_in_words(&deployment.omitted));
+        let blocking = blocking_note(&changes.not_simulated, &account);
+        let notes = notes.chain(blocking).chain(model.closing_notes);
         let mut content = Content {
             read: options.from.iter().map(|path| file_name(path)).chain(options.system.clone()).collect(),
             notes: notes.chain(changes.notes.iter().cloned()).collect(),
             nodes: model.nodes,
             chart: model.chart,
             summary: deployment.summary,
-            choices: Vec::new(),
+            choices: deployment.choices,
+            omitted: deployment.omitted,
             warnings: deployment.warnings,
             assumed: deployment.assumed,
             used: deployment.used,
@@ -123,11 +127,8 @@ impl Report {
             wrote: changes.names,
             copies: changes.copies,
         };
-        if let Some(docker) = deployment.docker {
-            content.choices = docker.choices;
-            for (reason, name) in docker.without_effect {
-                content.without_effect.entry(reason).or_default().insert(name);
-            }
+        for (reason, name) in deployment.without_effect {
+            content.without_effect.entry(reason).or_default().insert(name);
         }
         Report { folder: options.out.clone(), needs_programs, is_minor: model.is_minor, content }
     }
@@ -224,10 +225,24 @@ impl Content {
     }
 }
 
+/// Returns one note for all drills that are omitted for the same reason.
+fn omissions_in_words(omitted: &[Omission]) -> Vec<String> {
+    let mut said = BTreeSet::new();
+    let note = |first: &Omission| {
+        let same = omitted.iter().filter(|other| other.reason == first.reason);
+        let mut names: Vec<&str> = same.map(|omission| &*omission.drill).collect();
+        let last = names.pop().unwrap_or_default();
+        let or = if names.is_empty() { "" } else { " or " };
+        format!("no {}{or}{last} drill: {}", names.join(", "), first.reason)
+    };
+    omitted.iter().filter(|omission| said.insert(&omission.reason)).map(note).collect()
+}
+
 /// Explains why no scenario will pass, if the deployment has something that is not simulated.
-fn blocking_note(not_simulated: &[String]) -> Option<String> {
+fn blocking_note(not_simulated: &[String], account: &Account) -> Option<String> {
+    let not_understood: BTreeSet<String> = account.not_understood.iter().map(entry_for).collect();
     let (unread, known): (Vec<&String>, Vec<&String>) =
-        not_simulated.iter().partition(|entry| entry.ends_with(&format!("({NOT_UNDERSTOOD})")));
+        not_simulated.iter().partition(|entry| not_understood.contains(*entry));
     let unread = (!unread.is_empty()).then(|| {
         format!("what is {NOT_UNDERSTOOD} above. Review each entry, and delete it if it is harmless")
     });

@@ -2,9 +2,12 @@
 //! that it includes, `product.yaml` and `server.yaml`. A folder of the user's can take that place.
 
 use crate::Draft;
+use crate::catalog;
 use crate::description::{self, read};
+use crate::expect::Objectives;
+use crate::fit::Fit;
 use crate::profile::{Profile, millis};
-use crate::programs::applies;
+use firedrill_deployments::compose::NodeRole;
 use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, SERVER};
 use firedrill_input::Error;
 use firedrill_input::Place;
@@ -58,15 +61,14 @@ impl Server {
         for patch in profile.iter_mut().flat_map(Profile::patches) {
             description::locate_files(patch, file.parent().unwrap_or(Path::new("")));
         }
-        let lacking = profile.as_ref().and_then(|profile| {
-            profile.changed_drills().find(|name| {
-                profile.without.contains_key(*name) || !applies(name, &system["programs"], profile)
-            })
+        let lacking = profile.as_ref().zip(description::topology(&system)).and_then(|(profile, topology)| {
+            let plans = catalog::select(&Fit::new(&topology, profile, Objectives::default())).plans;
+            profile.changed_drills().find(|changed| plans.iter().all(|(name, _)| name != *changed))
         });
         if let Some(name) = lacking {
             let what = format!("the drill `{name}` does not apply to this description");
             return Err(
-                Place::of(&beside).error(&what, "`firedrill manual servers` says what each drill needs")
+                Place::of(&beside).error(&what, "`firedrill manual drills` says what each drill needs")
             );
         }
         Ok(Server { system, profile })
@@ -78,7 +80,8 @@ impl Server {
         parts.extend(self.profile.iter_mut().flat_map(Profile::patches));
         let copies = description::copy_files(parts)?;
         let (programs, profile) = (&self.system["programs"], self.profile.clone().unwrap_or_default());
-        let nodes = plural(description::nodes_with_role(programs, "data").len() as u64, "data node");
+        let topology = description::topology(&self.system).unwrap_or_default();
+        let nodes = plural(topology.names(NodeRole::Data).len() as u64, "data node");
         let origin = match self.profile {
             Some(_) => format!(
                 "the timeouts in {DEPLOYMENT} stay as they are (after a change, `--update --rto` fits the drills to it)"

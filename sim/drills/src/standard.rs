@@ -1,4 +1,4 @@
-//! Defines the standard drills: their names and their faults. The generators for the models and for real programs choose the times.
+//! Defines the standard drills of the models, and the times and words that they share with the catalogue for real programs.
 
 use serde_json::{Value, json};
 
@@ -28,23 +28,6 @@ pub enum Standard {
 }
 
 impl Standard {
-    pub(crate) const ALL: [Standard; 14] = [
-        Standard::ProcessKilled,
-        Standard::MachineLost,
-        Standard::Frozen,
-        Standard::LongCut,
-        Standard::ShortCut,
-        Standard::Switchover,
-        Standard::CoordinatorDown,
-        Standard::PlannedRestart,
-        Standard::VolumeLost,
-        Standard::SlowDisk,
-        Standard::DiskFull,
-        Standard::ProxyLost,
-        Standard::ProxyKilled,
-        Standard::AllRestart,
-    ];
-
     /// Returns the name of its scenario, on which scripts rely.
     pub const fn name(self) -> &'static str {
         match self {
@@ -88,69 +71,10 @@ impl Standard {
     }
 }
 
-/// The drills that Kubernetes adds. `pod-deleted` takes the place of `planned-restart`.
-pub(crate) const OF_KUBERNETES: [&str; 7] = [
-    "pod-deleted",
-    "pod-force-deleted",
-    "node-drained",
-    "zone-lost",
-    "rolling-update",
-    "api-server-down",
-    "dns-down",
-];
-
-/// The drills that strike other members than the primary, or strike several times.
-pub(crate) const OF_MEMBERS: [&str; 9] = [
-    "certificate-expired",
-    "replica-lost",
-    "arbiter-lost",
-    "rolling-restart",
-    "rolling-kill",
-    "failover-without-arbiter",
-    "second-failover",
-    "arbiters-restart",
-    "restart-after-failover",
-];
-
-/// The drills that `--check` and `--test` add. Those after the first two are for a managed database, and replace all others.
-const OF_APPLICATIONS: [&str; 9] = [
-    "idle-dropped",
-    "name-server-down",
-    "connections-reset",
-    "database-restart",
-    "database-away",
-    "start-while-away",
-    "primary-silent",
-    "primary-read-only",
-    "old-answer",
-];
-
-pub(crate) const RESTORES: [&str; 5] = [
-    "restore",
-    "restore-after-failover",
-    "restore-after-outage",
-    "restore-after-full-archive",
-    "restore-to-point",
-];
-pub(crate) const UPGRADES: [&str; 3] = ["upgrade", "upgrade-failover", "upgrade-rollback"];
-
-/// The drill for a member that differs from the others of its role has this name, followed by that of the member.
-pub(crate) const MEMBER_LOST: &str = "member-lost-";
-
-/// Whether a standard drill has this name.
-pub(crate) fn is_standard(name: &str) -> bool {
-    Standard::ALL.iter().any(|drill| drill.name() == name)
-        || OF_MEMBERS.contains(&name)
-        || OF_APPLICATIONS.contains(&name)
-        || RESTORES.contains(&name)
-        || UPGRADES.contains(&name)
-        || [MEMBER_LOST, "site-lost", "site-cut"].iter().any(|start| name.starts_with(start))
-}
-
 /// Lets a fault begin when the deployment is whole again after the fault before.
 pub fn when_whole(fault: &mut Value) {
     for fields in fault.as_object_mut().into_iter().flat_map(|kinds| kinds.values_mut()) {
-        fields["at"] = json!({ "on": "whole", "plus": "1s" });
+        fields["at"] = crate::fault::At::Whole.to_json();
     }
 }
 

@@ -7,6 +7,7 @@ use crate::repairs::Repair;
 use crate::rule_name::RuleName;
 use firedrill_engine::gallery::{self, BUILT_IN, DEPLOYMENT, PRODUCT, SERVER};
 use firedrill_engine::scenario::{Loaded, decode};
+use firedrill_engine::systems::topology::FirstStart;
 use firedrill_engine::systems::{SystemConfig, servers};
 use firedrill_engine::world::REDIS_WORDS;
 use firedrill_input::{Ledger, Place, yaml};
@@ -293,21 +294,16 @@ fn of_profile(profile: &Value) -> Fields {
 
 /// Starts containers once, because only their servers can tell their timeouts.
 fn of_containers(system: &SystemConfig) -> Result<Fields, String> {
-    let (profile, [measures_loss, compares_copies, asks_sentinels], pods) = match system {
-        SystemConfig::Compose(config) => config
-            .surveyed()
-            .map(|it| (it.profile, [it.measures_loss, it.compares_copies, it.asks_sentinels], None))?,
-        SystemConfig::Kubernetes(config) => config.surveyed().map(|it| {
-            (it.profile, [it.measures_loss, it.compares_copies, it.asks_sentinels], Some(it.pods))
-        })?,
-        _ => return Ok(Fields::new()),
-    };
+    let Some(containers) = system.containers() else { return Ok(Fields::new()) };
+    let FirstStart { profile, topology, .. } = containers.first_start()?;
     let mut all = Value::from(of_profile(&profile));
-    all["durable"] = (measures_loss && all["durable"] == true).into();
-    all["converges"] = compares_copies.into();
-    if asks_sentinels {
+    all["durable"] = (topology.measures_loss() && all["durable"] == true).into();
+    all["converges"] = topology.compares_copies().into();
+    if topology.asks_sentinels {
         all["rules"] = json!([{ "symptom": "the sentinels follow different primaries", "expect": "sentinels.primaries <= 1" }]);
     }
-    pods.iter().for_each(|pods| crate::kubernetes::extend(&mut all, pods));
+    if let Some(pods) = topology.pods() {
+        crate::kubernetes::extend(&mut all, pods);
+    }
     Ok(fields(all))
 }

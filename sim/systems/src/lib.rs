@@ -13,6 +13,8 @@ mod sentinel;
 #[doc(hidden)]
 pub mod servers;
 
+#[doc(hidden)]
+pub use firedrill_deployments::{Containers, topology};
 pub use firedrill_deployments::{RealPrograms, compose, kubernetes, programs};
 pub use firedrill_worlds::compiled::Worlds;
 pub use own::OwnCode;
@@ -261,7 +263,27 @@ impl SystemConfig {
 
     /// Whether it consists of the user's own containers.
     pub fn runs_containers(&self) -> bool {
-        matches!(self, SystemConfig::Compose(_) | SystemConfig::Kubernetes(_))
+        self.containers().is_some()
+    }
+
+    #[doc(hidden)]
+    pub fn containers(&self) -> Option<&dyn Containers> {
+        match self {
+            SystemConfig::Compose(config) => Some(&**config),
+            SystemConfig::Kubernetes(config) => Some(&**config),
+            _ => None,
+        }
+    }
+
+    /// Returns the members, their roles and their places, if it consists of real programs.
+    #[doc(hidden)]
+    pub fn topology(&self) -> Option<topology::Topology> {
+        match self {
+            SystemConfig::Compose(config) => Some(config.as_ref().into()),
+            SystemConfig::Kubernetes(config) => Some(config.as_ref().into()),
+            SystemConfig::Programs(config) => Some(config.as_ref().into()),
+            _ => None,
+        }
     }
 
     /// What is wrong with its settings.

@@ -33,11 +33,7 @@ pub fn product_in(command: &str) -> Option<&'static str> {
 /// # Errors
 /// One of the user's folders is invalid.
 pub fn catalog(system: &SystemConfig) -> Result<Catalog, String> {
-    let first = match system {
-        SystemConfig::Compose(config) => config.files.first(),
-        SystemConfig::Kubernetes(config) => config.files.first(),
-        _ => None,
-    };
+    let first = system.containers().and_then(|containers| containers.files().first());
     first.map_or_else(
         || Ok(Catalog::built_in().clone()),
         |file| Catalog::beside(Path::new(file)).map_err(|it| it.to_string()),
@@ -60,18 +56,6 @@ pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Prod
         by_argument.or_else(|| all.iter().find(|it| words_of(&line).any(|word| it.has_program(word))))
     };
     let found: Vec<_> = match system {
-        SystemConfig::Compose(config) => config
-            .containers
-            .iter()
-            .filter_map(|it| of_container(it.role, &it.product))
-            .chain(cluster(config.shards.len()))
-            .collect(),
-        SystemConfig::Kubernetes(config) => config
-            .containers
-            .iter()
-            .filter_map(|it| of_container(it.role, &it.product))
-            .chain(cluster(config.shards.len()))
-            .collect(),
         SystemConfig::Programs(config) => {
             let processes = config.machines.values().flat_map(|machines| machines.processes.values());
             processes
@@ -79,7 +63,11 @@ pub fn products<'a>(system: &SystemConfig, catalog: &'a Catalog) -> Vec<&'a Prod
                 .filter_map(|it| of_command(&it.command))
                 .collect()
         }
-        _ => Vec::new(),
+        other => {
+            let topology = other.topology().unwrap_or_default();
+            let own = topology.members.iter().filter_map(|it| of_container(it.role, &it.product));
+            own.chain(cluster(topology.shards)).collect()
+        }
     };
     all.iter().filter(|it| found.iter().any(|own| own.id() == it.id())).map(|it| &**it).collect()
 }
@@ -189,12 +177,7 @@ pub fn add_releases(system: &SystemConfig, programs: &mut Programs) {
 
 /// Whether a run of this system can tell which node is the primary, and therefore whether a failover took place.
 pub fn show_failovers(system: &SystemConfig) -> bool {
-    match system {
-        SystemConfig::Programs(config) => config.recognises_primary(),
-        SystemConfig::Kubernetes(_) => true,
-        SystemConfig::Compose(config) => config.has_primary,
-        _ => true,
-    }
+    system.topology().is_none_or(|topology| topology.has_primary)
 }
 
 /// Returns the application that checks make the workload, if the system has one.

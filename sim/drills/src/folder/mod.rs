@@ -236,6 +236,12 @@ fn read_text(path: &Path) -> Result<Option<String>, Error> {
     decode(&bytes, &shown).map(Some).map_err(|error| invalid(&error.to_string()))
 }
 
+/// Checks a system for which no drill can be written. The loader of scenarios finds the exact place of its mistake.
+pub(crate) fn check_system(folder: &Path, system: &Value, copies: &Copies) -> Result<(), Error> {
+    let scenario = serde_json::json!({ "name": "drill", "system": DEPLOYMENT });
+    check(folder, &vec![(DEPLOYMENT.to_owned(), system.clone()), ("drill.json".to_owned(), scenario)], copies)
+}
+
 /// Checks each scenario together with the deployment, as `firedrill run` will.
 fn check(folder: &Path, files: &Files, copies: &Copies) -> Result<(), Error> {
     let Some(((_, deployment), scenarios)) = files.split_first() else { return Ok(()) };

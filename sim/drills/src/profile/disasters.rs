@@ -1,8 +1,10 @@
 //! Defines the fields `restore` and `sites` of a profile.
 
 use super::millis;
-use crate::description::nodes_with_role;
+use crate::fault::Target;
 use crate::standard::in_words;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::Topology;
 use firedrill_scenario::Span;
 use firedrill_scenario::units::Bytes;
 use serde::Deserialize;
@@ -152,26 +154,31 @@ impl Sites {
     }
 
     /// Returns the target of a fault that strikes a whole site.
-    pub(crate) fn target(&self, site: &str) -> String {
-        if self.are_zones { format!("zone:{site}") } else { self.members[site].join("+") }
+    pub(crate) fn target(&self, site: &str) -> Target {
+        if self.are_zones {
+            Target::ZoneOf(Target::named(site).into())
+        } else {
+            Target::all(&self.members[site])
+        }
     }
 
     pub(crate) fn commands(&self) -> impl Iterator<Item = &String> {
         self.failover.values().flatten()
     }
 
-    pub(crate) fn data_node_without_site(&self, programs: &Value) -> Option<String> {
-        nodes_with_role(programs, "data")
+    pub(crate) fn data_node_without_site<'a>(&self, topology: &'a Topology) -> Option<&'a str> {
+        topology
+            .names(NodeRole::Data)
             .into_iter()
             .find(|name| self.members.values().flatten().all(|it| it != name))
     }
 
     /// Warns of each arbiter without a site, and of a site that has most of the arbiters.
-    pub(crate) fn warnings(&self, programs: &Value) -> Vec<String> {
-        let arbiters = nodes_with_role(programs, "arbiter");
+    pub(crate) fn warnings(&self, topology: &Topology) -> Vec<String> {
+        let arbiters = topology.names(NodeRole::Arbiter);
         let homeless = arbiters.iter().filter(|name| self.members.values().flatten().all(|it| it != *name));
         let majority = self.members.iter().filter_map(|(site, members)| {
-            let own = arbiters.iter().filter(|it| members.contains(it)).count();
+            let own = members.iter().filter(|it| arbiters.contains(&it.as_str())).count();
             (2 * own > arbiters.len()).then(|| {
                 format!(
                     "the site {site} has {own} of the {} arbiters, so the others cannot fail over without it",

@@ -2,7 +2,7 @@
 
 pub(crate) mod disasters;
 
-use crate::standard::{OF_KUBERNETES, is_standard};
+use crate::catalog::{is_reserved, is_standard};
 use disasters::{Restore, Sites};
 use firedrill_input::Error;
 use firedrill_input::yaml;
@@ -20,7 +20,7 @@ pub(crate) const HELP: &str = firedrill_servers::HELP;
 /// A drill lasts longer than each time, and a real run takes about as long as the time that it simulates.
 const TIME_MAX: Duration = Duration::from_secs(3_600);
 
-/// The content of a `server.yaml`. Drills are named as in [`crate::standard`].
+/// The content of a `server.yaml`. Drills are named as in `firedrill manual drills`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
@@ -247,16 +247,12 @@ impl Profile {
         for (drill, name) in
             self.drills.iter().filter_map(|(drill, changes)| Some((drill, changes["name"].as_str()?)))
         {
-            if names.contains(&name) || name != drill && is_standard(name) {
+            if names.contains(&name) || name != drill && is_reserved(name) {
                 return Err(format!("another file has the name `{name}` already"));
             }
             names.push(name);
         }
-        match self
-            .changed_drills()
-            .chain(self.without.keys())
-            .find(|name| !is_standard(name) && !OF_KUBERNETES.contains(&name.as_str()))
-        {
+        match self.changed_drills().chain(self.without.keys()).find(|name| !is_standard(name)) {
             Some(name) => Err(format!("`{name}` is not a standard drill")),
             None => Ok(()),
         }

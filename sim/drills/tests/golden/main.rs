@@ -1,11 +1,12 @@
 //! Compares the drills of stored deployments with those that they gave before. No container runs.
 //!
 //! Each `NAME.json` beside this file is a [`Case`], and `NAME.txt` has its report and its drills. `UPDATE_GOLDEN=1` renews those texts.
-//! To store a new survey, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. The renewal then
-//! starts the containers once, with the images of `FIREDRILL_IMAGES`.
+//! To store a new survey, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. A renewal of the
+//! test `stored_deployments` then starts the containers once, with the images of `FIREDRILL_IMAGES`.
 
+use firedrill_deployments::topology::FirstStart;
 use firedrill_deployments::{compose, kubernetes};
-use firedrill_drills::{Draft, Profile, Request};
+use firedrill_drills::{Draft, Request};
 use firedrill_input::{Error, Ledger};
 use firedrill_scenario::Span;
 use serde::Deserialize;
@@ -56,13 +57,8 @@ fn record_survey(path: &Path) {
 
 fn draft(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
     let case: Case = read(&request.from[0]);
-    match case.compose {
-        Some(survey) => {
-            let profile = Profile::of_value(survey.profile.clone()).map_err(Error::BadInput)?;
-            Ok(firedrill_drills::compose::of_survey(survey, profile))
-        }
-        None => firedrill_drills::kubernetes::of_survey(ledger, case.kubernetes.expect("it has a survey")),
-    }
+    let start = case.compose.map(FirstStart::from).or(case.kubernetes.map(FirstStart::from));
+    Draft::of_containers(ledger, start.expect("the case has a survey"), "hints")
 }
 
 /// Returns the report of a case, followed by its drills as they are written.
@@ -101,4 +97,43 @@ fn stored_deployments_get_their_stored_drills() {
         }
     }
     assert!(changes.is_empty(), "{}\nIf this is intended, renew with UPDATE_GOLDEN=1.", changes.join("\n"));
+}
+
+#[test]
+fn the_manual_has_the_table_of_the_catalogue() {
+    let (path, page) = ("../../docs/manual/drills.md", firedrill_drills::manual_page());
+    if std::env::var_os("FIREDRILL_WRITE_DOCS").is_some() {
+        std::fs::write(path, &page).expect("the page can be written");
+    }
+    assert!(
+        std::fs::read_to_string(path).is_ok_and(|text| text == page),
+        "renew it with FIREDRILL_WRITE_DOCS=1"
+    );
+}
+
+#[test]
+fn each_drill_of_the_manual_has_a_stored_case_and_is_never_left_out_in_silence() {
+    let page = firedrill_drills::manual_page();
+    let drills: Vec<&str> =
+        page.lines().filter_map(|row| row.strip_prefix("| `")?.split('`').next()).collect();
+    assert!(drills.len() > 40 && BTreeSet::from_iter(&drills).len() == drills.len(), "{drills:?}");
+    let mut never_written = BTreeSet::from_iter(&drills);
+    for path in files_in(Path::new(FOLDER), "json") {
+        let text = written(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        let notes = text.lines().filter_map(|line| line.strip_prefix("note     no ")?.split_once(" drill: "));
+        let omitted: Vec<&str> = notes.flat_map(|(names, _)| names.split([' ', ','])).collect();
+        let written: Vec<&str> = text
+            .lines()
+            .filter_map(|line| line.strip_prefix("  \"name\": \"")?.strip_suffix("\","))
+            .collect();
+        for drill in &drills {
+            let is_own = |name: &&str| name == drill || name.starts_with(drill) && !drills.contains(name);
+            if written.iter().any(is_own) {
+                never_written.remove(drill);
+            } else {
+                assert!(omitted.iter().any(is_own), "{} says nothing about {drill}", path.display());
+            }
+        }
+    }
+    assert!(never_written.is_empty(), "store a deployment that gets {never_written:?}");
 }

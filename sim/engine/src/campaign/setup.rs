@@ -1,9 +1,7 @@
 //! Identifies the files, images and variables with which containers ran, so that a replay notices when it would make another run.
 
 use crate::scenario::Scenario;
-use crate::systems::SystemConfig;
 use firedrill_deployments::compose::SHELL;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -18,11 +16,7 @@ pub struct Setup([u16; PARTS.len()]);
 impl Setup {
     /// Returns `None` for a system without containers. The digests in the scenario must be the present ones.
     pub fn of(scenario: &Scenario) -> Option<Setup> {
-        let digests: &BTreeMap<String, String> = match &scenario.system {
-            SystemConfig::Compose(config) => &config.digests,
-            SystemConfig::Kubernetes(config) => &config.digests,
-            _ => return None,
-        };
+        let digests = scenario.system.containers()?.stored_digests();
         let mut drill = scenario.to_value();
         // Paths depend on the working folder, and the other fields have digests of their own.
         if let Some(fields) = drill["system"][scenario.system.name()].as_object_mut() {

@@ -12,11 +12,9 @@ const IMAGES: [&str; 2] = ["system.compose.replace_images", "system.kubernetes.r
 /// Returns the values that a name can mean. `TTL` and `variables.ttl` are variables. `image.db` is the image of a service, and
 /// `image` is that of the data nodes, wherever it is used.
 pub(super) fn named(scenario: &Scenario, name: &str) -> Vec<(String, Field)> {
-    let (images, containers) = match &scenario.system {
-        SystemConfig::Compose(config) => (IMAGES[0], config.containers.clone()),
-        SystemConfig::Kubernetes(config) if name.starts_with("image") => {
-            (IMAGES[1], config.containers.iter().map(|it| it.as_node()).collect())
-        }
+    let images = match &scenario.system {
+        SystemConfig::Compose(_) => IMAGES[0],
+        SystemConfig::Kubernetes(_) if name.starts_with("image") => IMAGES[1],
         _ => return Vec::new(),
     };
     let field = |path: String, kind| Field { path, other_names: Vec::new(), value: None, kind };
@@ -27,7 +25,8 @@ pub(super) fn named(scenario: &Scenario, name: &str) -> Vec<(String, Field)> {
         Some(("image", key)) => vec![image(key)],
         Some(("variables", key)) => vec![variable(key)],
         None if name == "image" => {
-            let data = containers.iter().filter(|node| node.role == NodeRole::Data);
+            let members = scenario.system.topology().unwrap_or_default().members;
+            let data = members.iter().filter(|node| node.role == NodeRole::Data);
             std::collections::BTreeSet::from_iter(data.map(|node| &*node.image))
                 .into_iter()
                 .map(image)

@@ -231,11 +231,8 @@ pub(crate) fn needs_drills(name: &str, what: &str) -> Failure {
 /// if they cannot be read, which the backend reports.
 pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<String>)> {
     let (mut earlier, mut now) = (Fingerprints::default(), Fingerprints::default());
-    (earlier.files, now.files) = match system {
-        SystemConfig::Compose(config) => (config.digests.clone(), config.current_digests().ok()?),
-        SystemConfig::Kubernetes(config) => (config.digests.clone(), config.current_digests().ok()?),
-        _ => return None,
-    };
+    let containers = system.containers()?;
+    (earlier.files, now.files) = (containers.stored_digests().clone(), containers.read_digests().ok()?);
     // An image that `compare` or `sweep` has exchanged is no change.
     let mut changed: Vec<String> =
         now.differences(&earlier).into_iter().filter(|text| text.ends_with("has changed")).collect();

@@ -4,19 +4,16 @@
 use super::super::agenda::Alarm;
 use super::Harness;
 use crate::faults::{Fault, Plan};
-use crate::systems::SystemConfig;
 use crate::world::{Action, World};
 use firedrill_checkers::record::{NodeIndex, SimTime};
 
 impl Harness<'_> {
     /// Lets Docker or the kubelet restart the containers whose processes a fault kills, unless the fault says when they return.
     pub(super) fn apply_restart_policies(&self, fault: &Fault, plan: &mut Plan) {
-        let (true, Fault::Crash(crash)) = (self.scenario.system.runs_containers(), fault) else { return };
-        let restart_time = |node| match &self.scenario.system {
-            SystemConfig::Compose(project) => project.restart_time(node),
-            SystemConfig::Kubernetes(cluster) => cluster.release_time(node),
-            _ => None,
+        let (Some(containers), Fault::Crash(crash)) = (self.scenario.system.containers(), fault) else {
+            return;
         };
+        let restart_time = |node| containers.restart_delay(node);
         if crash.restart_after.is_some() || crash.forever {
             return;
         }

@@ -48,6 +48,7 @@ const PAGES: &[(&str, &str)] = &[
     ("upgrading", include_str!("../../../../manual/upgrading.md")),
     ("glossary", include_str!("../../../../manual/glossary.md")),
     ("commands", include_str!("../../../../manual/commands.md")),
+    ("drills", include_str!("../../../../manual/drills.md")),
     ("scenario-fields", include_str!("../../../../manual/scenario-fields.md")),
     ("faults", include_str!("../../../../manual/faults.md")),
     ("server-settings", include_str!("../../../../manual/server-settings.md")),

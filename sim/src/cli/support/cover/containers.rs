@@ -4,6 +4,7 @@ use super::distinct;
 use super::system::Description;
 use crate::scenario::Scenario;
 use crate::systems::compose::{Config, Node, NodeRole};
+use crate::systems::topology::Route;
 use crate::systems::{SystemConfig, kubernetes};
 use firedrill_engine::passwords::Passwords;
 use firedrill_reports::cover::listed;
@@ -20,10 +21,9 @@ const ROLES: [(NodeRole, [&str; 2]); 5] = [
 ];
 
 /// The addresses of the user's application, if the load goes through it.
-pub(super) fn application(scenario: &Scenario) -> Option<&String> {
-    match &scenario.system {
-        SystemConfig::Compose(config) => config.application.as_ref(),
-        SystemConfig::Kubernetes(config) => config.application.as_ref(),
+pub(super) fn application(scenario: &Scenario) -> Option<String> {
+    match scenario.system.topology()?.route {
+        Route::Application(addresses) => Some(addresses),
         _ => None,
     }
 }

@@ -1,0 +1,227 @@
+//! Lists the drills that test an application: the failures between any database and its users, and those of a managed database.
+
+use super::Planner::One;
+use super::{Drill, Group, Need};
+use crate::expect::Expect;
+use crate::fault::{Action, Fault, Restart, Target};
+use crate::fit::{Fit, Plan};
+use crate::platform::Reason;
+use crate::profile::millis;
+use crate::standard::{RESTART_MS, in_words};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::{DnsHarm, OldPrimary};
+
+/// This client meets each fault of the application's network too. The fault then has an effect even on an application that is immune.
+const WITNESS: &str = "client-1";
+/// A quiet time is longer than the gateway's timeout by this many ms.
+const QUIET_BEYOND_MS: u64 = 30_000;
+
+pub(super) const OF_ANY_DATABASE: Group = Group {
+    title: "An application",
+    about: "These failures lie between [your application](application.md) and its database.",
+    needs: &[Need::Application],
+    drills: &[IDLE_DROPPED, NAME_SERVER_DOWN],
+};
+
+pub(super) const OF_MANAGED_DATABASE: Group = Group {
+    title: "A managed database",
+    about: "The single database of an application stands for one that a cloud provider runs.",
+    needs: &[Need::Application, Need::ManagedDatabase],
+    drills: &[
+        CONNECTIONS_RESET,
+        DATABASE_RESTART,
+        DATABASE_AWAY,
+        START_WHILE_AWAY,
+        PRIMARY_SILENT,
+        PRIMARY_READ_ONLY,
+        OLD_ANSWER,
+    ],
+};
+
+/// Plans a drill that sets the length of the outage itself, and may lose this many writes.
+fn plan(fit: &Fit<'_>, story: &str, faults: Vec<Fault>, lasts: u64, writes: u64) -> Plan {
+    let mut plan = fit.plan(story, faults, lasts, &[Expect::ApplicationDelay, fit.lost(writes)]);
+    if fit.topology.managed.is_some() {
+        // The state of a managed database is its provider's concern.
+        plan.expect.retain(|expect| matches!(expect, Expect::ApplicationDelay | Expect::LostWrites(_)));
+    }
+    plan
+}
+
+fn users(fit: &Fit<'_>) -> Result<Target, Reason> {
+    Ok(match &fit.application()?.members[..] {
+        // A check that reaches no container makes every run inconclusive, which must not be an invalid one.
+        [] => Target::named(WITNESS),
+        members => Target::Several(members.iter().map(|name| fit.platform.alone(name)).collect()),
+    })
+}
+
+fn users_and_witness(fit: &Fit<'_>) -> Result<Target, Reason> {
+    Ok(Target::Several(vec![users(fit)?, Target::named(WITNESS)]))
+}
+
+fn database(fit: &Fit<'_>) -> Result<Target, Reason> {
+    Ok(Target::named(&fit.managed()?.primary))
+}
+
+/// Returns the stop of the database, with its grace period.
+fn stop(fit: &Fit<'_>, down: u64) -> Result<(Action, u64), Reason> {
+    let target = database(fit)?;
+    let grace = fit.platform.grace(&target);
+    Ok((Action::Terminate { target, grace, down }, grace))
+}
+
+/// Returns the failover of the database, with its length.
+fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Action, u64), Reason> {
+    let takes = millis(fit.profile.failover_takes);
+    Ok((
+        Action::Failover { target: database(fit)?, to: fit.standby()?.to_owned(), old_primary, takes },
+        takes,
+    ))
+}
+
+const IDLE_DROPPED: Drill = Drill {
+    name: "idle-dropped",
+    title: "A gateway drops idle connections",
+    about: "No request comes for a while, and the gateway tells neither side. Keepalives prevent that.",
+    needs: &[],
+    plan: One(|fit| {
+        let after = millis(fit.profile.idle_timeout);
+        let lasts = after + QUIET_BEYOND_MS;
+        let servers =
+            [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy].map(|role| fit.names(role)).concat();
+        let from = Target::Several(servers.into_iter().map(|name| fit.platform.alone(name)).collect());
+        let story = format!(
+            "No request comes for {}, and a gateway silently drops the connections that are idle for {}.",
+            in_words(lasts),
+            in_words(after)
+        );
+        let gateway = Action::Idle { target: users(fit)?, from, after, lasts };
+        Ok(plan(fit, &story, vec![gateway.at(fit.start())], lasts, 0))
+    }),
+};
+
+const NAME_SERVER_DOWN: Drill = Drill {
+    name: "name-server-down",
+    title: "The name server fails",
+    about: "Look-ups fail for a minute, and the application's connections are reset.",
+    needs: &[],
+    plan: One(|fit| {
+        let (target, lasts) = (users_and_witness(fit)?, millis(fit.profile.away_for));
+        let faults = vec![
+            Action::Dns { target: target.clone(), harm: DnsHarm::Failing, lasts }.at(fit.after(0)),
+            Action::Reset(target).at(fit.after(1_000)),
+        ];
+        let story = format!(
+            "The application's name server fails for {}, and its connections are reset meanwhile.",
+            in_words(lasts)
+        );
+        Ok(plan(fit, &story, faults, lasts, 0))
+    }),
+};
+
+const CONNECTIONS_RESET: Drill = Drill {
+    name: "connections-reset",
+    title: "All connections are reset",
+    about: "The address stays, as when a proxy fails over.",
+    needs: &[],
+    plan: One(|fit| {
+        let story = "All connections to the database are reset, as when a proxy fails over.";
+        Ok(plan(fit, story, vec![Action::Reset(database(fit)?).at(fit.start())], 1_000, 0))
+    }),
+};
+
+const DATABASE_RESTART: Drill = Drill {
+    name: "database-restart",
+    title: "The database restarts",
+    about: "It is stopped for 2 s.",
+    needs: &[],
+    plan: One(|fit| {
+        let (stop, grace) = stop(fit, RESTART_MS)?;
+        let story = "The database restarts, as for a minor upgrade.";
+        Ok(plan(fit, story, vec![stop.at(fit.start())], grace + RESTART_MS, 0))
+    }),
+};
+
+const DATABASE_AWAY: Drill = Drill {
+    name: "database-away",
+    title: "The database is away",
+    about: "It is stopped for a minute.",
+    needs: &[],
+    plan: One(|fit| {
+        let away = millis(fit.profile.away_for);
+        let (stop, grace) = stop(fit, away)?;
+        let story = format!("The database is stopped for {}.", in_words(away));
+        Ok(plan(fit, &story, vec![stop.at(fit.start())], grace.max(away), 0))
+    }),
+};
+
+const START_WHILE_AWAY: Drill = Drill {
+    name: "start-while-away",
+    title: "The application starts without its database",
+    about: "The database is stopped for a minute, and the application is restarted meanwhile.",
+    needs: &[],
+    plan: One(|fit| {
+        let away = millis(fit.profile.away_for);
+        let (stop, grace) = stop(fit, away)?;
+        let restart = Action::Crash(users(fit)?, Restart::After(1_000)).at(fit.after(away / 4));
+        let story = format!(
+            "The database is stopped for {}, and the application is restarted meanwhile.",
+            in_words(away)
+        );
+        Ok(plan(fit, &story, vec![stop.at(fit.after(0)), restart], grace.max(away), 0))
+    }),
+};
+
+const PRIMARY_SILENT: Drill = Drill {
+    name: "primary-silent",
+    title: "The primary falls silent",
+    about: "Its address never answers again, and the name moves to the standby.",
+    needs: &[Need::Standby],
+    plan: One(|fit| {
+        let (failover, takes) = failover(fit, OldPrimary::Silent)?;
+        let story = format!(
+            "The primary falls silent for good, and its name moves to the standby {} later.",
+            in_words(takes)
+        );
+        // The standby may lack the last writes, for which the application is not to blame.
+        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, 5))
+    }),
+};
+
+const PRIMARY_READ_ONLY: Drill = Drill {
+    name: "primary-read-only",
+    title: "The primary turns read-only",
+    about: "It keeps its connections but refuses writes, and the name moves to the standby.",
+    needs: &[Need::Standby],
+    plan: One(|fit| {
+        let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
+        let story = format!(
+            "The primary stays up but turns read-only, and its name moves to the standby {} later.",
+            in_words(takes)
+        );
+        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, 0))
+    }),
+};
+
+const OLD_ANSWER: Drill = Drill {
+    name: "old-answer",
+    title: "The name server gives the old address",
+    about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
+    needs: &[Need::Standby],
+    plan: One(|fit| {
+        let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
+        let stale = millis(fit.profile.old_answer_for);
+        let lasts = takes + stale;
+        let faults = vec![
+            failover.at(fit.after(0)),
+            Action::Dns { target: users_and_witness(fit)?, harm: DnsHarm::Stale, lasts }.at(fit.after(0)),
+            Action::Reset(database(fit)?).at(fit.after(takes + stale / 10)),
+        ];
+        let story = format!(
+            "After a failover, the old primary returns read-only, and the name server keeps its address for {}.",
+            in_words(stale)
+        );
+        Ok(plan(fit, &story, faults, lasts, 0))
+    }),
+};

@@ -1,0 +1,33 @@
+//! Defines the drill which shows that the others could find a loss.
+
+use super::Planner::One;
+use super::{Drill, Group, Need};
+use crate::fit::{Fit, Plan};
+use serde_json::json;
+
+const NAME: &str = "unsafe-settings";
+
+pub(super) const GROUP: Group = Group {
+    title: "The control",
+    about: "Each [system that comes with Firedrill](servers.md) shows with this drill that the others could detect a loss.",
+    needs: &[],
+    drills: &[UNSAFE_SETTINGS],
+};
+
+const UNSAFE_SETTINGS: Drill = Drill {
+    name: NAME,
+    title: "Unsafe settings lose writes",
+    about: "Another drill runs with unsafe settings, and must lose writes.",
+    needs: &[Need::UnsafeSettings],
+    plan: One(|fit| {
+        let risk = fit.unsafe_settings()?;
+        // Such a deployment may never be whole again, so nothing can wait for that.
+        let once = Fit { strikes_once: true, ..Fit::new(fit.topology, fit.profile, fit.objectives) };
+        let plans = super::find(&risk.drill).and_then(|entry| entry.plans(&once).ok()).unwrap_or_default();
+        let own = plans.into_iter().find(|(name, _)| *name == risk.drill);
+        let (_, mut plan) = own.ok_or("the drill that `unsafe_settings` changes does not apply")?;
+        plan.patches
+            .extend([json!({ "name": NAME, "expect": ["rpo.writes_min >= 1"] }), risk.changes.clone()]);
+        Ok(Plan { has_fixed_times: true, ..plan })
+    }),
+};

@@ -1,0 +1,167 @@
+//! Lists the drills that only Kubernetes has.
+
+use super::Planner::One;
+use super::needs::require;
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{NoFailover, Recovery, WriteGap, WriteGapWithin};
+use crate::fault::{Action, Fault, Target};
+use crate::fit::Fit;
+use crate::platform::kubernetes::{DELETE, NOTICED_MS};
+use crate::platform::{BEYOND_RECOVERY_MS, Reason, Strike};
+use crate::standard::in_words;
+use firedrill_scenario::faults::DnsHarm;
+
+/// Pods tolerate an unreachable node for this long.
+const TOLERATED_MS: u64 = 300_000;
+
+pub(super) const GROUP: Group = Group {
+    title: "Kubernetes",
+    about: "[Manifests](kubernetes.md) get these drills too. In all their drills, a power loss or a cut affects a whole node.",
+    needs: &[Need::Kubernetes],
+    drills: &[
+        POD_DELETED,
+        POD_FORCE_DELETED,
+        NODE_DRAINED,
+        ZONE_LOST,
+        ROLLING_UPDATE,
+        API_SERVER_DOWN,
+        DNS_DOWN,
+    ],
+};
+
+/// Returns the first fault of a drill, in which `$POD` and `$NODE` refer to the primary.
+fn command(fit: &Fit<'_>, words: &str) -> Fault {
+    Action::Command { target: fit.primary().target, words: words.to_owned() }.at(fit.start())
+}
+
+/// Deletes the primary's pod, and leaves time for a failover as well.
+fn deletion(fit: &Fit<'_>) -> Result<Strike, Reason> {
+    let cluster = fit.cluster()?;
+    Ok(Strike {
+        lasts: fit.recovery + cluster.stopping() + cluster.start(),
+        ..fit.platform.stop(&fit.primary())
+    })
+}
+
+const POD_DELETED: Drill = Drill {
+    name: "pod-deleted",
+    title: "The primary's pod is deleted",
+    about: "The pod ends with its hooks and its grace period.",
+    needs: &[],
+    plan: One(|fit| Ok(fit.once(deletion(fit)?, None, &[WriteGap, fit.lost(0)]))),
+};
+
+const POD_FORCE_DELETED: Drill = Drill {
+    name: "pod-force-deleted",
+    title: "The primary's pod is deleted by force",
+    about: "The successor starts at once, while the old pod has about 2 s to end.",
+    needs: &[],
+    plan: One(|fit| {
+        let story = format!(
+            "The {} is deleted by force, so its successor starts without waiting for its end.",
+            fit.primary().own("pod")
+        );
+        let fault = command(fit, &format!("{DELETE} pod $POD --force"));
+        Ok(fit.plan(&story, vec![fault], fit.recovery + fit.cluster()?.start(), &[WriteGap, fit.lost(5)]))
+    }),
+};
+
+const NODE_DRAINED: Drill = Drill {
+    name: "node-drained",
+    title: "The primary's node is drained",
+    about: "`kubectl drain` evicts its pods. If a disruption budget blocks that, the drill is inconclusive.",
+    needs: &[],
+    plan: One(|fit| {
+        // A drain can take longer than the operator waits for a command.
+        let drain = "kubectl cordon $NODE; \
+                     kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force > drain.log 2>&1 &";
+        let back = "kubectl uncordon --selector kubernetes.io/os; tail -n 1 drain.log; grep -q ' drained$' drain.log";
+        // The node takes pods again only after the time for a failover, because a local volume keeps the pod from moving.
+        let back = Action::FollowUp(back.to_owned()).at(fit.after(fit.recovery + fit.cluster()?.stopping()));
+        let story = format!(
+            "The {} is drained within the disruption budgets, and later accepts pods again.",
+            fit.primary().own("node")
+        );
+        Ok(fit.plan(&story, vec![command(fit, drain), back], deletion(fit)?.lasts, &[WriteGap, fit.lost(0)]))
+    }),
+};
+
+const ZONE_LOST: Drill = Drill {
+    name: "zone-lost",
+    title: "The primary's zone fails",
+    about: "The zone loses power for six minutes, so that its pods are evicted.",
+    needs: &[],
+    plan: One(|fit| {
+        let victim = fit.primary();
+        let down = fit.platform.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
+        let story = format!(
+            "The {} loses power for {}, so that Kubernetes evicts its pods.",
+            victim.own("zone"),
+            in_words(down)
+        );
+        let fault = Action::HostCrash { target: Target::ZoneOf(victim.target.into()), down }.at(fit.start());
+        Ok(fit.plan(&story, vec![fault], down + fit.cluster()?.start(), &[Recovery, fit.lost(5)]))
+    }),
+};
+
+const ROLLING_UPDATE: Drill = Drill {
+    name: "rolling-update",
+    title: "A rolling update replaces the pods",
+    about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive.",
+    needs: &[],
+    plan: One(|fit| {
+        let (workloads, lasts) = (fit.cluster()?.workloads()?, fit.cluster()?.rollout());
+        let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
+        let faults = vec![
+            command(fit, &rollout("restart")),
+            Action::FollowUp(rollout("status --timeout 10s")).at(fit.after(lasts)),
+        ];
+        Ok(fit.plan(
+            "A rolling update replaces each pod of the data nodes.",
+            faults,
+            lasts,
+            &[WriteGap, fit.lost(0)],
+        ))
+    }),
+};
+
+const API_SERVER_DOWN: Drill = Drill {
+    name: "api-server-down",
+    title: "The API server hangs",
+    about: "It answers no request for a long time. No failover may follow.",
+    needs: &[],
+    plan: One(|fit| {
+        let lasts = fit.platform.outage();
+        let story = format!(
+            "The API server answers no request for {}. Clients should not notice it.",
+            in_words(lasts)
+        );
+        let fault = Action::Pause { target: Target::named("kube-apiserver"), lasts }.at(fit.start());
+        Ok(fit.plan(&story, vec![fault], lasts, &[WriteGapWithin(fit.pause()), NoFailover, fit.lost(0)]))
+    }),
+};
+
+const DNS_DOWN: Drill = Drill {
+    name: "dns-down",
+    title: "A pod is replaced while the DNS is down",
+    about: "The primary's pod is deleted while all look-ups of pods fail.",
+    needs: &[],
+    plan: One(|fit| {
+        let (cluster, Strike { action, lasts, .. }) = (fit.cluster()?, deletion(fit)?);
+        require(cluster.pods.uses_dns, "no pod has looked a name up")?;
+        let outage = Action::Dns { target: Target::all(&cluster.pods.nodes), harm: DnsHarm::Failing, lasts };
+        let story = format!(
+            "The {} is deleted while the look-ups of all pods fail for {}.",
+            fit.primary().own("pod"),
+            in_words(lasts)
+        );
+        // A start script that has failed meanwhile is in its back-off.
+        let lasts = lasts + fit.recovery + cluster.start();
+        Ok(fit.plan(
+            &story,
+            vec![outage.at(fit.start()), action.at(fit.start())],
+            lasts,
+            &[WriteGap, fit.lost(0)],
+        ))
+    }),
+};

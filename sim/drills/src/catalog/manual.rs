@@ -1,0 +1,54 @@
+//! Writes the manual's page about the standard drills.
+
+use super::{Entry, GROUPS, Need};
+
+const INTRODUCTION: &str = "\
+# Standard drills
+
+<!-- Generated from sim/drills/src/catalog. Renew it with FIREDRILL_WRITE_DOCS=1. -->
+
+Firedrill writes these drills for a [Compose file](compose.md), for [manifests](kubernetes.md) and for a [description](any-server.md) of
+real programs. `new` and `run` name each drill that your deployment does not get, with the reason. `new --format json` has that list in
+`omitted`. A need such as `switchover` is a [field](folders.md#the-fields) of a `server.yaml`, or of the [hint `drills`](compose.md#hints).
+
+A drill expects recovery within the target and no lost write, or a small loss if replication is asynchronous. The deployment must be
+[whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
+cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
+can show.
+";
+
+/// The kinds of deployment, in the order of [`Need::platforms`].
+const PLATFORMS: [&str; 3] = ["Compose", "Kubernetes", "descriptions"];
+
+fn in_words(needs: &[Need]) -> String {
+    Vec::from_iter(needs.iter().filter_map(|need| need.in_words())).join(", and ")
+}
+
+fn row(entry: Entry) -> String {
+    let possible = (0..PLATFORMS.len()).filter(|at| entry.all_needs().all(|need| need.platforms()[*at]));
+    let platforms: Vec<&str> = possible.map(|at| PLATFORMS[at]).collect();
+    let platforms = if platforms == PLATFORMS { "all".to_owned() } else { platforms.join(", ") };
+    let drill = entry.drill;
+    format!(
+        "| `{}` | **{}.** {} | {} | {platforms} |\n",
+        drill.name,
+        drill.title,
+        drill.about,
+        in_words(drill.needs)
+    )
+}
+
+/// Returns the text of `docs/manual/drills.md`.
+pub fn manual_page() -> String {
+    let mut page = INTRODUCTION.to_owned();
+    for group in &GROUPS {
+        page += &format!("\n## {}\n\n{}\n", group.title, group.about);
+        let needs = in_words(group.needs);
+        if !needs.is_empty() {
+            page += &format!("These drills need {needs}.\n");
+        }
+        page += "\n| Drill | What happens | Needs | Deployments |\n|---|---|---|---|\n";
+        page.extend(group.drills.iter().map(|drill| row(Entry { group, drill })));
+    }
+    page
+}

@@ -1,0 +1,189 @@
+//! Lists the drills that strike other members than the primary, or all members at once.
+
+use super::Planner::{One, Variants};
+use super::needs::require;
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{OneHolder, Recovery, WriteGap, WriteGapAfter, WriteGapWithin};
+use crate::fault::{Action, At, Restart, Target};
+use crate::fit::{Fit, Plan};
+use crate::platform::{Reason, Strike, Victim};
+use crate::standard::in_words;
+use firedrill_deployments::compose::NodeRole;
+
+pub(super) const GROUP: Group = Group {
+    title: "The other members",
+    about: "One member stands for all members of its role that have the same command, variables, files and neighbours.",
+    needs: &[Need::OwnDatabase],
+    drills: &[
+        REPLICA_LOST,
+        ARBITER_LOST,
+        MEMBER_LOST,
+        COORDINATOR_DOWN,
+        PROXY_LOST,
+        PROXY_KILLED,
+        ALL_RESTART,
+        CERTIFICATE_EXPIRED,
+    ],
+};
+
+/// Returns the groups of alike members with a role, without the first primary. The first of the largest groups comes first.
+fn groups<'a>(fit: &Fit<'a>, role: NodeRole) -> Vec<Vec<&'a str>> {
+    let (names, primary) = (fit.names(role), fit.topology.first_primary.as_deref());
+    let own = fit.topology.alike.iter().filter(|group| names.contains(&&*group[0]));
+    let mut groups: Vec<Vec<&str>> = own
+        .map(|group| group.iter().map(String::as_str).filter(|name| Some(*name) != primary).collect())
+        .collect();
+    if let Some(largest) = (0..groups.len()).rev().max_by_key(|at| groups[*at].len()) {
+        groups[..=largest].rotate_right(1);
+    }
+    groups
+}
+
+/// Returns the member that stands for most members of a role.
+fn usual<'a>(fit: &Fit<'a>, role: NodeRole) -> Result<&'a str, Reason> {
+    groups(fit, role).first().and_then(|group| group.last().copied()).ok_or("no member has that role")
+}
+
+fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
+    let story = fit.platform.power_off(victim).story;
+    fit.sequence(&story, vec![fit.power_loss(victim)], &[WriteGap, fit.lost(5)])
+}
+
+/// Returns all proxies. With keepalived's `nopreempt`, any of them may hold the address at the start.
+fn proxies<'a>(fit: &'a Fit<'_>) -> Result<Vec<&'a str>, Reason> {
+    let first = fit.first_proxy()?;
+    let mut others = if fit.topology.runs_containers() { Vec::new() } else { fit.names(NodeRole::Service) };
+    others.retain(|name| *name != first && name.split('-').next() == first.split('-').next());
+    Ok([vec![first], others].concat())
+}
+
+const REPLICA_LOST: Drill = Drill {
+    name: "replica-lost",
+    title: "A replica's machine fails",
+    about: "The machine of a replica loses power for a long time.",
+    needs: &[Need::Failover],
+    plan: One(|fit| {
+        let victim = match groups(fit, NodeRole::Data).len() {
+            1 => Victim::new(Target::Replica, "a replica"),
+            _ => Victim::member(usual(fit, NodeRole::Data)?),
+        };
+        Ok(loses_power(fit, &victim))
+    }),
+};
+
+const ARBITER_LOST: Drill = Drill {
+    name: "arbiter-lost",
+    title: "An arbiter's machine fails",
+    about: "The machine of one arbiter loses power for a long time.",
+    needs: &[Need::Arbiter],
+    plan: One(|fit| {
+        let arbiter = usual(fit, NodeRole::Arbiter)?;
+        require(
+            !fit.topology.is_in_data_pod(arbiter),
+            "the arbiters are lost with the pods of the data nodes",
+        )?;
+        Ok(loses_power(fit, &Victim::member(arbiter)))
+    }),
+};
+
+const MEMBER_LOST: Drill = Drill {
+    name: "member-lost",
+    title: "An unusual member's machine fails",
+    about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
+    needs: &[],
+    plan: Variants(|fit| {
+        let data = if Need::Failover.check(fit).is_ok() { groups(fit, NodeRole::Data) } else { Vec::new() };
+        let mut proxies = groups(fit, NodeRole::Proxy);
+        proxies.retain(|group| !fit.first_proxy().is_ok_and(|first| group.contains(&first)));
+        let unusual = data.into_iter().skip(1).chain(groups(fit, NodeRole::Arbiter).into_iter().skip(1));
+        let plan =
+            |name: &str| Plan { variant: Some(name.to_owned()), ..loses_power(fit, &Victim::member(name)) };
+        let plans: Vec<Plan> = unusual.chain(proxies).filter_map(|mut group| group.pop()).map(plan).collect();
+        require(!plans.is_empty(), "the other drills strike each kind of member")?;
+        Ok(plans)
+    }),
+};
+
+const COORDINATOR_DOWN: Drill = Drill {
+    name: "coordinator-down",
+    title: "All arbiters are down",
+    about: "The arbiters are down for a long time. The system `patroni` and an imported `patroni.yml` call it `store-down`.",
+    needs: &[Need::Coordinator],
+    plan: One(|fit| {
+        let target = fit.profile.coordinator.as_deref().map_or(Target::Arbiters, Target::named);
+        let story = format!(
+            "All processes that decide on failovers are down for {}. Clients should not notice it.",
+            in_words(fit.long())
+        );
+        let strike = Strike::lasting(fit.long(), Action::Crash(target, Restart::After(fit.long())), story);
+        Ok(fit.once(strike, fit.repair("coordinator-down"), &[WriteGapWithin(fit.pause()), fit.lost(0)]))
+    }),
+};
+
+const PROXY_LOST: Drill = Drill {
+    name: "proxy-lost",
+    title: "A proxy's machine fails",
+    about: "The machine of each proxy in turn loses power for a long time. Two machines must never hold the same address.",
+    needs: &[Need::Proxy],
+    plan: One(|fit| {
+        let proxies = proxies(fit)?;
+        let is_beside_data = proxies.iter().any(|name| fit.topology.may_be_beside_data(name));
+        let expect = [Recovery, fit.lost(if is_beside_data { 5 } else { 0 }), OneHolder];
+        let strike = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
+        Ok(fit.in_turn("proxy", proxies.into_iter().map(strike).collect(), fit.repair("proxy-lost"), &expect))
+    }),
+};
+
+const PROXY_KILLED: Drill = Drill {
+    name: "proxy-killed",
+    title: "A proxy crashes",
+    about: "The process of each proxy in turn is down for a long time, while its machine runs on.",
+    needs: &[Need::Proxy, Need::NoContainers],
+    plan: One(|fit| {
+        let story = format!(
+            "The process of a proxy is killed and stays down for {}, while its machine runs on.",
+            in_words(fit.long())
+        );
+        let strike = |name| {
+            Strike::lasting(
+                fit.long(),
+                Action::Crash(Target::named(name), Restart::After(fit.long())),
+                story.clone(),
+            )
+        };
+        let strikes = proxies(fit)?.into_iter().map(strike).collect();
+        Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(0)]))
+    }),
+};
+
+const ALL_RESTART: Drill = Drill {
+    name: "all-restart",
+    title: "All machines lose power",
+    about: "All machines lose power at once, and restart after 2 s.",
+    needs: &[],
+    plan: One(|fit| {
+        Ok(fit.once(fit.platform.power_cycle_all(), fit.repair("all-restart"), &[Recovery, fit.lost(5)]))
+    }),
+};
+
+const CERTIFICATE_EXPIRED: Drill = Drill {
+    name: "certificate-expired",
+    title: "A certificate expires",
+    about: "The first [certificate](tls.md) expires, and an operator renews it 30 s later.",
+    needs: &[Need::Renewal],
+    plan: One(|fit| {
+        const RENEWED_AFTER_MS: u64 = 30_000;
+        let (words, expired) = fit.renewal()?;
+        // Open connections outlive their certificate, so they are reset after it has expired.
+        let faults = vec![
+            Action::Reset(Target::all(&fit.members())).at(At::Time(expired)),
+            Action::FollowUp(words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
+        ];
+        let story = format!(
+            "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",
+            in_words(RENEWED_AFTER_MS)
+        );
+        let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
+        Ok(fit.plan(&story, faults, lasts, &[WriteGapAfter(RENEWED_AFTER_MS), fit.lost(5)]))
+    }),
+};

@@ -1,0 +1,169 @@
+//! Lists the standard drills of real programs. Each is one [`Drill`] in one of the groups, which says all that is known about it.
+//!
+//! To add a drill, add an entry to a group. It then reaches Compose projects, manifests and descriptions, the manual's table, and the
+//! list of drills that a deployment does not get.
+
+mod application;
+mod control;
+mod kubernetes;
+mod manual;
+mod members;
+mod needs;
+mod primary;
+mod restores;
+mod sequences;
+mod sites;
+mod upgrades;
+
+pub use manual::manual_page;
+
+use crate::fit::{Fit, Plan};
+use crate::platform::Reason;
+use needs::Need;
+use serde::{Deserialize, Serialize};
+
+const GROUPS: [Group; 10] = [
+    primary::GROUP,
+    members::GROUP,
+    sequences::GROUP,
+    kubernetes::GROUP,
+    application::OF_ANY_DATABASE,
+    application::OF_MANAGED_DATABASE,
+    restores::GROUP,
+    sites::GROUP,
+    upgrades::GROUP,
+    control::GROUP,
+];
+
+/// The drills that share a section of the manual.
+struct Group {
+    title: &'static str,
+    about: &'static str,
+    /// What each of its drills needs.
+    needs: &'static [Need],
+    drills: &'static [Drill],
+}
+
+struct Drill {
+    /// The name of its scenario, on which scripts rely.
+    name: &'static str,
+    /// The failure in a few plain words.
+    title: &'static str,
+    /// What happens, for the manual.
+    about: &'static str,
+    needs: &'static [Need],
+    /// Gives its faults and its expectations. It is called only if the needs are met.
+    plan: Planner,
+}
+
+enum Planner {
+    One(fn(&Fit<'_>) -> Result<Plan, Reason>),
+    /// The plans differ in their [`Plan::variant`].
+    Variants(fn(&Fit<'_>) -> Result<Vec<Plan>, Reason>),
+}
+
+/// A drill that a deployment does not get.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Omission {
+    pub drill: String,
+    pub reason: String,
+}
+
+/// The whole catalogue for one deployment. Each entry is in at least one of the lists.
+#[derive(Default)]
+pub(crate) struct Selection {
+    pub plans: Vec<(String, Plan)>,
+    pub omitted: Vec<Omission>,
+}
+
+#[derive(Clone, Copy)]
+struct Entry {
+    group: &'static Group,
+    drill: &'static Drill,
+}
+
+fn entries() -> impl Iterator<Item = Entry> {
+    GROUPS.iter().flat_map(|group| group.drills.iter().map(move |drill| Entry { group, drill }))
+}
+
+/// Finds the entry that a profile means with a name. The control is no such entry, because it is itself a change of one.
+fn find(name: &str) -> Option<Entry> {
+    entries().filter(|entry| !entry.needs(Need::UnsafeSettings)).find(|entry| match entry.drill.plan {
+        Planner::One(_) => name == entry.drill.name,
+        Planner::Variants(_) => name.starts_with(entry.drill.name),
+    })
+}
+
+impl Entry {
+    fn all_needs(self) -> impl Iterator<Item = Need> {
+        self.group.needs.iter().chain(self.drill.needs).copied()
+    }
+
+    fn needs(self, need: Need) -> bool {
+        self.all_needs().any(|own| own == need)
+    }
+
+    /// Returns its plans with their names, and with the user's changes.
+    fn plans(self, fit: &Fit<'_>) -> Result<Vec<(String, Plan)>, Reason> {
+        self.all_needs().try_for_each(|need| need.check(fit))?;
+        let plans = match self.drill.plan {
+            Planner::One(plan) => vec![plan(fit)?],
+            Planner::Variants(plans) => plans(fit)?,
+        };
+        let named = |mut plan: Plan| {
+            let suffix = plan.variant.take().map(|variant| format!("-{variant}"));
+            let name = format!("{}{}", self.drill.name, suffix.unwrap_or_default());
+            plan.patches.extend(fit.profile.drills.get(&name).cloned());
+            (name, plan)
+        };
+        Ok(plans.into_iter().map(named).collect())
+    }
+
+    /// Returns the reason for which the profile leaves one of its plans out.
+    fn exclusion<'a>(self, name: &str, fit: &Fit<'a>) -> Option<&'a str> {
+        let (only, without) = (&fit.profile.only, &fit.profile.without);
+        // The user has asked for these in another place than `only`.
+        let is_requested = self.needs(Need::NewRelease) || self.needs(Need::UnsafeSettings);
+        let is_chosen = is_requested || only.is_empty() || only.iter().any(|start| name.starts_with(start));
+        without.get(name).map(String::as_str).or((!is_chosen).then_some("`only` chooses other drills"))
+    }
+}
+
+/// Goes through the catalogue for a deployment.
+pub(crate) fn select(fit: &Fit<'_>) -> Selection {
+    let mut selection = Selection::default();
+    for entry in entries() {
+        let plans = entry.plans(fit).unwrap_or_else(|reason| {
+            selection.omit(entry.drill.name, entry.exclusion(entry.drill.name, fit).unwrap_or(reason));
+            Vec::new()
+        });
+        for (name, plan) in plans {
+            match entry.exclusion(&name, fit) {
+                Some(reason) => selection.omit(&name, reason),
+                None => selection.plans.push((name, plan)),
+            }
+        }
+    }
+    selection
+}
+
+impl Selection {
+    fn omit(&mut self, drill: &str, reason: &str) {
+        self.omitted.push(Omission { drill: drill.to_owned(), reason: reason.to_owned() });
+    }
+}
+
+/// Whether the deployment has what a drill needs whose name begins with this text.
+pub(crate) fn offers(fit: &Fit<'_>, start: &str) -> bool {
+    entries().flat_map(|entry| entry.plans(fit)).flatten().any(|(name, _)| name.starts_with(start))
+}
+
+/// Whether a profile may refer to a drill of this name.
+pub(crate) fn is_standard(name: &str) -> bool {
+    find(name).is_some()
+}
+
+/// Whether a profile must not give this name to another drill. The names of Kubernetes' drills are free elsewhere.
+pub(crate) fn is_reserved(name: &str) -> bool {
+    find(name).is_some_and(|entry| !entry.needs(Need::Kubernetes))
+}

@@ -1,0 +1,195 @@
+//! Defines what a drill can need of a deployment. Each need has its words for the manual, and a reason for a deployment that lacks it.
+
+use crate::fit::Fit;
+use crate::platform::Reason;
+use crate::platform::kubernetes::Kubernetes;
+use crate::profile::disasters::{Restore, Sites};
+use crate::profile::{UnsafeSettings, Upgrade, millis};
+use firedrill_deployments::compose::{ManagedDatabase, NodeRole, TestedApplication};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Need {
+    OwnDatabase,
+    Failover,
+    Arbiter,
+    Coordinator,
+    Proxy,
+    Switchover,
+    GrowingFiles,
+    Renewal,
+    UnattendedStart,
+    Kubernetes,
+    NoKubernetes,
+    NoContainers,
+    Application,
+    ManagedDatabase,
+    Standby,
+    Restore,
+    BackupJob,
+    Archive,
+    Mistake,
+    Sites,
+    NewRelease,
+    UnsafeSettings,
+}
+
+pub(super) fn require(holds: bool, otherwise: Reason) -> Result<(), Reason> {
+    if holds { Ok(()) } else { Err(otherwise) }
+}
+
+impl Need {
+    /// Returns `None` for the needs that the manual's column of platforms shows.
+    pub fn in_words(self) -> Option<&'static str> {
+        Some(match self {
+            Need::OwnDatabase => "a database that does not stand for a managed one",
+            Need::Failover => "a primary and a replica",
+            Need::Arbiter => "an arbiter",
+            Need::Coordinator => "an arbiter, or `coordinator`",
+            Need::Proxy => "a proxy",
+            Need::Switchover => "`switchover`",
+            Need::GrowingFiles => "`fills_disk`",
+            Need::Renewal => "`renew`",
+            Need::UnattendedStart => "`all-restart` without `repairs`",
+            Need::Kubernetes | Need::NoKubernetes | Need::NoContainers => return None,
+            Need::Application => "`--check` or `--test`",
+            Need::ManagedDatabase => "a single database",
+            Need::Standby => "the standby",
+            Need::Restore => "`restore`",
+            Need::BackupJob => "a job that makes the backups",
+            Need::Archive => "`archive`",
+            Need::Mistake => "`mistake`",
+            Need::Sites => "`sites`",
+            Need::NewRelease => "`--upgrade-to`",
+            Need::UnsafeSettings => "`unsafe_settings`",
+        })
+    }
+
+    /// Whether a Compose project, manifests and a description can meet it.
+    pub fn platforms(self) -> [bool; 3] {
+        match self {
+            Need::Kubernetes => [false, true, false],
+            Need::NoKubernetes => [true, false, true],
+            Need::NoContainers => [false, false, true],
+            Need::Application | Need::Renewal => [true, true, false],
+            Need::ManagedDatabase => [true, false, false],
+            _ => [true; 3],
+        }
+    }
+
+    pub fn check(self, fit: &Fit<'_>) -> Result<(), Reason> {
+        let (topology, profile) = (fit.topology, fit.profile);
+        match self {
+            Need::OwnDatabase => require(topology.managed.is_none(), "the database stands for a managed one"),
+            Need::Failover => {
+                require(topology.managed.is_none(), "the database stands for a managed one")?;
+                require(fit.names(NodeRole::Data).len() > 1, "there is only one data node")?;
+                require(topology.has_primary, "nothing tells which data node is the primary")?;
+                require(!profile.without.contains_key("machine-lost"), "`machine-lost` is left out")
+            }
+            Need::Coordinator if profile.coordinator.is_some() => Ok(()),
+            Need::Arbiter | Need::Coordinator => fit.last_arbiter().map(drop),
+            Need::Proxy => fit.first_proxy().map(drop),
+            Need::Switchover => fit.switchover().map(drop),
+            Need::GrowingFiles => require(
+                profile.fills_disk,
+                "the load is not known to need new space on the disk (`fills_disk`)",
+            ),
+            Need::Renewal => fit.renewal().map(drop),
+            Need::UnattendedStart => {
+                require(!profile.without.contains_key("all-restart"), "`all-restart` is left out")?;
+                require(fit.repair("all-restart").is_none(), "`all-restart` needs an operator")
+            }
+            Need::Kubernetes => fit.cluster().map(drop),
+            Need::NoKubernetes => require(topology.pods().is_none(), "`pod-deleted` takes its place"),
+            Need::NoContainers => {
+                require(!topology.runs_containers(), "a container ends with its process, as in `proxy-lost`")
+            }
+            Need::Application => fit.application().map(drop),
+            Need::ManagedDatabase => fit.managed().map(drop),
+            Need::Standby => fit.standby().map(drop),
+            Need::Restore => fit.restore().map(drop),
+            Need::BackupJob => require(
+                fit.restore()?.backup.is_empty(),
+                "the commands of `backup` cannot follow a new primary",
+            ),
+            Need::Archive => fit.archive().map(drop),
+            Need::Mistake => require(!fit.restore()?.mistake.is_empty(), "`restore` has no `mistake`"),
+            Need::Sites => fit.sites().map(drop),
+            Need::NewRelease => fit.upgrade().map(drop),
+            Need::UnsafeSettings => fit.unsafe_settings().map(drop),
+        }
+    }
+}
+
+/// Each method returns the part of a deployment that meets a need.
+impl Fit<'_> {
+    pub(super) fn last_arbiter(&self) -> Result<&str, Reason> {
+        self.names(NodeRole::Arbiter).pop().ok_or("there is no arbiter")
+    }
+
+    pub(super) fn first_proxy(&self) -> Result<&str, Reason> {
+        self.profile.proxy.as_deref().ok_or("no proxy is known")
+    }
+
+    pub(super) fn switchover(&self) -> Result<&str, Reason> {
+        self.profile
+            .switchover
+            .as_deref()
+            .ok_or("no command is known that hands the role over (`switchover`)")
+    }
+
+    /// Returns the command that renews a certificate, and the time in ms by which one has expired.
+    pub(super) fn renewal(&self) -> Result<(&str, u64), Reason> {
+        let words =
+            self.profile.renew.as_deref().ok_or("no command is known that renews a certificate (`renew`)")?;
+        let expiry = self
+            .profile
+            .expires_within
+            .ok_or("Firedrill finds certificates only in the files of containers")?;
+        Ok((words, millis(expiry)))
+    }
+
+    pub(super) fn cluster(&self) -> Result<Kubernetes<'_>, Reason> {
+        let pods = self.topology.pods().ok_or("the deployment does not run in Kubernetes")?;
+        Ok(Kubernetes { setting: self.platform.setting(), pods })
+    }
+
+    pub(super) fn application(&self) -> Result<&TestedApplication, Reason> {
+        require(self.topology.runs_containers(), "only an application in containers can be tested")?;
+        self.topology.application.as_ref().ok_or("no application is tested (`--check` or `--test`)")
+    }
+
+    pub(super) fn managed(&self) -> Result<&ManagedDatabase, Reason> {
+        self.topology
+            .managed
+            .as_ref()
+            .ok_or("only a single database in a Compose file stands for a managed one")
+    }
+
+    pub(super) fn standby(&self) -> Result<&str, Reason> {
+        self.managed()?.standby.as_deref().ok_or("the database has no standby")
+    }
+
+    pub(super) fn restore(&self) -> Result<&Restore, Reason> {
+        self.profile.restore.as_ref().ok_or("no commands are known that restore a backup (`restore`)")
+    }
+
+    pub(super) fn archive(&self) -> Result<&str, Reason> {
+        self.restore()?.archive.as_deref().ok_or("`restore` has no `archive`")
+    }
+
+    pub(super) fn sites(&self) -> Result<&Sites, Reason> {
+        self.profile.sites.as_ref().ok_or("the members are not divided into sites (`sites`)")
+    }
+
+    pub(super) fn upgrade(&self) -> Result<&Upgrade, Reason> {
+        self.profile.upgrade.as_ref().ok_or("no other release is given (`--upgrade-to`)")
+    }
+
+    pub(super) fn unsafe_settings(&self) -> Result<&UnsafeSettings, Reason> {
+        self.profile
+            .unsafe_settings
+            .as_ref()
+            .ok_or("no settings are known that must lose writes (`unsafe_settings`)")
+    }
+}

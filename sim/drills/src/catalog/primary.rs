@@ -1,0 +1,191 @@
+//! Lists the drills that strike the primary.
+
+use super::Planner::One;
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin};
+use crate::fault::Action;
+use crate::fit::{Fit, Load, Plan};
+use crate::platform::{Strike, Victim};
+use crate::profile::millis;
+use crate::standard::{SHORT_MS, in_words};
+use firedrill_scenario::Span;
+use firedrill_scenario::faults::DiskHarm;
+
+pub(super) const GROUP: Group = Group {
+    title: "The primary",
+    about: "If Firedrill cannot tell which node is the primary, the drills that kill, freeze or isolate it do that to each \
+            data node in turn.",
+    needs: &[Need::OwnDatabase],
+    drills: &[
+        PROCESS_KILLED,
+        MACHINE_LOST,
+        FROZEN,
+        LONG_CUT,
+        SHORT_CUT,
+        SWITCHOVER,
+        PLANNED_RESTART,
+        VOLUME_LOST,
+        SLOW_DISK,
+        DISK_FULL,
+    ],
+};
+
+/// Strikes the primary, which must then rejoin its cluster.
+fn take_out(fit: &Fit<'_>, drill: &str, strike: &dyn Fn(&Victim) -> Strike, expect: &[Expect]) -> Plan {
+    let strikes = fit.possible_primaries().iter().map(strike).collect();
+    fit.in_turn("data node", strikes, fit.rejoin(drill), expect)
+}
+
+const PROCESS_KILLED: Drill = Drill {
+    name: "process-killed",
+    title: "The primary crashes",
+    about: "Its process is killed. Docker's restart policy, the kubelet or a supervisor starts it again.",
+    needs: &[],
+    plan: One(|fit| {
+        Ok(take_out(fit, "process-killed", &|victim| fit.platform.kill(victim), &[Recovery, fit.lost(0)]))
+    }),
+};
+
+const MACHINE_LOST: Drill = Drill {
+    name: "machine-lost",
+    title: "The primary's machine fails",
+    about: "The machine loses power for a long time.",
+    needs: &[],
+    plan: One(|fit| {
+        Ok(take_out(fit, "machine-lost", &|victim| fit.platform.power_off(victim), &[Recovery, fit.lost(5)]))
+    }),
+};
+
+const FROZEN: Drill = Drill {
+    name: "frozen",
+    title: "The primary hangs",
+    about: "Its process stops for a long time.",
+    needs: &[],
+    plan: One(|fit| {
+        let lasts = fit.long();
+        let freeze = |Victim { target, words }: &Victim| {
+            let story = format!(
+                "The process of {words} freezes for {}, which is longer than a failover takes.",
+                in_words(lasts)
+            );
+            Strike::lasting(lasts, Action::Pause { target: target.clone(), lasts }, story)
+        };
+        Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(5)]))
+    }),
+};
+
+const LONG_CUT: Drill = Drill {
+    name: "long-cut",
+    title: "The primary is cut off",
+    about: "The primary and one client are cut off for a long time.",
+    needs: &[],
+    plan: One(|fit| {
+        Ok(take_out(fit, "long-cut", &|victim| fit.platform.isolate(victim), &[Recovery, fit.lost(200)]))
+    }),
+};
+
+const SHORT_CUT: Drill = Drill {
+    name: "short-cut",
+    title: "The network fails for a moment",
+    about: "The primary and one client are cut off for half the detection time, and at most 2.5 s. No failover may follow.",
+    needs: &[],
+    plan: One(|fit| {
+        let Victim { target, words } = fit.primary();
+        let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, SHORT_MS);
+        let story = format!(
+            "The network around {words} and one client fails for {}. No failover should follow.",
+            in_words(lasts)
+        );
+        let strike = Strike::lasting(lasts, Action::Cut { target, lasts, with_client: true }, story);
+        Ok(fit.once(strike, fit.repair("short-cut"), &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(0)]))
+    }),
+};
+
+const SWITCHOVER: Drill = Drill {
+    name: "switchover",
+    title: "The primary hands over",
+    about: "An operator hands the primary's role to a replica.",
+    needs: &[Need::Switchover],
+    plan: One(|fit| {
+        let strike = Strike {
+            action: Action::Command { target: fit.primary().target, words: fit.switchover()?.to_owned() },
+            story: "An operator hands the primary's role to a replica.".to_owned(),
+            down: Some(0),
+            lasts: millis(fit.profile.round),
+        };
+        Ok(fit.once(strike, fit.repair("switchover"), &[WriteGapWithin(fit.pause()), fit.lost(0)]))
+    }),
+};
+
+const PLANNED_RESTART: Drill = Drill {
+    name: "planned-restart",
+    title: "The primary is restarted",
+    about: "Its process gets SIGTERM, and restarts.",
+    needs: &[Need::NoKubernetes],
+    // One node is enough even if no primary is known, because `rolling-restart` restarts each.
+    plan: One(|fit| {
+        Ok(fit.once(
+            fit.platform.stop(&fit.primary()),
+            fit.rejoin("planned-restart"),
+            &[WriteGap, fit.lost(0)],
+        ))
+    }),
+};
+
+const VOLUME_LOST: Drill = Drill {
+    name: "volume-lost",
+    title: "The primary loses its disk",
+    about: "It restarts with a new disk, which has only what `set_up` has put there. A pod is deleted with its claims.",
+    needs: &[],
+    plan: One(|fit| {
+        let (victims, repair) = (fit.possible_primaries(), fit.rejoin("volume-lost"));
+        let mut strikes =
+            victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
+        // A command counts as a planned action, for which a run measures the gap between writes.
+        let is_command = matches!(strikes[0].action, Action::Command { .. });
+        if is_command {
+            strikes.truncate(1);
+        }
+        Ok(fit.in_turn(
+            "data node",
+            strikes,
+            repair,
+            &[if is_command { WriteGap } else { Recovery }, fit.lost(5)],
+        ))
+    }),
+};
+
+const SLOW_DISK: Drill = Drill {
+    name: "slow-disk",
+    title: "The primary's disk is slow",
+    about: "Each sync takes 200 ms longer. No failover may follow.",
+    needs: &[],
+    plan: One(|fit| {
+        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let story = format!(
+            "Each sync of the disk of {words} takes 200 ms longer for {}. No failover should follow.",
+            in_words(lasts)
+        );
+        let action = Action::Disk { target, harm: DiskHarm::Slow(Span::millis(200)), lasts };
+        let expect = [WriteGapWithin(fit.pause()), NoFailover, fit.lost(0)];
+        Ok(fit.once(Strike::lasting(lasts, action, story), fit.repair("slow-disk"), &expect))
+    }),
+};
+
+const DISK_FULL: Drill = Drill {
+    name: "disk-full",
+    title: "The primary's disk is full",
+    about: "The disk has no free space for a long time. etcd, PostgreSQL, Redis and Valkey get this drill.",
+    needs: &[Need::GrowingFiles],
+    plan: One(|fit| {
+        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
+        let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Full, lasts }, story);
+        // A server may refuse only the writes that need a new block, so the first refusal can come late.
+        let mut plan = fit.once(strike, fit.repair("disk-full"), &[WriteGap, fit.lost(5)]);
+        if let Some(words) = &fit.profile.burst {
+            plan.faults.insert(1, Action::FollowUp(words.clone()).at(fit.after(500)));
+        }
+        Ok(Plan { load: Load::LargeValues, ..plan })
+    }),
+};

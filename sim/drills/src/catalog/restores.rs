@@ -1,0 +1,127 @@
+//! Lists the drills that restore a backup.
+
+use super::Planner::One;
+use super::{Drill, Group, Need};
+use crate::expect::Expect;
+use crate::fault::{Action, At, Fault, Target};
+use crate::fit::{Fit, Load, Plan};
+use crate::platform::Reason;
+use crate::profile::millis;
+use firedrill_scenario::faults::DiskHarm;
+
+/// A drill leaves the commands of a restore this many ms.
+const COMMANDS_WITHIN_MS: u64 = 1_000_000;
+
+pub(super) const GROUP: Group = Group {
+    title: "Restores",
+    about: "All data nodes lose their volumes, and an operator [restores the backup](disasters.md).",
+    needs: &[Need::Restore],
+    drills: &[RESTORE, AFTER_FAILOVER, AFTER_OUTAGE, AFTER_FULL_ARCHIVE, TO_POINT],
+};
+
+/// What happens before the last backups, and how long it takes in ms.
+type Earlier = Option<(Fault, u64)>;
+
+fn cycle(fit: &Fit<'_>) -> Result<u64, Reason> {
+    Ok(millis(fit.restore()?.every))
+}
+
+/// Plans the restore of the latest state, or of the state at the time `point`.
+fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
+    let (restore, cycle) = (fit.restore()?, cycle(fit)?);
+    // A job that has stopped after its first backup must have missed two, and each seed meets another moment of the cycle.
+    let rounds = 3 + earlier.as_ref().map_or(0, |(_, lasts)| lasts.div_ceil(cycle));
+    let [from, until] = [cycle / 10, cycle * 9 / 10].map(|phase| fit.latest_start() + rounds * cycle + phase);
+    let (at, back, loss) = match point {
+        // What follows the point is archived by then, so a restore of the latest state would bring it back.
+        Some(point) => (At::Time(point + cycle + 10_000), Some(cycle + 10_000), 5_000 + restore.pause_ms()),
+        None => (At::Between(from, until), None, restore.usual_loss_ms()),
+    };
+    let mut faults = Vec::new();
+    if !restore.backup.is_empty() {
+        let commands = restore.backup.clone();
+        faults.push(
+            Action::RepeatedRunbook { commands, times: rounds + 1, every: restore.every }.at(fit.after(0)),
+        );
+    }
+    faults.extend(earlier.map(|(fault, _)| fault));
+    let destroy = fit.platform.destroy_command();
+    faults.push(Action::Restore { restore: restore.clone().into(), destroy, back }.at(at));
+    let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
+    expect.extend(restore.calculated_ms().and(fit.objectives.rto_ms).map(|_| Expect::RestoreTime));
+    // A cycle may last for hours, and about 200 writes in each are enough.
+    Ok(Plan {
+        load: Load::Sparse(restore.pause_ms()),
+        ..fit.plan(story, faults, until + COMMANDS_WITHIN_MS, &expect)
+    })
+}
+
+/// Plans a restore after a failure of this length, which begins in the middle of the first cycle.
+fn after(fit: &Fit<'_>, what: &str, failure: Option<(Action, u64)>) -> Result<Plan, Reason> {
+    let story =
+        format!("After {what}, all data nodes lose their volumes, and an operator restores the backup.");
+    let at = fit.after(cycle(fit)? / 2);
+    plan(fit, &story, failure.map(|(action, lasts)| (action.at(at), lasts)), None)
+}
+
+const RESTORE: Drill = Drill {
+    name: "restore",
+    title: "A backup is restored",
+    about: "The clients first write until at least three backups have been due.",
+    needs: &[],
+    plan: One(|fit| after(fit, "several backups", None)),
+};
+
+const AFTER_FAILOVER: Drill = Drill {
+    name: "restore-after-failover",
+    title: "A backup is restored after a failover",
+    about: "The primary first loses power.",
+    needs: &[Need::Failover, Need::BackupJob],
+    plan: One(|fit| {
+        let down = fit.long();
+        after(fit, "a failover", Some((Action::HostCrash { target: Target::Primary, down }, down)))
+    }),
+};
+
+const AFTER_OUTAGE: Drill = Drill {
+    name: "restore-after-outage",
+    title: "A backup is restored after an outage of the archive",
+    about: "The archive is first cut off for two backup intervals.",
+    needs: &[Need::Archive],
+    plan: One(|fit| {
+        let (target, lasts) = (Target::named(fit.archive()?), 2 * cycle(fit)?);
+        after(
+            fit,
+            "the archive was unreachable",
+            Some((Action::Cut { target, lasts, with_client: false }, lasts)),
+        )
+    }),
+};
+
+const AFTER_FULL_ARCHIVE: Drill = Drill {
+    name: "restore-after-full-archive",
+    title: "A backup is restored after the archive was full",
+    about: "The archive's disk is first full for two backup intervals.",
+    needs: &[Need::Archive],
+    plan: One(|fit| {
+        let (target, lasts) = (Target::named(fit.archive()?), 2 * cycle(fit)?);
+        after(
+            fit,
+            "the archive was full",
+            Some((Action::Disk { target, harm: DiskHarm::Full, lasts }, lasts)),
+        )
+    }),
+};
+
+const TO_POINT: Drill = Drill {
+    name: "restore-to-point",
+    title: "A mistake is undone",
+    about: "The commands of `mistake` delete data, and the next backup includes that. The moment before is restored.",
+    needs: &[Need::Mistake],
+    plan: One(|fit| {
+        let point = fit.latest_start() + 2 * cycle(fit)?;
+        let mistake = Action::Runbook(fit.restore()?.mistake.clone()).at(At::Time(point + 1_000));
+        let story = "Data is deleted by mistake, and an operator later restores the moment before that.";
+        plan(fit, story, Some((mistake, 10_000)), Some(point))
+    }),
+};

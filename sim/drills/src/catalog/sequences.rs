@@ -1,0 +1,147 @@
+//! Lists the drills with several faults.
+
+use super::Planner::One;
+use super::needs::require;
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{Recovery, WriteGap};
+use crate::fault::{Action, Restart, Target};
+use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
+use crate::platform::{Reason, Victim};
+use crate::standard::{RESTART_MS, in_words};
+use firedrill_deployments::compose::NodeRole;
+
+pub(super) const GROUP: Group = Group {
+    title: "Several faults",
+    about: "A weakness often shows only after a failover or a restart. A fault that follows another one waits until the \
+            deployment is whole again.",
+    needs: &[Need::OwnDatabase],
+    drills: &[
+        ROLLING_RESTART,
+        ROLLING_KILL,
+        FAILOVER_WITHOUT_ARBITER,
+        SECOND_FAILOVER,
+        ARBITERS_RESTART,
+        RESTART_AFTER_FAILOVER,
+    ],
+};
+
+fn after_failover(fit: &Fit<'_>, then: &str, step: Step, writes: u64) -> Plan {
+    let story = format!(
+        "The primary loses power, and returns after the failover. When the deployment is whole, {then}."
+    );
+    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[WriteGap, fit.lost(writes)])
+}
+
+const ROLLING_RESTART: Drill = Drill {
+    name: "rolling-restart",
+    title: "Each member is restarted",
+    about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves.",
+    needs: &[],
+    plan: One(|fit| {
+        let mut members = fit.members();
+        let story = if let Ok(cluster) = fit.cluster() {
+            members.retain(|name| match fit.names(NodeRole::Data).contains(name) {
+                true => cluster.workloads().is_err(),
+                false => !fit.topology.is_in_data_pod(name),
+            });
+            require(!members.is_empty(), "`rolling-update` replaces every pod")?;
+            "Each pod that no rolling update of the data nodes replaces is deleted in turn, when the deployment is whole."
+        } else {
+            require(members.len() > 1, "`planned-restart` restarts the only member")?;
+            "An operator restarts each member in turn, and waits each time until the deployment is whole."
+        };
+        let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
+        Ok(fit.sequence(story, steps, &[WriteGap, fit.lost(0)]))
+    }),
+};
+
+const ROLLING_KILL: Drill = Drill {
+    name: "rolling-kill",
+    title: "Each member crashes",
+    about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
+    needs: &[],
+    plan: One(|fit| {
+        let kill = |name| {
+            Ok(fit.step(fit.platform.kill_unattended(&Victim::member(name))?, fit.rejoin("process-killed")))
+        };
+        let steps = fit.members().into_iter().map(kill).collect::<Result<_, Reason>>()?;
+        let story = "The process of each member is killed in turn. Only its restart policy starts it again.";
+        Ok(fit.sequence(story, steps, &[WriteGap, fit.lost(0)]))
+    }),
+};
+
+const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
+    name: "failover-without-arbiter",
+    title: "The primary crashes while an arbiter is down",
+    about: "One arbiter is killed, and the primary 10 s later. Both stay down for a long time.",
+    needs: &[Need::Failover, Need::Arbiter],
+    plan: One(|fit| {
+        // The arbiters may need an election of their own before they can decide on a failover.
+        let (arbiter, long, gap) = (fit.last_arbiter()?, fit.long(), 10_000);
+        let lasts = gap + long + REPAIR_AFTER_MS;
+        // The loss of two machines would take a second arbiter along in many sound deployments, so only processes are struck.
+        let mut faults = vec![
+            Action::Crash(Target::named(arbiter), Restart::After(long + gap)).at(fit.start()),
+            Action::Crash(Target::Primary, Restart::After(long)).at(fit.after(gap)),
+        ];
+        faults.extend(
+            fit.rejoin("machine-lost").map(|words| Action::FollowUp(words.to_owned()).at(fit.after(lasts))),
+        );
+        let story = format!(
+            "While {arbiter} is down, the process of the primary is killed, and stays down for {}.",
+            in_words(long)
+        );
+        Ok(fit.sequence(&story, vec![Step { faults, lasts }], &[Recovery, fit.lost(5)]))
+    }),
+};
+
+const SECOND_FAILOVER: Drill = Drill {
+    name: "second-failover",
+    title: "The new primary fails too",
+    about: "The primary's machine is lost, and then that of the new primary, in each shard.",
+    needs: &[Need::Failover],
+    plan: One(|fit| {
+        let shards = fit.topology.shards;
+        if shards < 2 {
+            return Ok(after_failover(
+                fit,
+                "the new primary loses power too",
+                fit.power_loss(&Victim::primary()),
+                10,
+            ));
+        }
+        let steps = (0..2 * shards).map(|turn| fit.power_loss(&Target::PrimaryOfShard(turn % shards).into()));
+        let story = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
+                     the deployment is whole.";
+        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(10 * shards as u64)]))
+    }),
+};
+
+const ARBITERS_RESTART: Drill = Drill {
+    name: "arbiters-restart",
+    title: "The arbiters restart after a failover",
+    about: "The primary's machine is lost, and then all arbiters are restarted together.",
+    needs: &[Need::Failover, Need::Arbiter],
+    plan: One(|fit| {
+        let step = if fit.topology.is_in_data_pod(fit.names(NodeRole::Arbiter)[0]) {
+            // The deletion of their pods would restart the data nodes too.
+            let kill = Action::Crash(Target::Arbiters, Restart::After(RESTART_MS));
+            Step { faults: vec![kill.at(fit.start())], lasts: RESTART_MS }
+        } else {
+            fit.restart(&Target::Arbiters.into())
+        };
+        Ok(after_failover(fit, "all arbiters are restarted together", step, 5))
+    }),
+};
+
+const RESTART_AFTER_FAILOVER: Drill = Drill {
+    name: "restart-after-failover",
+    title: "All machines lose power after a failover",
+    about: "The primary's machine is lost, and then all machines lose power at once.",
+    needs: &[Need::Failover, Need::UnattendedStart],
+    plan: One(|fit| {
+        let strike = fit.platform.power_cycle_all();
+        let step = fit.step(fit.platform.setting().brief(strike.action, strike.story), None);
+        Ok(after_failover(fit, "all machines lose power for a moment", step, 10))
+    }),
+};

@@ -1,0 +1,77 @@
+//! Lists the drills that strike a whole site.
+
+use super::Planner::Variants;
+use super::{Drill, Group, Need};
+use crate::expect::Expect;
+use crate::fault::{Action, Target};
+use crate::fit::{Fit, Plan};
+use crate::platform::Reason;
+use crate::profile::disasters::Sites;
+use crate::profile::millis;
+use crate::standard::in_words;
+use firedrill_deployments::compose::NodeRole;
+
+pub(super) const GROUP: Group = Group {
+    title: "Sites",
+    about: "These drills strike the primary's [site](disasters.md). Each other site gets a variant, such as `site-lost-west`.",
+    needs: &[Need::Sites],
+    drills: &[SITE_LOST, SITE_CUT],
+};
+
+fn site_of_primary<'a>(fit: &Fit<'_>, sites: &'a Sites) -> Option<&'a String> {
+    // A site that needs a runbook to be left has the primary.
+    let manual = sites.failover.keys().next().filter(|_| sites.failover.len() == 1);
+    let primary = fit.topology.first_primary.as_ref().or_else(|| sites.members.get(manual?)?.first());
+    let primary = primary.map(String::as_str).or(fit.names(NodeRole::Data).first().copied());
+    let own = sites.members.iter().find(|(_, members)| members.iter().any(|name| Some(&**name) == primary));
+    own.or(sites.members.first_key_value()).map(|(site, _)| site)
+}
+
+/// Plans a failure of each site, which may lose this many writes. The function gets the length of that failure in ms.
+fn of_each_site(
+    fit: &Fit<'_>,
+    what: &str,
+    writes: u64,
+    failure: fn(Target, u64) -> Action,
+) -> Result<Vec<Plan>, Reason> {
+    let sites = fit.sites()?;
+    let plan = |site: &String| {
+        let (commands, target) = (sites.failover.get(site), sites.target(site));
+        let reaction = commands.map_or(0, |_| millis(sites.reaction));
+        let down = fit.platform.outage() + reaction;
+        let lasts = fit.platform.power_off(&target.clone().into()).lasts + reaction;
+        let mut story = format!("The site {site} {what} for {}, and then returns.", in_words(down));
+        let mut faults = vec![failure(target, down).at(fit.after(0))];
+        let mut expect =
+            vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(writes)];
+        if let Some(commands) = commands {
+            story += &format!(" An operator fails over after {}.", in_words(reaction));
+            faults.push(Action::Runbook(commands.clone()).at(fit.after(reaction.max(1))));
+            expect.extend([Expect::RunbookSucceeds, Expect::OnePrimary]);
+        }
+        let variant = (site_of_primary(fit, sites) != Some(site)).then(|| site.clone());
+        Plan { variant, ..fit.plan(&story, faults, lasts, &expect) }
+    };
+    Ok(sites.members.iter().filter(|(_, members)| !members.is_empty()).map(|(site, _)| plan(site)).collect())
+}
+
+const SITE_LOST: Drill = Drill {
+    name: "site-lost",
+    title: "A site fails",
+    about: "The site loses power, and returns after the failover.",
+    needs: &[],
+    plan: Variants(|fit| {
+        of_each_site(fit, "loses power", 5, |target, down| Action::HostCrash { target, down })
+    }),
+};
+
+const SITE_CUT: Drill = Drill {
+    name: "site-cut",
+    title: "A site is cut off",
+    about: "The site is cut off together with one client, and returns after the failover.",
+    needs: &[],
+    plan: Variants(|fit| {
+        let cut = |target, lasts| Action::Cut { target, lasts, with_client: true };
+        of_each_site(fit, "is cut off with one client", 200, cut)
+    }),
+};

@@ -1,0 +1,86 @@
+//! Lists the drills that replace the members' release, fail over in between, and go back.
+
+use super::Planner::One;
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{RunbookSucceeds, WriteGap};
+use crate::fault::{Action, Target};
+use crate::fit::{Fit, Plan, Step};
+use crate::platform::{Reason, Rollout, Victim};
+use firedrill_deployments::compose::NodeRole;
+
+pub(super) const GROUP: Group = Group {
+    title: "Upgrades",
+    about: "These drills run the real programs of [two releases](server-upgrades.md).",
+    needs: &[Need::NewRelease],
+    drills: &[UPGRADE, UPGRADE_FAILOVER, UPGRADE_ROLLBACK],
+};
+
+/// Returns a step in which an operator gives commands.
+fn operator(fit: &Fit<'_>, action: Action) -> Step {
+    Step { faults: vec![action.at(fit.start())], lasts: fit.recovery }
+}
+
+/// Returns the steps of a rollout. A single primary hands its role over before its own turn, if the server has a command for that.
+fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
+    let (upgrade, data) = (fit.upgrade()?, fit.names(NodeRole::Data));
+    let strikes = fit.platform.upgrade(upgrade, rollout)?.into_iter();
+    let mut steps: Vec<Step> =
+        strikes.map(|strike| fit.step(strike, fit.rejoin("planned-restart"))).collect();
+    if let Ok(words) = Need::Failover.check(fit).and(fit.switchover())
+        && rollout != Rollout::AllButPrimary
+        && fit.topology.shards < 2
+        && upgrade.members.iter().filter(|name| data.contains(&name.as_str())).count() > 1
+    {
+        let switchover = Action::Command { target: Target::Primary, words: words.to_owned() };
+        steps.insert(steps.len() - 1, operator(fit, switchover));
+    }
+    Ok(steps)
+}
+
+/// Plans an upgrade whose story ends with `then`, and which may lose this many writes.
+fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, writes: u64) -> Result<Plan, Reason> {
+    let release = fit.upgrade()?.to.rsplit('/').next().unwrap_or_default();
+    let mut expect = vec![WriteGap, fit.lost(writes)];
+    if steps.iter().any(|step| matches!(step.faults[0].action, Action::Runbook(_))) {
+        expect.push(RunbookSucceeds);
+    }
+    let story = format!("An operator upgrades the members to the new {release} one by one{then}.");
+    Ok(fit.sequence(&story, steps, &expect))
+}
+
+const UPGRADE: Drill = Drill {
+    name: "upgrade",
+    title: "The members are upgraded",
+    about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
+            one. A StatefulSet chooses its own order.",
+    needs: &[],
+    plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, 0)),
+};
+
+const UPGRADE_FAILOVER: Drill = Drill {
+    name: "upgrade-failover",
+    title: "The primary fails during an upgrade",
+    about: "All members but the primary are upgraded, and the primary then loses power. It returns with the old release, \
+            and must follow a primary with the new one.",
+    needs: &[Need::Failover],
+    plan: One(|fit| {
+        let mut steps = steps(fit, Rollout::AllButPrimary)?;
+        steps.push(fit.power_loss(&Victim::primary()));
+        plan(fit, ". Before the last one, the primary loses power", steps, 5)
+    }),
+};
+
+const UPGRADE_ROLLBACK: Drill = Drill {
+    name: "upgrade-rollback",
+    title: "An upgrade is rolled back",
+    about: "All members are upgraded, and then return to the old release in the same order.",
+    needs: &[],
+    plan: One(|fit| {
+        let mut all = steps(fit, Rollout::All)?;
+        if let Some(words) = &fit.profile.checkpoint {
+            all.push(operator(fit, Action::Runbook(vec![format!("{} {words}", Target::Data)])));
+        }
+        all.extend(steps(fit, Rollout::Back)?);
+        plan(fit, ", and then rolls them back", all, 0)
+    }),
+};

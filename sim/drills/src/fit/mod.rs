@@ -1,0 +1,117 @@
+//! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts strikes together,
+//! and `scenario` writes the result. All times are in ms.
+
+mod plan;
+mod scenario;
+
+pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, Step};
+
+use crate::expect::{Expect, Objectives};
+use crate::fault::{At, Target};
+use crate::platform::{Platform, Setting, Victim};
+use crate::profile::{Profile, millis};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::Topology;
+
+/// The load runs for at most this long before the first fault, however much loss the objective allows.
+const HISTORY_MAX_MS: u64 = 300_000;
+/// A drill waits at least this long until the deployment is whole, which outlasts Docker's longest pause before a restart.
+const WHOLE_WITHIN_MS: u64 = 90_000;
+
+/// A deployment, with all that shapes its drills.
+pub(crate) struct Fit<'a> {
+    pub topology: &'a Topology,
+    pub platform: Box<dyn Platform + 'a>,
+    pub profile: &'a Profile,
+    pub objectives: Objectives,
+    /// The time that the drills leave for a failover.
+    pub recovery: u64,
+    /// Whether a drill strikes only the first of the victims that it would strike in turn.
+    pub strikes_once: bool,
+}
+
+impl<'a> Fit<'a> {
+    pub fn new(topology: &'a Topology, profile: &'a Profile, objectives: Objectives) -> Fit<'a> {
+        let recovery = objectives.time_for_failover_ms(millis(profile.recovery));
+        let platform = Setting { topology, recovery }.platform();
+        Fit { topology, platform, profile, objectives, recovery, strikes_once: false }
+    }
+
+    /// The length of a fault that outlasts a failover.
+    pub fn long(&self) -> u64 {
+        self.platform.setting().long()
+    }
+
+    /// The time for which writes may stop without a failure of the primary.
+    pub fn pause(&self) -> u64 {
+        millis(self.profile.pause)
+    }
+
+    /// The latest time at which the first fault begins. It includes the warm-up, and a fault needs writes before it.
+    pub fn latest_start(&self) -> u64 {
+        // A loss can exceed the objective only if older writes exist.
+        let history = self.objectives.rpo_ms.unwrap_or(0).min(HISTORY_MAX_MS) + 1_000;
+        millis(self.profile.settles).max(millis(self.topology.warmup) + history) + millis(self.profile.round)
+    }
+
+    /// The start of the first fault. Each seed meets another moment in the period of the server's checks.
+    pub fn start(&self) -> At {
+        At::Between(self.latest_start() - millis(self.profile.round), self.latest_start())
+    }
+
+    /// The start of a fault that begins at least this long after the first.
+    pub fn after(&self, delay: u64) -> At {
+        At::Time(self.latest_start() + delay)
+    }
+
+    /// The time for which a drill waits until the deployment is whole again.
+    pub fn whole_within(&self) -> u64 {
+        let usual =
+            WHOLE_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins)) + self.platform.comeback();
+        self.profile.whole_within.map_or(usual + self.profile.lag.map_or(0, millis), millis)
+    }
+
+    /// Allows this many lost writes if replication is asynchronous.
+    pub fn lost(&self, writes: u64) -> Expect {
+        Expect::LostWrites(if self.profile.asynchronous { writes } else { 0 })
+    }
+
+    pub fn names(&self, role: NodeRole) -> Vec<&'a str> {
+        match role {
+            // A description gives its proxies no role of their own.
+            NodeRole::Proxy if !self.topology.runs_containers() => {
+                Vec::from_iter(self.profile.proxy.as_deref())
+            }
+            _ => self.topology.names(role),
+        }
+    }
+
+    /// Returns the members in the order in which an operator would restart them.
+    pub fn members(&self) -> Vec<&'a str> {
+        [NodeRole::Arbiter, NodeRole::Proxy, NodeRole::Data].map(|role| self.names(role)).concat()
+    }
+
+    /// Returns the primary, or each data node if nothing tells which of them it is. There is at least one.
+    pub fn possible_primaries(&self) -> Vec<Victim> {
+        let data = self.names(NodeRole::Data);
+        match self.topology.has_primary || data.is_empty() {
+            true => vec![Victim::primary()],
+            false => data.into_iter().map(|name| Victim::new(Target::named(name), "a node")).collect(),
+        }
+    }
+
+    /// Returns the primary, or the first data node if none can be told to be that.
+    pub fn primary(&self) -> Victim {
+        self.possible_primaries().swap_remove(0)
+    }
+
+    /// Returns the command that an operator must run after the fault of this drill.
+    pub fn repair(&self, drill: &str) -> Option<&'a str> {
+        self.profile.repairs.get(drill).map(String::as_str)
+    }
+
+    /// The same for a drill after which a data node must rejoin its cluster.
+    pub fn rejoin(&self, drill: &str) -> Option<&'a str> {
+        self.repair(drill).or(self.profile.rejoin.as_deref())
+    }
+}

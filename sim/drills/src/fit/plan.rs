@@ -1,0 +1,141 @@
+//! Puts strikes together to the plan of a drill, with the repairs that they need.
+
+use super::Fit;
+use crate::expect::Expect;
+use crate::fault::{Action, At, Fault, Restart, Target};
+use crate::platform::{Strike, Victim};
+use crate::profile::Workload;
+use firedrill_deployments::compose::NodeRole;
+use serde_json::Value;
+
+/// An operator gives a restarted server this much time before a repair.
+pub(crate) const REPAIR_AFTER_MS: u64 = 5_000;
+
+/// Ends the story of a drill in which the deployment does not become whole by itself.
+const REPAIRED: &str = " An operator then repairs the cluster.";
+
+/// A drill for one deployment.
+#[derive(Default)]
+pub(crate) struct Plan {
+    /// The ending of its name, if its entry in the catalogue gives several plans.
+    pub variant: Option<String>,
+    pub story: String,
+    pub faults: Vec<Fault>,
+    /// The time from the first fault until the deployment should work again.
+    pub lasts: u64,
+    pub expect: Vec<Expect>,
+    pub load: Load,
+    /// Whether the run keeps its length, and does not wait until the deployment is whole.
+    pub has_fixed_times: bool,
+    /// The user's merge patches of the scenario.
+    pub patches: Vec<Value>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) enum Load {
+    #[default]
+    Usual,
+    LargeValues,
+    /// The clients only write, with this pause between two writes.
+    Sparse(u64),
+}
+
+/// A fault with its follow-ups, and the time that they take.
+pub(crate) struct Step {
+    pub faults: Vec<Fault>,
+    pub lasts: u64,
+}
+
+impl Fit<'_> {
+    /// Adds the expectations about the end of a run, and removes those that cannot be checked in this deployment.
+    pub fn plan(&self, story: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
+        let topology = self.topology;
+        let mut expect = [expect, &[Expect::Converged, Expect::SentinelsAgree, Expect::Whole]].concat();
+        expect.retain(|expect| match expect {
+            Expect::NoFailover => topology.has_primary,
+            Expect::LostWrites(_) => topology.measures_loss(),
+            // A queue is read only once, so its copies cannot be compared.
+            Expect::Converged => topology.compares_copies() && self.profile.workload != Workload::Queue,
+            Expect::SentinelsAgree => topology.asks_sentinels,
+            Expect::OneHolder => !topology.runs_containers(),
+            _ => true,
+        });
+        Plan { story: story.to_owned(), faults, lasts, expect, ..Plan::default() }
+    }
+
+    /// Plans one strike, and the operator's command after it.
+    pub fn once(&self, strike: Strike, repair: Option<&str>, expect: &[Expect]) -> Plan {
+        let follows_return = self.platform.times_return(&strike.action);
+        let mut plan = self.plan(&strike.story, vec![strike.action.at(self.start())], strike.lasts, expect);
+        if let Some(words) = repair {
+            let delay = strike.down.unwrap_or(strike.lasts) + REPAIR_AFTER_MS;
+            let at = if follows_return { At::AfterHeal(REPAIR_AFTER_MS) } else { self.after(delay) };
+            plan.faults.push(Action::FollowUp(words.to_owned()).at(at));
+            plan.story += REPAIRED;
+            plan.lasts = plan.lasts.max(delay);
+        }
+        plan
+    }
+
+    /// Plans the same strike for several victims, of which `each` names one.
+    pub fn in_turn(
+        &self,
+        each: &str,
+        mut strikes: Vec<Strike>,
+        repair: Option<&str>,
+        expect: &[Expect],
+    ) -> Plan {
+        if strikes.len() == 1 || self.strikes_once {
+            return self.once(strikes.swap_remove(0), repair, expect);
+        }
+        let story = format!("{} This happens to each {each} in turn.", strikes[0].story);
+        self.sequence(&story, strikes.into_iter().map(|strike| self.step(strike, repair)).collect(), expect)
+    }
+
+    /// Plans steps of which each waits until the deployment is whole again.
+    pub fn sequence(&self, story: &str, mut steps: Vec<Step>, expect: &[Expect]) -> Plan {
+        for step in steps.iter_mut().skip(1) {
+            step.faults[0].at = At::Whole;
+        }
+        let lasts = steps.iter().map(|step| step.lasts).sum();
+        let mut plan =
+            self.plan(story, steps.into_iter().flat_map(|step| step.faults).collect(), lasts, expect);
+        if plan.faults.iter().any(|fault| matches!(fault.action, Action::FollowUp(_))) {
+            plan.story += REPAIRED;
+        }
+        plan
+    }
+
+    /// Makes a strike a part of a sequence. Only a data node that returns at the end of its fault can get the repair.
+    pub fn step(&self, Strike { action, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
+        let returns = down.is_some() && !matches!(action, Action::Crash(_, Restart::Never));
+        let repair =
+            repair.filter(|_| returns && action.target().is_some_and(|target| self.holds_data(target)));
+        let mut faults = vec![action.at(self.start())];
+        faults.extend(
+            repair.map(|words| Action::FollowUp(words.to_owned()).at(At::AfterHeal(REPAIR_AFTER_MS))),
+        );
+        Step { faults, lasts: lasts + down.map_or(0, |_| REPAIR_AFTER_MS) }
+    }
+
+    /// Returns the fault of `machine-lost` as a step.
+    pub fn power_loss(&self, victim: &Victim) -> Step {
+        self.step(self.platform.power_off(victim), self.rejoin("machine-lost"))
+    }
+
+    /// Returns the fault of `planned-restart` as a step.
+    pub fn restart(&self, victim: &Victim) -> Step {
+        self.step(self.platform.stop(victim), self.rejoin("planned-restart"))
+    }
+
+    fn holds_data(&self, target: &Target) -> bool {
+        match target {
+            Target::Primary | Target::PrimaryOfShard(_) | Target::Replica | Target::Data => true,
+            Target::Named(name) => {
+                self.topology.member(name).is_some_and(|member| member.role == NodeRole::Data)
+            }
+            Target::Several(all) => all.iter().any(|target| self.holds_data(target)),
+            _ => false,
+        }
+    }
+}

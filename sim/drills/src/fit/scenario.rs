@@ -1,0 +1,141 @@
+//! Writes the plan of a drill as a scenario. Real programs get shorter drills and fewer seeds than the models do.
+
+use super::{Fit, Load, Plan};
+use crate::containers::Experiment;
+use crate::expect::Expect;
+use crate::fault::{At, Fault};
+use crate::profile::millis;
+use crate::standard::ms;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::Route;
+use firedrill_gallery::DEPLOYMENT;
+use firedrill_scenario::merge;
+use serde_json::{Value, json};
+
+/// A run lets its first fault wait this long for a deployment that is still forming.
+const START_WITHIN_MS: u64 = 30_000;
+/// A drill ends when the deployment has been whole for this long.
+const WHOLE_FOR_MS: u64 = 20_000;
+/// An experiment begins at this time or earlier.
+const EXPERIMENT_MS: u64 = 30_000;
+
+/// Whether the changes of a drill give it times of its own, which then hold whatever the deployment does.
+fn sets_times(changes: &Value) -> bool {
+    ["faults", "heal_at", "duration"].iter().any(|field| changes.get(field).is_some())
+}
+
+impl Fit<'_> {
+    /// Returns the scenario of a plan with the name of its file. The user's patches may rename it.
+    pub fn file(&self, name: &str, plan: &Plan, prefix: &str) -> (String, Value) {
+        let mut scenario = self.scenario(name, plan);
+        let name = scenario["name"].as_str().unwrap_or(name).to_owned();
+        scenario["name"] = json!(format!("{prefix}{name}"));
+        if scenario["system"].is_object() {
+            scenario["system"]["from"] = json!(DEPLOYMENT);
+        }
+        (format!("{name}.json"), scenario)
+    }
+
+    /// The same for an experiment of Chaos Mesh, which needs pods.
+    pub fn file_of_experiment(&self, experiment: &Experiment, prefix: &str) -> Option<(String, Value)> {
+        let is_planned = experiment.faults.iter().all(|fault| fault.get("command").is_some());
+        let expect = [if is_planned { Expect::WriteGap } else { Expect::Recovery }, self.lost(5)];
+        let lasts =
+            EXPERIMENT_MS + experiment.lasts_ms + self.recovery + millis(self.topology.pods()?.start_time);
+        let mut plan = self.plan(&experiment.story, Vec::new(), lasts, &expect);
+        plan.patches.push(json!({ "faults": experiment.faults }));
+        Some(experiment.file(self.scenario(&experiment.name, &plan), prefix))
+    }
+
+    /// Returns the usual load, in words.
+    pub fn assumed_load(&self) -> String {
+        let clients = match self.topology.route {
+            // The report of a first start names the route already.
+            _ if self.topology.runs_containers() => "",
+            Route::Proxy => ", which connect through the proxy",
+            _ => ", which try every node",
+        };
+        format!(
+            "a load of 10 operations a second from 2 clients{clients}, with a timeout of 2 s (`workload` in each \
+             scenario sets yours)"
+        )
+    }
+
+    fn scenario(&self, name: &str, plan: &Plan) -> Value {
+        let (mut load, probe) = self.load_and_probe(plan.load);
+        let (mut heal, mut tail) = (self.latest_start() + plan.lasts + 1_000, millis(self.profile.rejoins));
+        if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
+            let waits = plan.faults.iter().filter(|fault| fault.at == At::Whole).count() as u64;
+            heal += START_WITHIN_MS + waits * (self.whole_within() + 2_000);
+            (load["until_whole"], tail) = self.until_whole(waits);
+        }
+        let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
+        let mut scenario = json!({
+            "version": 1,
+            "name": name,
+            "story": plan.story,
+            "system": DEPLOYMENT,
+            "workload": { self.profile.workload.name(): load },
+            "probe": probe,
+            "duration": ms(heal + tail),
+            "heal_at": ms(heal),
+            "faults": plan.faults.iter().map(Fault::to_json).collect::<Vec<_>>(),
+            "expect": expect.iter().map(|expect| self.objectives.text(*expect)).collect::<Vec<_>>(),
+            "seeds": "1..3",
+        });
+        if let Some(sites) = &self.profile.sites {
+            sites.place(&mut scenario);
+        }
+        for patch in &plan.patches {
+            merge(&mut scenario, patch);
+        }
+        scenario
+    }
+
+    /// Returns the terms on which a run ends, and the longest time that they take after the last fault.
+    fn until_whole(&self, waits: u64) -> (Value, u64) {
+        let mut within = self.whole_within();
+        let mut terms = json!({ "within": ms(within), "stays": ms(WHOLE_FOR_MS) });
+        // One long wait shows how late the application is, so a drill with several faults need not repeat it.
+        if self.topology.application.is_some() && waits == 0 {
+            within = within.max(millis(self.profile.application_within));
+            terms["application"] = json!(ms(within));
+        }
+        if let Some(lag) = self.profile.lag {
+            terms["lag"] = json!(ms(millis(lag) + 1_000));
+        }
+        (terms, within + WHOLE_FOR_MS)
+    }
+
+    fn load_and_probe(&self, kind: Load) -> (Value, Value) {
+        let mut load = json!({ "clients": 2, "rate": "10/s", "op_timeout": "2s" });
+        let mut probe = self.objectives.probe();
+        // Our clients only tell when a managed database is back, and a run may wait for the application for 20 minutes.
+        let mut pause = (!self.topology.measures_loss()).then_some(1_000);
+        match kind {
+            Load::Usual => {}
+            Load::LargeValues => load["value"] = json!("1KiB"),
+            Load::Sparse(own) => pause = Some(own),
+        }
+        if let Some(pause) = pause {
+            load["rate"] = json!(format!("{}/s", (100_000 / pause) as f64 / 100.0));
+            load["reads"] = json!("0%");
+            probe["every"] = json!(ms(pause));
+        }
+        (load, probe)
+    }
+
+    /// Returns the expectations about the application, in a drill that has these about the database.
+    fn of_application(&self, expect: &[Expect]) -> Vec<Expect> {
+        if self.topology.application.is_none() {
+            return Vec::new();
+        }
+        if expect.iter().any(|expect| matches!(expect, Expect::ApplicationDelay)) {
+            return vec![Expect::ApplicationRecovers];
+        }
+        let sets_outage = self.names(NodeRole::Data).len() == 1
+            || expect.iter().any(|expect| matches!(expect, Expect::WriteGapAfter(_) | Expect::RestoredState));
+        let time = if sets_outage { Expect::ApplicationDelay } else { Expect::ApplicationRecovery };
+        vec![time, Expect::ApplicationRecovers]
+    }
+}

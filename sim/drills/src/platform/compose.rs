@@ -1,0 +1,83 @@
+//! Strikes the containers of a Compose project, with their restart policies and grace periods.
+
+use super::{Platform, Reason, Setting, Strike, Victim, refused_upgrade, with_release};
+use crate::fault::{Action, Restart, Target};
+use crate::profile::millis;
+use crate::standard::{RESTART_MS, in_words};
+use firedrill_deployments::compose::{Config, NodeRole};
+use firedrill_deployments::topology::Member;
+use firedrill_input::Error;
+use serde_json::Value;
+
+pub(super) struct Compose<'a>(pub Setting<'a>);
+
+impl Compose<'_> {
+    /// Returns the container whose settings apply. The first primary stands for a target that only a run can resolve.
+    fn container(&self, target: &Target) -> Option<&Member> {
+        let topology = self.0.topology;
+        let named = if let Target::Named(name) = target { topology.member(name) } else { None };
+        named
+            .or_else(|| topology.member(topology.first_primary.as_ref()?))
+            .or_else(|| topology.members.iter().find(|member| member.role == NodeRole::Data))
+    }
+
+    fn restarts(&self, target: &Target) -> bool {
+        self.container(target).is_some_and(|container| container.has_restart_policy)
+    }
+
+    fn stop_grace(&self, target: &Target) -> u64 {
+        self.container(target).map_or(0, |container| millis(container.stop_grace))
+    }
+}
+
+impl Platform for Compose<'_> {
+    fn setting(&self) -> Setting<'_> {
+        self.0
+    }
+
+    fn kill(&self, Victim { target, words }: &Victim) -> Strike {
+        let lasts = self.0.long();
+        let (restart, then) = match self.restarts(target) {
+            true => (Restart::ByPolicy, ", and Docker restarts its container".to_owned()),
+            false => (
+                Restart::After(lasts),
+                format!(". Its container has no restart policy, and stays down for {}", in_words(lasts)),
+            ),
+        };
+        let story = format!("The process of {words} is killed{then}.");
+        Strike { lasts, ..self.0.brief(Action::Crash(target.clone(), restart), story) }
+    }
+
+    fn kill_unattended(&self, victim: &Victim) -> Result<Strike, Reason> {
+        let restart = if self.restarts(&victim.target) { Restart::ByPolicy } else { Restart::Never };
+        Ok(Strike { action: Action::Crash(victim.target.clone(), restart), ..self.kill(victim) })
+    }
+
+    fn stop(&self, Victim { target, words }: &Victim) -> Strike {
+        let story = format!(
+            "An operator restarts {words} with `docker stop`, which waits up to {}, and `docker start`.",
+            in_words(self.stop_grace(target))
+        );
+        let action =
+            Action::Terminate { target: target.clone(), grace: self.grace(target), down: RESTART_MS };
+        let lasts = self.0.recovery.max(self.stop_grace(&Target::Primary) + RESTART_MS);
+        Strike { lasts, ..self.0.brief(action, story) }
+    }
+
+    fn grace(&self, target: &Target) -> u64 {
+        // A fault cannot have a grace period of 0.
+        self.stop_grace(target).max(1)
+    }
+
+    fn times_return(&self, action: &Action) -> bool {
+        matches!(action, Action::Crash(..) | Action::Terminate { .. })
+    }
+
+    fn add_release(&self, system: &mut Value, image: &str) -> Result<Vec<String>, Error> {
+        if self.0.topology.managed.is_some() {
+            return Err(refused_upgrade("cannot upgrade a managed database", "leave out --check and --test"));
+        }
+        let config: Config = with_release(&mut system["compose"], image);
+        Ok(config.upgraded().iter().map(|node| node.name.clone()).collect())
+    }
+}

@@ -1,0 +1,169 @@
+//! Strikes pods and nodes. An operator acts through `kubectl`, and a failure must last until the control plane has noticed it.
+
+use super::{BEYOND_RECOVERY_MS, Platform, Reason, Rollout, Setting, Strike, Victim, refused_upgrade};
+use crate::fault::{Action, Restart, Target};
+use crate::profile::{Upgrade, millis};
+use crate::standard::{RESTART_MS, in_words, ms};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::kubernetes::PodFacts;
+use firedrill_input::Error;
+use serde_json::Value;
+
+/// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.
+pub(crate) const NOTICED_MS: u64 = 55_000;
+/// Most pods end long before their grace period does, which some operators set to half an hour.
+const GRACE_MAX_MS: u64 = 120_000;
+pub const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
+
+pub(crate) struct Kubernetes<'a> {
+    pub setting: Setting<'a>,
+    pub pods: &'a PodFacts,
+}
+
+impl Victim {
+    /// Names the victim's container, pod, node or zone, without an article.
+    pub fn own(&self, part: &str) -> String {
+        match self.target {
+            Target::Primary => format!("primary's {part}"),
+            _ => format!("{part} of {}", self.words),
+        }
+    }
+}
+
+impl Kubernetes<'_> {
+    /// The time from a pod's arrival on its node until its containers run.
+    pub fn start(&self) -> u64 {
+        millis(self.pods.start_time)
+    }
+
+    /// The time from the deletion of a pod until it has ended.
+    pub fn stopping(&self) -> u64 {
+        self.grace(&Target::Data).min(GRACE_MAX_MS) + 3_000
+    }
+
+    /// The time from the deletion of a pod until its successor is ready.
+    fn replacement(&self) -> u64 {
+        self.stopping() + millis(self.pods.ready_time)
+    }
+
+    /// The time that a rolling update of the data nodes may take.
+    pub fn rollout(&self) -> u64 {
+        self.replacement() * self.pods.count as u64 + self.setting.recovery
+    }
+
+    /// Returns the workloads that roll the data nodes, as arguments of `kubectl`.
+    pub fn workloads(&self) -> Result<String, Reason> {
+        match self.pods.rolling_workloads.is_empty() {
+            true => Err("no StatefulSet of the manifests rolls the data nodes"),
+            false => Ok(Vec::from_iter(self.pods.rolling_workloads.iter().map(String::as_str)).join(" ")),
+        }
+    }
+
+    /// Returns the command that deletes a pod at once, with its volumes.
+    fn destruction(&self) -> String {
+        let claims = if self.pods.has_claims { format!("{DELETE} pvc $CLAIMS && ") } else { String::new() };
+        format!("{claims}{DELETE} pod $POD --force")
+    }
+}
+
+impl Platform for Kubernetes<'_> {
+    fn setting(&self) -> Setting<'_> {
+        self.setting
+    }
+
+    fn kill(&self, victim: &Victim) -> Strike {
+        let story = format!("The {} is killed, and the kubelet restarts it.", victim.own("container"));
+        Strike::lasting(self.setting.long(), Action::Crash(victim.target.clone(), Restart::ByPolicy), story)
+    }
+
+    fn stop(&self, victim: &Victim) -> Strike {
+        Strike {
+            action: Action::Command { target: victim.target.clone(), words: format!("{DELETE} pod $POD") },
+            story: format!("The {} is deleted, with its hooks and its grace period.", victim.own("pod")),
+            down: None,
+            lasts: self.replacement(),
+        }
+    }
+
+    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
+        if !self.pods.has_claims {
+            return Err("the pods have no claims, so `pod-deleted` loses their data already");
+        }
+        Ok(Strike::lasting(
+            self.setting.recovery.max(RESTART_MS) + self.start(),
+            Action::Command { target: victim.target.clone(), words: self.destruction() },
+            format!("The {} and its volumes are deleted at once.", victim.own("pod")),
+        ))
+    }
+
+    fn power_off(&self, victim: &Victim) -> Strike {
+        let down = self.outage();
+        let story = format!("The {} loses power for {}.", victim.own("node"), in_words(down));
+        Strike::lasting(down + self.start(), Action::HostCrash { target: victim.target.clone(), down }, story)
+    }
+
+    fn power_cycle_all(&self) -> Strike {
+        Strike::lasting(
+            self.setting.recovery.max(RESTART_MS) + millis(self.pods.ready_time),
+            Action::HostCrash { target: Target::all(&self.pods.nodes), down: RESTART_MS },
+            "All nodes lose power for a moment, so all pods start together.".to_owned(),
+        )
+    }
+
+    fn isolate(&self, victim: &Victim) -> Strike {
+        let node = Victim::new(victim.target.clone(), &format!("the {}", victim.own("node")));
+        Strike::isolation(&node, self.outage())
+    }
+
+    /// The StatefulSet chooses the order, so no member is named.
+    fn add_release(&self, _: &mut Value, image: &str) -> Result<Vec<String>, Error> {
+        if self.workloads().is_err() {
+            let help = "write a `command` that changes your operator's resource";
+            return Err(refused_upgrade("needs a StatefulSet that rolls the data nodes", help));
+        }
+        if !image.chars().all(|letter| letter.is_ascii_alphanumeric() || "./:@_-".contains(letter)) {
+            return Err(refused_upgrade("needs the name of an image", "write it as in redis:8"));
+        }
+        Ok(Vec::new())
+    }
+
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
+        let (workloads, timeout) = (self.workloads()?, ms(self.rollout()));
+        let container = self.pods.seen.iter().find_map(|pod| Some(&*pod.containers[pod.data_container?].0));
+        // A command runs once for each of its targets, and any data node gives it the namespace.
+        let first = self.setting.topology.names(NodeRole::Data)[0];
+        let kubectl = format!("{first} kubectl --namespace $NAMESPACE");
+        let set = format!("{kubectl} set image {workloads} {}={}", container.unwrap_or_default(), upgrade.to);
+        let wait =
+            format!("data kubectl rollout status --namespace $NAMESPACE {workloads} --timeout {timeout}");
+        let commands = match rollout {
+            Rollout::All => vec![set, wait],
+            Rollout::Back => vec![format!("{kubectl} rollout undo {workloads}"), wait],
+            Rollout::AllButPrimary => return Err("the StatefulSet chooses the order of the pods"),
+        };
+        // A runbook repeats a failed command for a minute.
+        let lasts = self.rollout() + 60_000;
+        Ok(vec![Strike { action: Action::Runbook(commands), story: String::new(), down: None, lasts }])
+    }
+
+    fn grace(&self, _: &Target) -> u64 {
+        millis(self.pods.grace_period)
+    }
+
+    fn outage(&self) -> u64 {
+        self.setting.recovery.max(NOTICED_MS) + BEYOND_RECOVERY_MS
+    }
+
+    /// A pod ends, and its successor waits in a back-off.
+    fn comeback(&self) -> u64 {
+        self.replacement() + NOTICED_MS
+    }
+
+    fn alone(&self, name: &str) -> Target {
+        Target::Pod(name.to_owned())
+    }
+
+    fn destroy_command(&self) -> Option<String> {
+        Some(self.destruction())
+    }
+}

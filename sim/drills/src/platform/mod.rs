@@ -1,0 +1,226 @@
+//! Says how each platform kills, stops, wipes and upgrades a member, or why it cannot. All times are in ms.
+
+mod compose;
+pub(crate) mod kubernetes;
+mod programs;
+
+use crate::fault::{Action, Restart, Target};
+use crate::profile::Upgrade;
+use crate::standard::{RESTART_MS, in_words};
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::{PlatformKind, Topology};
+use firedrill_input::Error;
+use serde_json::Value;
+
+/// A long fault outlasts the time for a failover by this much, so that a deployment cannot pass by waiting for its end.
+pub(crate) const BEYOND_RECOVERY_MS: u64 = 10_000;
+
+/// The reason why a deployment does not get a drill, in words for the user.
+pub(crate) type Reason = &'static str;
+
+/// The target of a fault, with its name in a story.
+#[derive(Clone)]
+pub(crate) struct Victim {
+    pub target: Target,
+    pub words: String,
+}
+
+/// One failure or one action of an operator, as a platform carries it out.
+pub(crate) struct Strike {
+    pub action: Action,
+    pub story: String,
+    /// The time until the victim is back. It is `None` if the platform replaces the victim at its own pace.
+    pub down: Option<u64>,
+    /// The time until the deployment should work again.
+    pub lasts: u64,
+}
+
+/// The part of a rolling upgrade that a drill asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rollout {
+    All,
+    AllButPrimary,
+    Back,
+}
+
+/// What every platform knows about the deployment.
+#[derive(Clone, Copy)]
+pub(crate) struct Setting<'a> {
+    pub topology: &'a Topology,
+    /// The time that the drills leave for a failover.
+    pub recovery: u64,
+}
+
+/// The defaults describe members that stay on their machines.
+pub(crate) trait Platform {
+    fn setting(&self) -> Setting<'_>;
+
+    /// Kills the victim's process. An operator starts it again if the platform does not.
+    fn kill(&self, victim: &Victim) -> Strike;
+
+    /// Kills the victim's process while no operator is there.
+    fn kill_unattended(&self, _: &Victim) -> Result<Strike, Reason> {
+        Err("only a Compose file has restart policies")
+    }
+
+    /// Restarts the victim as an operator would, with time to shut down.
+    fn stop(&self, victim: &Victim) -> Strike;
+
+    /// Replaces the victim's disk with an empty one.
+    fn wipe(&self, victim: &Victim) -> Result<Strike, Reason> {
+        let story = format!(
+            "The process of {} is killed and loses its data. It is back with a new disk {} later.",
+            victim.words,
+            in_words(RESTART_MS)
+        );
+        let action = Action::Crash(victim.target.clone(), Restart::WithoutVolumeAfter(RESTART_MS));
+        Ok(self.setting().brief(action, story))
+    }
+
+    /// Cuts the power of the victim's machine for longer than a failover takes.
+    fn power_off(&self, victim: &Victim) -> Strike {
+        let down = self.outage();
+        let story = format!("The machine of {} loses power for {}.", victim.words, in_words(down));
+        Strike::lasting(down, Action::HostCrash { target: victim.target.clone(), down }, story)
+    }
+
+    /// Cuts the power of all machines for a moment.
+    fn power_cycle_all(&self) -> Strike {
+        let topology = self.setting().topology;
+        let mut all = vec![Target::Data];
+        all.extend((!topology.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters));
+        for role in [NodeRole::Proxy, NodeRole::Service] {
+            all.extend(topology.names(role).into_iter().map(Target::named));
+        }
+        let story = format!(
+            "All machines lose power at the same time, and start again {} later.",
+            in_words(RESTART_MS)
+        );
+        self.setting().brief(Action::HostCrash { target: Target::Several(all), down: RESTART_MS }, story)
+    }
+
+    /// Cuts the victim and one client off for longer than a failover takes.
+    fn isolate(&self, victim: &Victim) -> Strike {
+        Strike::isolation(victim, self.outage())
+    }
+
+    /// Records a new release in the `system` of the scenarios, and returns the members that get it one by one.
+    fn add_release(&self, system: &mut Value, release: &str) -> Result<Vec<String>, Error>;
+
+    /// Replaces the other members first, then the replicas, and last the primary.
+    fn upgrade(&self, upgrade: &Upgrade, rollout: Rollout) -> Result<Vec<Strike>, Reason> {
+        let all_data = self.setting().topology.names(NodeRole::Data);
+        let (data, others): (Vec<&str>, Vec<&str>) =
+            upgrade.members.iter().map(String::as_str).partition(|name| all_data.contains(name));
+        // Among several targets, the fault `upgrade` takes one that has the other release, and the primary last.
+        let mut targets: Vec<Target> = others.into_iter().map(Target::named).collect();
+        targets.extend(
+            data.iter().map(|name| if data.len() == 1 { Target::named(name) } else { Target::all(&data) }),
+        );
+        if rollout == Rollout::AllButPrimary {
+            targets.pop();
+        }
+        if targets.is_empty() {
+            return Err("the upgrade replaces only one member");
+        }
+        let replace = |target: Target| {
+            let (grace, back) = (self.grace(&target), rollout == Rollout::Back);
+            Strike {
+                action: Action::Upgrade { target: target.clone(), grace, back },
+                ..self.stop(&target.into())
+            }
+        };
+        Ok(targets.into_iter().map(replace).collect())
+    }
+
+    /// The time that a target gets to shut down.
+    fn grace(&self, target: &Target) -> u64;
+
+    /// The length of a machine's failure that both the servers and the platform must notice.
+    fn outage(&self) -> u64 {
+        self.setting().long()
+    }
+
+    /// The time that the platform may add until a deployment is whole.
+    fn comeback(&self) -> u64 {
+        0
+    }
+
+    /// Whether the platform chooses the time at which the target of an action is back.
+    fn times_return(&self, _: &Action) -> bool {
+        false
+    }
+
+    /// Returns the target that strikes a member without the other members of its machine.
+    fn alone(&self, name: &str) -> Target {
+        Target::named(name)
+    }
+
+    /// Returns the command that destroys a data node before a restore, unless a kill does that.
+    fn destroy_command(&self) -> Option<String> {
+        None
+    }
+}
+
+impl<'a> Setting<'a> {
+    pub fn platform(self) -> Box<dyn Platform + 'a> {
+        match &self.topology.platform {
+            PlatformKind::Compose => Box::new(compose::Compose(self)),
+            PlatformKind::Kubernetes(pods) => Box::new(kubernetes::Kubernetes { setting: self, pods }),
+            PlatformKind::Programs => Box::new(programs::Programs(self)),
+        }
+    }
+
+    /// The length of a fault that outlasts a failover.
+    pub fn long(self) -> u64 {
+        self.recovery + BEYOND_RECOVERY_MS
+    }
+
+    /// Returns a strike whose victim is back at once, although a failover may follow.
+    pub fn brief(self, action: Action, story: String) -> Strike {
+        Strike { action, story, down: Some(RESTART_MS), lasts: self.recovery.max(RESTART_MS) }
+    }
+}
+
+impl Victim {
+    pub fn new(target: Target, words: &str) -> Victim {
+        Victim { target, words: words.to_owned() }
+    }
+
+    pub fn primary() -> Victim {
+        Victim::new(Target::Primary, "the primary")
+    }
+
+    pub fn member(name: &str) -> Victim {
+        Target::named(name).into()
+    }
+}
+
+impl From<Target> for Victim {
+    fn from(target: Target) -> Victim {
+        Victim { words: target.to_string(), target }
+    }
+}
+
+impl Strike {
+    /// Returns a strike at whose end the deployment should work.
+    pub fn lasting(lasts: u64, action: Action, story: String) -> Strike {
+        Strike { action, story, down: Some(lasts), lasts }
+    }
+
+    fn isolation(Victim { target, words }: &Victim, lasts: u64) -> Strike {
+        let story =
+            format!("A cut separates {words} and one client from everything else for {}.", in_words(lasts));
+        Strike::lasting(lasts, Action::Cut { target: target.clone(), lasts, with_client: true }, story)
+    }
+}
+
+pub(crate) fn refused_upgrade(why: &str, help: &str) -> Error {
+    Error::Usage(format!("--upgrade-to {why}\n  help: {help}"))
+}
+
+/// Adds a release to the settings of a system, and reads them.
+fn with_release<T: serde::de::DeserializeOwned + Default>(settings: &mut Value, release: &str) -> T {
+    settings["upgrade_to"] = release.into();
+    T::deserialize(&*settings).unwrap_or_default()
+}

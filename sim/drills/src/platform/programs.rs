@@ -1,0 +1,43 @@
+//! Strikes the processes of a description, which a supervisor such as systemd runs.
+
+use super::{Platform, Setting, Strike, Victim, refused_upgrade, with_release};
+use crate::fault::{Action, Restart, Target};
+use crate::standard::{RESTART_MS, in_words};
+use firedrill_deployments::programs::Config;
+use firedrill_input::Error;
+use serde_json::Value;
+
+const GRACE_MS: u64 = 30_000;
+
+pub(super) struct Programs<'a>(pub Setting<'a>);
+
+impl Platform for Programs<'_> {
+    fn setting(&self) -> Setting<'_> {
+        self.0
+    }
+
+    fn kill(&self, Victim { target, words }: &Victim) -> Strike {
+        let story = format!(
+            "The process of {words} is killed, and its supervisor starts it again {} later.",
+            in_words(RESTART_MS)
+        );
+        self.0.brief(Action::Crash(target.clone(), Restart::After(RESTART_MS)), story)
+    }
+
+    fn stop(&self, Victim { target, words }: &Victim) -> Strike {
+        let action = Action::Terminate { target: target.clone(), grace: GRACE_MS, down: RESTART_MS };
+        self.0.brief(action, format!("An operator restarts {words}, as `systemctl restart` does it."))
+    }
+
+    fn grace(&self, _: &Target) -> u64 {
+        GRACE_MS
+    }
+
+    fn add_release(&self, system: &mut Value, path: &str) -> Result<Vec<String>, Error> {
+        if !std::path::Path::new(path).is_file() {
+            let why = format!("needs the path of a program, and {path} is none");
+            return Err(refused_upgrade(&why, "install the new release beside the old one"));
+        }
+        Ok(with_release::<Config>(&mut system["programs"], path).upgraded())
+    }
+}
