@@ -32,6 +32,8 @@ pub enum Expect {
     OnePrimary,
     /// Two machines hold the same address only for the moment in which one hands it back.
     OneHolder,
+    /// The same in a drill that may also cause a failover, so that two primaries do not count.
+    OneHolderDuringFailover,
     /// All nodes have the same data at the end.
     Converged,
     /// All sentinels name the same primary at the end.
@@ -88,6 +90,7 @@ impl Objectives {
             |metric: &str, assumed: u64| format!("{metric} <= {}", ms(self.rto_ms.unwrap_or(assumed)));
         match (expect, self.rpo_ms) {
             (Expect::OneHolder, _) => "split_brain.ms <= 100ms".to_owned(),
+            (Expect::OneHolderDuringFailover, _) => "split_brain.address <= 100ms".to_owned(),
             (Expect::Recovery, _) => within(recovery, self.assumed_recovery_ms),
             (Expect::RecoveryWithin(limit), _) => within(recovery, limit),
             (Expect::WriteGap, _) => within(gap, self.assumed_recovery_ms),

@@ -3,7 +3,9 @@
 use super::Planner::{One, Variants};
 use super::needs::require;
 use super::{Drill, Group, Need};
-use crate::expect::Expect::{OneHolder, Recovery, WriteGap, WriteGapAfter, WriteGapWithin};
+use crate::expect::Expect::{
+    OneHolder, OneHolderDuringFailover, Recovery, WriteGap, WriteGapAfter, WriteGapWithin,
+};
 use crate::fault::{Action, At, Restart, Target};
 use crate::fit::{Fit, Plan};
 use crate::platform::{Reason, Strike, Victim};
@@ -47,14 +49,6 @@ fn usual<'a>(fit: &Fit<'a>, role: NodeRole) -> Result<&'a str, Reason> {
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
     let story = fit.platform.power_off(victim).story;
     fit.sequence(&story, vec![fit.power_loss(victim)], &[WriteGap, fit.lost(5)])
-}
-
-/// Returns all proxies. With keepalived's `nopreempt`, any of them may hold the address at the start.
-fn proxies<'a>(fit: &'a Fit<'_>) -> Result<Vec<&'a str>, Reason> {
-    let first = fit.first_proxy()?;
-    let mut others = if fit.topology.runs_containers() { Vec::new() } else { fit.names(NodeRole::Service) };
-    others.retain(|name| *name != first && name.split('-').next() == first.split('-').next());
-    Ok([vec![first], others].concat())
 }
 
 const REPLICA_LOST: Drill = Drill {
@@ -126,9 +120,12 @@ const PROXY_LOST: Drill = Drill {
     about: "The machine of each proxy in turn loses power for a long time. Two machines must never hold the same address.",
     needs: &[Need::Proxy],
     plan: One(|fit| {
-        let proxies = proxies(fit)?;
-        let is_beside_data = proxies.iter().any(|name| fit.topology.may_be_beside_data(name));
-        let expect = [Recovery, fit.lost(if is_beside_data { 5 } else { 0 }), OneHolder];
+        // With keepalived's `nopreempt`, any proxy may hold the address at the start.
+        let proxies = fit.proxies();
+        let expect = match proxies.iter().any(|name| fit.topology.may_be_beside_data(name)) {
+            true => [Recovery, fit.lost(5), OneHolderDuringFailover],
+            false => [Recovery, fit.lost(0), OneHolder],
+        };
         let strike = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
         Ok(fit.in_turn("proxy", proxies.into_iter().map(strike).collect(), fit.repair("proxy-lost"), &expect))
     }),
@@ -151,7 +148,7 @@ const PROXY_KILLED: Drill = Drill {
                 story.clone(),
             )
         };
-        let strikes = proxies(fit)?.into_iter().map(strike).collect();
+        let strikes = fit.proxies().into_iter().map(strike).collect();
         Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(0)]))
     }),
 };

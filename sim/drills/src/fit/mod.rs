@@ -86,6 +86,18 @@ impl<'a> Fit<'a> {
         }
     }
 
+    /// Returns the proxy of the profile, and then all others. Among services, `proxy-2` is a proxy if `proxy-1` is one.
+    pub fn proxies(&self) -> Vec<&'a str> {
+        let Some(first) = self.profile.proxy.as_deref() else { return Vec::new() };
+        let mut others = self.topology.names(NodeRole::Proxy);
+        if !others.contains(&first) {
+            let services = self.topology.names(NodeRole::Service).into_iter();
+            others.extend(services.filter(|name| name.split('-').next() == first.split('-').next()));
+        }
+        others.retain(|name| *name != first);
+        [vec![first], others].concat()
+    }
+
     /// Returns the members in the order in which an operator would restart them.
     pub fn members(&self) -> Vec<&'a str> {
         [NodeRole::Arbiter, NodeRole::Proxy, NodeRole::Data].map(|role| self.names(role)).concat()

@@ -57,7 +57,6 @@ impl Fit<'_> {
             // A queue is read only once, so its copies cannot be compared.
             Expect::Converged => topology.compares_copies() && self.profile.workload != Workload::Queue,
             Expect::SentinelsAgree => topology.asks_sentinels,
-            Expect::OneHolder => !topology.runs_containers(),
             _ => true,
         });
         Plan { story: story.to_owned(), faults, lasts, expect, ..Plan::default() }
