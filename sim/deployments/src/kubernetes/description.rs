@@ -50,6 +50,9 @@ settings! {
         /// For each shard of a Redis or Valkey cluster, its ranges of slots.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         shards: Vec<Vec<[u16; 2]>> = Vec::new(),
+        /// Whether the data nodes tell which of them is the primary.
+        #[serde(skip_serializing_if = "Clone::clone")]
+        has_primary: bool = true,
         /// Whether the arbiters are sentinels whose output shows the steps of a failover.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         logs_votes: bool = false,

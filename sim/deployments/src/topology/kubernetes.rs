@@ -21,7 +21,7 @@ impl From<&Config> for Topology {
             members,
             shards: config.shards.len(),
             application: config.tested_application.clone(),
-            has_primary: true,
+            has_primary: config.has_primary,
             ..Topology::default()
         }
     }
@@ -34,7 +34,6 @@ impl From<Survey> for FirstStart {
         FirstStart {
             topology: Topology {
                 platform: PlatformKind::Kubernetes(survey.pods),
-                has_primary: survey.has_primary,
                 alike: survey.alike,
                 first_primary: survey.primary,
                 asks_sentinels: survey.asks_sentinels,

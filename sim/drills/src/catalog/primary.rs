@@ -143,7 +143,8 @@ const VOLUME_LOST: Drill = Drill {
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
         // A command counts as a planned action, for which a run measures the gap between writes.
         let is_command = matches!(strikes[0].action, Action::Command { .. });
-        if is_command {
+        // Only the first fault has a known time, which the repair of a deleted pod needs.
+        if is_command && repair.is_some() {
             strikes.truncate(1);
         }
         Ok(fit.in_turn(

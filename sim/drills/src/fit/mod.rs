@@ -106,9 +106,11 @@ impl<'a> Fit<'a> {
     /// Returns the primary, or each data node if nothing tells which of them it is. There is at least one.
     pub fn possible_primaries(&self) -> Vec<Victim> {
         let data = self.names(NodeRole::Data);
+        // In Kubernetes, a node is a machine.
+        let words = if self.topology.pods().is_some() { "a member" } else { "a node" };
         match self.topology.has_primary || data.is_empty() {
             true => vec![Victim::primary()],
-            false => data.into_iter().map(|name| Victim::new(Target::named(name), "a node")).collect(),
+            false => data.into_iter().map(|name| Victim::new(Target::named(name), words)).collect(),
         }
     }
 
