@@ -6,7 +6,7 @@ use super::{Drill, Group, Need};
 use crate::expect::Expect::{Recovery, WriteGap};
 use crate::fault::{Action, Restart, Target};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
-use crate::platform::{Reason, Victim};
+use crate::platform::Victim;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 
@@ -62,11 +62,14 @@ const ROLLING_KILL: Drill = Drill {
     needs: &[],
     plan: One(|fit| {
         let kill = |name| {
-            Ok(fit.step(fit.platform.kill_unattended(&Victim::member(name))?, fit.rejoin("process-killed")))
+            fit.step(fit.platform.kill_unattended(&Victim::member(name)), fit.rejoin("process-killed"))
         };
-        let steps = fit.members().into_iter().map(kill).collect::<Result<_, Reason>>()?;
-        let story = "The process of each member is killed in turn. Only its restart policy starts it again.";
-        Ok(fit.sequence(story, steps, &[WriteGap, fit.lost(0)]))
+        let steps = fit.members().into_iter().map(kill).collect();
+        let story = format!(
+            "The process of each member is killed in turn. Only {} starts it again.",
+            fit.platform.restarter()
+        );
+        Ok(fit.sequence(&story, steps, &[WriteGap, fit.lost(0)]))
     }),
 };
 

@@ -1,6 +1,6 @@
 //! Strikes the containers of a Compose project, with their restart policies and grace periods.
 
-use super::{Platform, Reason, Setting, Strike, Victim, refused_upgrade, with_release};
+use super::{Platform, Setting, Strike, Victim, refused_upgrade, with_release};
 use crate::fault::{Action, Restart, Target};
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
@@ -48,9 +48,13 @@ impl Platform for Compose<'_> {
         Strike { lasts, ..self.0.brief(Action::Crash(target.clone(), restart), story) }
     }
 
-    fn kill_unattended(&self, victim: &Victim) -> Result<Strike, Reason> {
+    fn kill_unattended(&self, victim: &Victim) -> Strike {
         let restart = if self.restarts(&victim.target) { Restart::ByPolicy } else { Restart::Never };
-        Ok(Strike { action: Action::Crash(victim.target.clone(), restart), ..self.kill(victim) })
+        Strike { action: Action::Crash(victim.target.clone(), restart), ..self.kill(victim) }
+    }
+
+    fn restarter(&self) -> &'static str {
+        "its restart policy"
     }
 
     fn stop(&self, Victim { target, words }: &Victim) -> Strike {

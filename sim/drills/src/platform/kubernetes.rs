@@ -76,6 +76,10 @@ impl Platform for Kubernetes<'_> {
         Strike::lasting(self.setting.long(), Action::Crash(victim.target.clone(), Restart::ByPolicy), story)
     }
 
+    fn restarter(&self) -> &'static str {
+        "the kubelet"
+    }
+
     fn stop(&self, victim: &Victim) -> Strike {
         Strike {
             action: Action::Command { target: victim.target.clone(), words: format!("{DELETE} pod $POD") },

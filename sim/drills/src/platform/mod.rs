@@ -59,9 +59,12 @@ pub(crate) trait Platform {
     fn kill(&self, victim: &Victim) -> Strike;
 
     /// Kills the victim's process while no operator is there.
-    fn kill_unattended(&self, _: &Victim) -> Result<Strike, Reason> {
-        Err("only a Compose file has restart policies")
+    fn kill_unattended(&self, victim: &Victim) -> Strike {
+        self.kill(victim)
     }
+
+    /// Names what starts a killed process again.
+    fn restarter(&self) -> &'static str;
 
     /// Restarts the victim as an operator would, with time to shut down.
     fn stop(&self, victim: &Victim) -> Strike;

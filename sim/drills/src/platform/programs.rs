@@ -24,6 +24,10 @@ impl Platform for Programs<'_> {
         self.0.brief(Action::Crash(target.clone(), Restart::After(RESTART_MS)), story)
     }
 
+    fn restarter(&self) -> &'static str {
+        "its supervisor"
+    }
+
     fn stop(&self, Victim { target, words }: &Victim) -> Strike {
         let action = Action::Terminate { target: target.clone(), grace: GRACE_MS, down: RESTART_MS };
         self.0.brief(action, format!("An operator restarts {words}, as `systemctl restart` does it."))
