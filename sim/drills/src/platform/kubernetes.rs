@@ -13,6 +13,8 @@ use serde_json::Value;
 pub(crate) const NOTICED_MS: u64 = 55_000;
 /// Most pods end long before their grace period does, which some operators set to half an hour.
 const GRACE_MAX_MS: u64 = 120_000;
+/// With this patch, a StatefulSet replaces only the pods that an operator deletes.
+const ON_DELETE: &str = r#"{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}"#;
 pub const DELETE: &str = "kubectl delete --namespace $NAMESPACE --wait=false";
 
 pub(crate) struct Kubernetes<'a> {
@@ -143,7 +145,16 @@ impl Platform for Kubernetes<'_> {
         let commands = match rollout {
             Rollout::All => vec![set, wait],
             Rollout::Back => vec![format!("{kubectl} rollout undo {workloads}"), wait],
-            Rollout::AllButPrimary => return Err("the StatefulSet chooses the order of the pods"),
+            Rollout::AllButPrimary => {
+                let shards = 0..self.setting.topology.shards.max(1);
+                let replicas = Vec::from_iter(shards.map(|shard| format!("replicas:{shard}"))).join("+");
+                let pod = format!("--namespace $NAMESPACE pod/$POD --timeout {timeout}");
+                // A successor has the same name, and may not exist yet when the deletion ends.
+                let replace = format!(
+                    "{replicas} kubectl delete {pod}; sleep 2; kubectl wait --for condition=Ready {pod}"
+                );
+                vec![format!("{kubectl} patch {workloads} --type merge --patch '{ON_DELETE}'"), set, replace]
+            }
         };
         // A runbook repeats a failed command for a minute.
         let lasts = self.rollout() + 60_000;
