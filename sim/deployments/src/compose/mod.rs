@@ -124,8 +124,7 @@ impl RealSystem for Config {
     }
 
     fn shard_of(&self, key: Key) -> Shard {
-        super::discovery::nodes::shard_with(&self.shards, firedrill_clients::slot_of(&format!("k{}", key.0)))
-            .unwrap_or(Shard(0))
+        super::discovery::nodes::shard_of_key(&self.shards, key)
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {

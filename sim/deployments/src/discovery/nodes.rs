@@ -2,7 +2,7 @@
 
 use firedrill_checkers::record::NodeClass;
 use firedrill_contract::settings;
-use firedrill_contract::{Ipv4Addr, Shard};
+use firedrill_contract::{Ipv4Addr, Key, Shard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -70,4 +70,9 @@ pub(crate) fn shard_with(shards: &Shards, slot: u16) -> Option<Shard> {
     let has_slot =
         |ranges: &Vec<[u16; 2]>| ranges.iter().any(|[first, last]| (*first..=*last).contains(&slot));
     shards.iter().position(has_slot).map(|at| Shard(at as u16))
+}
+
+/// Returns the shard that owns a key of the workload.
+pub(crate) fn shard_of_key(shards: &Shards, key: Key) -> Shard {
+    shard_with(shards, firedrill_clients::slot_of(&format!("k{}", key.0))).unwrap_or(Shard(0))
 }

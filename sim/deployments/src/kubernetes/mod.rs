@@ -22,7 +22,7 @@ pub use manifests::{reason_to_skip, separate_secrets};
 pub use namespace::check_namespace;
 pub use survey::{PodFacts, SeenPod, Survey};
 
-use super::discovery::nodes::{NodeRole, shard_with};
+use super::discovery::nodes::{NodeRole, shard_of_key};
 use crate::{RealPrograms, RealSystem};
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::{NodeClass, NodeIndex};
@@ -163,7 +163,7 @@ impl RealSystem for Config {
     }
 
     fn shard_of(&self, key: Key) -> Shard {
-        shard_with(&self.shards, firedrill_clients::slot_of(&format!("k{}", key.0))).unwrap_or(Shard(0))
+        shard_of_key(&self.shards, key)
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {

@@ -252,7 +252,7 @@ impl Question {
                 "a sentinel has no role: leave `status` out, and recognise its events in `log`"
             }
             (Some(Protocol::RedisCluster), _) => {
-                "a system has one primary, but a cluster has one for each shard: use `redis` for a cluster with one shard, or leave `status` out"
+                "a system has one primary, but a cluster has one for each shard: use `redis`, and give the data nodes of each shard their `slots`"
             }
             (Some(_), ProcessRole::Service) => {
                 "only a process with the role `data` or `arbiter` can be asked for its role"

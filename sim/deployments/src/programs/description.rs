@@ -72,6 +72,10 @@ settings! {
         /// The port at which clients reach the process.
         #[serde(skip_serializing_if = "Option::is_none")]
         port: Option<u16> = None,
+        /// The first and the last slot of each range that a node of a Redis or Valkey cluster serves. Data nodes with the same
+        /// ranges form a shard.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        slots: Vec<[u16; 2]> = Vec::new(),
         /// The command that starts the process. It runs in the folder `/data`, must stay in the foreground, and must
         /// log to its output.
         command: Command = Command::Shell(String::new()),

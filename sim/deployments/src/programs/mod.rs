@@ -13,6 +13,7 @@ mod mistake;
 mod observations;
 mod processes;
 mod search_path;
+mod shards;
 mod template_errors;
 mod templates;
 mod upgrade;
@@ -25,8 +26,8 @@ pub(crate) use templates::Variables;
 use crate::{RealPrograms, RealSystem};
 use description::{Process, ProcessRole};
 use firedrill_checkers::record::NodeClass;
-use firedrill_contract::Shard;
 use firedrill_contract::units::Span;
+use firedrill_contract::{Key, Shard};
 use firedrill_simulator::layout::{Builder, Client, Network, NoModel, no_model};
 use firedrill_simulator::world::{Layout, Resolution};
 
@@ -88,14 +89,19 @@ impl RealSystem for Config {
                     class,
                     host,
                     &ports,
-                    (class == NodeClass::Data).then_some(Shard(0)),
+                    (class == NodeClass::Data).then(|| self.shard_of_process(instance.process)),
                     no_model,
                 );
                 build.names().everywhere(&instance.name(), ip);
             }
         }
         clients.iter().for_each(|client| build.client(client, "clients", "here", no_model));
+        build.shards(self.shards().len().max(1) as u16);
         build.build()
+    }
+
+    fn shard_of(&self, key: Key) -> Shard {
+        crate::discovery::nodes::shard_of_key(&self.shards(), key)
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {

@@ -34,6 +34,7 @@ impl Config {
     pub fn mistake(&self) -> Option<Mistake> {
         self.check_names()
             .and_then(|()| self.check_roles())
+            .and_then(|()| self.check_slots())
             .and_then(|()| self.check_refusals())
             .and_then(|()| self.check_templates())
             .err()
@@ -184,6 +185,7 @@ impl Config {
             let (program, additions) =
                 program_of((instance, layout.address(NodeIndex(at as u16))), variables, path)
                     .map_err(|mistake| instance.has(mistake))?;
+            let program = super::shards::in_shard(program, self.shard_of_process(instance.process));
             Ok(((at, program), (at, additions)))
         };
         self.instances().iter().enumerate().map(program).collect()
@@ -233,7 +235,7 @@ impl Config {
 
 impl Instance<'_> {
     /// Places a mistake in the description of this process.
-    fn has(&self, mistake: Mistake) -> Mistake {
+    pub(super) fn has(&self, mistake: Mistake) -> Mistake {
         mistake.below(&["machines", self.machine, "processes", self.kind])
     }
 }

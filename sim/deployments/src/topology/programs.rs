@@ -31,6 +31,7 @@ impl From<&Config> for Topology {
             matches!(&config.client, Some(ClientProgram::BuiltIn(client)) if !client.servers.is_empty());
         let mut topology = Topology {
             route: if has_proxy { Route::Proxy } else { Route::Direct },
+            shards: config.shards().len(),
             has_primary: config.recognises_primary(),
             warmup: config.warmup,
             ..Topology::default()
