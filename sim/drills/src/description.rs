@@ -94,11 +94,7 @@ pub(crate) fn copy_files(parts: Vec<&mut Value>) -> Result<Vec<(String, String)>
 
 /// Returns the topology of a system `programs`, unless its fields are invalid.
 pub(crate) fn topology(system: &Value) -> Option<Topology> {
-    let mut topology = Topology::from(&programs::Config::deserialize(&system["programs"]).ok()?);
-    if system["programs"]["warmup"].is_null() {
-        topology.warmup = Default::default();
-    }
-    Some(topology)
+    programs::Config::deserialize(&system["programs"]).ok().as_ref().map(Topology::from)
 }
 
 pub(crate) fn read(path: &Path) -> Result<String, Error> {

@@ -1,6 +1,7 @@
 //! Gives the topology of manifests.
 
 use super::{FirstStart, Member, Place, PlatformKind, Route, Topology};
+use crate::RealSystem;
 use crate::kubernetes::{Config, Container, PodFacts, Survey};
 use firedrill_reports::text::plural;
 
@@ -21,6 +22,7 @@ impl From<&Config> for Topology {
             members,
             shards: config.shards.len(),
             application: config.tested_application.clone(),
+            warmup: config.warmup(),
             has_primary: config.has_primary,
             ..Topology::default()
         }
