@@ -48,7 +48,7 @@ const POD_DELETED: Drill = Drill {
     title: "The primary's pod is deleted",
     about: "The pod ends with its hooks and its grace period.",
     needs: &[],
-    plan: One(|fit| Ok(fit.once(deletion(fit)?, None, &[WriteGap, fit.lost(0)]))),
+    plan: One(|fit| Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[WriteGap, fit.lost(0)]))),
 };
 
 const POD_FORCE_DELETED: Drill = Drill {
@@ -61,8 +61,10 @@ const POD_FORCE_DELETED: Drill = Drill {
             "The {} is deleted by force, so its successor starts without waiting for its end.",
             fit.primary().own("pod")
         );
-        let fault = command(fit, &format!("{DELETE} pod $POD --force"));
-        Ok(fit.plan(&story, vec![fault], fit.recovery + fit.cluster()?.start(), &[WriteGap, fit.lost(5)]))
+        let action =
+            Action::Command { target: fit.primary().target, words: format!("{DELETE} pod $POD --force") };
+        let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), action, story);
+        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[WriteGap, fit.lost(5)]))
     }),
 };
 
