@@ -93,6 +93,8 @@ pub(crate) enum Action {
     },
     /// A command on the target of the fault before. If it fails, the run is inconclusive.
     FollowUp(String),
+    /// The same on each of those targets.
+    FollowUpOnEach(String),
     Runbook(Vec<String>),
     RepeatedRunbook {
         commands: Vec<String>,
@@ -181,7 +183,7 @@ impl Action {
             | Action::Idle { target, .. }
             | Action::Failover { target, .. }
             | Action::Command { target, .. } => Some(target),
-            Action::FollowUp(_) => Some(&Target::Same),
+            Action::FollowUp(_) | Action::FollowUpOnEach(_) => Some(&Target::Same),
             Action::Runbook(_) | Action::RepeatedRunbook { .. } | Action::Restore { .. } => None,
         }
     }
@@ -215,6 +217,9 @@ impl Action {
             }
             Action::Command { words, .. } => ("command", json!({ "words": words })),
             Action::FollowUp(words) => ("command", json!({ "words": words, "unplanned": true })),
+            Action::FollowUpOnEach(words) => {
+                ("command", json!({ "words": words, "unplanned": true, "each": true }))
+            }
             Action::Runbook(commands) => ("runbook", json!({ "commands": commands })),
             Action::RepeatedRunbook { commands, times, every } => {
                 ("runbook", json!({ "commands": commands, "times": times, "every": every }))

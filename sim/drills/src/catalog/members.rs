@@ -174,7 +174,7 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
         // Open connections outlive their certificate, so they are reset after it has expired.
         let faults = vec![
             Action::Reset(Target::all(&fit.members())).at(At::Time(expired)),
-            Action::FollowUp(words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
+            Action::FollowUpOnEach(words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
         ];
         let story = format!(
             "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",
