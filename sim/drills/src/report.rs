@@ -148,6 +148,12 @@ impl Report {
         &self.content.nodes
     }
 
+    /// Returns the reason why the deployment does not get a standard drill.
+    #[doc(hidden)]
+    pub fn reason_to_omit(&self, drill: &str) -> Option<&str> {
+        self.content.omitted.iter().find(|omission| omission.drill == drill).map(|omission| &*omission.reason)
+    }
+
     /// Returns the report as one JSON document.
     pub fn to_json(&self) -> serde_json::Value {
         serde_json::json!(self.content)

@@ -137,7 +137,7 @@ impl ComposeArgs {
         (options.out, options.real, options.update, options.forget_options) = (out.clone(), true, true, true);
         let report = self.import.import(options, &real.images)?;
         eprintln!("{}", report.findings());
-        Ok(Drills { names: self.chosen(&out)?, temporary })
+        Ok(Drills { names: self.chosen(&out, Some(&report))?, temporary })
     }
 
     /// `--drill` also chooses from one folder of drills. The other options shape drills, so they cannot apply to written ones.
@@ -148,24 +148,26 @@ impl ComposeArgs {
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
-            [folder] if Path::new(folder).is_dir() => self.chosen(Path::new(folder)),
+            [folder] if Path::new(folder).is_dir() => self.chosen(Path::new(folder), None),
             _ => Err(Failure::Usage(
                 "--drill needs a Compose file, manifests or one folder of drills\n  help: name the scenarios' files, and leave out --drill".to_owned(),
             )),
         }
     }
 
-    fn chosen(&self, folder: &Path) -> Result<Vec<String>, Failure> {
+    fn chosen(&self, folder: &Path, report: Option<&Report>) -> Result<Vec<String>, Failure> {
         if self.drill.is_empty() {
             return Ok(vec![folder.display().to_string()]);
         }
         let stem = |path: PathBuf| Some(path.file_stem()?.to_str()?.to_owned());
         let known: Vec<String> = crate::gallery::scenarios(folder).into_iter().filter_map(stem).collect();
+        let reason = |name: &str| Some(format!(": {}", printable(report?.reason_to_omit(name)?)));
         let path = |name: &String| match known.contains(name) {
             true => Ok(folder.join(format!("{name}.json")).display().to_string()),
             false => Err(Failure::Usage(format!(
-                "--drill: this project has no drill `{}`\n  help: choose from {}",
+                "--drill: this project has no drill `{}`{}\n  help: choose from {}",
                 printable(name),
+                reason(name).unwrap_or_default(),
                 known.join(", ")
             ))),
         };
