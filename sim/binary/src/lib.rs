@@ -76,6 +76,9 @@ pub struct Deployment {
     pub engine: Option<Box<dyn real_time::ContainerEngine>>,
     /// Decides when the containers are ready for the run.
     pub watcher: Option<Watcher>,
+    /// Whether the watcher begins only when all programs are ready and have formed their cluster.
+    #[doc(hidden)]
+    pub watches_after_forming: bool,
     /// The questions that a roll call asks. A watcher may replace them.
     pub questions: Vec<roll_call::Question>,
     /// The ways in which an operator sends commands in the Redis protocol. A watcher may replace them.

@@ -6,6 +6,7 @@ use crate::expect::Objectives;
 use crate::fit::Fit;
 use crate::profile::{Profile, millis};
 use crate::{Files, Model};
+use firedrill_deployments::compose::{NodeRole, TestedApplication};
 use firedrill_deployments::kubernetes::SeenPod;
 use firedrill_deployments::topology::{Route, Topology};
 use firedrill_gallery::DEPLOYMENT;
@@ -76,6 +77,25 @@ impl Draft {
         Ok(())
     }
 
+    /// Takes the services of a description for the application, apart from its proxies.
+    pub(crate) fn test_services(&mut self, mut application: TestedApplication) -> Result<(), Error> {
+        let proxies = self.fit(Objectives::default()).proxies();
+        let services =
+            self.topology.names(NodeRole::Service).into_iter().filter(|name| !proxies.contains(name));
+        application.members = services.map(str::to_owned).collect();
+        if application.members.is_empty() {
+            let help = "add your application to the description, as a process with the role `service`";
+            return Err(Error::Usage(format!("--check and --test have nothing to test\n  help: {help}")));
+        }
+        self.assumed.push(format!(
+            "the application consists of {} (`proxy` in server.yaml sets the proxies of the database apart)",
+            application.members.join(", ")
+        ));
+        self.system["programs"]["tested_application"] = json!(application);
+        self.topology.application = Some(application);
+        Ok(())
+    }
+
     /// Notes something that is known to break failovers and cannot be simulated.
     pub(crate) fn breaks_unseen(&mut self, what: String) {
         self.cannot.push(what.clone());
@@ -139,7 +159,10 @@ impl Draft {
 
     /// Shows a user who has only checks how to measure lost writes too.
     pub(crate) fn add_example_of_lost_writes(&mut self) {
-        if self.topology.application.is_some() && !matches!(self.topology.route, Route::Application(_)) {
+        if self.topology.runs_containers()
+            && self.topology.application.is_some()
+            && !matches!(self.topology.route, Route::Application(_))
+        {
             let name = format!("{}/lost-writes.yaml", crate::COPIES);
             self.notes.push(format!(
                 "{name} shows the hint that also measures lost writes through your application"

@@ -79,6 +79,9 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
         None => read(ledger, &options)?,
     };
     deployment.read_description(&options.out)?;
+    if let Some(application) = options.application()?.filter(|_| options.system.is_some()) {
+        deployment.test_services(application)?;
+    }
     options.upgrade_to.iter().try_for_each(|release| deployment.upgrade_to(release))?;
     deployment.remove_repetitions();
     let runs_containers = deployment.topology.runs_containers();

@@ -15,8 +15,7 @@ use std::time::Duration;
 /// Faults last longer than the recovery time objective, so a larger one would make the runs very long.
 const RTO_MAX: Duration = Duration::from_secs(3_600);
 
-const NEEDS_CONTAINERS: &str =
-    "--check and --test need containers\n  help: give a Compose file or manifests, and add --real";
+const NEEDS_APPLICATION: &str = "--check and --test need containers or a description\n  help: give a Compose file or manifests with --real, or use --system";
 
 /// The input files, the objectives and the folder of the drills. `firedrill_import::Options` explains the fields.
 #[derive(Clone, Default)]
@@ -118,8 +117,8 @@ impl Request {
     /// Returns the application that `--check` and `--test` test, if they are given.
     pub(crate) fn application(&self) -> Result<Option<TestedApplication>, Error> {
         let given = TestedApplication::of_options(&self.check, &self.test).map_err(Error::Usage)?;
-        if given.is_some() && (!self.real || self.system.is_some()) {
-            return Err(Error::Usage(NEEDS_CONTAINERS.to_owned()));
+        if given.is_some() && !self.real && self.system.is_none() {
+            return Err(Error::Usage(NEEDS_APPLICATION.to_owned()));
         }
         Ok(given)
     }
@@ -130,7 +129,7 @@ impl Request {
         let mut hidden = lines.clone();
         secrets.hide_in_file(&mut hidden);
         match self.application()? {
-            Some(_) if !runs_containers => Err(Error::Usage(NEEDS_CONTAINERS.to_owned())),
+            Some(_) if !runs_containers && self.system.is_none() => Err(Error::Usage(NEEDS_APPLICATION.to_owned())),
             Some(_) if hidden != lines || self.check.iter().chain(&self.test).any(|line| has_login(line)) => Err(Error::Usage(
                 "--check or --test would write a password into the drills\n  help: let the command read a variable of its container, or use the hint `check` or `test`".to_owned(),
             )),

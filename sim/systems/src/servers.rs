@@ -185,6 +185,7 @@ pub fn show_failovers(system: &SystemConfig) -> bool {
 pub fn tested_application(system: &SystemConfig) -> Option<&TestedApplication> {
     match system {
         SystemConfig::Compose(config) => config.tested_application.as_ref(),
+        SystemConfig::Programs(config) => config.tested_application.as_ref(),
         SystemConfig::Kubernetes(config) => config.tested_application.as_ref(),
         _ => None,
     }

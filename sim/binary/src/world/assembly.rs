@@ -193,7 +193,7 @@ impl Servers {
             is_abandoned: false,
         };
         deployment.orchestration.into_iter().for_each(|it| world.hand_over_to(it, &settings));
-        world.boot(settings.seed, deployment.watcher);
+        world.boot(settings.seed, deployment.watcher, deployment.watches_after_forming);
         Ok(world)
     }
 }

@@ -47,7 +47,7 @@ impl BinaryWorld {
     }
 
     /// Lets the programs run until they are up. The run begins then.
-    pub(super) fn boot(&mut self, seed: u64, watcher: Option<Watcher>) {
+    pub(super) fn boot(&mut self, seed: u64, mut watcher: Option<Watcher>, watches_after_forming: bool) {
         self.shared.linux.learns_passwords = true;
         let mut first = Vec::new();
         for (delay, node) in self.starts(seed, true) {
@@ -56,11 +56,7 @@ impl BinaryWorld {
         }
         self.shared.create_networks();
         self.start_due_containers();
-        if let Some(Err(problem)) = watcher.map(|watch| watch(self))
-            && !std::mem::replace(&mut self.is_over, true)
-        {
-            self.shared.linux.report_problem(problem);
-        }
+        self.watch(watcher.take_if(|_| !watches_after_forming));
         if let Some(node) = self.await_all(&first, |real| real.is_ready) {
             self.fail(
                 node,
@@ -68,6 +64,7 @@ impl BinaryWorld {
             );
         }
         self.form_cluster(&first);
+        self.watch(watcher.filter(|_| !self.is_over));
         // This usually takes no time at all, and makes a snapshot possible.
         let limit = self.shared.linux.now() + SECOND;
         while self.shared.linux.lends_memory()
@@ -89,6 +86,14 @@ impl BinaryWorld {
         self.shared.linux.learns_passwords = false;
         self.shared.linux.opened_at_start.clear();
         activity::update(|activity| (activity.phase, activity.time) = (Phase::Running, Duration::ZERO));
+    }
+
+    fn watch(&mut self, watcher: Option<Watcher>) {
+        if let Some(Err(problem)) = watcher.map(|watch| watch(self))
+            && !std::mem::replace(&mut self.is_over, true)
+        {
+            self.shared.linux.report_problem(problem);
+        }
     }
 
     /// Runs the world until a condition holds for all these nodes. If that takes too long, it returns a node that is late.

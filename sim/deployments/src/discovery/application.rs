@@ -17,7 +17,7 @@ settings! {
         /// The values of `--test`.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         test: Vec<String> = Vec::new(),
-        /// The containers that use the database during a check.
+        /// The containers that use the database during a check. In a description, these are the processes that may.
         members: Vec<String> = Vec::new(),
         /// The client libraries that were recognised in them.
         #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -55,7 +55,7 @@ pub(super) fn one_or_more<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Stri
 }
 
 /// Returns the client for `[METHOD] URL [BODY]`. Its request is an append, and every read fails.
-pub(super) fn client_of(check: &str) -> Result<BuiltInClient, String> {
+pub(crate) fn client_of(check: &str) -> Result<BuiltInClient, String> {
     let first_word = |text: &'_ str| {
         let (word, rest) = text.trim().split_once(char::is_whitespace).unwrap_or((text.trim(), ""));
         (word.to_owned(), rest.trim().to_owned())
@@ -97,7 +97,7 @@ pub(super) fn client_of(check: &str) -> Result<BuiltInClient, String> {
     Ok(client)
 }
 
-pub(super) fn check_test(line: &str) -> Result<(), String> {
+pub(crate) fn check_test(line: &str) -> Result<(), String> {
     let form = "write the service and then its command, as in `web pytest -q`";
     line.trim().contains(char::is_whitespace).then_some(()).ok_or_else(|| form.to_owned())
 }

@@ -4,6 +4,7 @@
 //! `description` defines the file format, `templates` fills in names and addresses, and `processes` and `client` turn
 //! the result into the programs of a world.
 
+mod application;
 mod built_in;
 mod built_in_description;
 pub(crate) mod client;

@@ -1,5 +1,6 @@
 //! Validates a description and turns it into the programs of a world.
 
+use super::application::{self, Environments};
 use super::client::ClientSetting;
 use super::description::{Capability, Command, Event, ProcessRole, Status};
 use super::mistake::Mistake;
@@ -135,6 +136,7 @@ impl Config {
     fn check_templates(&self) -> Result<(), Mistake> {
         let layout = self.layout(SIMULATED, &[]);
         self.servers_of(&layout, &BTreeMap::new())?;
+        self.application(&self.environments(&layout, &BTreeMap::new())?)?;
         let variables = self.variables(&layout);
         if let Some(command) = &self.version_command {
             variables.command(command, &BTreeMap::new()).map_err(|it| it.below(&["version_command"]))?;
@@ -173,22 +175,44 @@ impl Config {
         variables
     }
 
+    /// The variables of each process.
+    fn variables_of_all(&self, layout: &Layout<NoModel>) -> impl Iterator<Item = (Instance<'_>, Variables)> {
+        let shared = self.variables(layout);
+        self.instances().into_iter().enumerate().map(move |(at, instance)| {
+            let mut variables = shared.clone();
+            variables.0.extend(own_variables(&instance, layout, at).as_object().cloned().unwrap_or_default());
+            (instance, variables)
+        })
+    }
+
+    fn environments(
+        &self,
+        layout: &Layout<NoModel>,
+        path: &BTreeMap<String, String>,
+    ) -> Result<Environments, Mistake> {
+        let environment = |(instance, variables): (Instance<'_>, Variables)| {
+            Ok(path
+                .clone()
+                .into_iter()
+                .chain(variables.environment(&instance.process.environment)?)
+                .collect())
+        };
+        self.variables_of_all(layout).map(environment).collect()
+    }
+
     pub(super) fn servers_of(
         &self,
         layout: &Layout<NoModel>,
         path: &BTreeMap<String, String>,
     ) -> Result<Servers, Mistake> {
-        let shared = self.variables(layout);
-        let program = |(at, instance): (usize, &Instance<'_>)| {
-            let mut variables = shared.clone();
-            variables.0.extend(own_variables(instance, layout, at).as_object().cloned().unwrap_or_default());
+        let program = |(at, (instance, variables)): (usize, (Instance<'_>, Variables))| {
             let (program, additions) =
-                program_of((instance, layout.address(NodeIndex(at as u16))), variables, path)
+                program_of((&instance, layout.address(NodeIndex(at as u16))), variables, path)
                     .map_err(|mistake| instance.has(mistake))?;
             let program = super::shards::in_shard(program, self.shard_of_process(instance.process));
             Ok(((at, program), (at, additions)))
         };
-        self.instances().iter().enumerate().map(program).collect()
+        self.variables_of_all(layout).enumerate().map(program).collect()
     }
 
     pub(super) fn real_programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
@@ -204,6 +228,9 @@ impl Config {
         real.deployment.additions = additions;
         self.add_upgrade(layout, &mut real.deployment)?;
         client.add_to(&mut real.deployment, self.instances().len()..layout.processes.len(), &setting)?;
+        if let Some(plan) = self.application(&self.environments(layout, &environment)?)? {
+            application::add_to(&mut real.deployment, plan, self.instances().len());
+        }
         real.deployment.accepted_refusals.clone_from(&self.accept_refusals);
         real.deployment.cpu_features.clone_from(&self.cpu_features);
         Ok(real)

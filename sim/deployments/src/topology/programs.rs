@@ -32,6 +32,7 @@ impl From<&Config> for Topology {
         let mut topology = Topology {
             route: if has_proxy { Route::Proxy } else { Route::Direct },
             shards: config.shards().len(),
+            application: config.tested_application.clone(),
             has_primary: config.recognises_primary(),
             warmup: config.warmup,
             ..Topology::default()

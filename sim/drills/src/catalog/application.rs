@@ -88,8 +88,7 @@ const IDLE_DROPPED: Drill = Drill {
     plan: One(|fit| {
         let after = millis(fit.profile.idle_timeout);
         let lasts = after + QUIET_BEYOND_MS;
-        let servers =
-            [NodeRole::Data, NodeRole::Arbiter, NodeRole::Proxy].map(|role| fit.names(role)).concat();
+        let servers = [fit.names(NodeRole::Data), fit.names(NodeRole::Arbiter), fit.proxies()].concat();
         let from = Target::Several(servers.into_iter().map(|name| fit.platform.alone(name)).collect());
         let story = format!(
             "No request comes for {}, and a gateway silently drops the connections that are idle for {}.",

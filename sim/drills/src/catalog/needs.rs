@@ -70,7 +70,7 @@ impl Need {
             Need::Kubernetes => [false, true, false],
             Need::NoKubernetes => [true, false, true],
             Need::NoContainers => [false, false, true],
-            Need::Application | Need::Renewal => [true, true, false],
+            Need::Renewal => [true, true, false],
             Need::ManagedDatabase => [true, false, false],
             _ => [true; 3],
         }
@@ -155,7 +155,6 @@ impl Fit<'_> {
     }
 
     pub(super) fn application(&self) -> Result<&TestedApplication, Reason> {
-        require(self.topology.runs_containers(), "only an application in containers can be tested")?;
         self.topology.application.as_ref().ok_or("no application is tested (`--check` or `--test`)")
     }
 

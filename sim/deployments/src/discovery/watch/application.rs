@@ -1,27 +1,21 @@
 //! Tries the checks of the user's application before the run, and finds the containers and the libraries that take part in them.
 
-use super::formation::on_test_key;
-use super::{Formation, Obstacle, ROUND, Route, Watch};
+use super::trial::Trial;
+use super::{Formation, Obstacle, Route, Watch};
 use crate::discovery::NodeRole;
 use crate::discovery::application::client_of;
 use firedrill_binary::Exit;
 use firedrill_binary::application::{Application, Check, Way};
-use firedrill_clients::{Action, Request};
 use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
 use firedrill_secrets::run::mask;
 use firedrill_servers::Purpose;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// A check reaches the database if a container sends that something during all but one of this many attempts.
-const ATTEMPTS: usize = 5;
-/// An application may write after it has answered.
-const AFTERMATH: Duration = Duration::from_millis(100);
-/// An application that fails its check for the first time is restarted, and after the second the start has failed.
-const PATIENCE: [Duration; 2] = [Duration::from_secs(30), Duration::from_secs(150)];
+/// An application that fails its check for this long is restarted.
+const RESTARTS_AFTER: Duration = Duration::from_secs(30);
 const HOW_TO_MIGRATE: &str =
     "If it needs a command first, such as its migrations, add `x-firedrill: {set_up: [SERVICE COMMAND]}`";
-const COMMAND_WITHIN: Duration = Duration::from_secs(120);
 /// Programs with these beginnings are interpreters, and so contain no client library.
 const INTERPRETERS: [&str; 7] = ["python", "node", "java", "ruby", "php", "sh", "bash"];
 
@@ -82,28 +76,6 @@ impl Watch<'_> {
         Ok(checks)
     }
 
-    fn attempt(&mut self, check: &Check) -> Result<(), String> {
-        match check.way.clone() {
-            Way::Request(settings) => {
-                // The attempts of the run count from 1, and a body with `{{ value }}` must never repeat.
-                let value = self.world.now().as_micros().to_string();
-                let request = Request::Perform(on_test_key(Action::Append(value)));
-                self.world.request(self.clients.start, settings, request).map(drop).map_err(|it| it.reason)
-            }
-            Way::Command(node, command) => match self.world.run(node, command, COMMAND_WITHIN) {
-                Some((true, _)) => Ok(()),
-                Some((false, output)) => {
-                    Err(format!("it fails with `{}`", output.trim().lines().last().unwrap_or_default()))
-                }
-                None => Err(format!(
-                    "its container does not run it, or it takes more than {} s",
-                    COMMAND_WITHIN.as_secs()
-                )),
-            },
-            _ => unreachable!("`checks` makes no other"),
-        }
-    }
-
     /// Waits until a check has passed several times in a row, and returns the containers that used the database during it.
     fn await_check(
         &mut self,
@@ -111,34 +83,13 @@ impl Watch<'_> {
         target: Option<usize>,
         formation: &Formation,
     ) -> Result<Vec<usize>, String> {
-        let (database, began) = (Self::database_nodes(formation), self.world.now());
-        let mut users: Vec<Vec<usize>> = Vec::new();
-        while users.len() <= ATTEMPTS {
+        let mut trial = Trial::new(self.world, self.clients.start, Self::database_nodes(formation));
+        while !trial.is_complete() {
             let others = self.other_containers(formation);
-            let sent = |watch: &Self| {
-                Vec::from_iter(others.iter().map(|it| watch.world.bytes_sent(&[*it], &database)))
-            };
-            let (before, start) = (sent(self), self.world.now());
-            let (result, now) = (self.attempt(check), self.world.now());
-            // The first attempt may have to connect, or to fill a cache.
-            check.usual = if users.len() > 1 { check.usual.max(now - start) } else { now - start };
-            let pause = if result.is_ok() { AFTERMATH } else { ROUND.max((now - began) / 4) };
-            let is_alive = self.world.wait(pause);
-            let Err(why) = result else {
-                users.push(
-                    others
-                        .iter()
-                        .zip(before.iter().zip(sent(self)))
-                        .filter(|(_, (a, b))| **a != *b)
-                        .map(|it| *it.0)
-                        .collect(),
-                );
-                continue;
-            };
-            users.clear();
-            self.restart(if now > began + PATIENCE[0] { others } else { Vec::new() });
+            let Err(why) = trial.attempt(self.world, check, &others) else { continue };
+            self.restart(if trial.age > RESTARTS_AFTER { others } else { Vec::new() });
             let broken = self.check_containers().err().filter(|it| it.is_final);
-            if !is_alive || broken.is_some() || now > began + PATIENCE[1] {
+            if trial.is_hopeless() || broken.is_some() {
                 let what = format!(
                     "the check of the application does not pass without any fault ({why}). {HOW_TO_MIGRATE}"
                 );
@@ -147,10 +98,7 @@ impl Watch<'_> {
                 );
             }
         }
-        // Replicas take turns, so it need not be the same container each time.
-        users.remove(0);
-        let reaches = users.iter().filter(|it| it.is_empty()).count() <= 1;
-        Ok(Vec::from_iter(BTreeSet::from_iter(users.into_iter().flatten().filter(|_| reaches))))
+        Ok(trial.users())
     }
 
     /// Returns the application that the checks test, and hands it to the world. Without checks, it only warns of an untested one.

@@ -1,0 +1,99 @@
+//! Tests an application that runs among the services of a description.
+
+use super::description::ProcessRole;
+use super::{Config, Mistake};
+use crate::compose::TestedApplication;
+use crate::discovery::application::{check_test, client_of};
+use crate::discovery::watch::trial::Trial;
+use firedrill_binary::application::{Application, Check, Way};
+use firedrill_binary::{Command, Deployment, Startup};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The variables of each process's commands.
+pub(super) type Environments = Vec<BTreeMap<String, String>>;
+
+impl Config {
+    /// Finds a process of the application by its own name, or by that of its kind.
+    fn application_node(&self, tested: &TestedApplication, name: &str) -> Result<usize, String> {
+        let found = self.instances().into_iter().position(|instance| {
+            instance.process.role == ProcessRole::Service
+                && tested.members.contains(&instance.name())
+                && (instance.name() == name || instance.kind == name)
+        });
+        found.ok_or_else(|| {
+            format!("`{name}` is no service of the application: name one of {}", tested.members.join(", "))
+        })
+    }
+
+    /// Returns the application with all its possible members. Every other process counts as a part of the database.
+    pub(super) fn application(&self, environments: &Environments) -> Result<Option<Application>, Mistake> {
+        let plan = self.tested_application.as_ref().map(|tested| self.plan_of(tested, environments));
+        plan.transpose().map_err(|why| Mistake::new(why).below(&["tested_application"]))
+    }
+
+    fn plan_of(
+        &self,
+        tested: &TestedApplication,
+        environments: &Environments,
+    ) -> Result<Application, String> {
+        let mut plan = Application::default();
+        plan.members = tested
+            .members
+            .iter()
+            .map(|name| self.application_node(tested, name))
+            .collect::<Result<_, _>>()?;
+        let others =
+            self.instances().into_iter().enumerate().filter(|(node, _)| !plan.members.contains(node));
+        plan.servers = others.filter_map(|(node, instance)| Some((node, instance.process.port?))).collect();
+        for url in &tested.check {
+            let settings = client_of(url)?.settings(&Default::default()).map_err(String::from)?;
+            plan.checks.push(Check::new(settings.servers[0].host.clone(), Way::Request(settings)));
+        }
+        for line in &tested.test {
+            check_test(line)?;
+            let (name, words) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
+            let node = self.application_node(tested, name)?;
+            let words = ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec();
+            let command = Command { environment: environments[node].clone(), ..Command::new(words) };
+            plan.checks.push(Check::new(name.to_owned(), Way::Command(node, command)));
+        }
+        match plan.checks.is_empty() || plan.members.is_empty() {
+            true => Err("an application needs `members`, and `check` or `test`".to_owned()),
+            false => Ok(plan),
+        }
+    }
+}
+
+/// Lets each start try the checks when the cluster has formed. `client` is the node that sends their requests.
+pub(super) fn add_to(deployment: &mut Deployment, plan: Application, client: usize) {
+    deployment.watches_after_forming = true;
+    deployment.watcher = Some(Box::new(move |world| try_checks(world, plan, client)));
+}
+
+fn try_checks(world: &mut dyn Startup, mut plan: Application, client: usize) -> Result<(), String> {
+    let mut users = BTreeSet::new();
+    for check in &mut plan.checks {
+        let mut trial = Trial::new(world, client, plan.servers.iter().map(|(node, _)| *node).collect());
+        while !trial.is_complete() {
+            if let Err(why) = trial.attempt(world, check, &plan.members)
+                && trial.is_hopeless()
+            {
+                return Err(format!(
+                    "the check of {} does not pass without any fault ({why}). If it needs a command first, such as its \
+                     migrations, add that to `once`",
+                    check.service
+                ));
+            }
+        }
+        if trial.users().is_empty() {
+            return Err(format!(
+                "the check of {} passes, but never reaches the database. Choose one that uses it each time",
+                check.service
+            ));
+        }
+        users.extend(trial.users());
+    }
+    plan.members = users.into_iter().collect();
+    world.set_application(plan);
+    Ok(())
+}
