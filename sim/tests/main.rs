@@ -40,6 +40,7 @@ mod real_clients_simulated;
 mod real_programs;
 mod real_redis;
 mod released;
+mod released_applications;
 mod released_deployments;
 mod scenarios;
 mod search;

@@ -4,27 +4,31 @@
 use crate::user::Folder;
 use serde_json::Value;
 
-const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/32454ee9");
+const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
+
+fn copy_of(sample: &str, test: &str) -> Folder {
+    copy_of_release("32454ee9", sample, test)
+}
 
 /// Returns a copy of a sample, because commands write beside their input.
-fn copy_of(sample: &str, test: &str) -> Folder {
-    let folder = Folder::new(&format!("released-{sample}-{test}"));
+pub(crate) fn copy_of_release(release: &str, sample: &str, test: &str) -> Folder {
+    let folder = Folder::new(&format!("released-{release}-{sample}-{test}"));
     let copied = std::process::Command::new("cp")
         .arg("-R")
-        .arg(format!("{SAMPLES}/{sample}/."))
+        .arg(format!("{SAMPLES}/{release}/{sample}/."))
         .arg(&folder.0)
         .status();
     assert!(copied.expect("every system has cp").success());
     folder
 }
 
-fn stored(folder: &Folder, name: &str) -> Value {
+pub(crate) fn stored(folder: &Folder, name: &str) -> Value {
     serde_json::from_str(&folder.read(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
 /// Asserts that `now` has every value of `released`. Objects may have gained fields.
 #[track_caller]
-fn assert_kept(released: &Value, now: &Value, place: &str) {
+pub(crate) fn assert_kept(released: &Value, now: &Value, place: &str) {
     match released {
         Value::Object(fields) => {
             for (name, value) in fields {
@@ -42,7 +46,7 @@ fn assert_kept(released: &Value, now: &Value, place: &str) {
 }
 
 /// Returns the names of the drills that an import record lists.
-fn drills_of(folder: &Folder, drills: &str) -> Vec<String> {
+pub(crate) fn drills_of(folder: &Folder, drills: &str) -> Vec<String> {
     let record = stored(folder, &format!("{drills}/import.lock"));
     let files = record["generated"].as_object().expect("the record lists its files").keys();
     let names: Vec<String> = files.filter(|name| *name != "deployment.json").cloned().collect();
@@ -83,7 +87,7 @@ fn drills_of_containers_keep_what_their_first_start_found() {
 }
 
 /// Edits a drill as a user would, and updates the folder. The input and the edit are known only from the import record.
-fn update_keeps_an_edit(folder: &Folder, drills: &str, options: &str) {
+pub(crate) fn update_keeps_an_edit(folder: &Folder, drills: &str, options: &str) {
     let name = format!("{drills}/process-killed.json");
     let mut drill = stored(folder, &name);
     drill["story"] = "My own words.".into();

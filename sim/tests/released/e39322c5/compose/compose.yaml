@@ -1,0 +1,17 @@
+# Redis with a container that copies its snapshot every 30 s. BACKUP replaces the command that does so.
+x-firedrill:
+  drills:
+    restore:
+      every: 30s
+      before_start: [db cp /backups/dump.rdb /data]
+services:
+  db:
+    image: redis:7
+    command: redis-server --protected-mode no
+    volumes: ["data:/data", "backups:/backups:ro"]
+  backup:
+    image: redis:7
+    command: [sh, -c, "while sleep 30; do ${BACKUP:-redis-cli -h db --rdb /backups/dump.rdb}; done"]
+    volumes: ["backups:/backups"]
+    x-firedrill: {role: service}
+volumes: {data: {}, backups: {}}
