@@ -3,6 +3,7 @@
 
 RELEASED and CURRENT are folders with the JSON documentation of each crate, private and hidden items included. Unlike
 cargo-semver-checks, this follows re-exports and aliases into the other crates of the folder, and compares types.
+With --documented, the items that the release has hidden from its documentation may change.
 Rustdoc leaves out an `impl` of an outside trait that names its type by an alias, so write the type's own name there.
 """
 
@@ -35,7 +36,7 @@ class Item:
 class Release:
     """The crates of one release, in which numbers can be followed from one crate to another."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, with_hidden: bool = True) -> None:
         self.crates: dict[str, Json] = {path.stem: json.loads(path.read_text()) for path in sorted(folder.glob("*.json"))}
         if not self.crates:
             sys.exit(f"{folder} has no JSON documentation")
@@ -45,10 +46,18 @@ class Release:
             for number, entry in crate["paths"].items()
             if entry["crate_id"] == 0
         }
+        self.with_hidden = True
+        self.all_paths = self.find_paths()
+        if not with_hidden:
+            self.with_hidden = False
+            self.find_paths()
+
+    def find_paths(self) -> dict[tuple[str, str], Item]:
         self.paths: dict[tuple[str, str], Item] = {}
         for name, crate in self.crates.items():
             self.paths[name, "type"] = root = Item(name, str(crate["root"]))
             self.walk(root, name, {root})
+        return self.paths
 
     def find(self, crate: str, number: object) -> Item:
         entry = self.crates[crate]["paths"].get(str(number))
@@ -74,7 +83,10 @@ class Release:
         return [Item(parent.crate, str(number)) for number in numbers if str(number) in index]
 
     def is_public(self, item: Item) -> bool:
-        return self.json(item)["visibility"] in ("public", "default")
+        return self.json(item)["visibility"] in ("public", "default") and self.is_promised(item)
+
+    def is_promised(self, item: Item) -> bool:
+        return self.with_hidden or "doc(hidden)" not in str(self.json(item).get("attrs"))
 
     def exports(self, module: Item, seen: set[Item]) -> dict[tuple[str, str], Item]:
         """The public items of a module or the variants of an enum, by name and namespace. An item hides one that a glob brings."""
@@ -94,6 +106,8 @@ class Release:
                 # Which of the two fields has the crate's own name depends on the compiler.
                 own = [it for it in self.inner(item).values() if it in self.crates]
                 item = Item(own[0], str(self.crates[own[0]]["root"])) if own else item
+            if not self.is_promised(item):
+                continue
             kind = self.kind(item)
             named[name, "value" if kind in VALUES else "macro" if kind in MACROS else "type"] = item
         return globbed | named
@@ -132,13 +146,13 @@ def arguments_of(path: Json) -> list[Json]:
 class Description:
     """States the facts of a release without its numbers and its files, so that a moved item has the same facts."""
 
-    def __init__(self, release: Release, public_name: Callable[[Item], str | None]) -> None:
-        self.release, self.public_name = release, public_name
+    def __init__(self, release: Release, public_name: Callable[[Item], str | None], hidden_names: dict[Item, str]) -> None:
+        self.release, self.public_name, self.hidden_names = release, public_name, hidden_names
         self.has_private_part = False
         self.inherent: dict[Item, list[Item]] = {}
         self.with_default: set[Item] = set()
         self.trait_impls: Facts = {}
-        for impl in release.impls():
+        for impl in filter(release.is_promised, release.impls()):
             self.add_impl(impl)
 
     def plain(self, crate: str, value: Any, bound: Json) -> Any:
@@ -179,7 +193,7 @@ class Description:
     def name(self, item: Item) -> str:
         name = self.public_name(item) if item.crate else item.id.split()[1]
         self.has_private_part |= name is None
-        return name or str(self.release.json(item)["name"])
+        return name or self.hidden_names.get(item) or str(self.release.json(item)["name"])
 
     def add_impl(self, impl: Item) -> None:
         release, inner = self.release, self.release.inner(impl)
@@ -211,7 +225,7 @@ class Description:
         if kind in ("struct", "union"):
             facts |= self.fields(item, "")
         elif kind == "enum":
-            for variant in self.release.members(item, inner["variants"]):
+            for variant in filter(self.release.is_promised, self.release.members(item, inner["variants"])):
                 facts |= self.fields(variant, f" of the variant {self.release.json(variant)['name']}")
         elif kind == "trait":
             facts |= self.trait(item)
@@ -244,7 +258,7 @@ class Description:
             facts["its use with `dyn`"] = True
         for member in self.release.members(item, inner["items"]):
             name, parts = self.release.json(member)["name"], self.release.inner(member)
-            facts |= self.signature(member, f"`{name}`", {})
+            facts |= self.signature(member, f"`{name}`", {}) if self.release.is_promised(member) else {}
             if not parts.get("has_body") and not parts.get("value"):
                 required.append(name)
         return facts | {"the set of required items": frozenset(required)}
@@ -291,17 +305,18 @@ def breaks(released: Release, current: Release) -> list[str]:
             found.append(f"{path} is missing")
         elif (first := successors.setdefault(item, (path, now)))[1] != now and released.kind(item) in ("struct", "enum", "union", "trait"):
             found.append(f"{path} is no longer the same as {first[0]}")
-    before = Description(released, lambda item: names[successors[item][1]] if item in successors else None)
-    after = Description(current, names.get)
+    hidden_names = {item: names[current.paths[key]] for key, item in released.all_paths.items() if key in current.paths}
+    before = Description(released, lambda item: names[successors[item][1]] if item in successors else None, hidden_names)
+    after = Description(current, names.get, {})
     for item, now in {(item, current.paths[key]): None for key, item in released.paths.items() if key in current.paths}:
         found += [f"{successors[item][0]}: {line}{current.place(now)}" for line in differences(before.facts(item), after.facts(now))]
     return sorted({*found, *differences(before.trait_impls, after.trait_impls)})
 
 
 def main() -> int:
-    if len(sys.argv) != 3:
-        sys.exit(f"usage: {sys.argv[0]} RELEASED CURRENT")
-    released, current = Release(Path(sys.argv[1])), Release(Path(sys.argv[2]))
+    if len(sys.argv) < 3 or sys.argv[3:] not in ([], ["--documented"]):
+        sys.exit(f"usage: {sys.argv[0]} RELEASED CURRENT [--documented]")
+    released, current = Release(Path(sys.argv[1]), with_hidden=not sys.argv[3:]), Release(Path(sys.argv[2]))
     found = breaks(released, current)
     print(*found, f"{len(found)} breaks in {len(released.paths)} paths of {len(released.crates)} crates", sep="\n")
     return 1 if found else 0

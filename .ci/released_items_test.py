@@ -71,7 +71,7 @@ COMPATIBLE = [
 ]
 
 
-def documented(crates: dict[str, str]) -> Release:
+def documented(crates: dict[str, str], with_hidden: bool = True) -> Release:
     """Each crate may use those before it."""
     with tempfile.TemporaryDirectory() as folder:
         options = ["--edition", "2024", "--crate-type", "lib", "--cap-lints", "allow", "-L", "."]
@@ -82,7 +82,7 @@ def documented(crates: dict[str, str]) -> Release:
             for command in [["rustdoc", *json]] + [["rustc", "--emit", "metadata"]] * is_used:
                 subprocess.run([*command, *options, f"{name}.rs"], cwd=folder, env=os.environ | {"RUSTC_BOOTSTRAP": "1"}, check=True)
             options += ["--extern", f"{name}=lib{name}.rmeta"]
-        return Release(Path(folder))
+        return Release(Path(folder), with_hidden)
 
 
 class MovedItems(unittest.TestCase):
@@ -105,6 +105,25 @@ class MovedItems(unittest.TestCase):
 
     def test_a_forgotten_export_is_named(self) -> None:
         self.assertEqual(self.breaks_after("", "", "pub mod items { pub use lower::*; }"), ["upper::shout is missing"])
+
+
+class HiddenItems(unittest.TestCase):
+    TEXT = """
+    #[doc(hidden)] pub mod inner { #[derive(Clone)] pub struct Part(pub u8); }
+    mod private { #[doc(hidden)] pub fn shared(_: u8) {} }
+    pub use private::shared;
+    pub struct Open { #[doc(hidden)] pub secret: u8, pub part: inner::Part, pub count: u32 }
+    impl Open { #[doc(hidden)] pub fn peek(&self) -> u8 { 0 } }
+    """
+
+    def test_only_a_release_that_froze_them_keeps_them(self) -> None:
+        changed = documented({"one": self.TEXT.replace("u8", "u16").replace("Clone", "Debug")})
+        self.assertEqual(len(breaks(documented({"one": self.TEXT}), changed)), 5)
+        self.assertEqual(breaks(documented({"one": self.TEXT}, with_hidden=False), changed), [])
+
+    def test_a_documented_item_beside_them_stays_frozen(self) -> None:
+        found = breaks(documented({"one": self.TEXT}, with_hidden=False), documented({"one": self.TEXT.replace("u32", "u64")}))
+        self.assertIn("the field count has changed", "".join(found))
 
 
 if __name__ == "__main__":
