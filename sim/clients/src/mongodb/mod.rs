@@ -37,6 +37,17 @@ fn failure(error: &Value) -> Failure {
     cause.because(format!("{} ({})", error["errmsg"].as_str().unwrap_or_default(), error["code"]))
 }
 
+/// Returns the password that SCRAM gets. MongoDB's specification "Authentication" demands a digest for SCRAM-SHA-1, and SASLprep
+/// without a fallback for SCRAM-SHA-256. The user's name is never normalised.
+fn prepared(user: &str, password: &str, is_sha1: bool) -> Result<String> {
+    if is_sha1 {
+        return Ok(scram::md5_in_hex(format!("{user}:mongo:{password}").as_bytes()));
+    }
+    // The library's error would quote a character of the password.
+    let refusal = |_| Cause::Denied.because("the password has characters that SCRAM-SHA-256 forbids");
+    stringprep::saslprep(password).map(String::from).map_err(refusal)
+}
+
 impl Session {
     pub(crate) async fn open(
         io: &Io,
@@ -89,6 +100,7 @@ impl Session {
         let asked = json!({ "saslSupportedMechs": format!("{source}.{user}") });
         let offered = self.call("admin", ("isMaster", 1.into()), asked).await?["saslSupportedMechs"].take();
         let is_old = offered == json!(["SCRAM-SHA-1"]);
+        let password = prepared(user, password, is_old)?;
         let first =
             format!("n={},r={}", user.replace('=', "=3D").replace(',', "=2C"), BASE64.encode(&nonce[..24]));
         let start = json!({
@@ -98,11 +110,8 @@ impl Session {
         let mut reply = self.call(source, ("saslStart", 1.into()), start).await?;
         let challenge = reply["payload"].as_str().unwrap_or_default();
         let response = match is_old {
-            true => {
-                let digest = scram::md5_in_hex(format!("{user}:mongo:{password}").as_bytes());
-                scram::response::<sha1::Sha1>(&digest, &first, challenge)
-            }
-            false => scram::response::<sha2::Sha256>(password, &first, challenge),
+            true => scram::response::<sha1::Sha1>(&password, &first, challenge),
+            false => scram::response::<sha2::Sha256>(&password, &first, challenge),
         };
         // The server ends the exchange only after a further, empty message.
         for payload in [response.ok_or_else(garbled)?.0, String::new()] {
@@ -163,5 +172,17 @@ impl Session {
             [("ismaster", Role::Primary), ("secondary", Role::Replica), ("arbiterOnly", Role::Arbiter)];
         let role = roles.into_iter().find(|(field, _)| hello[field] == true);
         Ok(Reply::Role(role.map_or(Role::Candidate, |(_, role)| role), hello["electionId"].as_u64()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_scram_sha_256_normalises_the_password() {
+        assert_eq!(prepared("user", "\u{2168}", false).unwrap(), "IX");
+        assert_eq!(prepared("user", "\u{7}", false).unwrap_err().cause, Cause::Denied);
+        assert_ne!(prepared("user", "\u{2168}", true), prepared("user", "IX", true));
     }
 }

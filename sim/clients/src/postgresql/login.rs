@@ -6,6 +6,8 @@ use crate::sql::{Answer, Kind};
 use crate::{Login, scram};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use sha2::Sha256;
+use std::borrow::Cow;
+use stringprep::tables;
 
 const VERSION: [u8; 4] = [0, 3, 0, 0];
 const SCRAM: &str = "SCRAM-SHA-256";
@@ -50,8 +52,8 @@ pub(super) async fn log_in(
                 [SCRAM.as_bytes(), b"\0", &length, b"n,,", first.as_bytes()].concat()
             }
             11 => {
-                let (last, expected) =
-                    scram::response::<Sha256>(password, &first, &text(&data)).ok_or_else(garbled)?;
+                let (last, expected) = scram::response::<Sha256>(&prepared(password), &first, &text(&data))
+                    .ok_or_else(garbled)?;
                 signature = Some(expected);
                 last.into_bytes()
             }
@@ -61,6 +63,18 @@ pub(super) async fn log_in(
         };
         has_sent_password = true;
         session.send(Some(b'p'), &response);
+    }
+}
+
+/// Normalises a password as `pg_saslprep` does. The server and libpq use it unchanged if SASLprep refuses it or leaves nothing of it.
+fn prepared(password: &str) -> Cow<'_, str> {
+    // PostgreSQL looks for prohibited characters before the normalisation, which can replace these with allowed ones.
+    let is_prohibited = |letter| {
+        tables::unassigned_code_point(letter) || tables::change_display_properties_or_deprecated(letter)
+    };
+    match stringprep::saslprep(password) {
+        Ok(normal) if !normal.is_empty() && !password.contains(is_prohibited) => normal,
+        _ => password.into(),
     }
 }
 
@@ -79,4 +93,20 @@ fn unsupported(method: u32) -> Failure {
 fn md5_response(user: &str, password: &str, salt: &[u8]) -> String {
     let hex = |parts: [&[u8]; 2]| scram::md5_in_hex(&parts.concat());
     format!("md5{}", hex([hex([password.as_bytes(), user.as_bytes()]).as_bytes(), salt]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_is_normalised_unless_saslprep_refuses_it() {
+        assert_eq!(
+            ["I\u{ad}X", "\u{2168}", "5\u{b5}m", "a\u{a0}b"].map(prepared),
+            ["IX", "IX", "5\u{3bc}m", "a b"]
+        );
+        for refused in ["\u{b5}\u{7}", "\u{627}\u{b9}", "\u{ad}", "a\u{340}", "\u{1f130}"] {
+            assert_eq!(prepared(refused), refused);
+        }
+    }
 }

@@ -38,6 +38,15 @@ fn scram_gives_the_example_of_rfc_7677() {
 }
 
 #[test]
+fn scram_gives_the_example_of_rfc_5802() {
+    let challenge = "r=fyko+d2lbbFgONRv9qkxdawL3rfcNHYJY1ZVvWVs7j,s=QSXCR+Q6sek8bf92,i=4096";
+    let (last, signature) =
+        scram::response::<sha1::Sha1>("pencil", "n=user,r=fyko+d2lbbFgONRv9qkxdawL", challenge).unwrap();
+    assert!(last.ends_with(",p=v0X8v3Bz2T0CJGbJQyF0X+HI4Ts="));
+    assert_eq!(signature, "v=rmF9pqV8S7suAoZWja4dJRkFsKQ=");
+}
+
+#[test]
 fn rsa_gives_a_text_that_openssl_has_decrypted() {
     let key = PublicKey::from_pem(KEY).unwrap();
     let expected = "bJzXD+dZ8cHwNCUxU9aX76tpRB8voZLZCq0AQNON/LYsOxYoeJuhsGLKH5dA2z/QeR35Q7o9/hBVvt872X++RA==";
