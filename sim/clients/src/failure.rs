@@ -13,7 +13,7 @@ pub struct Failure {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// The server has not answered, or has answered with an error.
+    /// The connection has ended, or the server has answered with an error.
     Outage,
     /// The server is known to serve no client: its port is closed, or it is starting or stopping.
     Down,
@@ -26,6 +26,30 @@ pub enum Cause {
     /// The login has expired, and the operation can be repeated after a new one.
     Expired,
     Redirected(Box<Redirect>),
+    /// The server has not answered in time.
+    #[doc(hidden)]
+    Timeout,
+    /// The client and the server have not agreed on TLS. Another password would not help.
+    #[doc(hidden)]
+    Tls(TlsProblem),
+}
+
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TlsProblem {
+    /// This build lacks the feature `tls`.
+    NotBuilt,
+    /// The server does not speak TLS.
+    NotOffered,
+    /// The server speaks only TLS.
+    Demanded,
+    /// The server's certificate comes from no authority that the client trusts.
+    UnknownAuthority,
+    /// The server's certificate cannot be read, or is not valid at this time.
+    InvalidCertificate,
+    /// One side has refused the other for any other reason.
+    Refused,
 }
 
 /// A server's advice to repeat an operation elsewhere.
@@ -39,6 +63,18 @@ pub struct Redirect {
 }
 
 impl Cause {
+    /// Whether the client's settings are probably wrong, including those of TLS.
+    #[doc(hidden)]
+    pub fn is_denial(&self) -> bool {
+        matches!(self, Cause::Denied | Cause::Tls(_)) && !self.is_mistake()
+    }
+
+    /// Whether trying again is useless.
+    #[doc(hidden)]
+    pub fn is_mistake(&self) -> bool {
+        matches!(self, Cause::Mistake | Cause::Tls(TlsProblem::NotBuilt))
+    }
+
     pub(crate) fn because(self, reason: impl Into<String>) -> Failure {
         Failure { cause: self, reason: reason.into() }
     }
@@ -61,7 +97,7 @@ impl Failure {
 
     /// Joins the failures of several servers. A denial takes precedence, because the user has to act on it.
     pub(crate) fn of_all(mut failures: Vec<Failure>) -> Failure {
-        failures.sort_by_key(|failure| (failure.cause != Cause::Denied, failure.reason.clone()));
+        failures.sort_by_key(|failure| (!failure.cause.is_denial(), failure.reason.clone()));
         let reasons: Vec<&str> = failures.iter().map(|failure| failure.reason.as_str()).collect();
         match failures.first() {
             Some(first) => first.cause.clone().because(reasons.join("; ")),

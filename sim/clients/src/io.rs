@@ -1,6 +1,6 @@
 //! Connects the protocols' async code with the driver, through buffers that both can reach.
 
-use crate::failure::{Cause, Failure, Result, text};
+use crate::failure::{Cause, Failure, Result, TlsProblem, text};
 use crate::tls::Channel;
 use crate::{Address, Login};
 use sha2::{Digest, Sha256};
@@ -60,7 +60,7 @@ struct Stream {
     end: Option<ErrorKind>,
     channel: Option<Channel>,
     /// The reason why TLS has ended the connection.
-    refusal: Option<String>,
+    refusal: Option<Failure>,
 }
 
 #[derive(Clone)]
@@ -79,7 +79,7 @@ impl Io {
             (Event::Connected, _) => stream.is_connected = true,
             (Event::Received(bytes), None) => stream.input.extend_from_slice(bytes),
             (Event::Received(bytes), Some(channel)) => {
-                if let Err(why) = channel.decrypt(bytes, &mut stream.input) {
+                if let Err(why) = channel.receive(bytes, &mut stream.input) {
                     stream.refusal.get_or_insert(why);
                     stream.end.get_or_insert(ErrorKind::InvalidData);
                 }
@@ -160,10 +160,10 @@ impl Connection {
             match (attempt(stream), stream.end) {
                 (Some(found), _) => Poll::Ready(Ok(found)),
                 (None, Some(why)) => Poll::Ready(Err(match &stream.refusal {
-                    Some(refusal) => Cause::Denied.because(refusal),
+                    Some(refusal) => refusal.clone(),
                     None => ended(why),
                 })),
-                (None, None) if is_late => Poll::Ready(Err(Cause::Outage.because("no answer in time"))),
+                (None, None) if is_late => Poll::Ready(Err(Cause::Timeout.because("no answer in time"))),
                 (None, None) => Poll::Pending,
             }
         })
@@ -174,7 +174,8 @@ impl Connection {
     pub(crate) async fn secure(&self, to: &Address, login: &Login) -> Result<()> {
         let Some(tls) = &login.tls else { return Ok(()) };
         let now = self.io.0.borrow().date + self.io.0.borrow().now;
-        let channel = Channel::new(tls, &to.host, now).map_err(|why| Cause::Mistake.because(why))?;
+        let cause = if cfg!(feature = "tls") { Cause::Mistake } else { Cause::Tls(TlsProblem::NotBuilt) };
+        let channel = Channel::new(tls, &to.host, now).map_err(|why| cause.because(why))?;
         self.io.0.borrow_mut().streams.entry(self.id).or_default().channel = Some(channel);
         self.send(Vec::new());
         self.wait(|stream| stream.channel.as_ref().is_some_and(Channel::is_ready).then_some(())).await

@@ -35,6 +35,8 @@ mod zookeeper;
 mod tests;
 
 pub use client::Client;
+#[doc(hidden)]
+pub use failure::TlsProblem;
 pub use failure::{Cause, Failure};
 pub use io::{ConnectionId, Effect, Event};
 pub use operation::{Action, Operation, Reply, Request, Role};

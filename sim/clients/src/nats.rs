@@ -1,6 +1,6 @@
 //! Speaks the protocol of NATS. All keys are subjects of one stream of JetStream, whose leader counts as the primary.
 
-use crate::failure::{Cause, Failure, Result, text};
+use crate::failure::{Cause, Failure, Result, TlsProblem, text};
 use crate::io::{Connection, Io};
 use crate::{Action, Address, Operation, Reply, Role, Settings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
@@ -47,7 +47,7 @@ impl Session {
             .and_then(|it| serde_json::from_str(it).ok())
             .ok_or_else(garbled)?;
         if info["tls_required"] == true && login.tls.is_none() {
-            return Err(Cause::Denied.because("the server demands TLS"));
+            return Err(Cause::Tls(TlsProblem::Demanded).because("the server demands TLS"));
         }
         connection.secure(to, login).await?;
         let mut options = json!({ "verbose": false, "headers": true, "no_responders": true });
@@ -105,7 +105,11 @@ impl Session {
         let reply = self.request(&format!("$JS.API.STREAM.INFO.{STREAM}"), "").await;
         self.connection.restore_wait(limit);
         match reply {
-            Err(failure) if failure.cause == Cause::Outage && self.connection.is_open() => Ok(Value::Null),
+            Err(failure)
+                if matches!(failure.cause, Cause::Outage | Cause::Timeout) && self.connection.is_open() =>
+            {
+                Ok(Value::Null)
+            }
             reply => Ok(reply?.unwrap_or_default()),
         }
     }

@@ -124,7 +124,9 @@ impl Router {
         // A server that has lost power since the last read resets the old session, which says nothing about its copy.
         let is_stale = is_kept && purpose == Purpose::Inspection && !session.is_usable();
         let answer = answer.map_err(|failure| match failure.cause {
-            Cause::Outage if is_stale && !operation.action.is_write() && self.io.check_deadline().is_ok() => {
+            Cause::Outage | Cause::Timeout
+                if is_stale && !operation.action.is_write() && self.io.check_deadline().is_ok() =>
+            {
                 Failure { cause: Cause::Expired, ..failure }
             }
             _ => failure,

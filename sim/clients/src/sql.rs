@@ -22,6 +22,7 @@ pub(crate) struct Refusal {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     NoTable,
+    NoDatabase,
     /// The row, the table or the database exists already.
     Duplicate,
     Conflict,
@@ -37,7 +38,7 @@ impl From<Refusal> for Failure {
     fn from(Refusal { kind, message }: Refusal) -> Failure {
         let cause = match kind {
             Kind::Conflict | Kind::Duplicate => Cause::Conflict,
-            Kind::Denied => Cause::Denied,
+            Kind::Denied | Kind::NoDatabase => Cause::Denied,
             Kind::Down => Cause::Down,
             Kind::NoTable | Kind::Unavailable | Kind::Other => Cause::Outage,
         };

@@ -37,6 +37,10 @@ fn failure(error: &Value) -> Failure {
     cause.because(format!("{} ({})", error["errmsg"].as_str().unwrap_or_default(), error["code"]))
 }
 
+fn checked(reply: Value) -> Result<Value> {
+    if reply["ok"] == 1 { Ok(reply) } else { Err(failure(&reply)) }
+}
+
 /// Returns the password that SCRAM gets. MongoDB's specification "Authentication" demands a digest for SCRAM-SHA-1, and SASLprep
 /// without a fallback for SCRAM-SHA-256. The user's name is never normalised.
 fn prepared(user: &str, password: &str, is_sha1: bool) -> Result<String> {
@@ -64,19 +68,29 @@ impl Session {
         }
         if !login.password.is_empty() {
             match session.log_in("admin", login, io.nonce()).await {
-                Err(it) if it.cause == Cause::Denied => session.log_in(database, login, io.nonce()).await?,
+                Err(it) if it.cause.is_denial() => session.log_in(database, login, io.nonce()).await?,
                 other => other?,
             }
         } else if purpose == Purpose::Inspection {
             // The query for the role needs no login, so it would not show that one is missing.
-            let denial = session.find("firedrill-ready").await.err().filter(|it| it.cause == Cause::Denied);
+            let denial = session.find("firedrill-ready").await.err().filter(|it| it.cause.is_denial());
             denial.map_or(Ok(()), Err)?;
         }
         Ok(session)
     }
 
     /// Runs the command with this name and value, whose other fields are in `options`.
-    async fn call(&self, database: &str, (name, value): (&str, Value), mut options: Value) -> Result<Value> {
+    async fn call(&self, database: &str, command: (&str, Value), options: Value) -> Result<Value> {
+        checked(self.exchange(database, command, options).await?)
+    }
+
+    /// As `call`, but also returns a reply that reports an error.
+    async fn exchange(
+        &self,
+        database: &str,
+        (name, value): (&str, Value),
+        mut options: Value,
+    ) -> Result<Value> {
         options["$db"] = database.into();
         let options = options.as_object().into_iter().flatten().map(|(name, value)| (&**name, value));
         let body = bson::document([(name, &value)].into_iter().chain(options));
@@ -86,8 +100,7 @@ impl Session {
         let length = self.connection.read_exact(4).await?.first_chunk().map(|it| u32::from_le_bytes(*it));
         let length = length.map(|it| it as usize).filter(|it| (26..=MESSAGE_MAX).contains(it));
         let message = self.connection.read_exact(length.ok_or_else(garbled)? - 4).await?;
-        let reply = bson::parse(&message[17..]).ok_or_else(garbled)?;
-        if reply["ok"] == 1 { Ok(reply) } else { Err(failure(&reply)) }
+        bson::parse(&message[17..]).ok_or_else(garbled)
     }
 
     /// Every release knows the older name of `hello`.
@@ -150,13 +163,14 @@ impl Session {
             }
             Action::Remove => json!({ "q": { "_id": key }, "u": { "$unset": { "v": "" } } }),
         };
-        let reply =
-            self.call(&self.database, ("update", COLLECTION.into()), json!({ "updates": [update] })).await;
+        let reply = self
+            .exchange(&self.database, ("update", COLLECTION.into()), json!({ "updates": [update] }))
+            .await?;
         // After any other error, a primary that steps down may have applied the write.
-        if reply.as_ref().is_err_and(|failure| failure.reason.ends_with(&format!("({UNAUTHORIZED})"))) {
+        if reply["code"] == UNAUTHORIZED {
             self.connection.rule_out_effect();
         }
-        let reply = reply?;
+        let reply = checked(reply)?;
         match (&reply["writeErrors"][0], &reply["writeConcernError"]) {
             (Value::Null, Value::Null) => Ok(action.written(reply["n"] != 0)),
             (error, _) if error["code"] == DUPLICATE_KEY && matches!(action, Action::Cas { .. }) => {

@@ -2,7 +2,7 @@
 
 pub(crate) mod login;
 
-use crate::failure::{Cause, Failure, Result, text};
+use crate::failure::{Cause, Failure, Result, TlsProblem, text};
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
 use crate::sql::{Answer, Database, Kind, Refusal, Rows};
@@ -32,7 +32,7 @@ async fn connect(io: &Io, to: &Address, login: &Login) -> Result<Connection> {
     if login.tls.is_some() {
         connection.send(SSL_REQUEST.to_vec());
         if connection.read_exact(1).await? != b"S" {
-            return Err(Cause::Denied.because("the server offers no TLS"));
+            return Err(Cause::Tls(TlsProblem::NotOffered).because("the server offers no TLS"));
         }
     }
     connection.secure(to, login).await.map(|()| connection)
@@ -53,7 +53,7 @@ impl Session {
             Ok(login::log_in(&mut session, &settings.login, database, io.nonce()).await?.map(|_| session))
         };
         match open(database).await? {
-            Err(refusal) if refusal.message.ends_with("(3D000)") && purpose == Purpose::Work => {
+            Err(refusal) if refusal.kind == Kind::NoDatabase && purpose == Purpose::Work => {
                 let create = format!("create database \"{}\"", database.replace('"', "\"\""));
                 match open(DEFAULT_DATABASE).await?.map_err(|_| refusal)?.query(&create).await? {
                     Err(refusal) if refusal.kind != Kind::Duplicate => Err(refusal.into()),
@@ -169,6 +169,7 @@ fn refusal(body: &[u8]) -> Refusal {
     let code = field(body, b'C');
     let kind = match code.as_str() {
         "42P01" => Kind::NoTable,
+        "3D000" => Kind::NoDatabase,
         "23505" | "42P04" | "42P07" | "42710" => Kind::Duplicate,
         "40001" | "40P01" => Kind::Conflict,
         "25006" => Kind::Unavailable,

@@ -2,7 +2,7 @@
 
 use super::script::{End, Step, accept, answer, end};
 use super::{operation, settings};
-use crate::{Action, Cause, Protocol, Reply, Request};
+use crate::{Action, Protocol, Reply, Request};
 
 fn append() -> Request {
     Request::Perform(operation(Action::Append("7".to_owned())))
@@ -36,7 +36,7 @@ fn rabbitmq_must_confirm_a_message_that_it_has_routed() {
 #[test]
 fn nats_says_when_it_demands_tls_or_refuses_a_login() {
     let denial = |steps: &[Step]| match end(&settings(Protocol::Nats, &["a:1"]), append(), steps) {
-        End::Failed(failure) if failure.cause == Cause::Denied => failure.reason,
+        End::Failed(failure) if failure.cause.is_denial() => failure.reason,
         other => panic!("{other:?}"),
     };
     let greeting = |info: &str| Step::Accept("a:1", format!("INFO {info}\r\n").into_bytes());

@@ -2,10 +2,11 @@
 
 use super::crypto::{Clock, Key, provider};
 use super::{Certificate, PrivateKey, Tls};
+use crate::{Cause, Failure, TlsProblem};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, Error, SignatureScheme};
+use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, Error, OtherError, SignatureScheme};
 use std::io::{Read, Write};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -64,18 +65,69 @@ impl Channel {
     ///
     /// # Errors
     /// One side has refused the other, or the server does not speak TLS.
-    pub fn decrypt(&mut self, mut bytes: &[u8], plain: &mut Vec<u8>) -> Result<(), String> {
-        while !bytes.is_empty() && self.0.read_tls(&mut bytes).map_err(|why| why.to_string())? > 0 {
-            self.0.process_new_packets().map_err(|error| match error {
-                Error::General(why) => why,
-                Error::AlertReceived(alert) => format!("the server refuses the TLS handshake ({alert:?})"),
-                Error::InvalidMessage(_) => "the reply is not in TLS".to_owned(),
-                other => format!("TLS has failed: {other}"),
-            })?;
+    pub fn decrypt(&mut self, bytes: &[u8], plain: &mut Vec<u8>) -> Result<(), String> {
+        self.receive(bytes, plain).map_err(|failure| failure.reason)
+    }
+
+    /// As [`Channel::decrypt`], with the cause of an error.
+    pub(crate) fn receive(&mut self, mut bytes: &[u8], plain: &mut Vec<u8>) -> Result<(), Failure> {
+        let unreadable = |why: std::io::Error| Cause::Denied.because(why.to_string());
+        while !bytes.is_empty() && self.0.read_tls(&mut bytes).map_err(unreadable)? > 0 {
+            self.0.process_new_packets().map_err(failure)?;
             // The error only says that more may come.
             _ = self.0.reader().read_to_end(plain);
         }
         Ok(())
+    }
+}
+
+fn failure(error: Error) -> Failure {
+    if let Error::Other(OtherError(inner)) = &error
+        && let Some(objection) = inner.downcast_ref::<Objection>()
+    {
+        let problem = match objection {
+            Objection::UnknownAuthority => TlsProblem::UnknownAuthority,
+            _ => TlsProblem::InvalidCertificate,
+        };
+        return Cause::Tls(problem).because(objection.to_string());
+    }
+    let refused = Cause::Tls(TlsProblem::Refused);
+    match error {
+        Error::General(why) => refused.because(why),
+        Error::AlertReceived(alert) => {
+            refused.because(format!("the server refuses the TLS handshake ({alert:?})"))
+        }
+        Error::InvalidMessage(_) => Cause::Tls(TlsProblem::NotOffered).because("the reply is not in TLS"),
+        other => refused.because(format!("TLS has failed: {other}")),
+    }
+}
+
+/// The reason for which the client refuses a server's certificate.
+#[derive(Debug)]
+enum Objection {
+    Unreadable,
+    NotYetValid,
+    Expired,
+    UnknownAuthority,
+}
+
+impl std::fmt::Display for Objection {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let why = match self {
+            Objection::Unreadable => "cannot be read",
+            Objection::NotYetValid => "is not yet valid",
+            Objection::Expired => "has expired",
+            Objection::UnknownAuthority => "comes from no authority that the client trusts",
+        };
+        write!(f, "its TLS certificate {why}")
+    }
+}
+
+impl std::error::Error for Objection {}
+
+impl From<Objection> for Error {
+    fn from(objection: Objection) -> Error {
+        Error::Other(OtherError(Arc::new(objection)))
     }
 }
 
@@ -101,14 +153,14 @@ fn has_signed(issuer: &Certificate, issued: &Certificate) -> bool {
 
 impl Verifier {
     /// Follows the issuers from the server's certificate, which is the first one shown, to an authority.
-    fn check(&self, shown: &[Certificate], now: Duration) -> Result<(), &'static str> {
+    fn check(&self, shown: &[Certificate], now: Duration) -> Result<(), Objection> {
         let authorities = &self.0.authorities;
-        let mut current = shown.first().ok_or("cannot be read")?;
+        let mut current = shown.first().ok_or(Objection::Unreadable)?;
         for _ in 0..CHAIN_MAX {
             if now < current.not_before {
-                return Err("is not yet valid");
+                return Err(Objection::NotYetValid);
             } else if now > current.not_after {
-                return Err("has expired");
+                return Err(Objection::Expired);
             } else if authorities.is_empty() || authorities.contains(current) {
                 return Ok(());
             }
@@ -116,7 +168,7 @@ impl Verifier {
             let Some(issuer) = issuer else { break };
             current = issuer;
         }
-        Err("comes from no authority that the client trusts")
+        Err(Objection::UnknownAuthority)
     }
 }
 
@@ -132,7 +184,7 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         let shown = Vec::from_iter([own].into_iter().chain(issuers).map_while(|it| Certificate::parse(it)));
         match self.check(&shown, Duration::from_secs(now.as_secs())) {
-            Err(why) if !self.0.is_unchecked => Err(Error::General(format!("its TLS certificate {why}"))),
+            Err(why) if !self.0.is_unchecked => Err(why.into()),
             _ => Ok(ServerCertVerified::assertion()),
         }
     }
@@ -159,5 +211,27 @@ impl ServerCertVerifier for Verifier {
         let mut schemes = provider().signature_verification_algorithms.supported_schemes();
         schemes.push(SignatureScheme::ECDSA_NISTP521_SHA512);
         schemes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_objection_keeps_its_kind_inside_an_error_of_rustls() {
+        let expired = Cause::Tls(TlsProblem::InvalidCertificate).because("its TLS certificate has expired");
+        assert_eq!(failure(Objection::Expired.into()), expired);
+        assert_eq!(
+            failure(Objection::UnknownAuthority.into()).cause,
+            Cause::Tls(TlsProblem::UnknownAuthority)
+        );
+    }
+
+    #[test]
+    fn a_plain_reply_shows_that_the_server_offers_no_tls() {
+        let mut channel = Channel::new(&Tls::default(), "a", Duration::ZERO).unwrap();
+        let failure = channel.receive(b"-ERR unknown command", &mut Vec::new()).unwrap_err();
+        assert_eq!(failure.cause, Cause::Tls(TlsProblem::NotOffered));
     }
 }

@@ -1,6 +1,7 @@
 //! Takes the place of `channel.rs` in a build without the feature `tls`.
 
 use super::{PrivateKey, Tls};
+use crate::Failure;
 use std::time::Duration;
 
 pub enum Channel {}
@@ -15,6 +16,10 @@ impl Channel {
     }
 
     pub fn encrypt(&mut self, _: &[u8]) -> Vec<u8> {
+        match *self {}
+    }
+
+    pub(crate) fn receive(&mut self, _: &[u8], _: &mut Vec<u8>) -> Result<(), Failure> {
         match *self {}
     }
 

@@ -5,7 +5,7 @@ use crate::Values;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, Task, owner};
 use firedrill_checkers::record::NodeClass;
-use firedrill_clients::{Action, Address, Cause, Failure, Operation, Reply, Request, Settings};
+use firedrill_clients::{Action, Address, Failure, Operation, Reply, Request, Settings};
 use firedrill_contract::{self as contract, Key, Op, Outcome};
 use std::collections::BTreeMap;
 
@@ -130,14 +130,14 @@ impl BinaryWorld {
                 let shown = text.chars().take(200).collect::<String>();
                 return self.fail(node, &format!("has read `{shown}`, which no client has written"));
             }
-            Err(Failure { cause: Cause::Mistake, reason }) => {
+            Err(Failure { cause, reason }) if cause.is_mistake() => {
                 return self.fail(node, &format!("cannot work with {reason}"));
             }
             Err(Failure { cause, reason }) => {
                 // An application may only answer a check. The run then lacks its final reads, and says so.
                 let is_needed =
                     op.is_write() || self.built_in.reads_copies && !matches!(op, Op::ReadAt { .. });
-                if cause == Cause::Denied && is_needed {
+                if cause.is_denial() && is_needed {
                     self.note_denial(name, &reason);
                 }
                 let outcome = if self.is_without_effect(user) { Outcome::Fail } else { Outcome::Unknown };

@@ -8,7 +8,9 @@ use crate::discovery::NodeRole;
 use crate::discovery::certificates::Texts;
 use firedrill_binary::Running;
 use firedrill_clients::tls::Tls;
-use firedrill_clients::{self as clients, Address, Cause, Failure, Reply, Request, Role, Settings};
+use firedrill_clients::{
+    self as clients, Address, Cause, Failure, Reply, Request, Role, Settings, TlsProblem,
+};
 use firedrill_servers::{Logins, Protocol, Purpose};
 use firedrill_terms::CompactSort;
 
@@ -47,7 +49,7 @@ fn paths_in(text: &str, endings: &[&str]) -> Vec<String> {
 
 /// Whether a client with TLS has met a server that speaks it too.
 fn has_met_tls(failure: &Failure) -> bool {
-    failure.cause == Cause::Denied && !["not in TLS", "no TLS"].iter().any(|it| failure.reason.contains(it))
+    failure.cause.is_denial() && failure.cause != Cause::Tls(TlsProblem::NotOffered)
 }
 
 /// Whether a server refuses the client's address, which no other password would change.
@@ -58,10 +60,10 @@ fn refuses_other_hosts(reason: &str) -> bool {
 /// Says why no login has worked, and what to do. The text continues a sentence that begins with the node's name.
 fn advice_for(Failure { cause, reason }: &Failure, port: u16) -> String {
     match cause {
-        _ if reason.contains("TLS certificate") => format!(
+        Cause::Tls(TlsProblem::InvalidCertificate | TlsProblem::UnknownAuthority) => format!(
             "cannot be used, because {reason}. Give the project a day on which it is valid, as in `x-firedrill: {{date: 2027-03-01}}`"
         ),
-        _ if reason.contains("TLS") => format!(
+        Cause::Tls(_) => format!(
             "accepts no way to speak TLS that the project's files allow: {reason}. Mount a client's certificate and its key into a container"
         ),
         _ if refuses_other_hosts(reason) => format!(
@@ -218,11 +220,7 @@ impl Watch<'_> {
                     self.accounts.insert((server.node, server.port), account);
                     return Ok(if let Reply::Role(role, _) = reply { Some(role) } else { None });
                 }
-                Err(it)
-                    if [Cause::Denied, Cause::Mistake].contains(&it.cause) && !it.reason.contains("TLS") =>
-                {
-                    denial = Some(it)
-                }
+                Err(it) if [Cause::Denied, Cause::Mistake].contains(&it.cause) => denial = Some(it),
                 Err(failure) => return Err(failure),
             }
         }
@@ -244,13 +242,13 @@ impl Watch<'_> {
                 accounts.iter().cloned().chain(named).map(|it| Account { tls: Some(way.clone()), ..it });
             match self.try_accounts(server, secured.collect()) {
                 Ok(role) => return Ok(role),
-                Err(it) if it.reason.contains("no authority") => {
+                Err(it) if it.cause == Cause::Tls(TlsProblem::UnknownAuthority) => {
                     ways.iter_mut().for_each(|(tls, _)| tls.authorities = [].into());
                     continue;
                 }
                 Err(failure) if has_met_tls(&failure) => refusal = Some(failure),
                 // A server that misses the client's certificate may just close the connection.
-                Err(it) if it.cause == Cause::Outage && !it.reason.contains("in time") => {}
+                Err(it) if it.cause == Cause::Outage => {}
                 Err(_) => break,
             }
             at += 1;
@@ -292,7 +290,7 @@ impl Watch<'_> {
         read: &Request,
     ) -> Result<Reply, Failure> {
         let answer = self.world.request(self.clients.start, settings.clone(), read.clone());
-        if !answer.as_ref().is_err_and(|it| it.cause == Cause::Denied) {
+        if !answer.as_ref().is_err_and(|it| it.cause.is_denial()) {
             return answer;
         }
         let own = self.account(server);

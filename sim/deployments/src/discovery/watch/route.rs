@@ -10,7 +10,7 @@ use crate::discovery::{HOW_TO_NAME_HOST, NodeRole, Subject};
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program, Running};
-use firedrill_clients::{Action, Address, Cause, Failure, Login, Protocol, Request, Settings};
+use firedrill_clients::{Action, Address, Failure, Login, Protocol, Request, Settings};
 use firedrill_servers::{Product, Purpose};
 use std::ops::Range;
 use std::time::Duration;
@@ -83,7 +83,7 @@ impl Watch<'_> {
         let known = self.account(server);
         let denial = match self.write(&client(&known)) {
             // An account of NATS without JetStream gets no answer at all.
-            Err(failure) if failure.cause == Cause::Denied || server.has_queue() => failure,
+            Err(failure) if failure.cause.is_denial() || server.has_queue() => failure,
             result => return result.map(|()| known),
         };
         let account = self
