@@ -91,6 +91,9 @@ impl Source for ImportedHistory {
             Ok(())
         });
         debug_assert!(result.is_ok(), "a text that was read once can be read again");
+        for open in described.iter_mut().filter(|it| it.line.is_some() && it.completed_line.is_none()) {
+            open.text.push_str(" (never completed)");
+        }
         described
     }
 }
@@ -109,7 +112,7 @@ fn note(described: &mut Described, event: &Event<'_>, text: &[u8]) {
                 Raw::Nil => String::new(),
                 value => format!(" {}", spell(value)),
             };
-            described.text = format!("{function}{argument} (never completed)");
+            described.text = format!("{function}{argument}");
         }
         kind => {
             described.completed_line = line;
@@ -124,7 +127,7 @@ fn note(described: &mut Described, event: &Event<'_>, text: &[u8]) {
                 Type::Fail => Ending::Failed,
                 Type::Info | Type::Invoke => Ending::Unknown,
             };
-            let invoked = described.text.trim_end_matches(" (never completed)");
+            let invoked = &described.text;
             described.text = match (kind, event.function) {
                 (Type::Info, _) => format!("{invoked} (unknown outcome)"),
                 (Type::Fail, _) => format!("{invoked} (failed)"),

@@ -39,13 +39,27 @@ pub enum ImportError {
 
 /// Something wrong at an offset of the text. As small as can be: every event is read without one, and still hands its place on.
 #[derive(Debug)]
-pub(super) struct Problem(Box<(usize, String)>);
+pub(super) struct Problem(Box<Details>);
+
+#[derive(Debug)]
+struct Details {
+    offset: usize,
+    text: String,
+    /// A file that was cut off would have this problem in its last line.
+    is_unfinished: bool,
+}
 
 impl Problem {
     /// A problem in words.
     #[cold]
     pub fn new(offset: usize, text: impl fmt::Display) -> Problem {
-        Problem(Box::new((offset, text.to_string())))
+        Problem(Box::new(Details { offset, text: text.to_string(), is_unfinished: false }))
+    }
+
+    /// A value that begins but does not end.
+    #[cold]
+    pub fn unfinished(offset: usize, text: &str) -> Problem {
+        Problem(Box::new(Details { offset, text: text.to_owned(), is_unfinished: true }))
     }
 
     /// A word that is not one of those allowed here.
@@ -56,7 +70,7 @@ impl Problem {
         if let Some(near) = nearest(&found, allowed) {
             text.push_str(&format!("; did you mean `{near}`?"));
         }
-        Problem(Box::new((offset, text)))
+        Problem::new(offset, text)
     }
 
     /// The same for an operation, which may be ours by another name.
@@ -77,11 +91,8 @@ impl Problem {
 
     /// The same with line and column.
     pub fn locate(self, name: &str, text: &[u8]) -> ImportError {
-        let (offset, mut problem) = *self.0;
-        let is_cut = ["does not end on its line", "never closed", "text ends where"];
-        if is_cut.iter().any(|part| problem.contains(part))
-            && !text[offset.min(text.len())..].contains(&b'\n')
-        {
+        let Details { offset, text: mut problem, is_unfinished } = *self.0;
+        if is_unfinished && !text[offset.min(text.len())..].contains(&b'\n') {
             problem.push_str("; remove this last line if it was cut off");
         }
         // A value was looked for behind these.

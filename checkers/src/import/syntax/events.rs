@@ -491,7 +491,7 @@ fn edn_field<'a>(cursor: &mut Cursor<'a>, event_at: usize) -> Result<Option<(&'a
             cursor.at += 1;
             return Ok(None);
         }
-        0 if cursor.is_done() => return Err(Problem::new(event_at, "a map that is never closed")),
+        0 if cursor.is_done() => return Err(Problem::unfinished(event_at, "a map that is never closed")),
         _ => return Err(Problem::new(cursor.at, "expected a field such as `:process`")),
     };
     cursor.blanks();
@@ -550,7 +550,7 @@ fn json_field<'a>(cursor: &mut Cursor<'a>, event_at: usize) -> Result<Option<(&'
             cursor.at += 1;
             return Ok(None);
         }
-        0 if cursor.is_done() => return Err(Problem::new(event_at, "an object that is never closed")),
+        0 if cursor.is_done() => return Err(Problem::unfinished(event_at, "an object that is never closed")),
         _ => return Err(Problem::new(cursor.at, "expected a field name in quotes")),
     }
     let name_at = cursor.at + 1;

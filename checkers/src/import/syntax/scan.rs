@@ -159,7 +159,7 @@ impl<'a> Cursor<'a> {
                 _ => {}
             }
         }
-        Err(Problem::new(start, "a string that does not end on its line"))
+        Err(Problem::unfinished(start, "a string that does not end on its line"))
     }
 
     /// Whether what stands before is EDN, where strings go over several lines. Its first map shows it.
@@ -278,7 +278,7 @@ impl<'a> Cursor<'a> {
                 return Ok(&self.text[from..self.at]);
             }
         }
-        Err(Problem::new(from, "a bracket that is never closed"))
+        Err(Problem::unfinished(from, "a bracket that is never closed"))
     }
 }
 
@@ -319,7 +319,9 @@ fn other_value(text: &[u8], at: usize) -> Result<(Raw<'_>, usize), Problem> {
         b'{' => Raw::Word(cursor.nested()?),
         b'#' => cursor.tagged()?,
         b'}' | b']' | b')' => return Err(Problem::new(at, "a value is missing here")),
-        0 if cursor.is_done() => return Err(Problem::new(at, "the text ends where a value should be")),
+        0 if cursor.is_done() => {
+            return Err(Problem::unfinished(at, "the text ends where a value should be"));
+        }
         _ => match cursor.word() {
             b"nil" | b"null" => Raw::Nil,
             word => Raw::Word(word),

@@ -67,7 +67,8 @@ pub(crate) fn overlap(lane: &Lane<'_>, scratch: &Scratch, a: usize, b: usize) ->
 /// Two values of one chain of compare-and-sets, the earlier of which was seen too late.
 pub(crate) fn chain_order(lane: &Lane<'_>, scratch: &Scratch, earlier: usize, later: usize) -> Finding {
     let mut finding = contradiction(lane, &cluster(lane, scratch, earlier), &cluster(lane, scratch, later));
-    finding.summary.push_str("; compare-and-sets lead from the one to the other");
+    let steps = if scratch.is_of_appends { "appends" } else { "compare-and-sets" };
+    finding.summary += &format!("; {steps} lead from the one to the other");
     finding
 }
 

@@ -379,10 +379,12 @@ impl Register<'_> {
     fn check(&self, scratch: &mut Scratch) -> Decision {
         let meta = KeyMeta::default();
         let Register { events, inv, ret, kind, a, b } = self;
-        match check_zones(&Lane { meta: &meta, events: *events, inv, ret, kind, a, b, version: &[] }, scratch)
-        {
+        scratch.is_of_appends = true;
+        let decision =
+            check_zones(&Lane { meta: &meta, events: *events, inv, ret, kind, a, b, version: &[] }, scratch);
+        scratch.is_of_appends = false;
+        match decision {
             Decision::Violated(mut finding) => {
-                finding.summary = finding.summary.replace("compare-and-sets lead", "appends lead");
                 // What the register holds are places, not strings.
                 finding.values = None;
                 Decision::Violated(finding)

@@ -94,6 +94,8 @@ pub(crate) struct Scratch {
     /// Token of dense value 1, if values are tokens less a constant.
     base: Token,
     remapped: bool,
+    /// The compare-and-sets of the lane stand for appends, so findings call them that.
+    pub is_of_appends: bool,
 }
 
 impl Scratch {
