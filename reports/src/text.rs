@@ -254,6 +254,9 @@ pub fn printable(text: &str) -> String {
 /// How a note begins that quotes a line of a real program's log.
 pub const LOG_LINE: &str = "| ";
 
+#[doc(hidden)]
+pub use firedrill_checkers::record::Sentence;
+
 /// Text as a shell takes it for one word: what is printed as a command can be pasted.
 pub fn shell_word(text: &str) -> String {
     let is_plain = |letter: char| letter.is_alphanumeric() || "_./=,:+-%@".contains(letter);

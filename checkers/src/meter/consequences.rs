@@ -5,7 +5,9 @@
 //! without any consequence.
 
 use super::index::Run;
-use crate::record::{Fact, FaultRecord, KUBERNETES_STEP, Life, NodeClass, NodeIndex, Records, SimTime};
+use crate::record::{
+    Fact, FaultRecord, KUBERNETES_STEP, Life, NodeClass, NodeIndex, Records, Sentence, SimTime,
+};
 use firedrill_terms::CompactSort;
 use std::collections::BTreeMap;
 
@@ -51,17 +53,19 @@ impl Consequences {
         self.periods.extend(failed.map(|(since, _)| (*since, records.end)));
     }
 
-    /// A pod is in transition from each of its steps until it is ready or gone. `sim/kubelet/src/steps.rs` writes these words.
+    /// A pod is in transition from each of its steps until it is ready or gone.
     fn add_pod_steps(&mut self, records: &Records) {
         let steps = records.observations.iter().filter_map(|seen| {
             let Fact::Note(note) = &seen.fact else { return None };
-            let (pod, step) = note.strip_prefix(KUBERNETES_STEP)?.strip_prefix("pod ")?.split_once(' ')?;
-            Some((seen.instant.at, pod, step))
+            let step = note.strip_prefix(KUBERNETES_STEP)?;
+            Some((seen.instant.at, Sentence::pod_of(step)?, step))
         });
         let steps: Vec<(SimTime, &str, &str)> = steps.collect();
         for (index, &(at, pod, step)) in steps.iter().enumerate() {
-            let is_deletion = matches!(step, "is being deleted" | "is evicted");
-            let is_last = |step: &str| step == "is gone" || (step == "is ready" && !is_deletion);
+            let is_deletion = Sentence::PodDeleted.matches(step) || Sentence::PodEvicted.matches(step);
+            let is_last = |step: &str| {
+                Sentence::PodGone.matches(step) || (Sentence::PodReady.matches(step) && !is_deletion)
+            };
             let last = steps[index..].iter().find(|(_, other, step)| *other == pod && is_last(step));
             let until = last.map_or(records.end, |(at, ..)| *at);
             self.periods.push((at, until));

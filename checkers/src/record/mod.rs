@@ -14,8 +14,11 @@ pub mod backups;
 pub mod programs;
 pub mod roll_calls;
 pub mod runbooks;
+mod sentence;
 
 pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
+#[doc(hidden)]
+pub use sentence::Sentence;
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

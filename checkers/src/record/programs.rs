@@ -1,7 +1,7 @@
 //! Defines what a run on the backend `binary` records about its real programs, apart from their roles and the
 //! clients' history.
 
-use super::SimTime;
+use super::{Sentence, SimTime};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -179,8 +179,9 @@ impl Crash {
     /// What happened, with the last lines of the log indented below.
     pub fn describe(&self) -> String {
         let lines: String = self.last_lines.iter().map(|line| format!("\n  {line}")).collect();
-        let log = if lines.is_empty() { String::new() } else { format!(". Its last lines:{lines}") };
-        format!("{} ended by itself with {} at {:.3} s{log}", self.node, self.how, self.at.as_ms() / 1e3)
+        let what =
+            format!("{} ended by itself with {} at {:.3} s", self.node, self.how, self.at.as_ms() / 1e3);
+        if lines.is_empty() { what } else { Sentence::LastLines.with(&[&what, &lines]) }
     }
 }
 

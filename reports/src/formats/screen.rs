@@ -23,6 +23,7 @@ use crate::text::{
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
 use firedrill_checkers::measure::Span;
+use firedrill_checkers::record::Sentence;
 use firedrill_checkers::stats::{Distribution, Sample};
 use std::io;
 
@@ -125,7 +126,8 @@ impl Screen {
             table.row(["note", &remark]);
         }
         // A scenario that passes has no complaints, but the line on lost writes still needs its reason.
-        for note in s.notes.iter().filter(|note| s.verdict == Verdict::Ok && note.contains("no final state"))
+        for note in
+            s.notes.iter().filter(|note| s.verdict == Verdict::Ok && Sentence::NoFinalState.matches(note))
         {
             table.row(["note", note]);
         }

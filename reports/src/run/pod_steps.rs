@@ -2,7 +2,7 @@
 
 use super::lanes::outage_fault;
 use crate::result::StoredRun;
-use firedrill_checkers::record::{Fact, KUBERNETES_STEP, NodeClass, Role};
+use firedrill_checkers::record::{Fact, KUBERNETES_STEP, NodeClass, Role, Sentence};
 
 pub(crate) struct PodStep<'a> {
     pub name: &'static str,
@@ -17,20 +17,25 @@ const DETECTION: usize = 0;
 const READINESS: usize = 4;
 const ROUTING: usize = 5;
 
-/// Returns the index of the step that an event ends for this pod. `sim/kubelet/src/steps.rs` writes these words.
+/// Returns the index of the step that an event ends for this pod.
 fn ended_by(event: &str, pod: &str) -> Option<usize> {
-    if let Some((_, backends)) = event.split_once(" leads to ") {
+    if let Some([_, backends]) = Sentence::Route.read(event).as_deref() {
         return backends.split(", ").any(|name| name == pod).then_some(ROUTING);
     }
-    let fact = event.strip_prefix("pod ")?.strip_prefix(pod)?;
-    [" is not ready", " is gone", " is scheduled", " has started", " is ready"]
-        .iter()
-        .position(|it| fact.starts_with(it))
+    [
+        Sentence::PodNotReady,
+        Sentence::PodGone,
+        Sentence::PodScheduled,
+        Sentence::PodStarted,
+        Sentence::PodReady,
+    ]
+    .iter()
+    .position(|step| step.read(event).is_some_and(|values| values[0] == pod))
 }
 
 fn divide<'a>(events: impl Iterator<Item = (f64, &'a str)>, pod: &str) -> Vec<PodStep<'a>> {
     let (mut steps, mut next) = (Vec::<PodStep<'a>>::new(), DETECTION);
-    let deletions = ["is being deleted", "is evicted"].map(|words| format!("pod {pod} {words}"));
+    let deletions = [Sentence::PodDeleted, Sentence::PodEvicted].map(|step| step.with(&[&pod]));
     for (at, event) in events {
         // Kubernetes need not detect what it was told to do.
         if deletions.iter().any(|words| words == event) {

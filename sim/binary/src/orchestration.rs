@@ -5,6 +5,8 @@
 
 use crate::{Command, Exit, Sandbox};
 pub use firedrill_checkers::record::KUBERNETES_STEP;
+#[doc(hidden)]
+pub use firedrill_checkers::record::Sentence;
 pub use firedrill_simulator::shared::net::{Dropped, Filter, Permit, Protocol, Translations};
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -1,5 +1,6 @@
 //! Describes a real program: the files on its disk, how it is started, and how its state is read.
 
+use firedrill_checkers::record::Sentence;
 use firedrill_clients::tls::Tls;
 use firedrill_contract::{Ipv4Addr, Observation, Shard};
 use firedrill_simulator::world::{Data, Log};
@@ -62,7 +63,7 @@ impl fmt::Display for Exit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Exit::Code(code) => write!(f, "exit code {code}"),
-            Exit::Signal(signal) => write!(f, "signal {signal}"),
+            Exit::Signal(signal) => f.write_str(&Sentence::Signal.with(&[signal])),
         }
     }
 }

@@ -4,6 +4,7 @@ use crate::ServicePort;
 use crate::api::{Mirror, Objects};
 use crate::object::Object;
 use crate::view;
+use firedrill_binary::orchestration::Sentence;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -11,24 +12,27 @@ fn facts_of_pod(object: &Value) -> [Option<String>; 5] {
     let pod = view::Pod(object);
     let status = |condition: &str| pod.condition(condition).status();
     let all_run = pod.main_statuses().len() > 0 && pod.main_statuses().all(|it| it.running().is_some());
-    let deletion = if status("DisruptionTarget") == "True" { "is evicted" } else { "is being deleted" };
+    let deletion =
+        if status("DisruptionTarget") == "True" { Sentence::PodEvicted } else { Sentence::PodDeleted };
+    let name = object.name();
     [
-        pod.node_name().map(|node| format!("is scheduled on {node}")),
-        (status("PodScheduled") == "False").then(|| "cannot be scheduled".to_owned()),
-        all_run.then(|| "has started".to_owned()),
-        (pod.phase() == "Running" && !status("Ready").is_empty())
-            .then(|| if object.is_ready() { "is ready" } else { "is not ready" }.to_owned()),
-        object.is_deleted().then(|| deletion.to_owned()),
+        pod.node_name().map(|node| Sentence::PodScheduled.with(&[&name, &node])),
+        (status("PodScheduled") == "False").then(|| format!("pod {name} cannot be scheduled")),
+        all_run.then(|| Sentence::PodStarted.with(&[&name])),
+        (pod.phase() == "Running" && !status("Ready").is_empty()).then(|| {
+            if object.is_ready() { Sentence::PodReady } else { Sentence::PodNotReady }.with(&[&name])
+        }),
+        object.is_deleted().then(|| deletion.with(&[&name])),
     ]
 }
 
 pub(crate) fn of_pods(before: &Objects, now: &Objects) -> Vec<String> {
     let gone = before.values().filter(|pod| !now.contains_key(pod.uid()));
-    let mut steps: Vec<String> = gone.map(|pod| format!("pod {} is gone", pod.name())).collect();
+    let mut steps: Vec<String> = gone.map(|pod| Sentence::PodGone.with(&[&pod.name()])).collect();
     for (uid, pod) in now {
         let known = before.get(uid).map(|pod| facts_of_pod(pod)).unwrap_or_default();
         let new = facts_of_pod(pod).into_iter().filter(|fact| !known.contains(fact)).flatten();
-        steps.extend(new.map(|fact| format!("pod {} {fact}", pod.name())));
+        steps.extend(new);
     }
     steps
 }
@@ -50,11 +54,9 @@ pub(crate) fn of_routes(changed: &[ServicePort], pods: &Mirror) -> BTreeSet<Stri
             route.backends.iter().map(|it| name(it.ip().to_string())).collect::<BTreeSet<_>>(),
         )
         .join(", ");
-        format!(
-            "Service {} leads to {}",
-            route.host.split('.').next().unwrap_or_default(),
-            if names.is_empty() { "no pod" } else { &names }
-        )
+        let service = route.host.split('.').next().unwrap_or_default();
+        let pods = if names.is_empty() { "no pod" } else { &names };
+        Sentence::Route.with(&[&service, &pods])
     };
     changed.iter().map(step).collect()
 }

@@ -9,21 +9,23 @@ use crate::setting::Setting;
 use crate::step::Step;
 use crate::subject::Subject;
 use crate::template::{pattern, template};
-use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass};
+use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Sentence};
+use firedrill_protocols::contract::Op;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
 const TEMPLATES_MAX: usize = 5_000;
-/// A fault makes any command fail for these reasons, so they say nothing about that command.
-const SILENCES: [&str; 5] = [
-    "no answer in time",
-    "the node could not be reached",
-    "the connection broke before an answer came",
-    "there was no such node",
-    "refused: signal 9",
-];
+const SIGKILL: u8 = 9;
+
+/// Whether a fault makes any command fail for this reason, so that it says nothing about the command.
+fn is_silence(why: &str) -> bool {
+    let silences = [Sentence::NoAnswer, Sentence::Unreachable, Sentence::Disconnected, Sentence::NoSuchNode];
+    let is_killed = |refusal: &str| refusal.starts_with(&Sentence::Signal.with(&[&SIGKILL]));
+    silences.iter().any(|silence| silence.matches(why))
+        || why.strip_prefix(Op::REFUSED).is_some_and(is_killed)
+}
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Coverage {
@@ -99,11 +101,11 @@ impl Coverage {
             let reason = records.journal.without_effect.get(&at);
             // Passwords may be hidden in only one of the two texts, so only the reason's beginning is sure to be in the label.
             let beginning = reason.and_then(|why| why.split(':').next()).map(|words| format!(" ({words}"));
-            let label = beginning.and_then(|it| fault.label.split(&it).next()).unwrap_or(&fault.label);
-            let count = match label.split_once(": ").filter(|_| fault.kind == "command") {
-                Some((_, words)) => {
+            let count = match fault.command() {
+                Some(words) => {
+                    let words = beginning.and_then(|it| words.split(&it).next()).unwrap_or(words);
                     let words = plan.source_of(words);
-                    let refusal = reason.filter(|why| !SILENCES.iter().any(|it| why.starts_with(it)));
+                    let refusal = reason.filter(|why| !is_silence(why));
                     own.refusals.extend(refusal.map(|why| (name_of(words), why.clone())));
                     own.commands.entry(name_of(words))
                 }

@@ -8,7 +8,7 @@ use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::programs::{Crash, Digest};
-use firedrill_checkers::record::{Fact, Life, Mark, NodeClass, Observation, Records};
+use firedrill_checkers::record::{Fact, Life, Mark, NodeClass, Observation, Records, Sentence};
 use firedrill_reports::text::{measured, plural};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -186,7 +186,7 @@ fn with_read_error(disagreement: &str, records: &Records) -> String {
         Fact::Note(line) => Some(line.strip_prefix(member)?.strip_prefix(':')?.split_once(": ")?.1),
         _ => None,
     });
-    match error.filter(|_| disagreement.ends_with("did not say what it holds")) {
+    match error.filter(|_| Sentence::SilentMember.matches(disagreement)) {
         Some(error) => format!("{disagreement}: {error}"),
         None => disagreement.to_owned(),
     }
@@ -202,8 +202,9 @@ fn crashes(run: &Measurement) -> impl DoubleEndedIterator<Item = &Crash> {
 }
 
 fn crash_by_bug(run: &Measurement) -> Option<&Crash> {
-    crashes(run)
-        .find(|it| it.provoked_by.is_none() && (it.how.starts_with("signal") || telling_line(it).is_some()))
+    crashes(run).find(|it| {
+        it.provoked_by.is_none() && (Sentence::Signal.matches(&it.how) || telling_line(it).is_some())
+    })
 }
 
 impl Rule {

@@ -6,6 +6,7 @@ use crate::rules::symptoms::{LOSS, OLD_LOSS};
 use crate::search::Search;
 use crate::setting::STRICT_DISK;
 use crate::verdict::is_early_crash;
+use firedrill_checkers::record::Sentence;
 use firedrill_reports::result::Seed;
 use firedrill_reports::text::{count, plural, printable};
 use serde_json::{Value, json};
@@ -25,7 +26,7 @@ impl Finding {
     /// Its evidence, its settings and its faults, one in each line.
     pub fn details(&self) -> Vec<String> {
         let mut lines: Vec<String> =
-            self.evidence.lines().take(1).map(|line| line.replace(". Its last lines:", "")).collect();
+            self.evidence.lines().take(1).map(|line| Sentence::without_last_lines(line).to_owned()).collect();
         lines.extend(self.settings().into_iter().map(|setting| match setting {
             STRICT_DISK => format!("with {setting}, which loses more than ext4 does"),
             _ => format!("with {setting}"),

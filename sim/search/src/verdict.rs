@@ -7,7 +7,7 @@ use crate::rules::{DIGESTS, Proof, Rule};
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
-use firedrill_checkers::record::Records;
+use firedrill_checkers::record::{Records, Sentence};
 
 /// Begins the reason of a run that proves nothing.
 pub(crate) const NOT_WHOLE_AT_START: &str = "the system was not whole before any fault: ";
@@ -41,7 +41,7 @@ pub(crate) fn finale_began(plan: &Plan, variant: &Variant, records: &Records) ->
 fn has_open_procedure(plan: &Plan, records: &Records) -> bool {
     let faults = records.journal.faults.iter();
     let failed = faults.filter(|it| it.kind == "command" && it.effects < it.targets.len().max(1) as u64);
-    let mut failed = failed.filter_map(|it| Some(it.label.split_once(": ")?.1));
+    let mut failed = failed.filter_map(|it| it.command());
     let parts = plan.storm.iter().flat_map(|step| {
         step.then.iter().chain((step.fields["each"] == true && !step.then.is_empty()).then_some(step))
     });
@@ -63,7 +63,7 @@ fn has_struck_procedure(plan: &Plan, records: &Records) -> bool {
 
 /// Whether a run has proved nothing because a server crashed. A refused system call may be the cause, so that is no finding.
 pub(crate) fn is_early_crash(reason: &str) -> bool {
-    reason.contains(" ended with signal ") && reason.contains(" before any fault")
+    Sentence::EarlyExit.occurs_around(Sentence::Signal, reason)
 }
 
 /// Returns the reason if the system did not work even before its first fault.

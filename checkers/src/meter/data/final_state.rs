@@ -12,7 +12,7 @@ use crate::meter::failover::timeline::Timeline;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::record::{
     Action, GroundTruth, Instant, KeyIndex, NodeClass, NodeIndex, NodeTruth, Operation, Outcome, Purpose,
-    Records, Returned, Role, Value,
+    Records, Returned, Role, Sentence, Value,
 };
 use firedrill_terms::CompactSort;
 use std::collections::{BTreeMap, BTreeSet};
@@ -416,7 +416,7 @@ impl Finals {
     pub fn disagreement(&self, run: &Run) -> Option<String> {
         let name = |node: NodeIndex| &run.records.topology.nodes[node.0 as usize].name;
         if let Some(silent) = self.silent(run) {
-            return Some(format!("{} did not say what it holds", name(silent)));
+            return Some(Sentence::SilentMember.with(&[name(silent)]));
         }
         let mut lacking: BTreeMap<NodeIndex, usize> = BTreeMap::new();
         let differing = self.reads.iter().enumerate().filter(|(_, reads)| !same_everywhere(run, reads));

@@ -5,7 +5,9 @@ use super::{Scene, clue, time};
 use crate::result::cause::{Clue, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, SimTime};
+use firedrill_checkers::record::{
+    FAILOVER_BLOCKED, Fact, KUBERNETES_STEP, NodeClass, NodeIndex, Sentence, SimTime,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SECOND: u64 = 1_000_000;
@@ -247,7 +249,9 @@ impl<'a> Log<'a> {
     /// The error that an application has logged most often in this period. The last line of a dump names its exception.
     pub fn error_of_application(&self, node: NodeIndex, period: std::ops::Range<SimTime>) -> Option<String> {
         let is_own = |line: &&Line| {
-            line.node == node && period.contains(&line.at) && !line.text.starts_with("its check ")
+            line.node == node
+                && period.contains(&line.at)
+                && ![Sentence::CheckFails, Sentence::CheckPasses].iter().any(|own| own.matches(line.text))
         };
         let is_code = |text: &str| {
             text.starts_with([' ', '\t'])
@@ -275,7 +279,7 @@ impl<'a> Log<'a> {
         let is_last =
             |line: &&Line| Some(line.node) == node && line.at <= crash.at && line.at.0 + SECOND > crash.at.0;
         let mut lines: Vec<&str> = self.servers.iter().filter(is_last).map(|line| line.text).collect();
-        lines.retain(|line| !line.starts_with("ends with ") && !line.starts_with(FAILOVER_BLOCKED));
+        lines.retain(|line| !Sentence::ProgramEnds.matches(line) && !line.starts_with(FAILOVER_BLOCKED));
         if lines.is_empty() {
             lines = crash.last_lines.iter().map(String::as_str).collect();
         }

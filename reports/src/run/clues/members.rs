@@ -6,17 +6,17 @@ use super::{Scene, clue, time};
 use crate::result::cause::{Clue, Symptom};
 use crate::text::count;
 use firedrill_checkers::record::programs::{Crash, NEW_ADDRESS};
-use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
+use firedrill_checkers::record::{Life, NodeClass, NodeIndex, Sentence, SimTime};
 
 /// A member that exits this often is in a crash loop.
 const LOOP_MIN: usize = 3;
 
-/// The beginnings of the notes about a failed hook or probe, each with the kind of its clue and the words before the note.
-const HOOKS: [(&str, &str, &str); 4] = [
-    ("its preStop hook has failed", "failed-hook", "was asked to stop"),
-    ("the kubelet stops it, because its postStart", "failed-hook", "was restarted"),
-    ("the kubelet stops it, because it fails its", "failed-probe", "was restarted"),
-    ("its grace period is over", "grace-period", "had not stopped, and was killed"),
+/// The notes about a failed hook or probe, each with the kind of its clue and the words before the note.
+const HOOKS: [(Sentence, &str, &str); 4] = [
+    (Sentence::PreStopFailed, "failed-hook", "was asked to stop"),
+    (Sentence::StoppedForPostStart, "failed-hook", "was restarted"),
+    (Sentence::StoppedForProbe, "failed-probe", "was restarted"),
+    (Sentence::GraceOver, "grace-period", "had not stopped, and was killed"),
 ];
 
 /// The symptoms that an event of a member can explain.
@@ -79,8 +79,8 @@ pub(super) fn hooks(scene: &Scene, log: &Log, outage: Option<&Outage>) -> Vec<Cl
         let text = format!("At {}, {name} {words}", time(at));
         Clue { line: line.to_owned(), is_trouble: true, ..clue(kind, &name, at, text, &explains) }
     };
-    let noted = |(start, kind, words): (&str, &str, &str)| {
-        let line = log.after_fault().find(|line| line.text.starts_with(start))?;
+    let noted = |(note, kind, words): (Sentence, &str, &str)| {
+        let line = log.after_fault().find(|line| note.matches(line.text))?;
         Some(trouble(kind, line.node, line.at, words, line.text))
     };
     let mut clues: Vec<Clue> = HOOKS.into_iter().filter_map(noted).collect();

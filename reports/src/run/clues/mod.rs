@@ -13,7 +13,7 @@ mod restore;
 use super::lanes::{Lane, Lanes, lanes};
 use crate::result::cause::{Clue, Symptom};
 use firedrill_checkers::measure::Measurement;
-use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, SimTime};
+use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, Sentence, SimTime};
 
 /// A run keeps this many clues, because each is stored in its line of results.
 const CLUES_MAX: usize = 8;
@@ -131,7 +131,9 @@ impl Scene<'_> {
     fn is_wiped(&self, node: NodeIndex, at: SimTime) -> bool {
         let mut faults = self.records.journal.faults.iter();
         faults.any(|fault| {
-            fault.targets.contains(&node) && fault.began.at <= at && fault.label.contains("volume lost")
+            fault.targets.contains(&node)
+                && fault.began.at <= at
+                && Sentence::VolumeLost.occurs_in(&fault.label)
         })
     }
 

@@ -1,5 +1,6 @@
 //! Keeps the lines of a program that explain why it has ended.
 
+use firedrill_checkers::record::Sentence;
 use std::collections::VecDeque;
 
 const LAST_LINES: usize = 12;
@@ -66,7 +67,7 @@ impl LastLines {
     pub(super) fn explanation(&self, refused: &[&str]) -> String {
         let lines: String = self.lines().iter().map(|line| format!("\n  {line}")).collect();
         let refusals = refusals(refused).map(|text| format!(". {text}")).unwrap_or_default();
-        if lines.is_empty() { refusals } else { format!("{refusals}. Its last lines:{lines}") }
+        if lines.is_empty() { refusals } else { Sentence::LastLines.with(&[&refusals, &lines]) }
     }
 }
 

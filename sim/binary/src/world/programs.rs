@@ -7,7 +7,7 @@ use crate::linux::JobId;
 use crate::linux::fs::Tree;
 use crate::{Additions, Command, Crash, Exit, Launch, Monitor, Program, Query, Start};
 use firedrill_checkers::record::programs::NEW_ADDRESS;
-use firedrill_checkers::record::{FAILOVER_BLOCKED, KUBERNETES_STEP, Life, NodeIndex};
+use firedrill_checkers::record::{FAILOVER_BLOCKED, KUBERNETES_STEP, Life, NodeIndex, Sentence};
 use firedrill_contract::{Ipv4Addr, Observation, Role, Shard};
 use firedrill_simulator::world::{Data, Happening, MEANS, Resolution};
 use std::collections::{BTreeMap, VecDeque};
@@ -273,13 +273,13 @@ impl BinaryWorld {
             && restart_after.is_none()
             && (has_failed || !self.real(node).is_ready)
         {
-            self.fail(node, &format!("ended with {exit} before any fault"));
+            self.fail(node, &Sentence::EarlyExit.with(&[&exit]));
         } else if has_failed && self.has_begun {
             // Before the run, a program that is restarted may fail until the others are there.
             self.record_crash(node, self.shared.members[node].name.clone(), exit);
         }
         if has_failed && self.shared.notes {
-            self.announce(node, Shard(0), Observation::Note(format!("ends with {exit}")));
+            self.announce(node, Shard(0), Observation::Note(Sentence::ProgramEnds.with(&[&exit])));
         }
         self.shared.note_exit(node, exit);
         let (now, real) = (Duration::from_nanos(self.shared.linux.now()), self.real(node));

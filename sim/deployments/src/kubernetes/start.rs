@@ -10,6 +10,7 @@ use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject};
 use crate::survey::SURVEYED;
 use firedrill_binary::Startup;
 use firedrill_binary::activity::{self, Phase};
+use firedrill_checkers::record::Sentence;
 use firedrill_kubelet::control_plane::{API_SERVER, GATEWAY, KUBECTL};
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
 use firedrill_kubelet::{Cluster, Slot};
@@ -134,7 +135,7 @@ fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>)
     );
     survey.warnings.splice(0..0, namespace::misplaced_service(manifests));
     survey.config.starts_degraded |= not_ready.is_some();
-    survey.warnings.extend(not_ready.and_then(|why| why.split(". Its last").next()).map(str::to_owned));
+    survey.warnings.extend(not_ready.map(Sentence::without_last_lines).map(str::to_owned));
     (survey.config.digests, survey.left_out) =
         (programs::digests(&survey.config, manifests)?, manifests.left_out.clone());
     Ok(())

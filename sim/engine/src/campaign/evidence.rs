@@ -6,7 +6,7 @@ use crate::run::crashes::is_deliberate;
 use crate::scenario::{Scenario, shortened};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::roll_calls;
+use firedrill_checkers::record::{Sentence, roll_calls};
 use firedrill_reports::result::{ExpectationResult, RunLine, ScenarioSummary, Seed, Verdict};
 use firedrill_reports::text::plural;
 use std::collections::BTreeSet;
@@ -230,11 +230,7 @@ impl Evidence {
         let unread = &self.without_final_state;
         [
             // The expectations about lost writes decide whether this makes the scenario inconclusive.
-            (
-                unread.runs > 0,
-                Verdict::Ok,
-                format!("in {} of {all} there is no final state: {}", unread.runs, unread.first),
-            ),
+            (unread.runs > 0, Verdict::Ok, Sentence::NoFinalState.with(&[&unread.runs, &all, &unread.first])),
             (
                 self.empty_checks.runs > 0,
                 Verdict::Inconclusive,
@@ -310,7 +306,7 @@ fn of_coverage(job: &Job, runs: u64) -> [Weakness; 3] {
     let not_simulated: Vec<&str> =
         scenario.not_simulated.iter().filter(|entry| !is_covered(entry)).map(String::as_str).collect();
     // An entry for a release has its own next step. To remove it would let another release pass in its place.
-    let next = match not_simulated.iter().all(|entry| entry.contains("(to test ")) {
+    let next = match not_simulated.iter().all(|entry| Sentence::UntestedRelease.occurs_in(entry)) {
         true => "",
         false => ". Correct that, then remove it from `not_simulated`",
     };

@@ -3,7 +3,7 @@
 use crate::systems::SystemConfig;
 use firedrill_binary::Exit;
 use firedrill_checkers::record::programs::Crash;
-use firedrill_checkers::record::{FaultRecord, Records};
+use firedrill_checkers::record::{FaultRecord, Records, Sentence};
 
 const SIGABRT: u8 = 6;
 const AFTER_DELAY_MICROS: u64 = 10_000_000;
@@ -32,14 +32,14 @@ pub(super) fn cause<'a>(
     };
     records.journal.faults.iter().filter(reaches).find(|fault| match fault.kind.as_str() {
         // A watchdog ends a server whose disk is slow, but a delay leaves no damage that explains a later end.
-        "disk" if fault.label.ends_with(" hangs") || fault.label.ends_with(" longer for each sync") => {
+        "disk" if Sentence::DiskHangs.matches(&fault.label) || Sentence::DiskSlow.matches(&fault.label) => {
             let is_recent = fault.healed.is_none_or(|end| crash.at.0 <= end.at.0 + AFTER_DELAY_MICROS);
             fault.effects > 0 && is_deliberate(crash) && is_recent
         }
         // Servers stop on purpose when they cannot trust their disk.
         "disk" | "damage" => fault.effects > 0 && is_deliberate(crash),
         "command" => {
-            let code = fault.label.split_once(": ").and_then(|(_, words)| system.exit_code_on_command(words));
+            let code = fault.command().and_then(|words| system.exit_code_on_command(words));
             code.is_some_and(|code| crash.how == Exit::Code(code).to_string())
         }
         _ => false,

@@ -4,7 +4,7 @@ use super::handlers::{Handler, Place};
 use super::probes::{LIVENESS, Probe, READINESS, STARTUP};
 use crate::object::{Object, timestamp};
 use crate::{SECOND, is_due, view};
-use firedrill_binary::orchestration::Runtime;
+use firedrill_binary::orchestration::{Runtime, Sentence};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -286,10 +286,10 @@ impl Container {
         let failure = self
             .advance(place, spec)
             .err()
-            .map(|why| (why, None))
+            .map(|note| (note, None))
             .or_else(|| self.probe(place, spec, is_deleted));
-        if let Some((why, grace)) = failure {
-            place.runtime.note(self.node, format!("the kubelet stops it, because {why}"));
+        if let Some((note, grace)) = failure {
+            place.runtime.note(self.node, note);
             self.life.iter_mut().for_each(|life| life.is_replaced = life.stage == Stage::Running);
             self.stop(place.runtime, grace.unwrap_or(view::Pod(place.pod).grace_period()), false);
         }
@@ -321,7 +321,7 @@ impl Container {
         true
     }
 
-    /// Takes its hooks and its stop as far as they can go now. An error is a reason to stop it.
+    /// Takes its hooks and its stop as far as they can go now. An error is the note with which it must be stopped.
     fn advance(&mut self, place: &mut Place<'_>, spec: view::Container<'_>) -> Result<(), String> {
         let (Some(life), node, now) = (&mut self.life, self.node, place.runtime.now()) else { return Ok(()) };
         let mut run_hook =
@@ -336,16 +336,18 @@ impl Container {
         match life.stage {
             Stage::PostStart => {
                 let Some(result) = run_hook(place, spec.post_start(), Duration::MAX) else { return Ok(()) };
-                result.map_err(|why| format!("its postStart hook has failed: {why}"))?;
+                result.map_err(|why| Sentence::StoppedForPostStart.with(&[&why]))?;
                 life.stage = Stage::Running;
             }
-            Stage::Running if spec.image() != life.image => return Err("its image has changed".to_owned()),
+            Stage::Running if spec.image() != life.image => {
+                return Err("the kubelet stops it, because its image has changed".to_owned());
+            }
             Stage::PreStop { deadline, waits, hook_has_ended } => {
                 let is_late = is_due(place.runtime, deadline);
                 let result =
                     if hook_has_ended { Some(Ok(())) } else { run_hook(place, spec.pre_stop(), deadline) };
                 if let Some(Err(why)) = &result {
-                    place.runtime.note(node, format!("its preStop hook has failed: {why}"));
+                    place.runtime.note(node, Sentence::PreStopFailed.with(&[why]));
                 }
                 life.stage = Stage::PreStop { deadline, waits, hook_has_ended: result.is_some() };
                 if is_late || result.is_some() && !waits {
@@ -356,7 +358,7 @@ impl Container {
                 }
             }
             Stage::Signalled { deadline } if is_due(place.runtime, deadline) => {
-                place.runtime.note(node, "its grace period is over".to_owned());
+                place.runtime.note(node, Sentence::GraceOver.with(&[]));
                 place.runtime.kill_container(node);
             }
             Stage::Running | Stage::Signalled { .. } => {}
@@ -364,7 +366,7 @@ impl Container {
         Ok(())
     }
 
-    /// Runs the probes that apply now. Returns why one of them stops the container, with that probe's own grace period.
+    /// Runs the probes that apply now. Returns the note with which one of them stops the container, with that probe's own grace period.
     fn probe(
         &mut self,
         place: &mut Place<'_>,
@@ -385,7 +387,7 @@ impl Container {
         }
         let failed =
             [&self.startup, &self.liveness].into_iter().find(|probe| may_stop && probe.has_failed())?;
-        Some((format!("it {}", failed.complaint()), failed.spec().grace_period()))
+        Some((failed.note_of_stop(), failed.spec().grace_period()))
     }
 
     /// Ends its life, with all that is still open for it.

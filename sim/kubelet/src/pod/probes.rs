@@ -2,7 +2,7 @@
 
 use super::handlers::{Handler, NOT_STARTED, Place};
 use crate::{SECOND, is_due, view};
-use firedrill_binary::orchestration::Runtime;
+use firedrill_binary::orchestration::{Runtime, Sentence};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -66,6 +66,13 @@ impl Probe {
         match &self.last_failure {
             Some(why) => format!("fails its {} ({why})", self.field),
             None => format!("has not passed its {} yet", self.field),
+        }
+    }
+
+    pub(super) fn note_of_stop(&self) -> String {
+        match &self.last_failure {
+            Some(why) => Sentence::StoppedForProbe.with(&[&self.field, why]),
+            None => format!("the kubelet stops it, because it {}", self.complaint()),
         }
     }
 

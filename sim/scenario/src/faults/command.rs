@@ -2,6 +2,7 @@
 
 use super::{FaultKind, Plan, named};
 use crate::units::Span;
+use firedrill_checkers::record::Sentence;
 use firedrill_protocols::contract::{Duration, Failure};
 use firedrill_protocols::redis::operator;
 use firedrill_secrets::without_passwords;
@@ -103,7 +104,7 @@ impl FaultKind for Command {
         }
         let words = self.as_sent(view);
         Plan {
-            label: format!("operator to {}: {}", named(view, &targets), without_passwords(&self.words)),
+            label: Sentence::Command.with(&[&named(view, &targets), &without_passwords(&self.words)]),
             commands: targets.iter().map(|node| (*node, words.clone())).collect(),
             targets,
             heal_after: Some(Span::default()),

@@ -2,7 +2,7 @@
 
 use super::{Fault, FaultKind, Plan, Timing, named};
 use crate::units::{Bytes, Span};
-use firedrill_checkers::record::NodeIndex;
+use firedrill_checkers::record::{NodeIndex, Sentence};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Data, DiskFault};
 use rand_chacha::ChaCha8Rng;
@@ -67,12 +67,17 @@ impl FaultKind for Disk {
     }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
         let targets = view.resolve(&self.target, random);
-        let (harm, words) = match self.harm {
-            DiskHarm::Slow(span) => (DiskFault::Slow(span.0), format!("takes {span} longer for each sync")),
-            DiskHarm::Stuck => (DiskFault::Stuck, "hangs".to_owned()),
-            DiskHarm::Failing => (DiskFault::Fail { once: false }, "fails every sync".to_owned()),
-            DiskHarm::FailingOnce => (DiskFault::Fail { once: true }, "fails one sync".to_owned()),
-            DiskHarm::Full => (DiskFault::Full, "is full".to_owned()),
+        let names = named(view, &targets);
+        let (harm, label) = match self.harm {
+            DiskHarm::Slow(span) => (DiskFault::Slow(span.0), Sentence::DiskSlow.with(&[&names, &span])),
+            DiskHarm::Stuck => (DiskFault::Stuck, Sentence::DiskHangs.with(&[&names])),
+            DiskHarm::Failing => {
+                (DiskFault::Fail { once: false }, format!("disk of {names} fails every sync"))
+            }
+            DiskHarm::FailingOnce => {
+                (DiskFault::Fail { once: true }, format!("disk of {names} fails one sync"))
+            }
+            DiskHarm::Full => (DiskFault::Full, format!("disk of {names} is full")),
         };
         let heal_after = self.lasts().map(|span| span.draw(random));
         let well = heal_after.unwrap_or_else(|| view.until_heal());
@@ -80,7 +85,7 @@ impl FaultKind for Disk {
         let ends_processes = matches!(self.harm, DiskHarm::Failing | DiskHarm::FailingOnce | DiskHarm::Full);
         Plan {
             later: targets.iter().filter(|_| ends_processes).map(start).collect(),
-            label: format!("disk of {} {words}", named(view, &targets)),
+            label,
             actions: targets.iter().map(|node| Action::Disk(*node, harm)).collect(),
             targets,
             heal_after,

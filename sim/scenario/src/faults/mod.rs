@@ -38,7 +38,7 @@ use away::Away;
 use timing::Timing;
 
 use crate::units::{At, Length, Span};
-use firedrill_checkers::record::NodeIndex;
+use firedrill_checkers::record::{NodeIndex, Sentence};
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Data};
 use rand_chacha::ChaCha8Rng;
@@ -280,7 +280,7 @@ impl Keeps {
         match self {
             Keeps::Kept => "",
             Keeps::Wiped => ", its data wiped",
-            Keeps::VolumeLost => ", its volume lost",
+            Keeps::VolumeLost => Sentence::VolumeLost.wording(),
         }
     }
 

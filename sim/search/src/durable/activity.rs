@@ -26,11 +26,7 @@ pub(super) fn activities(plan: &Plan, records: &Records, node: usize) -> Vec<(u6
     let is_it = |index: u16| usize::from(index) == node;
     let mut all = Vec::new();
     for fault in &records.journal.faults {
-        let words = fault
-            .label
-            .split_once(": ")
-            .filter(|_| fault.kind == "command")
-            .map(|(_, words)| gist(plan.source_of(words)));
+        let words = fault.command().map(|words| gist(plan.source_of(words)));
         match words {
             Some(words) if fault.targets.iter().any(|it| is_it(it.0)) => all.push((fault.began, words, None)),
             Some(_) => all.push((fault.began, "a command on another node".to_owned(), None)),

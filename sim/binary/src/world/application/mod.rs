@@ -13,8 +13,8 @@ use super::{BinaryWorld, Purpose, Task};
 use crate::Exit;
 use crate::application::{Application, Check, Way};
 use crate::linux::{JobId, SECOND};
-use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::application as record;
+use firedrill_checkers::record::{Sentence, SimTime};
 use firedrill_clients::{Action, Operation, Request};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::{FaultId, Happening};
@@ -315,8 +315,8 @@ impl BinaryWorld {
                     .linux
                     .report_problem(format!("the check of {service} failed before any fault: {error}"));
             }
-            (Some(error), None) => Some(format!("its check fails: {error}")),
-            (None, Some(_)) => Some("its check passes again".to_owned()),
+            (Some(error), None) => Some(Sentence::CheckFails.with(&[&error])),
+            (None, Some(_)) => Some(Sentence::CheckPasses.with(&[])),
             _ => None,
         };
         own.failing_since = attempt.error.as_ref().and(own.failing_since.or(Some(now)));

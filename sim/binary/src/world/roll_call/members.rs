@@ -6,6 +6,7 @@ use crate::linux::SECOND;
 use crate::orchestration::Attendance;
 use crate::world::BinaryWorld;
 use firedrill_checkers::record::NodeClass;
+use firedrill_checkers::record::Sentence;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A member that has ended this often after the last fault must outlive its longest start twice, within these limits.
@@ -177,7 +178,7 @@ impl BinaryWorld {
             true => self.roll.members.services.contains(&node) && !awaits_next_round(),
             false => member.starts_at < self.shared.now(),
         };
-        let how = real.and_then(|real| real.exit).map(|exit| format!(": it has ended with {exit}"));
+        let how = real.and_then(|real| real.exit).map(|exit| Sentence::HasEnded.with(&[&exit]));
         (should_run && !member.is_up).then(|| format!("is not running{}", how.unwrap_or_default()))
     }
 }

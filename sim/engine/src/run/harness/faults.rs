@@ -7,7 +7,7 @@ use crate::faults::{Command, Fault, Plan};
 use crate::scenario::{Span, shortened};
 use crate::units::{BEGAN, READY, WHOLE};
 use crate::world::{Action, FaultId, World};
-use firedrill_checkers::record::{Life, NodeIndex, SimTime};
+use firedrill_checkers::record::{Life, NodeIndex, Sentence, SimTime};
 use firedrill_protocols::contract::{self as node, Op, RequestId, stream};
 use firedrill_protocols::flat::FlatMap;
 use std::time::Duration;
@@ -54,9 +54,9 @@ const COMMANDS_APART: u64 = 1 << 20;
 /// Explains why an operator's command was not executed, for servers that gave no reason.
 pub(super) fn refusal_of(why: node::Failure) -> &'static str {
     match why {
-        node::Failure::Timeout => "no answer in time",
-        node::Failure::Unreachable | node::Failure::NoRoute => "the node could not be reached",
-        node::Failure::Disconnected => "the connection broke before an answer came",
+        node::Failure::Timeout => Sentence::NoAnswer.wording(),
+        node::Failure::Unreachable | node::Failure::NoRoute => Sentence::Unreachable.wording(),
+        node::Failure::Disconnected => Sentence::Disconnected.wording(),
         node::Failure::NotPrimary => "refused: the node is not the primary",
         node::Failure::Unsafe => "refused: too few replicas, or no lease or quorum",
         node::Failure::Unavailable => "refused: the node is not in service",
@@ -159,7 +159,7 @@ impl Harness<'_> {
             lasting: fault.stays(),
             renames,
             seen: 0,
-            why: finds_nobody.then(|| "there was no such node at that moment".to_owned()),
+            why: finds_nobody.then(|| Sentence::NoSuchNode.with(&[])),
             isolated: plan.isolated.clone(),
             cut_clients: plan.cut_clients.clone(),
             targets: plan.targets.iter().map(|node| (*node, self.view.starts(*node))).collect(),

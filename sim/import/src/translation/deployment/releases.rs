@@ -5,6 +5,7 @@ use crate::translation::input::AS_PROGRAMS;
 use crate::translation::redis::release::{self, Release};
 use crate::translation::redis::stated::Stated;
 use firedrill_protocols::redis::version::{Product, Version};
+use firedrill_reports::text::Sentence;
 use firedrill_systems::release::Number;
 
 /// Older servers lack the names of options and the log lines that runs of real servers rely on.
@@ -30,10 +31,11 @@ pub(crate) fn can_run(stated: Stated) -> bool {
 
 /// Returns the entry of `not_simulated` for a release that the model does not describe. `run` prints it, so it has the next step.
 pub(super) fn entry_for(stated: Stated) -> String {
-    match can_run(stated) {
-        false => format!("{stated} (to test it, {AS_PROGRAMS})"),
-        true => format!("{stated} (to test it, name its `{}` with `--run`)", program_of(stated.product)),
-    }
+    let how = match can_run(stated) {
+        false => format!("it, {AS_PROGRAMS}"),
+        true => format!("it, name its `{}` with `--run`", program_of(stated.product)),
+    };
+    Sentence::UntestedRelease.with(&[&stated, &how])
 }
 
 impl Deployment {
