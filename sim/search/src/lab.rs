@@ -4,7 +4,7 @@ use crate::plan::Plan;
 use crate::repairs;
 use crate::rules::{self, Rule};
 use crate::subject::Subject;
-use crate::verdict::{self, Verdict};
+use crate::verdict::{self, Doubt, Verdict};
 use firedrill_checkers::measure::Measurement;
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::backends::{Backend, activity, binary};
@@ -123,11 +123,11 @@ impl<'a> Lab<'a> {
     }
 
     /// The inner error says why the run proves nothing.
-    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, String>, Stopped> {
+    pub(crate) fn run(&self, plan: &Plan) -> Result<Result<Ran, Doubt>, Stopped> {
         self.unless_stopped(|| {
             let variant = self.subject.variant(&plan.settings)?;
             if let Some(step) = plan.steps().find(|step| !variant.allows(step)) {
-                return Err(format!("these settings do not allow `{}`", step.source));
+                return Err(format!("these settings do not allow `{}`", step.source).into());
             }
             let (rules, of_storm) = (
                 rules::of(plan, &variant),

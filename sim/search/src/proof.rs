@@ -79,7 +79,7 @@ impl Lab<'_> {
         }
         let proven = match self.run(&next)? {
             Ok(again) => self.follow_up(&next, again, wanted, Some(&rule))?,
-            Err(why) => Err(why),
+            Err(why) => Err(why.to_string()),
         };
         // The repetition is another run, and must not hide what this one has shown for certain.
         let certain = ran.broken.iter().find(|it| it.proof == Proof::AnyRun && wanted(it)).cloned();

@@ -4,7 +4,7 @@ use crate::Error;
 use crate::lab::{Lab, Ran};
 use crate::plan::Plan;
 use crate::subject::Subject;
-use crate::verdict::{NO_DIGEST, NOT_WHOLE_AT_START};
+use crate::verdict::Doubt;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::scenario::Loaded;
 use serde_json::Value;
@@ -19,24 +19,24 @@ impl Subject {
         let mut subject = Subject::described(loaded, backend, gallery)?;
         let library = subject.use_built_in_client();
         let mut ran = subject.rehearse();
-        if let Some((library, why)) =
-            library.zip(ran.as_ref().err().filter(|why| !why.starts_with(NO_DIGEST)))
-        {
+        if let Some((library, why)) = library.zip(
+            ran.as_ref().err().filter(|why| !matches!(why, Doubt::NoDigest { .. })).map(Doubt::to_string),
+        ) {
             subject.left_out.push(format!("the built-in client: {}", why.lines().next().unwrap_or_default()));
             subject.base.pointer_mut(CLIENT).into_iter().for_each(|client| *client = library.clone());
             ran = subject.rehearse();
         }
-        if let Some(flaw) = ran.as_ref().err().and_then(|why| why.strip_prefix(NOT_WHOLE_AT_START)) {
+        if let Err(Doubt::NotWholeAtStart { flaw }) = &ran {
             subject.left_out.push(format!("the rule `not_whole`: even without faults, {flaw}"));
             (subject.description.whole, subject.is_unproven) = (Default::default(), true);
             ran = subject.rehearse();
         }
-        if let Some(why) = ran.as_ref().err().and_then(|why| why.strip_prefix(NO_DIGEST)) {
-            subject.left_out.push(format!("the digest of all data: its command failed on {why}"));
+        if let Err(Doubt::NoDigest { node, error }) = &ran {
+            subject.left_out.push(format!("the digest of all data: its command failed on {node}: {error}"));
             subject.description.digest.clear();
             ran = subject.rehearse();
         }
-        subject.programs = ran.map_err(|why| subject.does_not_work(&why))?;
+        subject.programs = ran.map_err(|why| subject.does_not_work(&why.to_string()))?;
         subject.keep_possible_settings(&loaded.scenario);
         Ok(subject)
     }
@@ -50,7 +50,7 @@ impl Subject {
     }
 
     /// Returns the digests of the programs. The error says why a run without faults proves nothing.
-    fn rehearse(&self) -> Result<BTreeSet<String>, String> {
+    fn rehearse(&self) -> Result<BTreeSet<String>, Doubt> {
         let digests = |ran: Ran| {
             ran.outcome.records.programs.unwrap_or_default().fingerprints.files.into_values().collect()
         };

@@ -161,7 +161,11 @@ impl Search {
         let ran = match lab.run(plan)? {
             Ok(ran) => ran,
             Err(why) => {
-                return Ok(Tried { coverage: Coverage::default(), suspicion: None, proven: Err(why) });
+                return Ok(Tried {
+                    coverage: Coverage::default(),
+                    suspicion: None,
+                    proven: Err(why.to_string()),
+                });
             }
         };
         let (coverage, suspicion) = (Coverage::of(plan, &ran), ran.broken.first().cloned());

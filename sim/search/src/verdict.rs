@@ -8,11 +8,33 @@ use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
 use firedrill_checkers::record::{Records, Sentence};
+use std::fmt;
 
-/// Begins the reason of a run that proves nothing.
-pub(crate) const NOT_WHOLE_AT_START: &str = "the system was not whole before any fault: ";
-/// Begins the reason of a run that proves nothing.
-pub(crate) const NO_DIGEST: &str = "the command for the digest failed on ";
+/// The reason why a run proves nothing.
+#[derive(Debug)]
+pub(crate) enum Doubt {
+    NotWholeAtStart { flaw: String },
+    NoDigest { node: String, error: String },
+    Other(String),
+}
+
+impl From<String> for Doubt {
+    fn from(why: String) -> Doubt {
+        Doubt::Other(why)
+    }
+}
+
+impl fmt::Display for Doubt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Doubt::NotWholeAtStart { flaw } => f.write_str(&Sentence::NotWholeAtStart.with(&[flaw])),
+            Doubt::NoDigest { node, error } => {
+                write!(f, "the command for the digest failed on {node}: {error}")
+            }
+            Doubt::Other(why) => f.write_str(why),
+        }
+    }
+}
 
 pub(crate) struct Verdict {
     /// The symptoms of the rules for which the run had evidence.
@@ -64,26 +86,31 @@ fn has_struck_procedure(plan: &Plan, records: &Records) -> bool {
 /// Whether a run has proved nothing because a server crashed. A refused system call may be the cause, so that is no finding.
 pub(crate) fn is_early_crash(reason: &str) -> bool {
     Sentence::EarlyExit.occurs_around(Sentence::Signal, reason)
+        || Sentence::NotWholeAtStart.matches(reason)
+            && Sentence::HasEnded.occurs_around(Sentence::Signal, reason)
 }
 
 /// Returns the reason if the system did not work even before its first fault.
-fn bad_start(run: &Measurement, records: &Records) -> Option<String> {
+fn bad_start(run: &Measurement, records: &Records) -> Option<Doubt> {
     let has_written = records.history.operations.iter().any(|it| it.is_write() && it.outcome.is_ok());
     let flaw = run.whole.iter().flat_map(|it| &it.flaws_at_start).next();
     let problem = run.problems().first().cloned();
     problem
         .or((!has_written).then(|| "no write ever succeeded".to_owned()))
-        .or(flaw.map(|flaw| format!("{NOT_WHOLE_AT_START}{}", flaw.what)))
+        .map(Doubt::Other)
+        .or(flaw.map(|flaw| Doubt::NotWholeAtStart { flaw: flaw.what.clone() }))
 }
 
 /// Returns the reason if a promise about the data could not be checked.
-fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Option<String> {
+fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Option<Doubt> {
     let checks = |expect: &str| rules.iter().any(|rule| rule.expect == expect);
     let is_undecided = checks("rpo.writes == 0") && run.rpo.writes.is_none()
         || checks("linearizable") && matches!(run.linearizable, Linearizability::Unknown { .. });
     let failed = records.digests.iter().find(|it| !it.is_ok && checks(DIGESTS));
     let of_writes = is_undecided.then(|| "lost writes or linearizability could not be checked".to_owned());
-    of_writes.or(failed.map(|it| format!("{NO_DIGEST}{}: {}", it.node, it.text)))
+    of_writes
+        .map(Doubt::Other)
+        .or(failed.map(|it| Doubt::NoDigest { node: it.node.clone(), error: it.text.clone() }))
 }
 
 /// The error says why the run proves nothing.
@@ -92,7 +119,7 @@ pub(crate) fn of(
     mut rules: Vec<Rule>,
     needs_operator: &[Repair],
     (run, records): (&Measurement, &Records),
-) -> Result<Verdict, String> {
+) -> Result<Verdict, Doubt> {
     if let Some(why) = bad_start(run, records) {
         return Err(why);
     }
@@ -109,10 +136,27 @@ pub(crate) fn of(
     // A server that waits for its operator does not excuse a crash or a wrong answer.
     if let Some(reason) = repairs::needed(needs_operator, plan, records).filter(|_| !broken.is_empty()) {
         broken.retain(|rule| rule.proof == Proof::AnyRun);
-        doubt = Some(reason.to_owned());
+        doubt = Some(Doubt::Other(reason.to_owned()));
     }
     match doubt {
         Some(why) if broken.is_empty() => Err(why),
         _ => Ok(Verdict { judged, broken }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_signal_before_any_fault_is_an_early_crash() {
+        let not_whole = |exit| {
+            Doubt::NotWholeAtStart { flaw: format!("db is down: it has ended with {exit}") }.to_string()
+        };
+        assert!(
+            is_early_crash("db ended with signal 11 before any fault")
+                && is_early_crash(&not_whole("signal 6"))
+        );
+        assert!(!is_early_crash(&not_whole("exit code 1")));
     }
 }
