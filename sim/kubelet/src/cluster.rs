@@ -9,6 +9,7 @@ use crate::object::{Object, has_ended};
 use crate::policies::Policies;
 use crate::services::Services;
 use crate::storage::Storage;
+use crate::unready::{Unready, UnreadyKind};
 use crate::{ServicePort, Settings, Slot, node_place, steps, view};
 use firedrill_binary::Command;
 use firedrill_binary::orchestration::{Attendance, KUBERNETES_STEP, Orchestrator, Record, Runtime};
@@ -119,6 +120,12 @@ impl Cluster {
 
     /// Says why a pod is neither ready nor complete, with the node whose output may explain it.
     pub fn obstacle(&self, pod: &Value) -> Option<(String, Option<usize>)> {
+        self.unready(pod).map(|it| (it.why, it.node))
+    }
+
+    /// As [`Cluster::obstacle`], with the kind of the reason.
+    #[doc(hidden)]
+    pub fn unready(&self, pod: &Value) -> Option<Unready> {
         // A Job may form the cluster, so it must complete.
         let (owner, scheduling) = (view::Pod(pod).owner(), view::Pod(pod).condition("PodScheduled"));
         let completes_job = |it: view::Pod<'_>| it.owner().uid() == owner.uid() && it.phase() == "Succeeded";
@@ -129,8 +136,9 @@ impl Cluster {
         if is_done {
             return None;
         }
-        let unscheduled =
-            || (format!("it is not scheduled: {}", scheduling.message().trim_end_matches('.')), None);
+        let unscheduled = || {
+            Unready::because(format!("it is not scheduled: {}", scheduling.message().trim_end_matches('.')))
+        };
         Some(
             self.kubelets
                 .iter()
@@ -221,15 +229,16 @@ impl Orchestrator for Cluster {
         let attendance = |pod: &Value| {
             let mut attendance = Attendance::default();
             let obstacle = if pod.is_deleted() {
-                Some(("it is being deleted".to_owned(), None))
+                Some(Unready::because("it is being deleted"))
             } else {
-                self.obstacle(pod)
+                self.unready(pod)
             };
             attendance.workload = crate::slots::lasting_name(self.slots(), pod).to_owned();
             attendance.is_only_unready =
-                obstacle.as_ref().is_some_and(|(why, _)| why.contains("fails its readinessProbe"));
-            attendance.trouble = obstacle
-                .map(|(why, node)| (format!("the pod {} is not ready, because {why}", pod.name()), node));
+                obstacle.as_ref().is_some_and(|it| it.kind == UnreadyKind::FailsReadiness);
+            attendance.trouble = obstacle.map(|Unready { why, node, .. }| {
+                (format!("the pod {} is not ready, because {why}", pod.name()), node)
+            });
             attendance
         };
         lasting.map(attendance).collect()

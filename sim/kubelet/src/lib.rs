@@ -30,12 +30,15 @@ mod steps;
 mod storage;
 #[cfg_attr(not(feature = "tls"), path = "no_tls.rs")]
 mod tls;
+mod unready;
 mod view;
 
 pub use cluster::Cluster;
 pub use services::ServicePort;
 pub use slots::Slot;
 pub use storage::storage_class;
+#[doc(hidden)]
+pub use unready::{Unready, UnreadyKind};
 
 use firedrill_binary::Exit;
 use firedrill_binary::orchestration::Runtime;

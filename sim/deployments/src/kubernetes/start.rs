@@ -13,7 +13,7 @@ use firedrill_binary::activity::{self, Phase};
 use firedrill_checkers::record::Sentence;
 use firedrill_kubelet::control_plane::{API_SERVER, GATEWAY, KUBECTL};
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
-use firedrill_kubelet::{Cluster, Slot};
+use firedrill_kubelet::{Cluster, Slot, UnreadyKind};
 use serde_json::Value;
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -147,23 +147,33 @@ fn get(world: &mut dyn Startup, path: &str) -> Value {
     world.get_json(node, GATEWAY.port(), path)
 }
 
-fn is_only_unready(why: &str) -> bool {
-    why.contains("fails its readinessProbe")
+/// A part of the cluster for which the start waits.
+#[derive(Default)]
+struct Obstacle {
+    what: String,
+    why: String,
+    /// The node whose output may explain it.
+    node: Option<usize>,
+    is_only_unready: bool,
 }
 
-/// Names what the start waits for, says why, and gives the node whose output may explain it.
-fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<(String, String, Option<usize>)> {
+fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
     if !cluster.has_applied_manifests() {
-        return Some((
-            "the control plane".to_owned(),
-            "has not taken the manifests".to_owned(),
-            Some(cluster.settings().process(API_SERVER)),
-        ));
+        return Some(Obstacle {
+            what: "the control plane".to_owned(),
+            why: "has not taken the manifests".to_owned(),
+            node: Some(cluster.settings().process(API_SERVER)),
+            is_only_unready: false,
+        });
     }
-    let late = cluster.pods().filter_map(|pod| Some((pod.name(), cluster.obstacle(pod)?)));
-    // A container that has ended with 0 was usually stopped by its probe, while it waited for one that fails.
-    let late = late.min_by_key(|(name, (why, _))| (is_only_unready(why), why.contains("exit code 0"), *name));
-    late.map(|(name, (why, node))| (format!("the pod {name}"), format!("is not ready, because {why}"), node))
+    let late = cluster.pods().filter_map(|pod| Some((pod.name(), cluster.unready(pod)?)));
+    late.min_by_key(|(name, unready)| (unready.kind, *name))
+        .map(|(name, unready)| Obstacle {
+            what: format!("the pod {name}"),
+            why: format!("is not ready, because {}", unready.why),
+            node: unready.node,
+            is_only_unready: unready.kind == UnreadyKind::FailsReadiness,
+        })
         .or_else(|| {
             let name =
                 |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
@@ -172,7 +182,11 @@ fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<(String, String,
             };
             let idle =
                 manifests.workloads().find(|it| pods_of(it) < it["spec"]["replicas"].as_u64().unwrap_or(1));
-            idle.map(|it| (name(it), format!("has only {} of its pods", pods_of(it)), None))
+            idle.map(|it| Obstacle {
+                what: name(it),
+                why: format!("has only {} of its pods", pods_of(it)),
+                ..Obstacle::default()
+            })
         })
 }
 
@@ -188,7 +202,8 @@ fn await_pods(
     activity::enter(Phase::Starting(vec!["the control plane".to_owned()]));
     while world.wait(ROUND) {
         let now = world.now();
-        let Some((what, why, node)) = obstacle(cluster_of(world), manifests) else {
+        let Some(Obstacle { what, why, node, is_only_unready }) = obstacle(cluster_of(world), manifests)
+        else {
             if now >= waited_at + settled_after {
                 return Ok(None);
             }
@@ -204,7 +219,7 @@ fn await_pods(
             let advice = if why.contains("node affinity/selector") { node_labels::ADVICE } else { "" };
             let message =
                 format!("{} s after the start of the cluster, {what} {why}{details}{advice}", now.as_secs());
-            let may_go_on = is_only_unready(&why) && (config.starts_degraded || !config.is_surveyed());
+            let may_go_on = is_only_unready && (config.starts_degraded || !config.is_surveyed());
             return if may_go_on { Ok(Some(message)) } else { Err(message) };
         }
     }

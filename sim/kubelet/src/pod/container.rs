@@ -3,7 +3,7 @@
 use super::handlers::{Handler, Place};
 use super::probes::{LIVENESS, Probe, READINESS, STARTUP};
 use crate::object::{Object, timestamp};
-use crate::{SECOND, is_due, view};
+use crate::{SECOND, UnreadyKind, is_due, view};
 use firedrill_binary::orchestration::{Runtime, Sentence};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -399,13 +399,22 @@ impl Container {
     }
 
     /// Continues a sentence about a container that is not ready.
-    pub(super) fn trouble(&self) -> String {
-        match (self.last, [&self.startup, &self.readiness].into_iter().find(|probe| !probe.passes())) {
-            (Some((code, _)), _) => format!("has ended with exit code {code}"),
-            _ if !self.is_running() => "has not started".to_owned(),
-            (None, Some(probe)) => probe.complaint(),
-            (None, None) => "has not finished its work".to_owned(),
-        }
+    pub(super) fn trouble(&self) -> (UnreadyKind, String) {
+        let kind = match self.last {
+            Some((0, _)) => UnreadyKind::EndedCleanly,
+            None if self.is_running() && self.startup.passes() && self.readiness.is_failing() => {
+                UnreadyKind::FailsReadiness
+            }
+            _ => UnreadyKind::NotRunning,
+        };
+        let words =
+            match (self.last, [&self.startup, &self.readiness].into_iter().find(|probe| !probe.passes())) {
+                (Some((code, _)), _) => format!("has ended with exit code {code}"),
+                _ if !self.is_running() => "has not started".to_owned(),
+                (None, Some(probe)) => probe.complaint(),
+                (None, None) => "has not finished its work".to_owned(),
+            };
+        (kind, words)
     }
 
     /// Returns its entry in the status of a pod, which may be ending.

@@ -8,16 +8,32 @@ use crate::{is_due, view};
 use firedrill_binary::orchestration::{Handle, Runtime};
 use firedrill_clients::http::wire::{self, HTTP_1_1, head_of};
 use serde_json::Value;
+use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
-/// The beginning of the error for a command that the runtime could not start.
-pub(super) const NOT_STARTED: &str = "it cannot run";
 const TIMED_OUT: &str = "it has timed out";
 /// The kubelet waits this much longer than a probe's timeout for the runtime (`runtimeRequestTimeout`, in `ExecSync` of cri-client).
 const RUNTIME_TIMEOUT: Duration = Duration::from_secs(120);
 /// The pause between two looks at the output of a command that has left children behind.
 const OUTPUT_PAUSE: Duration = Duration::from_millis(100);
+
+/// The reason why a probe or a hook has not succeeded.
+#[derive(Clone)]
+pub(super) enum Failure {
+    /// The runtime could not start the command.
+    NotStarted(String),
+    Failed(String),
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Failure::NotStarted(why) => write!(f, "it cannot run: {why}"),
+            Failure::Failed(why) => f.write_str(why),
+        }
+    }
+}
 
 /// The pod in which actions run, and the kubelet from which their connections come.
 pub(super) struct Place<'a> {
@@ -135,7 +151,7 @@ impl Handler {
         open: &mut Option<Handler>,
         place: &mut Place<'_>,
         begin: impl FnOnce(&mut Place<'_>) -> Handler,
-    ) -> Option<Result<(), String>> {
+    ) -> Option<Result<(), Failure>> {
         let handler = open.get_or_insert_with(|| begin(place));
         let result = if handler.awaits_output(place.runtime) { None } else { handler.result(place) };
         if result.is_none() && !is_due(place.runtime, handler.deadline) {
@@ -144,7 +160,7 @@ impl Handler {
         open.take_if(|it| result.is_some() || !it.is_hook)
             .into_iter()
             .for_each(|handler| handler.close(place.runtime));
-        Some(result.unwrap_or_else(|| Err(TIMED_OUT.to_owned())))
+        Some(result.unwrap_or_else(|| Err(Failure::Failed(TIMED_OUT.to_owned()))))
     }
 
     /// containerd kills only the first process of a late probe. It answers for a probe or a hook only when all children have closed
@@ -164,7 +180,17 @@ impl Handler {
         waits
     }
 
-    fn result(&mut self, place: &mut Place<'_>) -> Option<Result<(), String>> {
+    fn result(&mut self, place: &mut Place<'_>) -> Option<Result<(), Failure>> {
+        if let Action::Command(handle) = self.action
+            && !self.is_killed
+            && !place.runtime.transfer(handle).has_begun
+        {
+            return Some(place.runtime.transfer(handle).end.clone()?.map_err(Failure::NotStarted));
+        }
+        Some(self.answer(place)?.map_err(Failure::Failed))
+    }
+
+    fn answer(&mut self, place: &mut Place<'_>) -> Option<Result<(), String>> {
         let (runtime, pod) = (&mut *place.runtime, place.pod.name());
         let secure_head = match &mut self.action {
             Action::Command(_) if self.is_killed => return Some(Err(TIMED_OUT.to_owned())),
@@ -185,9 +211,6 @@ impl Handler {
         match (&self.action, secure_head.or_else(|| head_of(&transfer.bytes))) {
             (Action::Grpc(_), _) => grpc::result(&transfer.bytes)
                 .or_else(|| Some(transfer.end.clone()?.and(Err("no gRPC reply".to_owned())))),
-            (Action::Command(_), _) if !transfer.has_begun => {
-                Some(transfer.end.clone()?.map_err(|why| format!("{NOT_STARTED}: {why}")))
-            }
             (Action::Connection(_), _) if transfer.has_begun => Some(Ok(())),
             (Action::Request(..), Some((code, _))) if self.is_hook || (200..400).contains(&code) => {
                 Some(Ok(()))

@@ -15,6 +15,7 @@ mod sources;
 mod status;
 mod volumes;
 
+use crate::Unready;
 use crate::cluster::Common;
 use crate::node::Machine;
 use crate::object::{Object, containers_of, has_ended};
@@ -292,14 +293,15 @@ impl Pod {
     }
 
     /// Says why the pod is not ready, with the node whose output may explain it.
-    pub(crate) fn obstacle(&self) -> (String, Option<usize>) {
+    pub(crate) fn obstacle(&self) -> Unready {
         match (&self.hindrance, self.containers.iter().find(|container| !container.is_ready())) {
-            (Some(why), _) => (why.clone(), None),
-            (None, Some(it)) => (
-                format!("its container {} {}", it.spec(&self.object).name(), it.trouble()),
-                self.address.and(Some(it.node)),
-            ),
-            (None, None) => ("it has not finished its work, or waits for a readiness gate".to_owned(), None),
+            (Some(why), _) => Unready::because(why),
+            (None, Some(it)) => {
+                let (kind, trouble) = it.trouble();
+                let why = format!("its container {} {trouble}", it.spec(&self.object).name());
+                Unready { kind, why, node: self.address.and(Some(it.node)) }
+            }
+            (None, None) => Unready::because("it has not finished its work, or waits for a readiness gate"),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Runs one probe of a container, as `pkg/kubelet/prober/worker.go` does.
 
-use super::handlers::{Handler, NOT_STARTED, Place};
+use super::handlers::{Failure, Handler, Place};
 use crate::{SECOND, is_due, view};
 use firedrill_binary::orchestration::{Runtime, Sentence};
 use serde_json::Value;
@@ -27,7 +27,7 @@ pub(super) struct Probe {
     verdict: Option<bool>,
     /// The last result, and how often it has come in a row.
     streak: (bool, u64),
-    last_failure: Option<String>,
+    last_failure: Option<Failure>,
 }
 
 impl Probe {
@@ -55,6 +55,11 @@ impl Probe {
 
     pub(super) fn passes(&self) -> bool {
         self.spec.is_null() || self.verdict == Some(true)
+    }
+
+    /// Whether it does not pass, and its last attempt has failed.
+    pub(super) fn is_failing(&self) -> bool {
+        !self.passes() && self.last_failure.is_some()
     }
 
     pub(super) fn has_failed(&self) -> bool {
@@ -103,11 +108,11 @@ impl Probe {
         is_triggered && self.not_before <= now
     }
 
-    fn count(&mut self, result: Result<(), String>) {
+    fn count(&mut self, result: Result<(), Failure>) {
         let is_success = result.is_ok();
         self.last_failure = result.err();
         // The kubelet throws an error of the runtime away.
-        if self.last_failure.as_ref().is_some_and(|why| why.starts_with(NOT_STARTED)) {
+        if matches!(self.last_failure, Some(Failure::NotStarted(_))) {
             return;
         }
         self.streak = (is_success, if self.streak.0 == is_success { self.streak.1 + 1 } else { 1 });
@@ -132,9 +137,19 @@ mod tests {
         let spec = serde_json::json!({ "successThreshold": 2, "failureThreshold": 3 });
         let mut probe = Probe::new(READINESS, view::Probe(&spec), Duration::ZERO);
         let after = |result: char| {
-            probe.count(if result == '+' { Ok(()) } else { Err(String::new()) });
+            probe.count(if result == '+' { Ok(()) } else { Err(Failure::Failed(String::new())) });
             if probe.passes() { '+' } else { '-' }
         };
         assert_eq!("+-++--+---".chars().map(after).collect::<String>(), "---++++++-");
+    }
+
+    #[test]
+    fn a_command_that_could_not_start_does_not_count() {
+        let spec = serde_json::json!({ "failureThreshold": 1 });
+        let mut probe = Probe::new(LIVENESS, view::Probe(&spec), Duration::ZERO);
+        probe.count(Err(Failure::NotStarted(String::new())));
+        assert!(!probe.has_failed());
+        probe.count(Err(Failure::Failed("it cannot run".to_owned())));
+        assert!(probe.has_failed());
     }
 }
