@@ -312,12 +312,35 @@ pub fn library_paths_of(program: &std::path::Path) -> Vec<String> {
 ///
 /// # Errors
 /// Why it has not succeeded, as the end of a sentence.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
 pub fn output_of(program: &Program) -> Result<String, String> {
+    result_of(program).map_err(|failure| failure.why)
+}
+
+/// The reason why a program that ran alone has not succeeded.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct LoneFailure {
+    /// Its exit, if it could be simulated to its end.
+    pub exit: Option<Exit>,
+    /// The end of a sentence.
+    pub why: String,
+}
+
+impl LoneFailure {
+    fn cannot_run(error: impl std::fmt::Display) -> LoneFailure {
+        LoneFailure { exit: None, why: format!("cannot run: {error}") }
+    }
+}
+
+/// As [`output_of`], with the exit of a program that has failed.
+#[doc(hidden)]
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+pub fn result_of(program: &Program) -> Result<String, LoneFailure> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     return world::output_of(program);
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    Err(format!("cannot run: {}", Error::Platform))
+    Err(LoneFailure::cannot_run(Error::Platform))
 }
 
 /// Runs a program alone on one machine until it ends. `output` gets what it prints, and whether that is its standard error.

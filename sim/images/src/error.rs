@@ -1,18 +1,19 @@
 //! Says why an image is not available, and what to do about it.
 
-use std::fmt::{self, Display, Write};
+use std::fmt::{self, Display};
 use std::io;
 
 #[derive(Clone, Debug)]
 pub struct Error {
-    /// The problem, followed by notes and the next step.
-    lines: Vec<String>,
+    problem: String,
+    notes: Vec<String>,
+    steps: Vec<String>,
     is_missing: bool,
 }
 
 impl Error {
     pub(crate) fn new(problem: String) -> Error {
-        Error { lines: vec![problem], is_missing: false }
+        Error { problem, notes: Vec::new(), steps: Vec::new(), is_missing: false }
     }
 
     pub(crate) fn missing(problem: String) -> Error {
@@ -33,14 +34,19 @@ impl Error {
     }
 
     pub(crate) fn notes(mut self, notes: impl IntoIterator<Item = String>) -> Error {
-        let steps = self.lines.iter().position(|line| line.starts_with("help: ")).unwrap_or(self.lines.len());
-        self.lines.splice(steps..steps, notes.into_iter().map(|note| format!("note: {note}")));
+        self.notes.extend(notes);
         self
     }
 
     pub(crate) fn help(mut self, step: impl Display) -> Error {
-        self.lines.push(format!("help: {step}"));
+        self.steps.push(step.to_string());
         self
+    }
+
+    /// Returns only the notes, each on a new line, to follow another message.
+    #[doc(hidden)]
+    pub fn note_lines(&self) -> String {
+        labelled("note", &self.notes)
     }
 
     /// Whether the image or a path does not exist, as opposed to being invalid or unusable.
@@ -51,19 +57,23 @@ impl Error {
 
 impl Display for Error {
     fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
-        for (number, line) in self.lines.iter().enumerate() {
-            out.write_str(if number == 0 { "" } else { "\n  " })?;
-            // The lines quote archives and other programs, which must not control the terminal.
-            for letter in line.chars() {
-                if letter.is_control() {
-                    write!(out, "{}", letter.escape_default())?;
-                } else {
-                    out.write_char(letter)?;
-                }
-            }
-        }
-        Ok(())
+        write!(out, "{}{}{}", escaped(&self.problem), self.note_lines(), labelled("help", &self.steps))
     }
+}
+
+fn labelled(label: &str, lines: &[String]) -> String {
+    lines.iter().map(|line| format!("\n  {label}: {}", escaped(line))).collect()
+}
+
+/// The lines quote archives and other programs, which must not control the terminal.
+fn escaped(line: &str) -> String {
+    line.chars()
+        .map(
+            |letter| {
+                if letter.is_control() { letter.escape_default().to_string() } else { letter.to_string() }
+            },
+        )
+        .collect()
 }
 
 impl std::error::Error for Error {}
@@ -75,4 +85,16 @@ pub(crate) fn invalid(problem: impl Into<String>) -> io::Error {
 /// Quotes the beginning of a name from an archive.
 pub(crate) fn quoted(name: &[u8]) -> String {
     format!("`{}`", String::from_utf8_lossy(&name[..name.len().min(200)]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn notes_stand_between_the_problem_and_the_help() {
+        let error = Error::new("help: a".to_owned()).help("note: b").notes(["c\n".to_owned()]);
+        assert_eq!(error.to_string(), "help: a\n  note: c\\n\n  help: note: b");
+        assert_eq!(error.note_lines(), "\n  note: c\\n");
+    }
 }

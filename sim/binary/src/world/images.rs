@@ -6,7 +6,7 @@ use crate::activity::{self, Activity, Phase};
 use crate::linux::cpu::Cpu;
 use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, JobId, Linux, NAME_SERVER, NodeSpec, SECOND};
-use crate::{Command, Error, Exit, KnownLoop, Program, Sandbox, Start};
+use crate::{Command, Error, Exit, KnownLoop, LoneFailure, Program, Sandbox, Start};
 use firedrill_simulator::kernel::{Latency, Settings};
 use firedrill_simulator::trace::StableHasher;
 use firedrill_simulator::world::{Data, Host, HostIndex};
@@ -118,8 +118,8 @@ fn run_to_end(
     past_busy_loops(new, attempt).map_err(|error| io::Error::other(Error::Host(error)))?
 }
 
-pub(crate) fn output_of(program: &Program) -> Result<String, String> {
-    static KNOWN: Mutex<BTreeMap<u64, Result<String, String>>> = Mutex::new(BTreeMap::new());
+pub(crate) fn output_of(program: &Program) -> Result<String, LoneFailure> {
+    static KNOWN: Mutex<BTreeMap<u64, Result<String, LoneFailure>>> = Mutex::new(BTreeMap::new());
     let (host, command) = lone_start(program);
     let ask = || {
         let _listed = activity::begin(Activity::default());
@@ -127,7 +127,7 @@ pub(crate) fn output_of(program: &Program) -> Result<String, String> {
         let shown = if command.program().ends_with("sh") { command.shown() } else { command.program() };
         activity::enter(Phase::Command(shown.to_owned()));
         let mut linux = alone(&files_of(program), "host", &host, StableHasher::digest(&"host"))
-            .map_err(|error| format!("cannot run: {error}"))?;
+            .map_err(LoneFailure::cannot_run)?;
         // The answer is no part of a run, and the program may refuse to start without some feature.
         linux.cpu = Cpu::complete();
         run(&mut linux, &command)
@@ -212,7 +212,7 @@ fn set_up(
             let failed = |why: String| {
                 Error::SetUp(format!("the set-up command `{}` of {node} {why}", command.shown()))
             };
-            run(linux, command).map_err(failed)?;
+            run(linux, command).map_err(|failure| failed(failure.why))?;
         }
         linux.kill(0, None);
         Ok((Arc::new(linux.tree(0).snapshot()?), linux.host_files()))
@@ -275,9 +275,9 @@ impl Linux {
     }
 }
 
-fn run(linux: &mut Linux, command: &Command) -> Result<String, String> {
+fn run(linux: &mut Linux, command: &Command) -> Result<String, LoneFailure> {
     let mut output = Vec::new();
-    let job = linux.start_job(0, command, false).map_err(|error| format!("cannot run: {error}"))?;
+    let job = linux.start_job(0, command, false).map_err(LoneFailure::cannot_run)?;
     let ended = linux.run_job(job, SET_UP_WITHIN, &mut |_, bytes| output.extend_from_slice(bytes));
     let why = match (linux.problems().first(), ended) {
         (None, Some(Exit::Code(0))) => return Ok(String::from_utf8_lossy(&output).into_owned()),
@@ -287,7 +287,8 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, String> {
     };
     let mut lines = LastLines::default();
     String::from_utf8_lossy(&output).lines().for_each(|line| lines.push(line, 0));
-    Err(why + &lines.explanation(&linux.take_refused(0)))
+    let exit = ended.filter(|_| linux.problems().is_empty());
+    Err(LoneFailure { exit, why: why + &lines.explanation(&linux.take_refused(0)) })
 }
 
 #[cfg(test)]

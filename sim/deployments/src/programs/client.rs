@@ -4,7 +4,7 @@ use super::description::{ClientProgram, OwnClient, ShippedClient};
 use super::mistake::Mistake;
 use super::templates::Variables;
 use crate::installed::Installed;
-use firedrill_binary::{Command, Deployment, Exit, HOME, Program};
+use firedrill_binary::{Command, Deployment, Exit, HOME, LoneFailure, Program};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -96,11 +96,13 @@ impl ShippedClient {
         };
         let (mut is_installed, mut other_failure) = (false, None);
         let has_library = |interpreter: &Installed| {
-            let Err(why) = firedrill_binary::output_of(&with_libraries(interpreter, &check)) else {
+            let Err(LoneFailure { exit, why, .. }) =
+                firedrill_binary::result_of(&with_libraries(interpreter, &check))
+            else {
                 return true;
             };
             is_installed = true;
-            if !why.starts_with(&format!("ended with {}", Exit::Code(NO_LIBRARY))) {
+            if exit != Some(Exit::Code(NO_LIBRARY)) {
                 let path = interpreter.path();
                 other_failure.get_or_insert(format!("the client cannot load `{library}`: {path} {why}"));
             }

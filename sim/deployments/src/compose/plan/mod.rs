@@ -99,7 +99,7 @@ fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
              --images the file of `docker save {image}`. {HOW_TO_IGNORE}{}",
             service.place_of("build"),
             // An engine that cannot be reached may have the image.
-            String::from_iter(error.to_string().lines().filter(|line| line.contains("note: ")).flat_map(|line| ["\n", line]))
+            error.note_lines()
         ),
         _ => format!("{}: {error}", service.place_of("image")),
     })

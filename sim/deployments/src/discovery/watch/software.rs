@@ -22,9 +22,20 @@ fn is_init((node, port): (usize, u16), managers: &[(usize, u16)]) -> bool {
     port == 0 && managers.iter().any(|&(other_node, other_port)| other_node == node && other_port != 0)
 }
 
+/// The name of a server, with its image if it tells no release.
+struct Named {
+    name: String,
+    image: Option<String>,
+}
+
 /// Compose builds an image for each service, so a server that tells no release is named only with its first image.
-fn is_new(name: &str, names: &[String]) -> bool {
-    names.iter().all(|other| other.split(" of ").next() != name.split(" of ").next())
+fn distinct(servers: Vec<Named>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let in_words = |Named { name, image }| match image {
+        Some(image) => format!("{name} of {image}"),
+        None => name,
+    };
+    servers.into_iter().filter(|server| seen.insert(server.name.clone())).map(in_words).collect()
 }
 
 impl Watch<'_> {
@@ -57,7 +68,7 @@ impl Watch<'_> {
         Ok(timing)
     }
 
-    fn product_and_release(&mut self, server: &Server) -> String {
+    fn product_and_release(&mut self, server: &Server) -> Named {
         let (own, instance) = (&server.product, &self.subject.instances[server.node]);
         let output = match &own.release {
             Release { http: Some((path, at)), .. } => {
@@ -84,9 +95,9 @@ impl Watch<'_> {
             .find(|it| it.poses_as.iter().any(|name| own.has_program(name)) && output.contains(&it.name));
         let product = &posing.unwrap_or(own).name;
         match release_in(&output) {
-            Some(release) => format!("{product} {release}"),
-            None if product.is_empty() => instance.image.clone(),
-            None => format!("{product} of {}", instance.image),
+            Some(release) => Named { name: format!("{product} {release}"), image: None },
+            None if product.is_empty() => Named { name: instance.image.clone(), image: None },
+            None => Named { name: product.clone(), image: Some(instance.image.clone()) },
         }
     }
 
@@ -98,10 +109,10 @@ impl Watch<'_> {
         let (mut asked, mut names) = (BTreeSet::new(), Vec::new());
         for server in [data, managers, arbiters, proxies].concat() {
             if asked.insert((server.product.name.clone(), &self.subject.instances[server.node].image)) {
-                let name = self.product_and_release(&server);
-                names.extend(is_new(&name, &names).then_some(name));
+                names.push(self.product_and_release(&server));
             }
         }
+        let names = distinct(names);
         match &names[..] {
             [first, others @ ..] if !others.is_empty() => format!("{first} with {}", listed(others)),
             _ => names.concat(),
@@ -115,11 +126,16 @@ mod tests {
 
     #[test]
     fn a_server_is_named_once_for_each_release() {
-        let names = ["RabbitMQ of shop-mq1".to_owned(), "Redis 7.0".to_owned()];
-        assert_eq!(
-            ["RabbitMQ of shop-mq2", "Redis 7.0", "Redis 7.2"].map(|it| is_new(it, &names)),
-            [false, false, true]
-        );
+        let servers = [
+            ("RabbitMQ", Some("mq1")),
+            ("Redis 7.0", None),
+            ("RabbitMQ", Some("mq2")),
+            ("Redis 7.0", None),
+            ("Redis 7.2", None),
+        ];
+        let servers =
+            servers.map(|(name, image)| Named { name: name.to_owned(), image: image.map(str::to_owned) });
+        assert_eq!(distinct(servers.into()), ["RabbitMQ of mq1", "Redis 7.0", "Redis 7.2"]);
     }
 
     #[test]
