@@ -22,6 +22,7 @@ fn back(span: Span) -> String {
 pub(crate) fn returns(it: &Application) -> String {
     let (name, own) = (&it.service, it.recovery.unwrap_or(Span { ms: 0.0, censored: false }));
     let is_over_later = it.possible_ms - it.began_ms > it.database.map_or(0.0, |span| span.ms) + 1e3;
+    let is_database_back = !is_over_later && it.database.is_some_and(|span| !span.censored && span.ms > 0.0);
     let first = match it.database {
         _ if is_over_later => format!("the fault was over after {}", length(it.possible_ms - it.began_ms)),
         Some(Span { ms, censored: true }) => format!("the database was not back within {}", length(ms)),
@@ -30,7 +31,7 @@ pub(crate) fn returns(it: &Application) -> String {
     };
     match own {
         Span { ms: 0.0, censored: false } => format!("{first}, and no check of {name} failed"),
-        _ if first.starts_with("the database was back") => format!("{first}, and {name} {}", back(own)),
+        _ if is_database_back => format!("{first}, and {name} {}", back(own)),
         Span { ms, censored: true } => format!("{first}, and {name} was not back within {}", length(ms)),
         _ => format!("{first}, and {name} was back {}", back(own)),
     }

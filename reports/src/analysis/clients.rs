@@ -120,13 +120,17 @@ pub(crate) fn why_lost_in(m: &Measurement) -> Option<String> {
 /// How a failover lost most of these writes, if it did.
 fn by_failover(lost: u64, causes: &LossCauses) -> Option<&'static str> {
     match () {
-        () if causes.stale_primary * 2 > lost => Some(STALE_PRIMARY),
+        () if is_by_stale_primary(lost, causes) => {
+            Some("the old primary went on acknowledging writes while it was replaced")
+        }
         () if causes.unreplicated * 2 > lost => Some("the promoted replica had not got these writes yet"),
         () => None,
     }
 }
 
-const STALE_PRIMARY: &str = "the old primary went on acknowledging writes while it was replaced";
+fn is_by_stale_primary(lost: u64, causes: &LossCauses) -> bool {
+    causes.stale_primary * 2 > lost
+}
 
 /// What the storage of the servers had to do with lost writes, if it lost most of them.
 pub(crate) fn why_lost(lost: u64, by_storage: u64, everything: bool) -> Option<String> {
@@ -159,6 +163,15 @@ pub fn largest(figure: &Figure) -> String {
 /// The same for one run.
 pub(crate) fn waited(span: &Span) -> String {
     format!("{}{}", if span.censored { "> " } else { "" }, ms(span.ms))
+}
+
+/// `up to 3.0 s`, or `at least 3.0 s` if the end of a run has cut the time short.
+pub(crate) fn up_to(time: &str, is_lower_bound: bool) -> String {
+    format!("{} {time}", if is_lower_bound { "at least" } else { "up to" })
+}
+
+pub(crate) fn up_to_largest(figure: &Figure) -> String {
+    up_to(&ms(figure.max), figure.censored > 0)
 }
 
 /// How long all clients of the workload waited, if that was clearly longer than the service was gone.
@@ -298,7 +311,7 @@ pub(crate) fn lost_by_failover(s: &ScenarioSummary) -> Option<String> {
         _ => "",
     };
     let why = by_failover(s.rpo.writes_total, &s.rpo.causes)?;
-    Some(format!("{why}{}", if why == STALE_PRIMARY { helps } else { "" }))
+    Some(format!("{why}{}", if is_by_stale_primary(s.rpo.writes_total, &s.rpo.causes) { helps } else { "" }))
 }
 
 /// `given up in 1 of 3 runs (seed 7): resharder: 2 slots not moved`

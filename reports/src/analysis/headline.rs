@@ -5,7 +5,7 @@
 pub use crate::text::Mood;
 
 use super::account::Account;
-use super::clients::{answered_before, answered_earlier, hung, largest, waited};
+use super::clients::{answered_before, answered_earlier, hung, largest, up_to, up_to_largest, waited};
 use super::cover::objectives::{Row, shown_gap};
 use super::damage;
 use crate::result::comparison::Change;
@@ -13,7 +13,7 @@ use crate::result::{
     Campaign, Figure, PhaseSummary, RpoSummary, RtoSummary, ScenarioResult, ScenarioSummary, Verdict,
 };
 use crate::text::{
-    applied_twice, bytes, capitalised, count, ms, percent, percentile, percentile_label, plural,
+    applied_twice, bytes, capitalised, count, ms, ms_or, percent, percentile, percentile_label, plural,
 };
 use firedrill_checkers::expect::Verdict as Judgement;
 use firedrill_checkers::measure::Span;
@@ -228,8 +228,7 @@ fn outage(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> Answer {
     let no_answer = answered_earlier(worst).and_then(|_| longest_no_answer(scenarios));
     // Named, as it need not be the slowest scenario.
     lines.extend(no_answer.filter(|(s, _)| !std::ptr::eq(*s, worst)).map(|(s, longest)| {
-        format!("Clients were without an answer for up to {} in {}.", largest(longest), s.name)
-            .replace("up to >", "at least")
+        format!("Clients were without an answer for {} in {}.", up_to_largest(longest), s.name)
     }));
     lines.extend(answers_that_did_not_last(scenarios));
     lines.extend(hung.iter().map(|(_, line)| line.clone()));
@@ -263,22 +262,18 @@ fn outage(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> Answer {
 
 /// The slowest recovery, and the longest time without an answer, which may be another scenario's.
 fn slowest_in_words(worst: &ScenarioSummary, no_answer: Option<(&ScenarioSummary, &Figure)>) -> String {
-    let recovery = percentile(&worst.rto_ms, "p99");
+    let rto = &worst.rto_ms;
+    let recovery = up_to(&ms_or(rto.p99), rto.p99.is_some() && rto.is_lower_bound("p99"));
     outage_and_recovery(&recovery, no_answer.map(|(_, longest)| longest))
 }
 
 /// The outage is what clients saw, so a longer recovery only follows it.
 fn outage_and_recovery(recovery: &str, no_answer: Option<&Figure>) -> String {
-    let up_to = |time: &str| format!("Up to {time}").replace("Up to >", "At least");
     match no_answer {
         Some(longest) => {
-            format!(
-                "{} without an answer; recovery took {}",
-                up_to(&largest(longest)),
-                up_to(recovery).to_lowercase()
-            )
+            format!("{} without an answer; recovery took {recovery}", capitalised(&up_to_largest(longest)))
         }
-        None => up_to(recovery),
+        None => capitalised(recovery),
     }
 }
 
@@ -353,7 +348,7 @@ fn longest_gap(account: &Account<'_>) -> Option<(String, String)> {
     let no_answer = answered_before(s, gap.ms).and_then(|_| longest_no_answer(&scenarios));
     let why = "no fault struck from which to count a recovery";
     Some((
-        outage_and_recovery(&waited(&shown), no_answer.map(|(_, longest)| longest)),
+        outage_and_recovery(&up_to(&ms(shown.ms), shown.censored), no_answer.map(|(_, longest)| longest)),
         format!("The longest time between two writes that were kept, in {}: {why}.", s.name),
     ))
 }

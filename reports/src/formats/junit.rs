@@ -4,7 +4,6 @@
 //!
 //! The file has no timestamps or ids, so equal campaigns give identical bytes.
 
-use super::annotations::next_steps;
 use crate::Report;
 use crate::result::{Campaign, ExpectationResult, FailureLine, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{count, measured, number, percentile, percentile_label, printable};
@@ -124,8 +123,9 @@ fn status(e: &ExpectationResult, broken_in: &[&FailureLine]) -> TestCaseStatus {
 /// line.
 fn seeds(failures: &[&FailureLine], message: &str) -> String {
     let Some((first, others)) = failures.split_first() else { return message.to_owned() };
-    let steps = next_steps(first);
-    let steps = steps.lines().filter(|line| !line.starts_with("replay: ")).map(printable);
+    let seen = first.first_seen.iter().map(|seen| format!("first seen: {seen}"));
+    let steps =
+        seen.chain(first.shrink().map(|shrink| format!("shrink: {shrink}"))).map(|line| printable(&line));
     let capsule = first.capsule.iter().map(|capsule| format!("capsule: {}", printable(capsule)));
     let other = |failure: &&FailureLine| {
         let capsule = failure.capsule.as_ref().map_or(String::new(), |capsule| format!("   # {capsule}"));

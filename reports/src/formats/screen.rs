@@ -6,7 +6,7 @@ use crate::Report;
 use crate::analysis::account::Account;
 use crate::analysis::clients::{
     WORTH_SAYING_MS, answers_did_not_last, given_up, largest, lost_by_failover, not_promoted, nothing_left,
-    remarks, reported,
+    remarks, reported, up_to_largest,
 };
 use crate::analysis::cover::advice::{paragraph, steps};
 use crate::analysis::cover::objectives::{Row, shown_gap, unnoticed_ms};
@@ -91,8 +91,7 @@ fn no_answer(longest: &Figure, lost: bool) -> String {
     if longest.max == 0.0 && longest.censored == 0 {
         return "never".to_owned();
     }
-    let longest = format!("up to {}", largest(longest)).replace("up to >", "at least");
-    format!("clients could not write for {longest}")
+    format!("clients could not write for {}", up_to_largest(longest))
 }
 
 /// Of a scenario that only measured.

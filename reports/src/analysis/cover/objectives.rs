@@ -146,8 +146,9 @@ fn passed(recovery: &Measured, loss: &Measured) -> (String, Mood) {
         (true, false) if loss.has_objective() => "RPO met",
         _ => "Only measured",
     };
-    let is_covered =
-        !recovery.is_default && (loss.has_objective() || !loss.has_harm) && words != "Only measured";
+    let is_covered = !recovery.is_default
+        && (loss.has_objective() || !loss.has_harm)
+        && (!loss.is_default || recovery.has_objective());
     (words.to_owned(), if is_covered { Mood::Good } else { Mood::Plain })
 }
 
