@@ -7,11 +7,11 @@ use crate::cli::Failure;
 use crate::scenario::{Loaded, Scenario, Span};
 use crate::systems::SystemConfig;
 use crate::systems::compose::SHELL;
-use firedrill_checkers::record::programs::Fingerprints;
 use firedrill_import::{Error, Options, Report};
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fmt;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
@@ -231,43 +231,64 @@ pub(crate) fn needs_drills(name: &str, what: &str) -> Failure {
 
 /// Returns the present digests of a scenario's files and images, and how they differ from the recorded ones. It returns `None`
 /// if they cannot be read, which the backend reports.
-pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<String>)> {
-    let (mut earlier, mut now) = (Fingerprints::default(), Fingerprints::default());
+pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<Change>)> {
     let containers = system.containers()?;
-    (earlier.files, now.files) = (containers.stored_digests().clone(), containers.read_digests().ok()?);
+    let (earlier, now) = (containers.stored_digests().clone(), containers.read_digests().ok()?);
     // An image that `compare` or `sweep` has exchanged is no change.
-    let mut changed: Vec<String> =
-        now.differences(&earlier).into_iter().filter(|text| text.ends_with("has changed")).collect();
+    let differing = earlier.iter().filter(|(name, digest)| now.get(*name).is_some_and(|new| new != *digest));
+    let mut changed = Vec::from_iter(differing.map(|(name, _)| Change::Content(name.clone())));
     if let (SystemConfig::Compose(config), Some(at)) =
-        (system, changed.iter().position(|text| text.starts_with(SHELL)))
+        (system, changed.iter().position(|change| matches!(change, Change::Content(name) if name == SHELL)))
     {
-        let named = variables_in_words(&config.shell, &config.current_shell());
+        let named = changed_variables(&config.shell, &config.current_shell());
         if !named.is_empty() {
             changed.splice(at..=at, named);
         }
     }
-    for (one, other, verb) in [(&now.files, &earlier.files, "added"), (&earlier.files, &now.files, "removed")]
-    {
-        let only = one
-            .keys()
-            .filter(|path| path.starts_with(firedrill_servers::OWN_FOLDERS) && !other.contains_key(*path));
-        changed.extend(only.map(|path| format!("{path} has been {verb}")));
-    }
-    Some((now.files, changed))
+    let only_in = |one: &BTreeMap<String, String>, other: &BTreeMap<String, String>| {
+        let own = one.keys().filter(|path| path.starts_with(firedrill_servers::OWN_FOLDERS));
+        Vec::from_iter(own.filter(|path| !other.contains_key(*path)).cloned())
+    };
+    changed.extend(only_in(&now, &earlier).into_iter().map(Change::Added));
+    changed.extend(only_in(&earlier, &now).into_iter().map(Change::Removed));
+    Some((now, changed))
 }
 
 /// Names each variable that differs. Drills of earlier releases have not recorded theirs.
-fn variables_in_words(earlier: &BTreeMap<String, String>, now: &BTreeMap<String, String>) -> Vec<String> {
+fn changed_variables(earlier: &BTreeMap<String, String>, now: &BTreeMap<String, String>) -> Vec<Change> {
     let gone = earlier.iter().filter(|(name, _)| !now.contains_key(*name));
-    let gone = gone.map(|(name, value)| format!("the variable {name}, which was `{value}`, is not set"));
-    let set =
-        now.iter().filter(|(name, value)| earlier.get(*name) != Some(value)).map(
-            |(name, value)| match earlier.get(name) {
-                Some(old) => format!("the variable {name} has changed from `{old}` to `{value}`"),
-                None => format!("the variable {name} is set to `{value}`"),
-            },
-        );
+    let gone = gone.map(|(name, value)| Change::Unset { name: name.clone(), old: value.clone() });
+    let set = now.iter().filter(|(name, value)| earlier.get(*name) != Some(value));
+    let set = set.map(|(name, value)| Change::Set {
+        name: name.clone(),
+        old: earlier.get(name).cloned(),
+        new: value.clone(),
+    });
     gone.chain(set).collect()
+}
+
+/// A file, an image or a variable that is no longer as the drills have recorded it.
+pub(crate) enum Change {
+    Content(String),
+    Added(String),
+    Removed(String),
+    Set { name: String, old: Option<String>, new: String },
+    Unset { name: String, old: String },
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Change::Content(name) => write!(f, "{name} has changed"),
+            Change::Added(path) => write!(f, "{path} has been added"),
+            Change::Removed(path) => write!(f, "{path} has been removed"),
+            Change::Set { name, old: Some(old), new } => {
+                write!(f, "the variable {name} has changed from `{old}` to `{new}`")
+            }
+            Change::Set { name, old: None, new } => write!(f, "the variable {name} is set to `{new}`"),
+            Change::Unset { name, old } => write!(f, "the variable {name}, which was `{old}`, is not set"),
+        }
+    }
 }
 
 /// Refuses a replay that would make another run than the one that was asked for. `written` has the digests of the drill's file,
@@ -292,7 +313,7 @@ pub(crate) fn must_be_same_setup(
             };
             let unnamed = || Vec::from_iter(parts.iter().map(differs));
             let named = (!parts.is_empty() && Setup::of(written) == Some(asked))
-                .then(changed)
+                .then(|| Vec::from_iter(changed().iter().map(Change::to_string)))
                 .filter(|it| !it.is_empty());
             (
                 named.unwrap_or_else(unnamed),
@@ -301,8 +322,11 @@ pub(crate) fn must_be_same_setup(
         }
         // A variable that is missing was not left out on purpose, unlike a file that was corrected.
         None => {
-            let missing = changed().into_iter().filter(|text| text.ends_with("is not set"));
-            (missing.collect(), "set it as it was, or to the value that you want to try")
+            let missing = changed().into_iter().filter(|change| matches!(change, Change::Unset { .. }));
+            (
+                missing.map(|change| change.to_string()).collect(),
+                "set it as it was, or to the value that you want to try",
+            )
         }
     };
     match reasons.is_empty() {

@@ -176,7 +176,7 @@ impl BackendArgs {
         match compose::changes(&scenario.system).and_then(|(_, changed)| changed.into_iter().next()) {
             Some(change) => Err(Failure::BadInput(format!(
                 "since these runs were made, {}\n  help: restore it, because the report repeats some of them",
-                printable(&change)
+                printable(&change.to_string())
             ))),
             None => Ok(()),
         }
