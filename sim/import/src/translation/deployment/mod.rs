@@ -18,6 +18,7 @@ pub(crate) mod releases;
 mod renamed_commands;
 mod sentinels;
 pub(crate) mod tls;
+pub(crate) mod topics;
 pub(crate) mod topology;
 mod users;
 
@@ -57,6 +58,10 @@ pub(crate) struct Deployment {
     pub is_unwatched: bool,
     /// A killed process is not started again.
     pub stays_down: bool,
+    /// The sentences that a later step may withdraw.
+    pub topics: Vec<(topics::Topic, String)>,
+    /// The release that the files name, if the model describes it.
+    pub named_version: Option<Version>,
     /// The chart that made it, with the release that was looked at.
     pub chart: String,
     /// The way in which Kubernetes replaces its pods. It is `None` if the processes run on machines.

@@ -2,6 +2,7 @@
 //! next reconnection fail, while matching passwords do not affect a failover. Passwords are only compared,
 //! and are never written to a scenario.
 
+use crate::translation::deployment::topics::Topic;
 use crate::translation::deployment::users::Users;
 use crate::translation::deployment::{Deployment, Kind};
 use serde_json::json;
@@ -82,7 +83,11 @@ impl Login {
         } else {
             "Set the same password on both sides"
         };
-        found.warnings.push(format!("{why}: {comes}. {step}"));
+        let warning = format!("{why}: {comes}. {step}");
+        match self {
+            Login::Missing => found.state(Topic::MissingPassword(option.to_owned()), warning),
+            _ => found.warnings.push(warning),
+        }
     }
 }
 

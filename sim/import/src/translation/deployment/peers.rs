@@ -4,6 +4,7 @@
 
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::passwords::Login;
+use crate::translation::deployment::topics::Topic;
 use crate::translation::deployment::users::Users;
 use serde_json::json;
 
@@ -52,8 +53,12 @@ impl Peers {
             return found.lacks_users(file);
         }
         match self.refusal(is_whole).filter(|_| found.sentinels() > 1) {
-            Some((why, step)) => {
-                found.warnings.push(format!("{why}: {COMES}. {step}"));
+            Some((why, step, topic)) => {
+                let warning = format!("{why}: {COMES}. {step}");
+                match topic {
+                    Some(topic) => found.state(topic, warning),
+                    None => found.warnings.push(warning),
+                }
                 refused_by(found, "sentinels");
             }
             None if self.users.is_empty() && self.password.is_none() => {}
@@ -63,9 +68,9 @@ impl Peers {
 
     /// Why a sentinel's question is refused, and what helps. It says `sentinel-pass`, or else its own `requirepass`
     /// (`sentinelSendAuthIfNeeded`); if that fails it goes on as the default user.
-    fn refusal(&self, is_whole: bool) -> Option<(String, &'static str)> {
+    fn refusal(&self, is_whole: bool) -> Option<(String, &'static str, Option<Topic>)> {
         if self.is_renamed {
-            return Some(("rename-command SENTINEL in sentinel.conf".to_owned(), "Remove the line"));
+            return Some(("rename-command SENTINEL in sentinel.conf".to_owned(), "Remove the line", None));
         }
         let required = self.requirepass.as_deref();
         let user = self.user.as_deref().filter(|_| self.password.is_some());
@@ -76,12 +81,12 @@ impl Peers {
         if !is_in && !self.users.is_open(required) {
             let why = "the sentinels refuse each other's login".to_owned();
             let step = "Set `sentinel-user` and `sentinel-pass` to a user of sentinel.conf that is on";
-            return is_whole.then_some((why, step));
+            return is_whole.then_some((why, step, Some(Topic::PeerLogin)));
         }
         let name = user.filter(|_| is_in).unwrap_or("default");
         let why = format!("user `{name}` of the sentinels may not run `sentinel|is-master-down-by-addr`");
         let is_refused = self.users.rules(name).is_some_and(|rules| !may_ask(rules));
-        is_refused.then_some((why, "Give `+@all` to the user that `sentinel-user` names"))
+        is_refused.then_some((why, "Give `+@all` to the user that `sentinel-user` names", None))
     }
 }
 

@@ -4,6 +4,7 @@
 
 use crate::translation::deployment::passwords::RIGHT;
 use crate::translation::deployment::peers::refused_by;
+use crate::translation::deployment::topics::Topic;
 use crate::translation::deployment::{Deployment, Kind, PRIORITY};
 use crate::translation::redis::line::Line;
 use crate::translation::redis::options::{is_shared, present};
@@ -101,15 +102,18 @@ impl PerNode {
     /// Writes down what differs. One file tells nothing of the others.
     pub fn apply(&self, found: &mut Deployment) {
         let comes = "all nodes are simulated with one of these values";
-        found.warnings.extend(
-            self.differ.iter().map(|option| format!("the {} differ in {option}: {comes}", self.sources)),
-        );
+        for option in &self.differ {
+            found.state(
+                Topic::Differs(option.clone()),
+                format!("the {} differ in {option}: {comes}", self.sources),
+            );
+        }
         let decide_loss =
             self.differ.iter().filter(|option| OF_LOSS.iter().any(|name| option.starts_with(name)));
         decide_loss.for_each(|option| found.only_for_real_servers(format!("different values of {option}")));
         self.apply_replication_ids(found);
         if self.locked_out && found.sentinels() > 1 {
-            found.warnings.retain(|text| !text.starts_with("the sentinels refuse each other's login"));
+            found.withdraw(&Topic::PeerLogin);
             let comes = "the sentinels refuse each other, so no majority promotes a replica. Give all the same password";
             found.warnings.push(format!("requirepass or sentinel-pass differ among the sentinels: {comes}"));
             refused_by(found, "sentinels");
@@ -152,7 +156,7 @@ impl PerNode {
         if refusing == 0 || !found.has_sentinels() {
             return;
         }
-        found.warnings.retain(|text| !text.contains("differ in requirepass"));
+        found.withdraw(&Topic::Differs("requirepass".to_owned()));
         found.ignored.retain(|text| text != "requirepass");
         let comes = "sentinels have one `auth-pass` for all servers, so they never promote these. Give all the same password";
         found
@@ -182,9 +186,8 @@ impl PerNode {
             return;
         }
         let comes = "such a server cannot follow another one, so after a failover its copy stays old, and the next failover may promote it";
-        found
-            .warnings
-            .retain(|text| !text.starts_with("no masterauth") && !text.contains("differ in masterauth"));
+        found.withdraw(&Topic::MissingPassword("masterauth".to_owned()));
+        found.withdraw(&Topic::Differs("masterauth".to_owned()));
         let or = if self.says_wrong { ", or a wrong one," } else { "" };
         found.warnings.push(format!("no masterauth{or} in {} of {all} {sources}: {comes}", silent.len()));
         for texts in [&mut found.ignored, &mut found.assumed] {

@@ -1,6 +1,7 @@
 //! Reports which release is simulated. A release that the model does not describe never passes as if it were another.
 
 use super::Deployment;
+use crate::translation::deployment::topics::Topic;
 use crate::translation::input::AS_PROGRAMS;
 use crate::translation::redis::release::{self, Release};
 use crate::translation::redis::stated::Stated;
@@ -62,7 +63,10 @@ impl Deployment {
             (_, Some(stated)) if stated.product != version.product() => {
                 self.assumed.push(format!("{stated} behaves like {version}, from which it was forked"));
             }
-            (Some(_), _) => self.used.push(format!("version {version}")),
+            (Some(_), _) => {
+                self.named_version = Some(version);
+                self.state(Topic::Version, format!("version {version}"));
+            }
             _ if release.is_newest && !release.is_pika => self.assumed.push(format!(
                 "{version}: the newest, for the files name no release (choose one with `--version`)"
             )),
@@ -107,7 +111,7 @@ impl Deployment {
         let own = named.map(|[major, minor, patch]| format!("{major}.{minor}.{patch}"));
         self.chart = format!("{maker} {name} {described}, whose defaults hold for what the values leave out");
         match own {
-            None => self.assumed.push(format!(
+            None => self.state(Topic::ChartRelease, format!(
                 "the chart is {maker} {name} {described}: other releases have other defaults and scripts (name yours with `--chart`)"
             )),
             Some(own) if own == described => {}

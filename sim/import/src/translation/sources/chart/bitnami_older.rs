@@ -4,6 +4,7 @@ use super::values::dotted;
 use crate::translation::deployment::Deployment;
 use crate::translation::deployment::known_bugs::{Number, number};
 use crate::translation::deployment::releases::RENDER;
+use crate::translation::deployment::topics::Topic;
 use crate::translation::formats::yaml::Cursor;
 use serde_json::Value;
 
@@ -54,7 +55,7 @@ pub(super) fn say(root: Cursor<'_>, named: Option<Number>, found: &mut Deploymen
             "a release of the chart before 14.0.0, whose names these values have (`--chart` names another)"
                 .to_owned(),
         );
-        found.assumed.retain(|text| !text.starts_with("the chart is "));
+        found.withdraw(&Topic::ChartRelease);
         found.not_simulated.push(format!("a release of the chart before 14.0.0 ({RENDER})"));
     }
     if found.has_sentinels() && release.is_some_and(|release| release < HOST_NAMES_SINCE) {

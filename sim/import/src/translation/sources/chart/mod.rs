@@ -16,6 +16,7 @@ use crate::Error;
 use crate::translation::containers::site::named_node;
 use crate::translation::deployment::known_bugs::number;
 use crate::translation::deployment::placement::Placement;
+use crate::translation::deployment::topics::Topic;
 use crate::translation::deployment::{Deployment, tls};
 use crate::translation::formats::yaml::Cursor;
 use crate::translation::input::Ledger;
@@ -179,9 +180,7 @@ fn of_chart(values: &Values<'_>, release: Release) -> Result<Deployment, Error> 
 
 /// Says that the release of the server is the one that the chart installs, because the values name none.
 fn say_release(found: &mut Deployment, chart: Chart, named: Option<&Named>, tag: &str) {
-    let is_release = |text: &String| text.starts_with("version ");
-    let version = found.used.iter().find(|text| is_release(text)).cloned().unwrap_or_default();
-    found.used.retain(|text| !is_release(text));
+    found.withdraw(&Topic::Version);
     let tag =
         if tag.is_empty() { "name no `image.tag`".to_owned() } else { format!("say `image.tag: {tag}`") };
     let is_other =
@@ -193,7 +192,7 @@ fn say_release(found: &mut Deployment, chart: Chart, named: Option<&Named>, tag:
         ),
         false => format!("the chart installs {}", chart.installs),
     };
-    let version = version.trim_start_matches("version ");
+    let version = found.named_version.map(|version| version.to_string()).unwrap_or_default();
     found.assumed.insert(0, format!("{version}: {installs}, and the values {tag}"));
 }
 

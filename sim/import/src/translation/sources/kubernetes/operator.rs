@@ -6,6 +6,7 @@ use crate::translation::containers::site::Site;
 use crate::translation::deployment::machines::Machines;
 use crate::translation::deployment::placement::Placement;
 use crate::translation::deployment::pods::{HookFailover, Pods};
+use crate::translation::deployment::topics::Topic;
 use crate::translation::deployment::{Deployment, Nodes, millis};
 use crate::translation::formats::dotenv::Variables;
 use crate::translation::formats::yaml::Cursor;
@@ -115,7 +116,7 @@ pub(super) fn deployment(
         .assumed
         .push(format!("the operator is {OPERATOR}: other releases and forks may write other options"));
     if is_installed {
-        found.used.retain(|text| !text.starts_with("version "));
+        found.withdraw(&Topic::Version);
         found.assumed.insert(
             0,
             format!("redis-6.2: the operator installs {INSTALLS}, and the resource names no image"),

@@ -249,7 +249,7 @@ impl Copier<'_> {
         if !shares_host && !port.is_some_and(|port| self.nodes.is_of_postgresql(port)) {
             entry.reject("this is not PostgreSQL's port in patroni.yml; a pooler is not run, so the copy leads to PostgreSQL itself");
         }
-        self.changes.add(entry, &format!("{} is db-{number}", words[2]), MAPPED);
+        self.changes.add_for_node(entry, &words[2], Some(number), MAPPED);
         let address = format!("{{{{ db[{}].ip }}}}:{POSTGRESQL_PORT}", number - 1);
         Some(format!("server {} {address} {}", words[1], self.options(entry, &words[3..], shares_host)))
     }

@@ -37,7 +37,13 @@ pub(super) struct Proxy {
 
 /// The changes in the copies: for each kind of change, the lines that it concerns.
 #[derive(Default)]
-struct Changes(BTreeMap<&'static str, Vec<String>>);
+struct Changes(BTreeMap<&'static str, Vec<ChangedLine>>);
+
+struct ChangedLine {
+    what: String,
+    /// The number of the node that the line now names, from 1.
+    node: Option<usize>,
+}
 
 impl Proxy {
     /// Returns `None` if no section of HAProxy leads to the nodes. The files are then reported as not understood.
@@ -140,15 +146,17 @@ impl Proxy {
 }
 
 impl Changes {
-    /// Returns a sentence for each kind of change. A line that ends in `db-2` gets the name that the second of the `nodes` has now.
+    /// Returns a sentence for each kind of change. A line about node 2 gets the name that the second of the `nodes` has now.
     fn in_words(&self, nodes: &[String]) -> Vec<String> {
-        let renamed = |line: &String| {
-            let (start, number) = line.rsplit_once(" is db-")?;
-            Some(format!("{start} is {}", nodes.get(number.parse::<usize>().ok()?.checked_sub(1)?)?))
+        let named = |ChangedLine { what, node }: &ChangedLine| match node
+            .map(|number| (number, nodes.get(number - 1)))
+        {
+            Some((_, Some(name))) => format!("{what} is {name}"),
+            Some((number, None)) => format!("{what} is db-{number}"),
+            None => what.clone(),
         };
-        let sentence = |(change, lines): (&&str, &Vec<String>)| {
-            let lines: Vec<String> =
-                lines.iter().map(|line| renamed(line).unwrap_or_else(|| line.clone())).collect();
+        let sentence = |(change, lines): (&&str, &Vec<ChangedLine>)| {
+            let lines: Vec<String> = lines.iter().map(named).collect();
             format!("{change}: {}", lines.join(", "))
         };
         self.0.iter().map(sentence).collect()
@@ -156,8 +164,15 @@ impl Changes {
 
     /// Records that a line was changed. `what` must not hold a secret.
     fn add(&mut self, entry: &Entry, what: &str, change: &'static str) {
+        self.add_for_node(entry, what, None, change);
+    }
+
+    fn add_for_node(&mut self, entry: &Entry, what: &str, node: Option<usize>, change: &'static str) {
         entry.mark_used();
-        self.0.entry(change).or_default().push(format!("{} {what}", short(&entry.place())));
+        self.0
+            .entry(change)
+            .or_default()
+            .push(ChangedLine { what: format!("{} {what}", short(&entry.place())), node });
     }
 }
 
