@@ -1,6 +1,7 @@
 //! Reads the checks of the user's application, and defines what a scenario stores about that application.
 
 use super::HOW_TO_UPDATE;
+use super::Wording;
 use super::hints::ProjectHints;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_contract::settings;
@@ -97,9 +98,9 @@ pub(crate) fn client_of(check: &str) -> Result<BuiltInClient, String> {
     Ok(client)
 }
 
-pub(crate) fn check_test(line: &str) -> Result<(), String> {
-    let form = "write the service and then its command, as in `web pytest -q`";
-    line.trim().contains(char::is_whitespace).then_some(()).ok_or_else(|| form.to_owned())
+pub(super) fn check_test(line: &str, wording: Wording) -> Result<(), String> {
+    let form = || format!("write {} and then its command, as in `web pytest -q`", wording.member());
+    line.trim().contains(char::is_whitespace).then_some(()).ok_or_else(form)
 }
 
 impl TestedApplication {
@@ -110,7 +111,9 @@ impl TestedApplication {
     #[doc(hidden)]
     pub fn of_options(check: &[String], test: &[String]) -> Result<Option<TestedApplication>, String> {
         check.iter().try_for_each(|it| client_of(it).map(drop)).map_err(|why| format!("--check: {why}"))?;
-        test.iter().try_for_each(|it| check_test(it)).map_err(|why| format!("--test: {why}"))?;
+        test.iter()
+            .try_for_each(|it| check_test(it, Wording::Compose))
+            .map_err(|why| format!("--test: {why}"))?;
         let given =
             TestedApplication { check: check.to_vec(), test: test.to_vec(), ..TestedApplication::default() };
         Ok(Some(given).filter(TestedApplication::has_options))

@@ -1,8 +1,8 @@
 //! Reads `x-firedrill`, with which a Compose file overrides what Firedrill would find by itself.
 
-use super::NodeRole;
 use super::application::{check_test, client_of, one_or_more};
 use super::products::catalog_beside;
+use super::{NodeRole, Wording};
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use firedrill_compose::{Place, Project};
 use firedrill_contract::units::Span;
@@ -56,7 +56,7 @@ pub(crate) struct ServiceHints {
     pub(crate) status: Option<Status>,
 }
 
-fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place) -> Result<T, String> {
+fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place, wording: Wording) -> Result<T, String> {
     if value.is_null() {
         return Ok(T::default());
     }
@@ -68,7 +68,7 @@ fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place) -> Result<T
         } else {
             error.inner().to_string()
         };
-        format!("{place}: {}: {what}", format!("x-firedrill.{path}").trim_end_matches('.'))
+        format!("{place}: {}: {what}", format!("{}.{path}", wording.key()).trim_end_matches('.'))
     })
 }
 
@@ -79,61 +79,65 @@ fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place) -> Result<T
 pub fn check_hints(project: &Project) -> Result<(), String> {
     let files = Vec::from_iter(project.files.iter().map(|path| path.display().to_string()));
     let of_services = |_| {
-        project
-            .services
-            .iter()
-            .try_for_each(|it| ServiceHints::read(&it.hints, it.place_of("x-firedrill")).map(drop))
+        project.services.iter().try_for_each(|it| {
+            ServiceHints::read(&it.hints, it.place_of("x-firedrill"), Wording::Compose).map(drop)
+        })
     };
-    ProjectHints::read(&project.hints, &project.hints_place)
-        .and_then(|mut hints| hints.read_files(&files, &project.hints_place))
+    ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose)
+        .and_then(|mut hints| hints.read_files(&files, &project.hints_place, Wording::Compose))
         .and_then(of_services)
         .and_then(|()| catalog_beside(&files).map(drop))
         .map_err(|why| project.passwords.hide(&why))
 }
 
 impl ProjectHints {
-    pub(crate) fn read(value: &Value, place: &Place) -> Result<ProjectHints, String> {
+    pub(crate) fn read(value: &Value, place: &Place, wording: Wording) -> Result<ProjectHints, String> {
         let mut value = value.clone();
         if let Some(path) = value["client"].as_str().filter(|text| text.contains(['.', '/'])) {
             value["client"] = client_in_file(path);
         }
-        let hints: ProjectHints = read(&value, place)?;
+        let hints: ProjectHints = read(&value, place, wording)?;
+        let key = wording.key();
         if hints.start_time.max(hints.failed_look_up) > Some(Span::secs(60)) {
-            return Err(format!(
-                "{place}: x-firedrill: `start_time` and `failed_look_up` may be at most 60s"
-            ));
+            return Err(format!("{place}: {key}: `start_time` and `failed_look_up` may be at most 60s"));
         }
         let date = hints.date.as_deref().map(super::certificates::read_date).transpose();
-        date.map_err(|why| format!("{place}: x-firedrill.date: {why}"))?;
+        date.map_err(|why| format!("{place}: {key}.date: {why}"))?;
         let refusals = firedrill_binary::refusal_names();
         if let Some(name) = hints.accept_refusals.iter().find(|name| !refusals.contains(&name.as_str())) {
             return Err(format!(
-                "{place}: x-firedrill.accept_refusals: write `{name}` as the result of a run names it"
+                "{place}: {key}.accept_refusals: write `{name}` as the result of a run names it"
             ));
         }
         hints
             .check
             .iter()
             .try_for_each(|it| client_of(it).map(drop))
-            .map_err(|why| format!("{place}: x-firedrill.check: {why}"))?;
+            .map_err(|why| format!("{place}: {key}.check: {why}"))?;
         hints
             .test
             .iter()
-            .try_for_each(|it| check_test(it))
-            .map_err(|why| format!("{place}: x-firedrill.test: {why}"))?;
+            .try_for_each(|it| check_test(it, wording))
+            .map_err(|why| format!("{place}: {key}.test: {why}"))?;
         Ok(hints)
     }
 
     /// Puts the content of each `{from: FILE}` of the client in its place. The paths begin beside the first of these files.
-    pub(crate) fn read_files(&mut self, files: &[String], place: &Place) -> Result<(), String> {
+    pub(crate) fn read_files(
+        &mut self,
+        files: &[String],
+        place: &Place,
+        wording: Wording,
+    ) -> Result<(), String> {
         let (Some(ClientProgram::Own(client)), Some(first)) = (&mut self.client, files.first()) else {
             return Ok(());
         };
+        let key = wording.key();
         for text in client.files.values_mut() {
             if let Text::File { from } = text {
                 let content =
                     firedrill_input::text::read(&Default::default(), &Path::new(first).with_file_name(from));
-                *text = Text::Whole(content.map_err(|why| format!("{place}: x-firedrill.client: {why}"))?);
+                *text = Text::Whole(content.map_err(|why| format!("{place}: {key}.client: {why}"))?);
             }
         }
         Ok(())
@@ -165,8 +169,9 @@ fn client_in_file(path: &str) -> Value {
 }
 
 impl ServiceHints {
-    pub(crate) fn read(value: &Value, place: &Place) -> Result<ServiceHints, String> {
-        let hints: ServiceHints = read(value, place)?;
+    pub(crate) fn read(value: &Value, place: &Place, wording: Wording) -> Result<ServiceHints, String> {
+        let hints: ServiceHints = read(value, place, wording)?;
+        let key = wording.key();
         let tells_roles = !hints.log.is_empty() || hints.status.is_some();
         let what = match hints.protocol {
             Some(Protocol::Http) => {
@@ -177,7 +182,7 @@ impl ServiceHints {
             }
             _ => return Ok(hints),
         };
-        Err(format!("{place}: x-firedrill: {what}"))
+        Err(format!("{place}: {key}: {what}"))
     }
 
     /// Whether the hints say how to recognise the primary.
@@ -193,14 +198,14 @@ mod tests {
     #[test]
     fn a_wrong_hint_is_named_with_its_place_and_without_its_password() {
         let place = Place { file: "compose.yaml".to_owned(), line: 7 };
-        let error = |hints: Value| ServiceHints::read(&hints, &place).err().unwrap();
+        let error = |hints: Value| ServiceHints::read(&hints, &place, Wording::Compose).err().unwrap();
         assert!(error(json!({"rol": "data"})).starts_with("compose.yaml:7: x-firedrill.rol: unknown field"));
         assert_eq!(
             error(json!({"password": 918273})),
             "compose.yaml:7: x-firedrill.password: write it in quotes"
         );
         assert!(error(json!({"log": {"primary": "leads"}})).contains("need a `role` and a `port`"));
-        assert!(ProjectHints::read(&json!({"check": "app/health"}), &place).is_err());
-        assert!(ProjectHints::read(&json!({"test": ["web true", "web"]}), &place).is_err());
+        assert!(ProjectHints::read(&json!({"check": "app/health"}), &place, Wording::Compose).is_err());
+        assert!(ProjectHints::read(&json!({"test": ["web true", "web"]}), &place, Wording::Compose).is_err());
     }
 }

@@ -11,6 +11,9 @@ pub(crate) mod nodes;
 pub(super) mod products;
 pub(crate) mod summary;
 pub(crate) mod watch;
+mod wording;
+
+pub(crate) use wording::Wording;
 
 use firedrill_binary::Command;
 use firedrill_contract::Ipv4Addr;
@@ -20,10 +23,6 @@ use nodes::{Node, NodeRole, Shards};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub(crate) const HOW_TO_IGNORE: &str =
-    "If the service has no part in a failover, give it `x-firedrill: {ignore: true}`";
-pub(crate) const HOW_TO_NAME_HOST: &str = ". If that is a published port of the Docker host, give the project `x-firedrill: {host_address: ADDRESS}`";
-const HOW_TO_SET_UP: &str = "If commands form the cluster after its start, list them in the hint `set_up`, as in `x-firedrill: {set_up: [SERVICE COMMAND]}`";
 pub(crate) const HOW_TO_UPDATE: &str =
     "run `firedrill new --update --real --out FOLDER` for the folder of the drills";
 
@@ -101,14 +100,20 @@ impl Subject {
         })
     }
 
+    fn wording(&self) -> Wording {
+        if self.is_in_pods { Wording::Manifests } else { Wording::Compose }
+    }
+
     fn date(&self) -> Duration {
         self.date.unwrap_or(firedrill_binary::orchestration::EPOCH)
     }
 
     /// Divides `NAME COMMAND` into the first container of that service or workload, and the command.
     fn target_of<'a>(&self, line: &'a str) -> Result<(usize, &'a str), String> {
-        let (name, words) =
-            line.trim().split_once(char::is_whitespace).ok_or("write each entry as `SERVICE COMMAND`")?;
+        let (name, words) = line
+            .trim()
+            .split_once(char::is_whitespace)
+            .ok_or_else(|| format!("write each entry as `{}`", self.wording().command()))?;
         let own = |node: &usize| &self.instances[*node].name;
         let is_numbered = |node: &usize| {
             let stem = own(node).trim_end_matches(|letter: char| letter.is_ascii_digit());
@@ -131,8 +136,12 @@ impl Subject {
     }
 
     /// Names the place that describes the client, if the client is not one that Firedrill has chosen.
-    fn origin_of_client(&self) -> &'static str {
-        if self.hints.client.is_some() { "`x-firedrill`" } else { "the server's folder" }
+    fn origin_of_client(&self) -> String {
+        if self.hints.client.is_some() {
+            format!("`{}`", self.wording().key())
+        } else {
+            "the server's folder".to_owned()
+        }
     }
 
     fn watched(&self) -> impl Iterator<Item = usize> + Clone {

@@ -1,13 +1,14 @@
 //! Reads the annotations that begin with `firedrill/`. Each holds YAML, with the hints that a Compose file has in `x-firedrill`.
 
 use super::Config;
+use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
 use regex_lite::Regex;
 use serde_json::{Map, Value, json};
 
-const HINTS: &str = "firedrill/hints";
+const HINTS: &str = Wording::Manifests.key();
 /// The settings of the system that hints can give.
 const OF_CLUSTER: [&str; 8] = [
     "control_plane",
@@ -30,21 +31,10 @@ pub(super) struct Hints {
     fields: Map<String, Value>,
 }
 
-/// Rewrites a message about the hints of Compose files for manifests.
+/// Rewrites the examples of hints in the summary of a survey for manifests.
 pub(super) fn reworded(message: &str) -> String {
     let example = Regex::new(r"`x-firedrill: (\{[^`]*\})`").expect("it is valid");
-    let message = message.replace(crate::discovery::HOW_TO_NAME_HOST, "");
-    let message = example.replace_all(&message, format!("the annotation `{HINTS}: \"$1\"`"));
-    let words = [
-        ("x-firedrill", HINTS),
-        ("the service ", "the pod "),
-        ("the project's ", ""),
-        ("Give the project", "Give an object"),
-        ("SERVICE COMMAND", "POD COMMAND"),
-        ("Add a service", "Add a Job"),
-        ("manual compose", "manual helm"),
-    ];
-    words.iter().fold(message.into_owned(), |text, (old, new)| text.replace(old, new))
+    example.replace_all(message, format!("the annotation `{HINTS}: \"$1\"`")).into_owned()
 }
 
 fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {
@@ -91,6 +81,7 @@ pub(super) fn of_container(pod: &Value, container: &Value) -> Result<ServiceHint
     ServiceHints::read(
         &fields.into(),
         &firedrill_compose::Place { file: format!("the pod {}", pod.name()), line: 0 },
+        Wording::Manifests,
     )
 }
 
@@ -112,7 +103,8 @@ impl Hints {
                 self.fields.clone().into_iter().filter(|(key, _)| {
                     key != "ignore" && key != DNS_PODS && !OF_CLUSTER.contains(&key.as_str())
                 });
-            (self.project, self.place) = (ProjectHints::read(&of_project.collect(), place)?, place.clone());
+            (self.project, self.place) =
+                (ProjectHints::read(&of_project.collect(), place, Wording::Manifests)?, place.clone());
         }
         Ok(())
     }

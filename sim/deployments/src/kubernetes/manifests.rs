@@ -2,6 +2,7 @@
 
 use super::Config;
 use super::hints::{self, Hints};
+use crate::discovery::Wording;
 use crate::discovery::certificates::Texts;
 use crate::discovery::products::catalog_beside;
 use firedrill_input::secrets::Passwords;
@@ -117,10 +118,10 @@ impl Manifests {
         let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };
         let result = config.files.iter().try_for_each(|file| manifests.add_file(&ledger, Path::new(file)));
         manifests.passwords = ledger.secrets().passwords();
-        result.map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
+        result.map_err(|why| manifests.passwords.hide(&why))?;
         manifests.catalog = catalog_beside(&config.files)?;
         let Hints { project, place, .. } = &mut manifests.hints;
-        project.read_files(&config.files, place).map_err(|why| hints::reworded(&why))?;
+        project.read_files(&config.files, place, Wording::Manifests)?;
         Ok(manifests)
     }
 

@@ -172,7 +172,7 @@ pub(super) fn choose(
         "no Service of the type NodePort or LoadBalancer leads to the servers that clients need: add one, or leave out the hint `outside_clients`".to_owned()
     });
     formation.bypassed.push(
-        "no Service leads to the servers that clients need, so they connect to the pods themselves (`x-firedrill: {client: {protocol: NAME, servers: [SERVICE:PORT]}}` names one)".to_owned(),
+        "no Service leads to the servers that clients need, so they connect to the pods themselves (the annotation `firedrill/hints: \"{client: {protocol: NAME, servers: [SERVICE:PORT]}}\"` names one)".to_owned(),
     );
     failure.or(missing).or(closed).map_or(Ok(()), Err)
 }

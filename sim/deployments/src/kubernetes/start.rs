@@ -58,7 +58,7 @@ pub(super) fn prepare(
     subject.hints.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
     real.deployment.date = subject.date;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
-        .map_err(|why| manifests.passwords.hide(&hints::reworded(&why)))?;
+        .map_err(|why| manifests.passwords.hide(&why))?;
     let (findings, config) = (real.findings.clone(), config.clone());
     let passwords = manifests.passwords.iter().map(str::to_owned).collect();
     findings.replace(Findings {
@@ -103,8 +103,8 @@ fn explained(why: &str, misplaced: Option<String>, world: &dyn Startup) -> Strin
     let blocked = blocked_traffic(cluster_of(world), &[true, false]);
     let causes = Vec::from_iter(misplaced.into_iter().chain(blocked));
     match why == SURVEYED || causes.is_empty() {
-        true => hints::reworded(why),
-        false => format!("{}. The start has failed: {}", causes.join(". Also, "), hints::reworded(why)),
+        true => why.to_owned(),
+        false => format!("{}. The start has failed: {why}", causes.join(". Also, ")),
     }
 }
 

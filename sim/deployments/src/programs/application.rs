@@ -3,7 +3,7 @@
 use super::description::ProcessRole;
 use super::{Config, Mistake};
 use crate::compose::TestedApplication;
-use crate::discovery::application::{check_test, client_of};
+use crate::discovery::application::client_of;
 use crate::discovery::watch::trial::Trial;
 use firedrill_binary::application::{Application, Check, Way};
 use firedrill_binary::{Command, Deployment, Startup};
@@ -50,8 +50,7 @@ impl Config {
             plan.checks.push(Check::new(settings.servers[0].host.clone(), Way::Request(settings)));
         }
         for line in &tested.test {
-            check_test(line)?;
-            let (name, words) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
+            let (name, words) = line.trim().split_once(char::is_whitespace).ok_or("write each test as `SERVICE COMMAND`")?;
             let node = self.application_node(tested, name)?;
             let words = ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec();
             let command = Command { environment: environments[node].clone(), ..Command::new(words) };

@@ -14,7 +14,7 @@ mod upgrade;
 use super::{CONTAINERS_MAX, Config, Node};
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use crate::discovery::products::catalog_beside;
-use crate::discovery::{HOW_TO_IGNORE, HOW_TO_UPDATE};
+use crate::discovery::{HOW_TO_UPDATE, Wording};
 use firedrill_compose::{Project, Request, Service};
 use firedrill_contract::Ipv4Addr;
 use firedrill_images::{Image, Store};
@@ -96,8 +96,9 @@ fn image_of(service: &Service, store: &Store) -> Result<Arc<Image>, String> {
     found.map_err(|error| match (error.is_missing(), service.is_built) {
         (true, true) => format!(
             "{}: the image `{image}` has not been built. Run `docker compose build {name}`, and on a machine without Docker give \
-             --images the file of `docker save {image}`. {HOW_TO_IGNORE}{}",
+             --images the file of `docker save {image}`. {}{}",
             service.place_of("build"),
+            Wording::Compose.how_to_ignore(),
             // An engine that cannot be reached may have the image.
             error.note_lines()
         ),
@@ -128,18 +129,21 @@ impl Plan {
         let mut project = load(config)?;
         replace_images(&mut project, &config.replace_images)?;
         let hide = |message: String| project.passwords.hide(&message);
-        let mut hints = ProjectHints::read(&project.hints, &project.hints_place).map_err(hide)?;
-        hints.read_files(&config.files, &project.hints_place)?;
+        let mut hints =
+            ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose).map_err(hide)?;
+        hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
         hints.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
         let catalog = catalog_beside(&config.files).map_err(hide)?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
         let (mut instances, mut missing) = (Vec::new(), BTreeMap::new());
         for service in &project.services {
-            let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill")).map_err(hide)?;
+            let hints = ServiceHints::read(&service.hints, service.place_of("x-firedrill"), Wording::Compose)
+                .map_err(hide)?;
             let count = if hints.ignore { 0 } else { service.replicas };
             if instances.len() + count as usize > CONTAINERS_MAX {
+                let how = Wording::Compose.how_to_ignore();
                 return Err(format!(
-                    "{}: the project has more than {CONTAINERS_MAX} containers. {HOW_TO_IGNORE}",
+                    "{}: the project has more than {CONTAINERS_MAX} containers. {how}",
                     service.place
                 ));
             }

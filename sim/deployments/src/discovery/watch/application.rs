@@ -14,8 +14,7 @@ use std::time::Duration;
 
 /// An application that fails its check for this long is restarted.
 const RESTARTS_AFTER: Duration = Duration::from_secs(30);
-const HOW_TO_MIGRATE: &str =
-    "If it needs a command first, such as its migrations, add `x-firedrill: {set_up: [SERVICE COMMAND]}`";
+const HOW_TO_MIGRATE: &str = "If it needs a command first, such as its migrations, add";
 /// Programs with these beginnings are interpreters, and so contain no client library.
 const INTERPRETERS: [&str; 7] = ["python", "node", "java", "ruby", "php", "sh", "bash"];
 
@@ -91,7 +90,8 @@ impl Watch<'_> {
             let broken = self.check_containers().err().filter(|it| it.is_final);
             if trial.is_hopeless() || broken.is_some() {
                 let what = format!(
-                    "the check of the application does not pass without any fault ({why}). {HOW_TO_MIGRATE}"
+                    "the check of the application does not pass without any fault ({why}). {HOW_TO_MIGRATE} {set_up}",
+                    set_up = self.subject.wording().set_up_hint()
                 );
                 return Err(
                     self.failed_start(broken.unwrap_or(Obstacle { node: target, ..Obstacle::new(what) }))
@@ -126,9 +126,10 @@ impl Watch<'_> {
             }
             if users.is_empty() && is_visible {
                 tested.doubt = Some(format!(
-                    "the check of {} passes, but never reaches the database in {}. Choose one that uses it each time, or choose another database with `x-firedrill: {{role: data}}`",
+                    "the check of {} passes, but never reaches the database in {}. Choose one that uses it each time, or choose another database with {hint}",
                     check.service,
-                    self.names(&formation.with_role(NodeRole::Data)[..1])
+                    self.names(&formation.with_role(NodeRole::Data)[..1]),
+                    hint = self.subject.wording().hint("role: data")
                 ));
             }
             members.extend(users.iter().chain(target.iter().filter(|_| users.is_empty())));

@@ -4,8 +4,8 @@ use super::accounts::Account;
 use super::redis::Member;
 use super::servers::with_role;
 use super::{Obstacle, Route, Server, Watch};
+use crate::discovery::NodeRole;
 use crate::discovery::nodes::Shards;
-use crate::discovery::{HOW_TO_SET_UP, NodeRole};
 use firedrill_clients::{Action, Failure, Operation, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
 use firedrill_servers::Timing;
@@ -156,7 +156,11 @@ impl Watch<'_> {
         for server in data {
             self.accounts.insert((server.node, server.port), account.clone());
             if !self.has_trial_write(server, formation) {
-                let what = format!("is not in one cluster with {}. {HOW_TO_SET_UP}", self.name(data[0].node));
+                let what = format!(
+                    "is not in one cluster with {}. {advice}",
+                    self.name(data[0].node),
+                    advice = self.subject.wording().how_to_set_up()
+                );
                 return Err(self.obstacle(server.node, &what));
             }
         }
@@ -172,13 +176,18 @@ impl Watch<'_> {
             [primary] => Ok(primary.node),
             [] => Err(self.obstacle(
                 data[0].node,
-                &format!("is not the primary, and neither is any other node. {HOW_TO_SET_UP}"),
+                &format!(
+                    "is not the primary, and neither is any other node. {advice}",
+                    advice = self.subject.wording().how_to_set_up()
+                ),
             )),
             several => Err(Obstacle::new(format!(
-                "{} each act as a primary{}. {HOW_TO_SET_UP}. Give those that do not belong to it \
-                 `x-firedrill: {{role: service}}`. If they are replicas that accept writes, make them read-only, or let `status` tell their roles",
+                "{} each act as a primary{}. {advice}. Give those that do not belong to it \
+                 {hint}. If they are replicas that accept writes, make them read-only, or let `status` tell their roles",
                 self.names(several),
-                self.subject.cause_of_several_primaries()
+                self.subject.cause_of_several_primaries(),
+                advice = self.subject.wording().how_to_set_up(),
+                hint = self.subject.wording().hint("role: service")
             ))),
         }
     }

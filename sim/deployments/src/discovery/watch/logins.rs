@@ -4,8 +4,8 @@ use super::accounts::{
     Account, in_configuration, in_options, in_pairs, in_urls_and_statements, in_variables,
 };
 use super::{Obstacle, Server, Watch};
-use crate::discovery::NodeRole;
 use crate::discovery::certificates::Texts;
+use crate::discovery::{NodeRole, Wording};
 use firedrill_binary::Running;
 use firedrill_clients::tls::Tls;
 use firedrill_clients::{
@@ -58,20 +58,26 @@ fn refuses_other_hosts(reason: &str) -> bool {
 }
 
 /// Says why no login has worked, and what to do. The text continues a sentence that begins with the node's name.
-fn advice_for(Failure { cause, reason }: &Failure, port: u16) -> String {
+fn advice_for(Failure { cause, reason }: &Failure, port: u16, wording: Wording) -> String {
     match cause {
         Cause::Tls(TlsProblem::InvalidCertificate | TlsProblem::UnknownAuthority) => format!(
-            "cannot be used, because {reason}. Give the project a day on which it is valid, as in `x-firedrill: {{date: 2027-03-01}}`"
+            "cannot be used, because {reason}. Give {whole} a day on which it is valid, as in {date}",
+            whole = wording.whole(),
+            date = wording.hint("date: 2027-03-01")
         ),
         Cause::Tls(_) => format!(
-            "accepts no way to speak TLS that the project's files allow: {reason}. Mount a client's certificate and its key into a container"
+            "accepts no way to speak TLS that {files} allow: {reason}. Mount a client's certificate and its key into a container",
+            files = wording.choose("the project's files", "files")
         ),
         _ if refuses_other_hosts(reason) => format!(
-            "accepts no client from another container: {}. Allow them in its settings, or create a user for them with the hint `set_up`, as in `x-firedrill: {{set_up: [SERVICE COMMAND]}}`",
-            reason.split(". ").next().unwrap_or_default()
+            "accepts no client from another container: {}. Allow them in its settings, or create a user for them with the hint `set_up`, as in {set_up}",
+            reason.split(". ").next().unwrap_or_default(),
+            set_up = wording.set_up_hint()
         ),
         Cause::Denied | Cause::Mistake => format!(
-            "accepts no login that the project names: {reason}. Give the service `x-firedrill: {{user: NAME, password: PASSWORD}}`"
+            "accepts no login that the project names: {reason}. Give {member} {login}",
+            member = wording.member(),
+            login = wording.hint("user: NAME, password: PASSWORD")
         ),
         _ => format!("does not answer at port {port}: {reason}"),
     }
@@ -180,7 +186,8 @@ impl Watch<'_> {
             account.tls = self.account(server).tls;
             self.passwords.insert(account.password.clone());
             if let Some(password) = &hints.password {
-                (account.password, account.origin) = (password.clone(), "`x-firedrill`".to_owned());
+                (account.password, account.origin) =
+                    (password.clone(), format!("`{}`", self.subject.wording().key()));
             }
             let or_usual =
                 |found: String, usual: &String| if found.is_empty() { usual.clone() } else { found };
@@ -278,7 +285,7 @@ impl Watch<'_> {
                 Err(refusal) => refusal.unwrap_or(failure),
             },
         };
-        Err(self.obstacle(server.node, &advice_for(&failure, server.port)))
+        Err(self.obstacle(server.node, &advice_for(&failure, server.port, self.subject.wording())))
     }
 
     /// Reads at a server. One that tells its role to anybody, as etcd does, may need the login of another data node for that.
@@ -315,8 +322,9 @@ mod tests {
 
     #[test]
     fn a_refused_address_gets_no_advice_about_passwords() {
-        let advice =
-            |reason: &str| advice_for(&Failure { cause: Cause::Denied, reason: reason.to_owned() }, 1);
+        let advice = |reason: &str| {
+            advice_for(&Failure { cause: Cause::Denied, reason: reason.to_owned() }, 1, Wording::Compose)
+        };
         assert!(advice("Host '10.0.0.5' is not allowed to connect to this MySQL server").contains("set_up"));
         assert!(advice("Access denied for user 'root'").contains("password: PASSWORD"));
     }

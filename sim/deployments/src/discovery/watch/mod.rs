@@ -26,7 +26,7 @@ pub(crate) use observe::follow_hints;
 pub(crate) use route::{Route, add_clients};
 pub(crate) use servers::Server;
 
-use super::{HOW_TO_IGNORE, NodeRole, Subject};
+use super::{NodeRole, Subject};
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::{ContainerState, Exit, Startup};
 use firedrill_terms::CompactSort;
@@ -227,7 +227,11 @@ impl Watch<'_> {
         let (node, state, exit) = self.failing().into_iter().find(|(_, it, _)| it.starts >= STARTS_MIN)?;
         Some(self.obstacle(
             node,
-            &format!("has started {} times, and last ended with {exit}. {HOW_TO_IGNORE}", state.starts),
+            &format!(
+                "has started {} times, and last ended with {exit}. {advice}",
+                state.starts,
+                advice = self.subject.wording().how_to_ignore()
+            ),
         ))
     }
 
@@ -240,7 +244,10 @@ impl Watch<'_> {
             .find(|(node, state, _)| !state.is_running && !self.gets_second_start(*node))
         {
             let how = if state.is_finished { "has ended" } else { "keeps ending" };
-            let obstacle = self.obstacle(node, &format!("{how} with {exit}. {HOW_TO_IGNORE}"));
+            let obstacle = self.obstacle(
+                node,
+                &format!("{how} with {exit}. {advice}", advice = self.subject.wording().how_to_ignore()),
+            );
             return Err(Obstacle { is_final: state.is_finished, ..obstacle });
         }
         for (node, state) in states() {

@@ -40,10 +40,9 @@ impl Watch<'_> {
             self.servers()?;
         }
         while let Some(line) = commands.get(self.progress.commands) {
-            let (node, words) = self
-                .subject
-                .target_of(line)
-                .map_err(|why| Obstacle::in_folder(format!("x-firedrill.set_up: {why}")))?;
+            let (node, words) = self.subject.target_of(line).map_err(|why| {
+                Obstacle::in_folder(format!("{}.set_up: {why}", self.subject.wording().key()))
+            })?;
             let words = match self.world.read_file(node, "/bin/sh") {
                 Some(_) => ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec(),
                 None => words.split_whitespace().map(str::to_owned).collect(),

@@ -74,9 +74,10 @@ impl Watch<'_> {
                 proxy.product.purpose == Purpose::WebProxy || links.iter().any(|(_, to)| *to == rank);
             if given.is_empty() && (!is_behind || first.is_some_and(|first| links.contains(&(rank, first)))) {
                 formation.bypassed.push(format!(
-                    "clients may bypass {} in {}, because the order of the proxies is not clear from their settings (`x-firedrill` settles this with `role: proxy` for the first one)",
+                    "clients may bypass {} in {}, because the order of the proxies is not clear from their settings (`{key}` settles this with `role: proxy` for the first one)",
                     proxy.product.name,
-                    self.name(proxy.node)
+                    self.name(proxy.node),
+                    key = self.subject.wording().key()
                 ));
             }
         }

@@ -163,9 +163,11 @@ impl Watch<'_> {
             (None, [group]) => Ok((*group).to_owned()),
             (_, []) => Err(self.obstacle(sentinel.node, "monitors no primary")),
             _ => Err(Obstacle::new(format!(
-                "{} monitors the groups {}. Choose one with the project's `x-firedrill: {{client: {{protocol: redis-sentinel, group: NAME}}}}`",
+                "{} monitors the groups {}. Choose one with {whose}{hint}",
                 self.name(sentinel.node),
-                groups.join(", ")
+                groups.join(", "),
+                whose = self.subject.wording().choose("the project's ", ""),
+                hint = self.subject.wording().hint("client: {protocol: redis-sentinel, group: NAME}")
             ))),
         }
     }
@@ -217,9 +219,12 @@ impl Watch<'_> {
             let shard =
                 members.iter().find(|member| member.is_myself).and_then(|myself| myself.shard(&shards));
             let Some(shard) = shard.filter(|_| reply.contains("cluster_state:ok")) else {
-                let what = "serves no slots of a working cluster. Add a service that runs `redis-cli --cluster create`, or give a \
-                    spare node `x-firedrill: {role: service}`";
-                return Err(self.obstacle(server.node, what));
+                let what = format!(
+                    "serves no slots of a working cluster. Add a {} that runs `redis-cli --cluster create`, or give a spare node {}",
+                    self.subject.wording().choose("service", "Job"),
+                    self.subject.wording().hint("role: service")
+                );
+                return Err(self.obstacle(server.node, &what));
             };
             if reply.contains("master_link_status:down") {
                 formation.flaws.push((server.node, "does not get the writes of its primary".to_owned()));

@@ -6,7 +6,7 @@ use super::libraries::library_without_servers;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::products;
-use crate::discovery::{HOW_TO_NAME_HOST, NodeRole, Subject};
+use crate::discovery::{NodeRole, Subject};
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program, Running};
@@ -48,7 +48,7 @@ pub(crate) fn add_clients(
     let product = data.clone().find_map(|node| subject.catalog.by_name(&node.product));
     let servers = data.filter_map(|node| Some(format!("{}:{}", node.name, node.port?))).collect();
     let setting = ClientSetting { servers, ..ClientSetting::default() };
-    let placed = |mistake| format!("{}: x-firedrill.client: {mistake}", subject.hints_place);
+    let placed = |mistake| format!("{}: {}.client: {mistake}", subject.hints_place, subject.wording().key());
     match &described_client(subject, product.map(|it| &**it))? {
         Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
         Some(program) => {
@@ -136,7 +136,11 @@ impl Watch<'_> {
                 (formation.route, formation.login) = (Route::Hinted, None);
             }
             None if formation.client.is_none() => {
-                let what = "runs a server that no built-in client knows. Give the project `x-firedrill: {client: ...}`";
+                let what = &format!(
+                    "runs a server that no built-in client knows. Give {} {}",
+                    self.subject.wording().whole(),
+                    self.subject.wording().hint("client: ...")
+                );
                 return Err(Obstacle { node: None, is_final: true, ..self.obstacle(first.node, what) });
             }
             _ => {
@@ -285,11 +289,13 @@ impl Watch<'_> {
                         && self.given_role(proxy.node).is_none() =>
                 {
                     formation.servers[at].role = NodeRole::Service;
-                    formation.bypassed.push(format!("clients bypass {}, because none of its ports passes every write on (`x-firedrill` settles this with `role: proxy` or `role: service`)", self.name(proxy.node)));
+                    formation.bypassed.push(format!("clients bypass {}, because none of its ports passes every write on (`{key}` settles this with `role: proxy` or `role: service`)", self.name(proxy.node), key = self.subject.wording().key()));
                 }
                 Err(why) => {
-                    let hint =
-                        "If clients of the database do not use it, give it `x-firedrill: {role: service}`";
+                    let hint = format!(
+                        "If clients of the database do not use it, give it {}",
+                        self.subject.wording().hint("role: service")
+                    );
                     return Err(self.obstacle(
                         proxy.node,
                         &format!("has no port that passes every write on ({why}). {hint}"),
@@ -319,8 +325,9 @@ impl Watch<'_> {
             self.obstacle(
                 sentinels[0].node,
                 &format!(
-                    "names a primary to which clients cannot write ({}){HOW_TO_NAME_HOST}",
-                    failure.reason
+                    "names a primary to which clients cannot write ({}){of_host}",
+                    failure.reason,
+                    of_host = self.subject.wording().how_to_name_host()
                 ),
             )
         })
@@ -336,8 +343,9 @@ impl Watch<'_> {
             (Protocol::BoltRouting, self.addresses(&routers), Route::Routers);
         self.write(client).map_err(|it| {
             let what = format!(
-                "has a routing table with which clients cannot write ({}){HOW_TO_NAME_HOST}",
-                it.reason
+                "has a routing table with which clients cannot write ({}){of_host}",
+                it.reason,
+                of_host = self.subject.wording().how_to_name_host()
             );
             self.obstacle(first.node, &what)
         })

@@ -195,8 +195,10 @@ impl Watch<'_> {
         let last = names.pop().unwrap_or_default();
         let what = format!(
             "no {} or {last} listens where other containers can reach it. For another server, give its services \
-             `x-firedrill: {{role: data, port: PORT}}` (`firedrill manual compose`), or describe it in {OWN_FOLDERS} (`firedrill manual folders`)",
-            names.join(", ")
+             {hint} (`firedrill manual {page}`), or describe it in {OWN_FOLDERS} (`firedrill manual folders`)",
+            names.join(", "),
+            hint = self.subject.wording().hint("role: data, port: PORT"),
+            page = self.subject.wording().choose("compose", "helm")
         );
         let is_idle = |node: &usize| {
             servers.iter().all(|it| it.node != *node || it.product.purpose == Purpose::Manager)
