@@ -7,6 +7,18 @@ detection: cluster_node_timeout
 recovery: 1.5 * cluster_node_timeout + 5
 without:
   volume-lost: a node without its data is no member, so an operator must add it again
+dialect:
+  ask_state: CLUSTER INFO
+  state_is_ok: 'cluster_state:ok'
+  ask_members: CLUSTER NODES
+  log_elected: Failover election won
+  log_declared: as failing
+  create_cluster: redis-cli --cluster create
+jobs:
+  # A resharder that waits for a dead node logs nothing, so only the lack of its last line shows this state.
+  - node: resharder
+    done: 'moved '
+    reason: an unfinished resharding left a slot open, which needs `redis-cli --cluster fix`
 whole:
   - {redis: CLUSTER INFO, lacks: 'cluster_state:fail', flaw: takes the cluster for failed}
   - redis: CLUSTER NODES

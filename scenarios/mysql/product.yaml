@@ -5,6 +5,7 @@ programs: [mysqld]
 port: 3306
 typical: true
 logins: {schemes: [mysql]}
+access: {refuses_host: [is not allowed to connect]}
 release: {flag: --version}
 asynchronous: true
 files:

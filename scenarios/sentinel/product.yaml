@@ -10,6 +10,13 @@ timeout: down-after-milliseconds
 detection: down_after_milliseconds
 # The sentinels must then agree, and elect a leader.
 recovery: 1.5 * down_after_milliseconds + 5
+dialect:
+  ask_groups: SENTINEL MASTERS
+  ask_primary: SENTINEL MASTER
+  ask_replicas: SENTINEL SLAVES
+  log_of_sentinel: ':X '
+access:
+  before_password: ['sentinel auth-pass \S+(?:\s*:\s+|\s+)']
 whole:
   - redis: SENTINEL MASTER {group}
     lacks: 'role-reported\s+\$5\s+slave'

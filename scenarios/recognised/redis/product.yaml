@@ -8,6 +8,20 @@ release: {flag: --version}
 logins: {schemes: [redis]}
 asynchronous: true
 fills_disk: true
+dialect:
+  ask_info: INFO
+  is_primary: 'role:master'
+  never_syncs: 'aof_enabled:0'
+  ask_mode: INFO cluster
+  is_cluster: 'cluster_enabled:1'
+  ask_link: INFO replication
+  link_is_down: 'master_link_status:down'
+  ask_setting: CONFIG GET
+access:
+  before_password: ['(?:requirepass|masterauth)(?:\s*:\s+|\s+)', 'user\s+(?<user>\S+).*?\s>']
+  includes: [include, aclfile]
+  file_endings: [.acl]
+  refuses_host: [in protected mode]
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}

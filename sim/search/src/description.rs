@@ -12,7 +12,7 @@ use firedrill_engine::systems::{SystemConfig, servers};
 use firedrill_engine::world::REDIS_WORDS;
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_servers::formula::{Formula, seconds_in};
-use firedrill_servers::{Catalog, Product};
+use firedrill_servers::{Catalog, Job, Product};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -56,6 +56,9 @@ pub(crate) struct Description {
     /// The fields of the user's own file. A shipped file serves several systems, so it may have parts that do not apply.
     #[serde(skip)]
     pub of_user: Value,
+    /// The jobs in the folders of all servers.
+    #[serde(skip)]
+    pub jobs: Vec<Job>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -163,6 +166,7 @@ impl Description {
         }
         let wrong = |error| Error::BadInput(format!("{}: {error}\n  help: {HELP}", loaded.path));
         let mut description: Description = serde_json::from_value(all.into()).map_err(wrong)?;
+        description.jobs = catalog.products().iter().flat_map(|it| it.jobs.clone()).collect();
         description.of_user = own.as_deref().map(read).transpose()?.unwrap_or_default().into();
         Ok((description, files.iter().map(|file| file.display().to_string()).collect()))
     }

@@ -143,7 +143,7 @@ impl<'a> Lab<'a> {
             let finale_began = verdict::finale_began(plan, &variant, records);
             let rules = if finale_began.is_some() { rules } else { of_storm };
             let Verdict { judged, broken } =
-                verdict::of(plan, rules, &self.subject.description.needs_operator, (&measurement, records))?;
+                verdict::of(plan, rules, &self.subject.description, (&measurement, records))?;
             let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
             let planned = scenario.faults.len()
                 - if finale_began.is_some() { 0 } else { plan.faults_of_finale().min(scenario.faults.len()) };

@@ -1,7 +1,8 @@
 //! Decides which rules a finished run has judged, and which of them it breaks.
 
+use crate::description::Description;
 use crate::plan::{COMMAND_LASTS, Plan};
-use crate::repairs::{self, Repair};
+use crate::repairs;
 use crate::rule_name::RuleName;
 use crate::rules::{DIGESTS, Proof, Rule};
 use crate::variant::Variant;
@@ -117,7 +118,7 @@ fn missing_evidence(rules: &[Rule], run: &Measurement, records: &Records) -> Opt
 pub(crate) fn of(
     plan: &Plan,
     mut rules: Vec<Rule>,
-    needs_operator: &[Repair],
+    description: &Description,
     (run, records): (&Measurement, &Records),
 ) -> Result<Verdict, Doubt> {
     if let Some(why) = bad_start(run, records) {
@@ -134,7 +135,7 @@ pub(crate) fn of(
     let mut doubt = missing_evidence(&rules, run, records);
     let mut broken = Vec::from_iter(rules.into_iter().filter_map(|rule| rule.broken_by(plan, run, records)));
     // A server that waits for its operator does not excuse a crash or a wrong answer.
-    if let Some(reason) = repairs::needed(needs_operator, plan, records).filter(|_| !broken.is_empty()) {
+    if let Some(reason) = repairs::needed(description, plan, records).filter(|_| !broken.is_empty()) {
         broken.retain(|rule| rule.proof == Proof::AnyRun);
         doubt = Some(Doubt::Other(reason.to_owned()));
     }

@@ -8,7 +8,9 @@
 //!
 //! This crate is a part of Firedrill, and has no stable interface of its own.
 
+mod access;
 mod catalog;
+mod dialect;
 pub mod edit;
 mod fields;
 pub mod formula;
@@ -22,3 +24,5 @@ pub use catalog::{Catalog, OWN_FOLDERS};
 pub use fields::HELP;
 pub use product::{Advice, Files, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby};
 pub use timing::Timing;
+#[doc(hidden)]
+pub use {access::Access, dialect::Dialect, product::Job};

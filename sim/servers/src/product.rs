@@ -2,6 +2,7 @@
 
 use crate::edit::Edit;
 use crate::formula::Formula;
+use crate::{Access, Dialect};
 use serde_json::{Map, Value};
 use std::path::PathBuf;
 
@@ -106,6 +107,20 @@ pub struct Product {
     pub files: Option<Files>,
     pub standby: Option<Standby>,
     pub library: Library,
+    pub(crate) access: Access,
+    pub(crate) dialect: Option<Dialect>,
+    #[doc(hidden)]
+    pub jobs: Vec<Job>,
+}
+
+/// A process whose unfinished work only an operator can repair.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Job {
+    pub node: String,
+    /// The beginning of the line that it logs when it has finished.
+    pub done: String,
+    pub reason: String,
 }
 
 /// The way to give a single database a standby, so that it stands for a managed one. The commands are for `/bin/sh`.

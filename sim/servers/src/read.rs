@@ -4,9 +4,10 @@ use crate::edit::Edit;
 use crate::fields::{self, Fields, HELP, part};
 use crate::formula::Formula;
 use crate::product::{
-    Advice, Files, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby,
+    Advice, Files, Job, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby,
 };
 use crate::timing::{CONDITIONS, TIMES};
+use crate::{Access, Dialect};
 use firedrill_gallery::{self as gallery, BUILT_IN, DEPLOYMENT, PRODUCT};
 use firedrill_input::yaml::{self, Cursor, Node};
 use firedrill_input::{Error, Ledger, Place, text};
@@ -102,6 +103,9 @@ impl Reader {
             advice_from: fields.get("advice_from").map(part),
             standby: fields.get("standby").map(standby).transpose()?,
             library: library(fields.get("library"))?,
+            access: Access::read(fields.get("access"))?,
+            dialect: fields.get("dialect").map(Dialect::read).transpose()?,
+            jobs: fields.items("jobs")?.into_iter().map(job).collect::<Result<_, _>>()?,
             ..recognition(&mut fields)?
         };
         fields.finish()?;
@@ -226,6 +230,11 @@ fn check(product: &Product, fields: &Fields<'_>) -> Result<(), Error> {
             "role",
             "a server with data needs a `protocol` or a `client`",
         ),
+        (
+            product.dialect.is_some() && !is_asked && product.purpose != Purpose::Store(Protocol::Redis),
+            "dialect",
+            "only the protocol `redis` and the roles `sentinel` and `cluster` have a dialect",
+        ),
         (!is_store && product.client.is_some(), "client", "only the role `data` has a client"),
         (!is_store && product.status.is_some(), "status", "only the role `data` has a status"),
         (
@@ -306,6 +315,16 @@ fn state(mapping: Cursor<'_>) -> Result<Value, Error> {
     let state =
         json!({ "log": log, "reason": reason, "after_power_loss": fields.switch("after_power_loss")? });
     fields.finish().map(|()| state)
+}
+
+fn job(mapping: Cursor<'_>) -> Result<Job, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let job = Job {
+        node: fields.required("node")?,
+        done: fields.required("done")?,
+        reason: fields.required("reason")?,
+    };
+    fields.finish().map(|()| job)
 }
 
 fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {

@@ -168,3 +168,35 @@ fn a_file_that_would_have_no_effect_is_refused() {
     assert!(error(&[("a/product.yml", "")]).contains("this folder has no product.yaml"));
     assert!(error(&[("a/product.yaml", "name: A"), ("a/server.yaml", "")]).contains("move its fields"));
 }
+
+#[test]
+fn a_dialect_replaces_single_fields_and_that_of_redis_reaches_its_relatives() {
+    let catalog = with_files(&[
+        ("redis/product.yaml", "dialect: {ask_setting: CFG GET}"),
+        ("pika/product.yaml", "dialect: {ask_info: INFO ALL}"),
+    ])
+    .unwrap();
+    let commands = |id| {
+        let dialect = catalog.dialect_of(catalog.by_id(id).unwrap());
+        [dialect.ask_setting, dialect.ask_info]
+    };
+    assert_eq!(["valkey", "pika"].map(commands), [["CFG GET", "INFO"], ["CFG GET", "INFO ALL"]]);
+    assert!(
+        with_files(&[("etcd/product.yaml", "dialect: {ask_info: a}")])
+            .unwrap_err()
+            .contains("have a dialect")
+    );
+}
+
+#[test]
+fn a_folder_adds_a_form_of_passwords() {
+    let with = |pattern| {
+        with_files(&[("pika/product.yaml", &format!("access: {{before_password: ['{pattern}']}}"))])
+    };
+    let catalog = with(r"(login) (?<user>\w+) ").unwrap();
+    let login = |line| catalog.access().find_map(|access| access.login_in(line));
+    assert_eq!(login("LOGIN app 'a b'"), Some((Some("app"), "a b")));
+    assert_eq!(login("sentinel auth-pass shop c"), Some((None, "c")));
+    assert_eq!(login("# login app d"), None);
+    assert!(with("(").unwrap_err().contains("not a regular expression"));
+}

@@ -2,7 +2,7 @@
 
 use firedrill_clients::tls::Tls;
 use firedrill_clients::{self as clients, Login, Settings};
-use firedrill_servers::Logins;
+use firedrill_servers::{Catalog, Logins};
 use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -113,22 +113,26 @@ fn entries_of(line: &str) -> Vec<&str> {
     line.split(is_separator).collect()
 }
 
-/// Reads `requirepass` and the users of Redis, and `username` and `password` of Patroni.
-pub(super) fn in_configuration(text: &str, origin: &str) -> Vec<Account> {
+/// Reads the keys `username` and `password`, and the lines that the folders of servers describe.
+pub(super) fn in_configuration(text: &str, origin: &str, catalog: &Catalog) -> Vec<Account> {
     static LINE: LazyLock<Regex> = LazyLock::new(|| {
-        let pattern = r#"(?i)^\s*(?:(requirepass|masterauth|sentinel auth-pass \S+|password|username)(?:\s*:\s+|\s+)|user\s+(\S+).*?\s>)(?:"(.*?)"|'(.*?)'|(\S+))"#;
+        let pattern = r#"(?i)^\s*(password|username)(?:\s*:\s+|\s+)(?:"(.*?)"|'(.*?)'|(\S+))"#;
         Regex::new(pattern).expect("it is valid")
     });
     let (mut user, mut accounts) = (String::new(), Vec::new());
-    for found in text.lines().flat_map(entries_of).filter_map(|line| LINE.captures(line)) {
-        let group = |at: usize| found.get(at).map(|group| group.as_str().to_owned());
-        let value = (3..=5).find_map(group).unwrap_or_default();
-        if group(1).is_some_and(|key| key == "username") {
-            user = value;
-        } else {
-            let user = group(2).unwrap_or_else(|| std::mem::take(&mut user));
-            accounts.push(Account { user, password: value, origin: origin.to_owned(), ..Account::default() });
-        }
+    for line in text.lines().flat_map(entries_of) {
+        let described = catalog.access().find_map(|access| access.login_in(line));
+        let (named, password) = match (described, LINE.captures(line)) {
+            (Some((named, password)), _) => (named, password.to_owned()),
+            (None, Some(found)) if &found[1] == "username" => {
+                user = first_group(&found, 2..=4);
+                continue;
+            }
+            (None, Some(found)) => (None, first_group(&found, 2..=4)),
+            (None, None) => continue,
+        };
+        let user = named.map_or_else(|| std::mem::take(&mut user), str::to_owned);
+        accounts.push(Account { user, password, origin: origin.to_owned(), ..Account::default() });
     }
     accounts
 }
@@ -244,7 +248,7 @@ mod tests {
 
     #[test]
     fn a_login_in_flow_style_is_read_like_one_on_several_lines() {
-        let read = |text| logins(in_configuration(text, "a"));
+        let read = |text| logins(in_configuration(text, "a", Catalog::built_in()));
         let flow = read("superuser: {username: admin, password: 'a,b'}");
         assert_eq!((flow.len(), flow), (1, read("superuser:\n  username: admin\n  password: 'a,b'")));
     }
@@ -252,6 +256,9 @@ mod tests {
     #[test]
     fn configurations_of_redis_pika_and_patroni_give_their_logins() {
         let text = "# requirepass no\r\nRequirePass \"a b\"\r\nuser app on >c ~* +@all\nrequirepass : d\n  username: boss\n  password: 'e'";
-        assert_eq!(logins(in_configuration(text, "")), [":a b/", "app:c/", ":d/", "boss:e/"]);
+        assert_eq!(
+            logins(in_configuration(text, "", Catalog::built_in())),
+            [":a b/", "app:c/", ":d/", "boss:e/"]
+        );
     }
 }

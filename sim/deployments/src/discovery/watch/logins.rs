@@ -5,13 +5,13 @@ use super::accounts::{
 };
 use super::{Obstacle, Server, Watch};
 use crate::discovery::certificates::Texts;
-use crate::discovery::{NodeRole, Wording};
+use crate::discovery::{NodeRole, Subject};
 use firedrill_binary::Running;
 use firedrill_clients::tls::Tls;
 use firedrill_clients::{
     self as clients, Address, Cause, Failure, Reply, Request, Role, Settings, TlsProblem,
 };
-use firedrill_servers::{Logins, Protocol, Purpose};
+use firedrill_servers::{Catalog, Logins, Protocol, Purpose};
 use firedrill_terms::CompactSort;
 
 /// A larger file is no configuration.
@@ -53,12 +53,13 @@ fn has_met_tls(failure: &Failure) -> bool {
 }
 
 /// Whether a server refuses the client's address, which no other password would change.
-fn refuses_other_hosts(reason: &str) -> bool {
-    ["is not allowed to connect", "in protected mode"].iter().any(|it| reason.contains(it))
+fn refuses_other_hosts(reason: &str, catalog: &Catalog) -> bool {
+    catalog.access().flat_map(|access| &access.refuses_host).any(|it| reason.contains(it))
 }
 
 /// Says why no login has worked, and what to do. The text continues a sentence that begins with the node's name.
-fn advice_for(Failure { cause, reason }: &Failure, port: u16, wording: Wording) -> String {
+fn advice_for(Failure { cause, reason }: &Failure, port: u16, subject: &Subject) -> String {
+    let wording = subject.wording();
     match cause {
         Cause::Tls(TlsProblem::InvalidCertificate | TlsProblem::UnknownAuthority) => format!(
             "cannot be used, because {reason}. Give {whole} a day on which it is valid, as in {date}",
@@ -69,7 +70,7 @@ fn advice_for(Failure { cause, reason }: &Failure, port: u16, wording: Wording) 
             "accepts no way to speak TLS that {files} allow: {reason}. Mount a client's certificate and its key into a container",
             files = wording.choose("the project's files", "files")
         ),
-        _ if refuses_other_hosts(reason) => format!(
+        _ if refuses_other_hosts(reason, &subject.catalog) => format!(
             "accepts no client from another container: {}. Allow them in its settings, or create a user for them with the hint `set_up`, as in {set_up}",
             reason.split(". ").next().unwrap_or_default(),
             set_up = wording.set_up_hint()
@@ -95,13 +96,18 @@ impl Watch<'_> {
 
     /// Returns the configuration files that a server's command line or its folder names, and those that they include.
     fn configuration_of(&mut self, Server { node, process, product, .. }: &Server) -> Texts {
-        let named_in = |text: &str| paths_in(text, &[".conf", ".acl", ".yml", ".yaml", ".cnf", ".cfg"]);
+        let catalog = &self.subject.catalog;
+        let mut endings = vec![".conf", ".yml", ".yaml", ".cnf", ".cfg"];
+        endings.extend(catalog.access().flat_map(|access| &access.file_endings).map(String::as_str));
+        let named_in = |text: &str| paths_in(text, &endings);
+        let is_include =
+            |word: &str| catalog.access().flat_map(|access| &access.includes).any(|own| own == word);
         let (mut paths, mut texts) = (named_in(&process.arguments.join(" ")), Texts::new());
         paths.extend(product.logins.files.clone());
         while let Some(path) = paths.get(texts.len()).filter(|_| texts.len() < FILES_MAX).cloned() {
             let text = self.text_of(*node, process, &path).unwrap_or_default();
             let includes =
-                text.lines().filter(|line| line.starts_with("include ") || line.starts_with("aclfile "));
+                text.lines().filter(|line| line.split_once(' ').is_some_and(|(word, _)| is_include(word)));
             paths.extend(includes.flat_map(named_in));
             texts.push((path, text));
         }
@@ -159,7 +165,13 @@ impl Watch<'_> {
         let mut accounts = in_variables(&variables, &places);
         let command_line = ("the command line".to_owned(), process.arguments.join(" ").replace(" --", "\n"));
         for (origin, text) in [command_line].into_iter().chain(self.configuration_of(server)) {
-            accounts.extend([in_configuration(&text, &origin), in_options(&text, &origin, &places)].concat());
+            accounts.extend(
+                [
+                    in_configuration(&text, &origin, &self.subject.catalog),
+                    in_options(&text, &origin, &places),
+                ]
+                .concat(),
+            );
             accounts.extend(in_pairs(if server.has_queue() { &text } else { "" }, &origin, &variables));
         }
         accounts
@@ -285,7 +297,7 @@ impl Watch<'_> {
                 Err(refusal) => refusal.unwrap_or(failure),
             },
         };
-        Err(self.obstacle(server.node, &advice_for(&failure, server.port, self.subject.wording())))
+        Err(self.obstacle(server.node, &advice_for(&failure, server.port, self.subject)))
     }
 
     /// Reads at a server. One that tells its role to anybody, as etcd does, may need the login of another data node for that.
@@ -322,10 +334,12 @@ mod tests {
 
     #[test]
     fn a_refused_address_gets_no_advice_about_passwords() {
+        let subject = Subject { catalog: Catalog::built_in().clone(), ..Subject::default() };
         let advice = |reason: &str| {
-            advice_for(&Failure { cause: Cause::Denied, reason: reason.to_owned() }, 1, Wording::Compose)
+            advice_for(&Failure { cause: Cause::Denied, reason: reason.to_owned() }, 1, &subject)
         };
         assert!(advice("Host '10.0.0.5' is not allowed to connect to this MySQL server").contains("set_up"));
-        assert!(advice("Access denied for user 'root'").contains("password: PASSWORD"));
+        assert!(advice("DENIED Redis is running in protected mode").contains("set_up"));
+        assert!(advice("Access denied for user 'TLS'").contains("password: PASSWORD"));
     }
 }

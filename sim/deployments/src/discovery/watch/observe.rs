@@ -1,7 +1,7 @@
 //! Follows the servers during a run. Their roles are polled, because an image may send its log to a file. The log only adds the
 //! steps of a failover.
 
-use super::redis::{CLUSTER_STATE, Followed, Member, sentinels_in};
+use super::redis::{Followed, Member, cluster_state, sentinels_in};
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::discovery::products;
@@ -12,7 +12,7 @@ use crate::redis_text::{quoted, sentinel_log, with_notes};
 use firedrill_binary::{Deployment, Monitor, Program, Query};
 use firedrill_clients::Role;
 use firedrill_contract::{Mark, Observation, Shard, SocketAddrV4};
-use firedrill_servers::{Protocol, Purpose};
+use firedrill_servers::{Dialect, Protocol, Purpose};
 use firedrill_simulator::world::Log;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -66,6 +66,7 @@ pub(crate) fn follow_hints(subject: &Subject, deployment: &mut Deployment) -> Re
 
 /// Reads the steps of a failover in the log of a cluster's node.
 fn cluster_log(
+    Dialect { log_elected, log_declared, .. }: Dialect,
     formation: &Formation,
     node: usize,
     me: SocketAddrV4,
@@ -74,13 +75,14 @@ fn cluster_log(
         (formation.members.clone(), formation.shards.clone(), formation.shard_of.get(&node).copied());
     move |line| {
         let mark = |shard: Option<Shard>, mark, about| Some((shard?, Observation::Mark { mark, about }));
-        if line.contains("Failover election won") {
+        if line.contains(&log_elected) {
             return [Mark::Elected, Mark::Promoting]
                 .into_iter()
                 .filter_map(|step| mark(own, step, Some(me)))
                 .collect();
         }
-        let failed = members.iter().filter(|member| line.contains("as failing") && line.contains(&member.id));
+        let failed =
+            members.iter().filter(|member| line.contains(&log_declared) && line.contains(&member.id));
         failed.filter_map(|member| mark(member.shard(&shards), Mark::Declared, member.address)).collect()
     }
 }
@@ -210,7 +212,7 @@ impl Watch<'_> {
         }
         let has_own_steps = server.product.log.is_some() && formation.shards.is_empty();
         if hinted.is_empty() && server.product.purpose == Purpose::Store(Protocol::Redis) && !has_own_steps {
-            let log = cluster_log(formation, server.node, me);
+            let log = cluster_log(self.dialect(server), formation, server.node, me);
             return Ok(Box::new(move || with_notes(Box::new(log.clone()))));
         }
         // An election among the arbiters is no step of the database's failover.
@@ -229,9 +231,10 @@ impl Watch<'_> {
     /// A sentinel may share its container with a data node.
     fn monitor_of_sentinel(&self, node: usize, formation: &Formation) -> Option<Monitor<Facts>> {
         let sentinel = sentinels_in(formation).into_iter().find(|it| it.node == node)?;
+        let command =
+            format!("{} {}", self.dialect(&sentinel).ask_primary, quoted(formation.group.as_ref()?));
         Some(Monitor {
-            query: self
-                .redis_query(&sentinel, &format!("SENTINEL MASTER {}", quoted(formation.group.as_ref()?))),
+            query: self.redis_query(&sentinel, &command),
             every: ARBITER_EVERY,
             read: Box::new(|_, reply| Followed::facts_in(reply)),
         })
@@ -239,10 +242,11 @@ impl Watch<'_> {
 
     fn monitor_of(&self, server: &Server, me: SocketAddrV4, formation: &Formation) -> Option<Monitor<Facts>> {
         if formation.shard_of.contains_key(&server.node) {
-            let shards = formation.shards.clone();
+            let (shards, dialect) = (formation.shards.clone(), self.dialect(server));
+            let query = self.redis_query(server, &cluster_state(&dialect));
             let read = move |reply: &str| {
                 let myself = Member::all_in(reply).into_iter().find(|member| member.is_myself)?;
-                let role = match (myself.is_primary, reply.contains("cluster_state:ok")) {
+                let role = match (myself.is_primary, reply.contains(&dialect.state_is_ok)) {
                     (true, true) => Role::Primary,
                     (true, false) => Role::ReadOnlyPrimary,
                     (false, _) => Role::Replica,
@@ -251,7 +255,6 @@ impl Watch<'_> {
                     (myself.shard(&shards)?, facts_of_role(role.name(), me, ProcessRole::Data));
                 Some(facts.into_iter().map(|(_, fact)| (shard, fact)).collect())
             };
-            let query = self.redis_query(server, CLUSTER_STATE);
             return Some(Monitor {
                 query,
                 every: DATA_EVERY,

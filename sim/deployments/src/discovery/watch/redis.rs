@@ -1,4 +1,4 @@
-//! Asks sentinels and the nodes of a Redis or Valkey cluster what they know.
+//! Asks sentinels and the nodes of a Redis or Valkey cluster what they know. The commands are in the `dialect` of their folders.
 
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::HOW_TO_UPDATE;
@@ -8,12 +8,14 @@ use crate::redis_text::{exchange, quoted};
 use firedrill_binary::Query;
 use firedrill_checkers::meter::FOLLOWED_PRIMARY;
 use firedrill_contract::{Observation, Shard, SocketAddrV4};
-use firedrill_servers::{Product, Protocol, Purpose};
+use firedrill_servers::{Dialect, Product, Protocol, Purpose};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
-pub(super) const CLUSTER_STATE: &str = "CLUSTER INFO\r\nCLUSTER NODES";
+pub(super) fn cluster_state(dialect: &Dialect) -> String {
+    format!("{}\r\n{}", dialect.ask_state, dialect.ask_members)
+}
 
 /// A line of `CLUSTER NODES`.
 #[derive(Clone)]
@@ -106,6 +108,10 @@ impl Followed {
 }
 
 impl Watch<'_> {
+    pub(super) fn dialect(&self, server: &Server) -> Dialect {
+        self.subject.catalog.dialect_of(&server.product)
+    }
+
     pub(super) fn redis_query(&self, server: &Server, commands: &str) -> Query {
         exchange(server.port, &self.account(server).login(), commands)
     }
@@ -115,15 +121,24 @@ impl Watch<'_> {
         self.world.ask(server.node, query).unwrap_or_default().1
     }
 
+    fn never_syncs(&mut self, server: &Server) -> bool {
+        let dialect = self.dialect(server);
+        let info = self.ask_redis(server, &dialect.ask_info);
+        info.contains(&dialect.is_primary) && info.contains(&dialect.never_syncs)
+    }
+
+    fn is_in_cluster(&mut self, server: &Server) -> bool {
+        let dialect = self.dialect(server);
+        self.ask_redis(server, &dialect.ask_mode).contains(&dialect.is_cluster)
+    }
+
     pub(super) fn examine_redis(&mut self, formation: &mut Formation) -> Result<(), Obstacle> {
         let data = formation.with_role(NodeRole::Data);
         if data[0].product.purpose != Purpose::Store(Protocol::Redis) {
             return Ok(());
         }
-        let never_syncs = |info: String| info.contains("role:master") && info.contains("aof_enabled:0");
-        formation.never_syncs =
-            !self.subject.is_surveyed() && data.iter().any(|it| never_syncs(self.ask_redis(it, "INFO")));
-        if data.iter().any(|server| self.ask_redis(server, "INFO cluster").contains("cluster_enabled:1")) {
+        formation.never_syncs = !self.subject.is_surveyed() && data.iter().any(|it| self.never_syncs(it));
+        if data.iter().any(|server| self.is_in_cluster(server)) {
             return self.examine_cluster(&data, formation);
         }
         let sentinels = sentinels_in(formation);
@@ -153,7 +168,7 @@ impl Watch<'_> {
     }
 
     fn group_of(&mut self, sentinel: &Server) -> Result<String, Obstacle> {
-        let reply = self.ask_redis(sentinel, "SENTINEL MASTERS");
+        let reply = self.ask_redis(sentinel, &self.dialect(sentinel).ask_groups);
         let (groups, hinted) = (
             values(&reply, "name"),
             self.subject.hints.built_in_client().and_then(|client| client.group.clone()),
@@ -178,9 +193,9 @@ impl Watch<'_> {
         (replicas, others): (usize, usize),
         formation: &mut Formation,
     ) -> Result<Option<Followed>, Obstacle> {
-        let group = self.group_of(sentinel)?;
-        let primary = self.ask_redis(sentinel, &format!("SENTINEL MASTER {}", quoted(&group)));
-        let known = self.ask_redis(sentinel, &format!("SENTINEL SLAVES {}", quoted(&group)));
+        let (group, dialect) = (self.group_of(sentinel)?, self.dialect(sentinel));
+        let primary = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_primary, quoted(&group)));
+        let known = self.ask_redis(sentinel, &format!("{} {}", dialect.ask_replicas, quoted(&group)));
         let states = values(&known, "flags").into_iter().zip(values(&known, "master-link-status"));
         let working = states.filter(|state| *state == ("slave", "ok")).count();
         let peers = number(&primary, "num-other-sentinels").unwrap_or(0) as usize;
@@ -202,8 +217,8 @@ impl Watch<'_> {
         formation
             .flaws
             .extend(flaws.into_iter().filter(|(applies, _)| *applies).map(|(_, flaw)| (sentinel.node, flaw)));
-        formation.logs_votes &=
-            self.subject.is_surveyed() || self.world.explanation(sentinel.node).contains(":X ");
+        formation.logs_votes &= self.subject.is_surveyed()
+            || self.world.explanation(sentinel.node).contains(&dialect.log_of_sentinel);
         add_timeout(formation, &sentinel.product, &primary)?;
         formation.quorum = formation.quorum.max(number(&primary, "quorum").unwrap_or(0) as usize);
         formation.group = Some(group);
@@ -212,21 +227,24 @@ impl Watch<'_> {
 
     fn examine_cluster(&mut self, data: &[Server], formation: &mut Formation) -> Result<(), Obstacle> {
         for server in data {
-            let reply = self.ask_redis(server, &format!("{CLUSTER_STATE}\r\nINFO replication"));
+            let dialect = self.dialect(server);
+            let reply =
+                self.ask_redis(server, &format!("{}\r\n{}", cluster_state(&dialect), dialect.ask_link));
             let members = Member::all_in(&reply);
             let shards = members.iter().map(|member| member.slots.clone()).filter(|slots| !slots.is_empty());
             let shards = Vec::from_iter(shards.collect::<BTreeSet<_>>());
             let shard =
                 members.iter().find(|member| member.is_myself).and_then(|myself| myself.shard(&shards));
-            let Some(shard) = shard.filter(|_| reply.contains("cluster_state:ok")) else {
+            let Some(shard) = shard.filter(|_| reply.contains(&dialect.state_is_ok)) else {
                 let what = format!(
-                    "serves no slots of a working cluster. Add a {} that runs `redis-cli --cluster create`, or give a spare node {}",
+                    "serves no slots of a working cluster. Add a {} that runs `{}`, or give a spare node {}",
                     self.subject.wording().choose("service", "Job"),
+                    dialect.create_cluster,
                     self.subject.wording().hint("role: service")
                 );
                 return Err(self.obstacle(server.node, &what));
             };
-            if reply.contains("master_link_status:down") {
+            if reply.contains(&dialect.link_is_down) {
                 formation.flaws.push((server.node, "does not get the writes of its primary".to_owned()));
             } else if members.iter().filter(|member| !member.slots.is_empty()).count() < data.len() {
                 formation.flaws.push((server.node, "does not know all other nodes".to_owned()));
@@ -240,8 +258,8 @@ impl Watch<'_> {
             )));
         }
         let Some(product) = self.subject.catalog.with_purpose(Purpose::Cluster).next() else { return Ok(()) };
-        let reply =
-            product.timeout.as_ref().map(|name| self.ask_redis(&data[0], &format!("CONFIG GET {name}")));
+        let ask = self.dialect(&data[0]).ask_setting;
+        let reply = product.timeout.as_ref().map(|name| self.ask_redis(&data[0], &format!("{ask} {name}")));
         add_timeout(formation, product, &reply.unwrap_or_default())
     }
 }
