@@ -8,6 +8,8 @@ use crate::{Action, Address, Operation, Reply, Role, Settings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::Value;
 
+const RATE_LIMITED: u16 = 429;
+
 pub(crate) struct Session {
     pub(crate) link: Link,
     token: String,
@@ -40,7 +42,8 @@ impl Session {
             404 if response.body.is_empty() => Ok(Value::Null),
             400..500 => {
                 self.link.connection.rule_out_effect();
-                Err(Cause::Denied.because(response.summary()))
+                let cause = if response.status == RATE_LIMITED { Cause::Outage } else { Cause::Denied };
+                Err(cause.because(response.summary()))
             }
             _ => Err(Cause::Outage.because(response.summary())),
         }

@@ -8,6 +8,13 @@ use crate::{Action, Address, Operation, Reply, Role, Settings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::{Value, json};
 
+/// With a configuration file, etcd 3.4 starts without the gateway.
+const NO_GATEWAY: &str =
+    "the server has no JSON gateway; use etcd 3.4 or later with `enable-grpc-gateway: true`";
+/// etcd does so once both authentication and `client-cert-auth` are on (`server/embed/serve.go`).
+const NAMED_CERTIFICATE: &str =
+    "etcd's JSON gateway refuses a certificate with a common name; give the client one without it";
+
 pub(crate) struct Session {
     pub(crate) link: Link,
     token: Option<String>,
@@ -60,10 +67,11 @@ impl Session {
             return Ok(reply);
         }
         let Some(error) = reply["message"].as_str().or(reply["error"].as_str()) else {
-            return Err(if response.status >= 500 {
-                Cause::Outage.because(response.summary())
-            } else {
-                garbled()
+            return Err(match response.status {
+                500.. => Cause::Outage.because(response.summary()),
+                404 => Cause::Unsupported.because(NO_GATEWAY),
+                400 if response.body.contains("CommonName") => Cause::Unsupported.because(NAMED_CERTIFICATE),
+                _ => garbled(),
             });
         };
         let has = |phrases: &[&str]| phrases.iter().any(|phrase| error.contains(phrase));

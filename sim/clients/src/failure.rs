@@ -32,6 +32,9 @@ pub enum Cause {
     /// The client and the server have not agreed on TLS. Another password would not help.
     #[doc(hidden)]
     Tls(TlsProblem),
+    /// The server needs a protocol or a login method that the client lacks.
+    #[doc(hidden)]
+    Unsupported,
 }
 
 #[doc(hidden)]
@@ -66,7 +69,7 @@ impl Cause {
     /// Whether the client's settings are probably wrong, including those of TLS.
     #[doc(hidden)]
     pub fn is_denial(&self) -> bool {
-        matches!(self, Cause::Denied | Cause::Tls(_)) && !self.is_mistake()
+        matches!(self, Cause::Denied | Cause::Tls(_) | Cause::Unsupported) && !self.is_mistake()
     }
 
     /// Whether trying again is useless.
@@ -83,7 +86,7 @@ impl Cause {
 impl Failure {
     /// A reply that does not follow the protocol, which usually means that the port belongs to another kind of server.
     pub(crate) fn garbled(protocol: &str) -> Failure {
-        Cause::Denied.because(format!("the reply is not in the protocol of {protocol}"))
+        Cause::Unsupported.because(format!("the reply is not in the protocol of {protocol}"))
     }
 
     pub(crate) fn needs_workload(workload: &str, action: &Action) -> Failure {

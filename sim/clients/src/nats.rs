@@ -73,6 +73,9 @@ impl Session {
             self.connection.send(b"PONG\r\n".to_vec());
         }
         match line.strip_prefix("-ERR ").map(|error| error.trim_matches('\'')) {
+            // A server sends a nonce only if some of its users have keys.
+            Some(error @ "Authorization Violation") if self.info["nonce"].is_string() => Err(Cause::Denied
+                .because(format!("{error} (the server uses NKeys or JWTs, which this client lacks)"))),
             Some(error) if error.contains("Violation") => Err(Cause::Denied.because(error)),
             Some(error) => Err(Cause::Outage.because(error)),
             None => Ok(line),

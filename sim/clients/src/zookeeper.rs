@@ -6,7 +6,7 @@ use crate::{Action, Address, Login, Operation, Reply, Role};
 
 const SESSION_MILLIS: i32 = 10_000;
 /// The request `closeSession` with its length.
-const FAREWELL: &[u8] = b"\0\0\0\x08\x7f\xff\xff\xff\xff\xff\xff\xf5";
+pub(crate) const FAREWELL: &[u8] = b"\0\0\0\x08\x7f\xff\xff\xff\xff\xff\xff\xf5";
 /// The server's default limit on a packet is 1 MB. A much longer reply is the text of another protocol.
 const REPLY_MAX: usize = 256 << 20;
 const ALL_PERMISSIONS: i32 = 31;
@@ -20,6 +20,7 @@ const NO_NODE: i32 = -101;
 const NO_AUTH: i32 = -102;
 const BAD_VERSION: i32 = -103;
 const NODE_EXISTS: i32 = -110;
+const LOGIN_REQUIRED: i32 = -124;
 
 pub(crate) struct Session {
     pub(crate) connection: Connection,
@@ -95,6 +96,11 @@ impl Session {
                 self.connection.rule_out_effect();
                 Err(Cause::Denied
                     .because(format!("the ACL of {path} or of its parent forbids the operation")))
+            }
+            LOGIN_REQUIRED => {
+                self.connection.rule_out_effect();
+                Err(Cause::Unsupported
+                    .because("the server demands a login with SASL or `digest`; use your own client"))
             }
             code => Err(Cause::Outage.because(format!("ZooKeeper's error {code}"))),
         }

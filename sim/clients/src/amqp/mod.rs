@@ -48,12 +48,24 @@ fn reply_to([class, method]: Method) -> Method {
     [class, method + 1]
 }
 
+/// Returns the login methods in the arguments of `START`, where they follow the version and the server's properties.
+fn mechanisms(start: &[u8]) -> Option<String> {
+    let (length, rest) = start.get(2..)?.split_first_chunk()?;
+    let (length, rest) = rest.get(u32::from_be_bytes(*length) as usize..)?.split_first_chunk()?;
+    rest.get(..u32::from_be_bytes(*length) as usize).map(text)
+}
+
 impl Session {
     pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
         let login = &settings.login;
         let session = Session { connection: io.connect(to, FAREWELL, login).await? };
         session.connection.send(b"AMQP\0\0\x09\x01".to_vec());
-        session.expect(START).await?;
+        let offered = mechanisms(&session.expect(START).await?);
+        if let Some(names) = offered.filter(|names| names.split(' ').all(|name| name != "PLAIN")) {
+            let reason =
+                format!("the server offers only logins with {names}; add PLAIN to `auth_mechanisms`");
+            return Err(Cause::Unsupported.because(reason));
+        }
         let password = if login.password.is_empty() { "guest" } else { &login.password };
         let secret = long(format!("\0{}\0{password}", login.user_or("guest")).as_bytes());
         // Without this, the server ends a refused login without a word.

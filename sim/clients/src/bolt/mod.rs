@@ -68,7 +68,7 @@ impl Session {
         } else {
             vec![(HELLO, json!([{ "user_agent": "firedrill" }])), (LOGON, json!([credentials]))]
         };
-        session.exchange(&greetings).await?.map_err(|it| Failure { cause: Cause::Denied, ..it })?;
+        session.exchange(&greetings).await??;
         Ok(session)
     }
 

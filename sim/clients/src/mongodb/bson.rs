@@ -8,7 +8,7 @@ pub(super) const BINARY: &str = "$binary";
 const DEPTH_MAX: usize = 200;
 
 /// Writes a document with its fields in this order, because a command's name must come first.
-pub(super) fn document<'a>(fields: impl IntoIterator<Item = (&'a str, &'a Value)>) -> Vec<u8> {
+pub(crate) fn document<'a>(fields: impl IntoIterator<Item = (&'a str, &'a Value)>) -> Vec<u8> {
     let counted =
         |count: usize, bytes: &[&[u8]]| [&(count as u32).to_le_bytes()[..], &bytes.concat()].concat();
     let mut body = Vec::new();

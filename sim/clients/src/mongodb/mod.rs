@@ -1,7 +1,7 @@
 //! Speaks the protocol of MongoDB 3.6 and later. A key is one document with an array. The server's default concerns apply, as they do
 //! for an application that names none.
 
-mod bson;
+pub(crate) mod bson;
 
 use crate::failure::{Cause, Failure, Result};
 use crate::io::{Connection, Io};
@@ -14,9 +14,12 @@ const OP_MSG: u32 = 2013;
 /// A server sends no longer message.
 const MESSAGE_MAX: usize = 48_000_000;
 const COLLECTION: &str = "firedrill";
+const NO_SCRAM: &str =
+    "the client lacks X.509, PLAIN, GSSAPI and OIDC; add SCRAM-SHA-256 to `authenticationMechanisms`";
 
 const UNAUTHORIZED: i64 = 13;
 const AUTHENTICATION_FAILED: i64 = 18;
+const MECHANISM_UNAVAILABLE: i64 = 334;
 const DUPLICATE_KEY: i64 = 11_000;
 
 pub(crate) struct Session {
@@ -32,6 +35,7 @@ fn garbled() -> Failure {
 fn failure(error: &Value) -> Failure {
     let cause = match error["code"].as_i64() {
         Some(UNAUTHORIZED | AUTHENTICATION_FAILED) => Cause::Denied,
+        Some(MECHANISM_UNAVAILABLE) => return Cause::Unsupported.because(NO_SCRAM),
         _ => Cause::Outage,
     };
     cause.because(format!("{} ({})", error["errmsg"].as_str().unwrap_or_default(), error["code"]))
@@ -120,18 +124,21 @@ impl Session {
             "mechanism": if is_old { "SCRAM-SHA-1" } else { "SCRAM-SHA-256" },
             "payload": { bson::BINARY: format!("n,,{first}") },
         });
-        let mut reply = self.call(source, ("saslStart", 1.into()), start).await?;
+        let reply = self.call(source, ("saslStart", 1.into()), start).await?;
         let challenge = reply["payload"].as_str().unwrap_or_default();
         let response = match is_old {
             true => scram::response::<sha1::Sha1>(&password, &first, challenge),
             false => scram::response::<sha2::Sha256>(&password, &first, challenge),
         };
+        let (proof, signature) = response.ok_or_else(garbled)?;
+        let next = |payload: &str| json!({ "conversationId": reply["conversationId"], "payload": { bson::BINARY: payload } });
+        let signed = self.call(source, ("saslContinue", 1.into()), next(&proof)).await?;
+        if signed["payload"] != signature {
+            return Err(Cause::Denied.because("the server's SCRAM signature is wrong"));
+        }
         // The server ends the exchange only after a further, empty message.
-        for payload in [response.ok_or_else(garbled)?.0, String::new()] {
-            if reply["done"] != true {
-                let next = json!({ "conversationId": reply["conversationId"], "payload": { bson::BINARY: payload } });
-                reply = self.call(source, ("saslContinue", 1.into()), next).await?;
-            }
+        if signed["done"] != true {
+            self.call(source, ("saslContinue", 1.into()), next("")).await?;
         }
         Ok(())
     }

@@ -59,7 +59,7 @@ pub(super) async fn log_in(
             }
             12 if signature == Some(text(&data)) => continue,
             12 => return Err(Cause::Denied.because("the server's SCRAM signature is wrong")),
-            _ => return Err(unsupported(method)),
+            _ => return Err(unsupported(method, &data)),
         };
         has_sent_password = true;
         session.send(Some(b'p'), &response);
@@ -78,11 +78,11 @@ fn prepared(password: &str) -> Cow<'_, str> {
     }
 }
 
-fn unsupported(method: u32) -> Failure {
+fn unsupported(method: u32, data: &[u8]) -> Failure {
     let name = match method {
         7 => "GSSAPI".to_owned(),
         9 => "SSPI".to_owned(),
-        10 => "a SASL mechanism other than SCRAM-SHA-256".to_owned(),
+        10 => text(data).trim_end_matches('\0').replace('\0', " or "),
         _ => format!("the method {method}"),
     };
     Cause::Denied.because(format!(

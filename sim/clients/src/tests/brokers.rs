@@ -42,6 +42,7 @@ fn nats_says_when_it_demands_tls_or_refuses_a_login() {
     let greeting = |info: &str| Step::Accept("a:1", format!("INFO {info}\r\n").into_bytes());
     assert_eq!(denial(&[greeting(r#"{"tls_required":true}"#)]), "a:1: the server demands TLS");
     let refusal = answer("CONNECT", "-ERR 'Authorization Violation'\r\n");
+    assert!(denial(&[greeting(r#"{"nonce":"a"}"#), refusal.clone()]).contains("NKeys"));
     assert_eq!(denial(&[greeting("{}"), refusal]), "a:1: Authorization Violation");
 }
 
@@ -60,4 +61,11 @@ fn bolt_connects_to_the_writer_of_the_table_even_if_that_is_out_of_reach() {
         panic!()
     };
     assert_eq!(failure.reason, "inside:2: connection refused");
+}
+
+#[test]
+fn rabbitmq_names_the_logins_that_it_offers_in_place_of_ours() {
+    let steps = [accept("a:1"), answer("AMQP", method(10, 10, b"\0\x09\0\0\0\x01x\0\0\0\x08EXTERNAL"))];
+    let end = end(&settings(Protocol::Amqp, &["a:1"]), append(), &steps);
+    assert!(matches!(&end, End::Failed(failure) if failure.reason.contains("with EXTERNAL;")), "{end:?}");
 }

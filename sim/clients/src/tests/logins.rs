@@ -67,6 +67,7 @@ fn postgresql_answers_each_method_or_names_it() {
     asks(b"\0\0\0\x05salt", &[answer("md57f097e06031b34893c20e25a0e68242c", error("28P01"))]);
     asks(b"\0\0\0\x0aSCRAM-SHA-256\0\0", &[answer("n,,n=,r=", error("28P01"))]);
     assert!(asks(b"\0\0\0\x07", &[]).contains("GSSAPI; use `trust`"));
+    assert!(asks(b"\0\0\0\x0aOAUTHBEARER\0\0", &[]).contains("with OAUTHBEARER; use"));
 }
 
 /// The proofs are those of PyMySQL for the same password and salt.
@@ -110,4 +111,28 @@ fn etcd_logs_in_again_when_its_token_has_expired() {
         answer("Authorization: new", response(200, r#"{"header":{}}"#)),
     ];
     assert_eq!(end(&with_password(Protocol::Etcd), write(), &script), End::Ok(Reply::Done));
+}
+
+#[test]
+fn a_full_redis_is_an_outage() {
+    let script = [accept("a:1"), answer("secret", "-ERR max number of clients reached\r\n")];
+    assert_eq!(end(&with_password(Protocol::Redis), write(), &script).refusal(), Some(Cause::Outage));
+}
+
+#[test]
+fn bolt_blames_the_login_only_for_an_error_of_security() {
+    let refused = |code: &str| {
+        let length = code.len() as u8;
+        let failure =
+            [&[0, 10 + length][..], b"\xb1\x7f\xa1\x84code\xd0", &[length], code.as_bytes(), &[0, 0]]
+                .concat();
+        end(
+            &with_password(Protocol::Bolt),
+            write(),
+            &[accept("a:1"), answer("", [0, 0, 4, 4]), answer("secret", failure)],
+        )
+        .refusal()
+    };
+    assert_eq!(refused("Memgraph.ClientError.Security.Unauthenticated"), Some(Cause::Denied));
+    assert_eq!(refused("Memgraph.TransientError.MemgraphError.MemgraphError"), Some(Cause::Outage));
 }

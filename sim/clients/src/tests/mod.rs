@@ -1,8 +1,10 @@
 //! Tests the clients against scripted servers, and in ignored tests against the real ones beside their real libraries.
 
 mod brokers;
+mod coordinators;
 mod http;
 mod logins;
+mod mongodb;
 mod outcomes;
 #[cfg(unix)]
 mod real;

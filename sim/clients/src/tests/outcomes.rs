@@ -148,7 +148,7 @@ fn the_reply_of_another_protocol_is_a_denial() {
     ] {
         let End::Failed(failure) = end(&settings(protocol, &["a:1"]), read_list(), &script) else { panic!() };
         assert!(
-            failure.cause == Cause::Denied && failure.reason.contains("not in the protocol"),
+            failure.cause == Cause::Unsupported && failure.reason.contains("not in the protocol"),
             "{failure:?}"
         );
     }

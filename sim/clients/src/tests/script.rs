@@ -1,6 +1,6 @@
 //! Drives a client against servers that follow a script, in virtual time.
 
-use crate::{Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
+use crate::{Cause, Client, ConnectionId, Effect, Event, Failure, Reply, Request, Settings};
 use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -34,6 +34,13 @@ pub(super) enum End {
     Failed(Failure),
     Unknown(Failure),
     Waiting,
+}
+
+impl End {
+    /// The cause of a failure that certainly had no effect.
+    pub(super) fn refusal(self) -> Option<Cause> {
+        if let End::Failed(failure) = self { Some(failure.cause) } else { None }
+    }
 }
 
 /// Runs the requests with replies in one piece, and again with replies that are split at every byte.
@@ -89,8 +96,13 @@ impl Stage {
 
     /// A piece without bytes closes the connection.
     fn react(&mut self, effect: Effect, pieces: &mut VecDeque<(ConnectionId, Option<Vec<u8>>)>) {
-        const FAREWELLS: [&[u8]; 4] =
-            [b"X\0\0\0\x04", b"\x01\0\0\0\x01", crate::amqp::FAREWELL, crate::bolt::GOODBYE];
+        const FAREWELLS: [&[u8]; 5] = [
+            b"X\0\0\0\x04",
+            b"\x01\0\0\0\x01",
+            crate::amqp::FAREWELL,
+            crate::bolt::GOODBYE,
+            crate::zookeeper::FAREWELL,
+        ];
         let (id, seen) = match effect {
             Effect::Close(_) => return,
             Effect::Send(_, bytes) if FAREWELLS.contains(&bytes.as_slice()) => return,

@@ -80,6 +80,7 @@ fn advice_for(Failure { cause, reason }: &Failure, port: u16, subject: &Subject)
             member = wording.member(),
             login = wording.hint("user: NAME, password: PASSWORD")
         ),
+        Cause::Unsupported => format!("cannot be used by the built-in client: {reason}"),
         _ => format!("does not answer at port {port}: {reason}"),
     }
 }
@@ -239,7 +240,9 @@ impl Watch<'_> {
                     self.accounts.insert((server.node, server.port), account);
                     return Ok(if let Reply::Role(role, _) = reply { Some(role) } else { None });
                 }
-                Err(it) if [Cause::Denied, Cause::Mistake].contains(&it.cause) => denial = Some(it),
+                Err(it) if [Cause::Denied, Cause::Mistake, Cause::Unsupported].contains(&it.cause) => {
+                    denial = Some(it)
+                }
                 Err(failure) => return Err(failure),
             }
         }

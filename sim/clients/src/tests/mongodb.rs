@@ -1,0 +1,69 @@
+//! Tests the logins and the outcomes of the client of MongoDB.
+
+use super::script::{End, Step, accept, answer, end};
+use super::{login, settings, write};
+use crate::io::Io;
+use crate::mongodb::bson;
+use crate::{Cause, Protocol, Reply, Settings, scram};
+use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
+use serde_json::{Value, json};
+
+fn reply(command: &'static str, fields: Value) -> Step {
+    let body = bson::document(fields.as_object().unwrap().iter().map(|(name, value)| (&**name, value)));
+    let header = [21 + body.len() as u32, 1, 1, 2013, 0].map(u32::to_le_bytes).concat();
+    answer(command, [header, vec![0], body].concat())
+}
+
+fn hello() -> Step {
+    reply("isMaster", json!({ "ok": 1, "ismaster": true }))
+}
+
+fn after(password: &str, steps: &[Step]) -> End {
+    let settings = Settings { login: login("app", password), ..settings(Protocol::Mongodb, &["a:1"]) };
+    end(&settings, write(), &[&[accept("a:1"), hello()], steps].concat())
+}
+
+#[test]
+fn only_a_missing_permission_rules_out_a_write() {
+    let updated = |fields| after("", &[hello(), reply("update", fields)]);
+    assert_eq!(updated(json!({ "ok": 1, "n": 1 })), End::Ok(Reply::Done));
+    assert_eq!(updated(json!({ "ok": 0, "code": 13 })).refusal(), Some(Cause::Denied));
+    assert!(matches!(updated(json!({ "ok": 0, "code": 189 })), End::Unknown(_)));
+    assert!(matches!(
+        updated(json!({ "ok": 1, "n": 1, "writeConcernError": { "code": 64 } })),
+        End::Unknown(_)
+    ));
+}
+
+#[test]
+fn the_server_must_sign_with_the_normalised_password() {
+    let signed_with = |password, io: &Io| {
+        let nonce = BASE64.encode(&io.nonce()[..24]);
+        let challenge = format!("r={nonce}x,s=c2FsdA==,i=4096");
+        let (_, signature) =
+            scram::response::<sha2::Sha256>(password, &format!("n=app,r={nonce}"), &challenge).unwrap();
+        vec![
+            hello(),
+            reply("saslStart", json!({ "ok": 1, "payload": challenge })),
+            reply("saslContinue", json!({ "ok": 1, "payload": signature })),
+        ]
+    };
+    let rest = vec![
+        reply("saslContinue", json!({ "ok": 1, "done": true })),
+        hello(),
+        reply("update", json!({ "ok": 1, "n": 1 })),
+    ];
+    assert_eq!(after("\u{2168}", &[signed_with("IX", &Io::new(1)), rest].concat()), End::Ok(Reply::Done));
+    // The client tries the user in two databases.
+    let io = Io::new(1);
+    assert_eq!(
+        after("IX", &[signed_with("X", &io), signed_with("X", &io)].concat()).refusal(),
+        Some(Cause::Denied)
+    );
+}
+
+#[test]
+fn a_server_without_scram_is_not_taken_for_an_outage() {
+    let attempt = [hello(), reply("saslStart", json!({ "ok": 0, "code": 334 }))];
+    assert_eq!(after("a", &[attempt.clone(), attempt].concat()).refusal(), Some(Cause::Unsupported));
+}
