@@ -5,6 +5,7 @@ use crate::io::{Connection, Io};
 use crate::{Action, Address, Operation, Reply, Role, Settings};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 const STREAM: &str = "firedrill";
@@ -13,6 +14,9 @@ const COPIES_MAX: usize = 3;
 const INFO_WITHIN: Duration = Duration::from_millis(500);
 /// The server's own limit is 64 MB.
 const MESSAGE_MAX: usize = 64 << 20;
+
+/// A read asks for this many messages in one round trip.
+const BATCH: usize = 128;
 
 const NO_MESSAGE: i64 = 10_037;
 const NO_ACCOUNT: i64 = 10_039;
@@ -36,6 +40,13 @@ fn checked(reply: Option<Value>) -> Result<Value> {
     let Some(description) = reply["error"]["description"].as_str() else { return Ok(reply) };
     Err(if reply["error"]["err_code"] == NO_ACCOUNT { Cause::Denied } else { Cause::Outage }
         .because(description))
+}
+
+/// Returns the number and the value of the message in a reply.
+fn message_in(reply: Option<Value>) -> Result<(u64, String)> {
+    let message = checked(reply)?["message"].take();
+    let value = message["data"].as_str().and_then(|data| BASE64.decode(data).ok());
+    message["seq"].as_u64().zip(value.map(|value| text(&value))).ok_or_else(garbled)
 }
 
 impl Session {
@@ -84,22 +95,32 @@ impl Session {
 
     /// Returns `None` if the server knows that nothing listens to the subject.
     async fn request(&mut self, subject: &str, body: &str) -> Result<Option<Value>> {
-        self.requests += 1;
-        let inbox = format!("{}.{}", self.inbox, self.requests);
-        self.connection.send(format!("PUB {subject} {inbox} {}\r\n{body}\r\n", body.len()).into_bytes());
-        loop {
+        Ok(self.request_all(subject, &[body.to_owned()]).await?.pop().flatten())
+    }
+
+    /// Sends the requests together, and returns the replies in their order.
+    async fn request_all(&mut self, subject: &str, bodies: &[String]) -> Result<Vec<Option<Value>>> {
+        let (mut open, mut lines) = (BTreeMap::new(), String::new());
+        for (at, body) in bodies.iter().enumerate() {
+            self.requests += 1;
+            let inbox = format!("{}.{}", self.inbox, self.requests);
+            lines += &format!("PUB {subject} {inbox} {}\r\n{body}\r\n", body.len());
+            open.insert(inbox, at);
+        }
+        self.connection.send(lines.into_bytes());
+        let mut replies = vec![None; bodies.len()];
+        while !open.is_empty() {
             let line = self.next_line().await?;
             let [kind @ ("MSG" | "HMSG"), to, .., length] = line.split(' ').collect::<Vec<_>>()[..] else {
                 continue;
             };
             let length = length.parse::<usize>().ok().filter(|it| *it <= MESSAGE_MAX).ok_or_else(garbled)?;
             let message = self.connection.read_exact(length + 2).await?;
-            match kind {
-                _ if to != inbox => {}
-                "HMSG" => return Ok(None),
-                _ => return serde_json::from_slice(&message).map(Some).map_err(|_| garbled()),
+            if let (Some(at), "MSG") = (open.remove(to), kind) {
+                replies[at] = Some(serde_json::from_slice(&message).map_err(|_| garbled())?);
             }
         }
+        Ok(replies)
     }
 
     /// Returns null if no answer comes soon.
@@ -141,38 +162,52 @@ impl Session {
         checked(reply).map(|_| Reply::Done)
     }
 
-    /// Returns the value and the number of the message that the query selects.
-    async fn message(&mut self, query: Value) -> Result<Option<(String, u64)>> {
-        let reply = self.request(&format!("$JS.API.STREAM.MSG.GET.{STREAM}"), &query.to_string()).await?;
-        let is_absent =
-            |reply: &Value| [NO_MESSAGE, NO_STREAM].map(Value::from).contains(&reply["error"]["err_code"]);
-        if reply.as_ref().is_some_and(is_absent) {
-            return Ok(None);
+    /// Returns the number and the value of the last message with this subject.
+    async fn last_message(&mut self, subject: &str) -> Result<Option<(u64, String)>> {
+        let query = json!({ "last_by_subj": subject }).to_string();
+        let reply = self.request(&format!("$JS.API.STREAM.MSG.GET.{STREAM}"), &query).await?;
+        match reply.as_ref().and_then(|reply| reply["error"]["err_code"].as_i64()) {
+            Some(NO_STREAM) => Ok(None),
+            // The server gives this code for every error of its store, so the stream's state must confirm it.
+            Some(NO_MESSAGE) if !self.has_subject(subject).await? => Ok(None),
+            _ => message_in(reply).map(Some),
         }
-        let message = checked(reply)?["message"].take();
-        let value = message["data"].as_str().and_then(|data| BASE64.decode(data).ok());
-        value.map(|value| text(&value)).zip(message["seq"].as_u64()).map(Some).ok_or_else(garbled)
+    }
+
+    async fn has_subject(&mut self, subject: &str) -> Result<bool> {
+        let query = json!({ "subjects_filter": subject }).to_string();
+        let info = checked(self.request(&format!("$JS.API.STREAM.INFO.{STREAM}"), &query).await?)?;
+        Ok(!info["state"]["subjects"][subject].is_null())
+    }
+
+    /// Reads up to the message that is the last one now. Each query before it must find a message, so no error ends the list early.
+    async fn read_list(&mut self, subject: &str) -> Result<Vec<String>> {
+        let Some((last, _)) = self.last_message(subject).await? else { return Ok(Vec::new()) };
+        let (mut values, mut next) = (BTreeMap::new(), 1);
+        while next <= last {
+            let query = |from: u64| json!({ "seq": from, "next_by_subj": subject }).to_string();
+            let queries = Vec::from_iter((next..=last).take(BATCH).map(query));
+            // Queries that begin among the messages of other subjects find the same one.
+            for reply in self.request_all(&format!("$JS.API.STREAM.MSG.GET.{STREAM}"), &queries).await? {
+                let (number, value) = message_in(reply)?;
+                values.insert(number, value);
+                next = next.max(number.saturating_add(1));
+            }
+        }
+        Ok(values.into_values().collect())
     }
 
     pub(crate) async fn perform(&mut self, Operation { key, action }: &Operation) -> Result<Reply> {
-        let (subject, mut values, mut next) = (format!("{STREAM}.{key}"), Vec::new(), 1);
+        let subject = format!("{STREAM}.{key}");
         self.connection.begin_operation(false)?;
         match action {
-            Action::Append(value) | Action::Write(value) => return self.append(&subject, value).await,
+            Action::Append(value) | Action::Write(value) => self.append(&subject, value).await,
             Action::Read => {
-                values.extend(self.message(json!({ "last_by_subj": subject })).await?.map(|it| it.0))
+                Ok(action.found(Vec::from_iter(self.last_message(&subject).await?.map(|it| it.1))))
             }
-            Action::ReadList => {
-                while let Some((value, at)) =
-                    self.message(json!({ "seq": next, "next_by_subj": subject })).await?
-                {
-                    values.push(value);
-                    next = at + 1;
-                }
-            }
-            _ => return Err(Failure::needs_workload("queue", action)),
+            Action::ReadList => Ok(action.found(self.read_list(&subject).await?)),
+            _ => Err(Failure::needs_workload("queue", action)),
         }
-        Ok(action.found(values))
     }
 
     pub(crate) async fn role(&mut self) -> Result<Reply> {

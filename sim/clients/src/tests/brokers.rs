@@ -1,7 +1,7 @@
 //! Tests the outcomes that the clients of NATS, RabbitMQ and Bolt draw from unusual replies.
 
 use super::script::{End, Step, accept, answer, end};
-use super::{operation, settings};
+use super::{operation, read_list, settings};
 use crate::{Action, Protocol, Reply, Request};
 
 fn append() -> Request {
@@ -68,4 +68,30 @@ fn rabbitmq_names_the_logins_that_it_offers_in_place_of_ours() {
     let steps = [accept("a:1"), answer("AMQP", method(10, 10, b"\0\x09\0\0\0\x01x\0\0\0\x08EXTERNAL"))];
     let end = end(&settings(Protocol::Amqp, &["a:1"]), append(), &steps);
     assert!(matches!(&end, End::Failed(failure) if failure.reason.contains("with EXTERNAL;")), "{end:?}");
+}
+
+#[test]
+fn nats_reads_in_batches_and_takes_no_error_for_the_end() {
+    let inbox = crate::scram::md5_in_hex(&crate::io::Io::new(1).nonce());
+    let reply =
+        |request: u8, body: &str| format!("MSG _INBOX.{inbox}.{request} 1 {}\r\n{body}\r\n", body.len());
+    let read = |last: &str, then: Step| {
+        let steps = [
+            Step::Accept("a:1", b"INFO {}\r\n".to_vec()),
+            answer("CONNECT", "PONG\r\n"),
+            answer("last_by_subj", reply(1, last)),
+            then,
+        ];
+        end(&settings(Protocol::Nats, &["a:1"]), read_list(), &steps)
+    };
+    let found =
+        |values: &[&str]| End::Ok(Action::ReadList.found(values.iter().map(|it| it.to_string()).collect()));
+    let (first, third) = (r#"{"message":{"seq":1,"data":"Nw=="}}"#, r#"{"message":{"seq":3,"data":"OA=="}}"#);
+    let absent = r#"{"error":{"err_code":10037,"description":"no message found"}}"#;
+    let batch = |rest| answer("next_by_subj", [reply(4, rest), reply(2, first), reply(3, rest)].concat());
+    assert_eq!(read(third, batch(third)), found(&["7", "8"]));
+    assert!(matches!(read(third, batch(absent)), End::Failed(_)));
+    let info = |body| answer("subjects_filter", reply(2, body));
+    assert_eq!(read(absent, info(r#"{"state":{}}"#)), found(&[]));
+    assert!(matches!(read(absent, info(r#"{"state":{"subjects":{"firedrill.k1":2}}}"#)), End::Failed(_)));
 }
