@@ -25,6 +25,9 @@ const SET: &str = "MERGE (n {id: $id}) SET n.value = $value";
 const CAS: &str = "MERGE (n {id: $id}) WITH n WHERE n.value = $from OR (n.value IS NULL AND $from IS NULL) \
                    SET n.value = $to";
 const REMOVE: &str = "MATCH (n {id: $id}) DETACH DELETE n";
+/// The endings with which [`APPEND`] and [`SET`] also store their payload.
+const PAYLOADS: [&str; 2] =
+    [", n.payloads = coalesce(n.payloads, []) + [$payload]", ", n.payload = $payload"];
 
 /// The code of the notification that a SYNC replica did not confirm.
 pub(super) const SYNC_WARNING: &str = "Memgraph.Notification.SyncReplicationFailure";
@@ -36,7 +39,7 @@ pub(super) fn parse(text: &str, parameters: &Value) -> Query {
         |key: &str| parameters.get(key).and_then(Value::as_int).and_then(|int| Number::try_from(int).ok());
     let bytes = parameters.get("payload").and_then(Value::as_text).map_or(0, str::len) as u32;
     let known = number("id").map(Vertex).and_then(|vertex| {
-        let change = match words.as_str() {
+        let change = match PAYLOADS.iter().find_map(|end| words.strip_suffix(end)).unwrap_or(&words) {
             READ => return Some(Query::Read(vertex)),
             AUDIT => return Some(Query::Audit(vertex)),
             PAY => {
@@ -149,4 +152,21 @@ pub(super) fn failure_of(code: &str, text: &str) -> (Code, Why) {
     let held = text.strip_prefix("the property holds ");
     let mismatch = held.map(|found| Why::Refused(Refusal::Mismatch(found.parse().ok())));
     (code, known.or(mismatch).unwrap_or(Why::WrongServer))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_that_stores_its_payload_is_the_same_change() {
+        let parameters = Value::map([
+            ("id", Value::Int(1)),
+            ("value", Value::Int(7)),
+            ("payload", Value::Text("..".into())),
+        ]);
+        for (query, end) in [APPEND, SET].into_iter().zip(PAYLOADS) {
+            assert_eq!(parse(&format!("{query}{end}"), &parameters), parse(query, &parameters));
+        }
+    }
 }

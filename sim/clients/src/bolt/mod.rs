@@ -147,9 +147,16 @@ impl Session {
             Action::Remove => REMOVE,
             Action::Cas { .. } => return Err(Failure::needs_workload("append", action)),
         };
+        // A server neither stores nor replicates a parameter that the query does not use.
+        let of_payload = match action {
+            _ if parameters["payload"] == "" => "",
+            Action::Append(_) => ", n.payloads = coalesce(n.payloads, []) + [$payload]",
+            Action::Write(_) => ", n.payload = $payload",
+            _ => "",
+        };
         self.connection.begin_operation(action.is_write())?;
         // An error about a replica that has not confirmed leaves the commit in place, so no error rules out an effect.
-        let (records, _) = self.run(query, parameters).await??;
+        let (records, _) = self.run(&format!("{query}{of_payload}"), parameters).await??;
         if action.is_write() {
             return Ok(Reply::Done);
         }

@@ -95,3 +95,17 @@ fn nats_reads_in_batches_and_takes_no_error_for_the_end() {
     assert_eq!(read(absent, info(r#"{"state":{}}"#)), found(&[]));
     assert!(matches!(read(absent, info(r#"{"state":{"subjects":{"firedrill.k1":2}}}"#)), End::Failed(_)));
 }
+
+#[test]
+fn bolt_stores_the_payload_of_a_value() {
+    let success = b"\0\x03\xb1\x70\xa0\0\0";
+    let steps = [
+        accept("a:1"),
+        answer("", [0, 0, 4, 4]),
+        answer("basic", success),
+        answer("ROLE", [&success[..], b"\0\x08\xb1\x71\x91\x84main\0\0", success].concat()),
+        answer("[$payload]", success.repeat(2)),
+    ];
+    let padded = Request::Perform(operation(Action::Append("7...".to_owned())));
+    assert_eq!(end(&settings(Protocol::Bolt, &["a:1"]), padded, &steps), End::Ok(Reply::Done));
+}
