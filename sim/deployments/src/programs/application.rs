@@ -50,7 +50,8 @@ impl Config {
             plan.checks.push(Check::new(settings.servers[0].host.clone(), Way::Request(settings)));
         }
         for line in &tested.test {
-            let (name, words) = line.trim().split_once(char::is_whitespace).ok_or("write each test as `SERVICE COMMAND`")?;
+            let (name, words) =
+                line.trim().split_once(char::is_whitespace).ok_or("write each test as `SERVICE COMMAND`")?;
             let node = self.application_node(tested, name)?;
             let words = ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec();
             let command = Command { environment: environments[node].clone(), ..Command::new(words) };
