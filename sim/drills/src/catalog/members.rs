@@ -80,7 +80,7 @@ const ARBITER_LOST: Drill = Drill {
     }),
 };
 
-const MEMBER_LOST: Drill = Drill {
+pub(super) const MEMBER_LOST: Drill = Drill {
     name: "member-lost",
     title: "An unusual member's machine fails",
     about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
@@ -93,6 +93,9 @@ const MEMBER_LOST: Drill = Drill {
         let plan =
             |name: &str| Plan { variant: Some(name.to_owned()), ..loses_power(fit, &Victim::member(name)) };
         let plans: Vec<Plan> = unusual.chain(proxies).filter_map(|mut group| group.pop()).map(plan).collect();
+        if plans.is_empty() && groups(fit, NodeRole::Data).len() > 1 {
+            Need::Failover.check(fit)?;
+        }
         require(!plans.is_empty(), "the other drills strike each kind of member")?;
         Ok(plans)
     }),

@@ -88,9 +88,10 @@ fn entries() -> impl Iterator<Item = Entry> {
 
 /// Finds the entry that a profile means with a name. The control is no such entry, because it is itself a change of one.
 fn find(name: &str) -> Option<Entry> {
-    entries().filter(|entry| !entry.needs(Need::UnsafeSettings)).find(|entry| match entry.drill.plan {
-        Planner::One(_) => name == entry.drill.name,
-        Planner::Variants(_) => name.starts_with(entry.drill.name),
+    entries().filter(|entry| !entry.needs(Need::UnsafeSettings)).find(|entry| {
+        let has_variants = matches!(entry.drill.plan, Planner::Variants(_));
+        name.strip_prefix(entry.drill.name)
+            .is_some_and(|rest| rest.is_empty() || has_variants && rest.starts_with('-'))
     })
 }
 
@@ -160,7 +161,8 @@ pub(crate) fn offers(fit: &Fit<'_>, start: &str) -> bool {
 
 /// Whether a profile may refer to a drill of this name.
 pub(crate) fn is_standard(name: &str) -> bool {
-    find(name).is_some()
+    // That entry has only variants, so a hint with its bare name would have no effect.
+    find(name).is_some() && name != members::MEMBER_LOST.name
 }
 
 /// Whether a profile must not give this name to another drill. The names of Kubernetes' drills are free elsewhere.

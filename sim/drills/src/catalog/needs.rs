@@ -102,7 +102,7 @@ impl Need {
             Need::Kubernetes => fit.cluster().map(drop),
             Need::NoKubernetes => require(topology.pods().is_none(), "`pod-deleted` takes its place"),
             Need::NoContainers => {
-                require(!topology.runs_containers(), "a container ends with its process, as in `proxy-lost`")
+                require(!topology.runs_containers(), "a fault cannot kill a single process of a container")
             }
             Need::Application => fit.application().map(drop),
             Need::ManagedDatabase => fit.managed().map(drop),

@@ -9,6 +9,7 @@ use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
 use crate::platform::Victim;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::PlatformKind;
 
 pub(super) const GROUP: Group = Group {
     title: "Several faults",
@@ -61,9 +62,12 @@ const ROLLING_KILL: Drill = Drill {
     about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
     needs: &[],
     plan: One(|fit| {
-        let kill = |name| {
-            fit.step(fit.platform.kill_unattended(&Victim::member(name)), fit.rejoin("process-killed"))
-        };
+        // In a Compose file, this drill alone tests the restart policies.
+        let is_left_out = fit.profile.without.contains_key("process-killed")
+            && !matches!(fit.topology.platform, PlatformKind::Compose);
+        require(!is_left_out, "`process-killed` is left out")?;
+        let repair = fit.repair("rolling-kill").or(fit.rejoin("process-killed"));
+        let kill = |name| fit.step(fit.platform.kill_unattended(&Victim::member(name)), repair);
         let steps = fit.members().into_iter().map(kill).collect();
         let story = format!(
             "The process of each member is killed in turn. Only {} starts it again.",

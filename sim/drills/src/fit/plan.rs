@@ -88,7 +88,11 @@ impl Fit<'_> {
             return self.once(strikes.swap_remove(0), repair, expect);
         }
         let story = format!("{} This happens to each {each} in turn.", strikes[0].story);
-        self.sequence(&story, strikes.into_iter().map(|strike| self.step(strike, repair)).collect(), expect)
+        self.sequence(
+            &story,
+            strikes.into_iter().map(|strike| self.repaired(strike, repair)).collect(),
+            expect,
+        )
     }
 
     /// Plans steps of which each waits until the deployment is whole again.
@@ -105,11 +109,15 @@ impl Fit<'_> {
         plan
     }
 
-    /// Makes a strike a part of a sequence. Only a data node that returns at the end of its fault can get the repair.
-    pub fn step(&self, Strike { action, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
-        let returns = down.is_some() && !matches!(action, Action::Crash(_, Restart::Never));
-        let repair =
-            repair.filter(|_| returns && action.target().is_some_and(|target| self.holds_data(target)));
+    /// Makes a strike a part of a sequence. The repair is one for data nodes, so other members do not get it.
+    pub fn step(&self, strike: Strike, repair: Option<&str>) -> Step {
+        let holds_data = strike.action.target().is_some_and(|target| self.holds_data(target));
+        self.repaired(strike, repair.filter(|_| holds_data))
+    }
+
+    /// Only a victim that returns at the end of its fault can get the repair.
+    fn repaired(&self, Strike { action, down, lasts, .. }: Strike, repair: Option<&str>) -> Step {
+        let repair = repair.filter(|_| down.is_some() && !matches!(action, Action::Crash(_, Restart::Never)));
         let mut faults = vec![action.at(self.start())];
         faults.extend(
             repair.map(|words| Action::FollowUp(words.to_owned()).at(At::AfterHeal(REPAIR_AFTER_MS))),

@@ -140,6 +140,12 @@ impl Proxy {
             profile.recovery.0 += Span::millis(notices).0;
             profile.pause.0 += Span::millis(notices).0;
             profile.proxy = (count > 1).then_some(first);
+            if count == 1 {
+                let reason = "no other machine could take the place of the proxy";
+                profile.without.extend(
+                    ["proxy-lost", "proxy-killed"].map(|drill| (drill.to_owned(), reason.to_owned())),
+                );
+            }
         }
         Ok(())
     }
