@@ -77,14 +77,17 @@ impl Draft {
         Ok(())
     }
 
-    /// Takes the services of a description for the application, apart from its proxies.
+    /// Takes the services of a description for the application, unless they share a machine with the database or a proxy.
     pub(crate) fn test_services(&mut self, mut application: TestedApplication) -> Result<(), Error> {
-        let proxies = self.fit(Objectives::default()).proxies();
-        let services =
-            self.topology.names(NodeRole::Service).into_iter().filter(|name| !proxies.contains(name));
-        application.members = services.map(str::to_owned).collect();
+        let (members, proxies) = (&self.topology.members, self.fit(Objectives::default()).proxies());
+        let of_database =
+            members.iter().filter(|it| it.role != NodeRole::Service || proxies.contains(&&*it.name));
+        let taken = Vec::from_iter(of_database.map(|member| &member.place));
+        application.members =
+            members.iter().filter(|it| !taken.contains(&&it.place)).map(|it| it.name.clone()).collect();
         if application.members.is_empty() {
-            let help = "add your application to the description, as a process with the role `service`";
+            let help =
+                "add your application to the description, with the role `service` and a machine of its own";
             return Err(Error::Usage(format!("--check and --test have nothing to test\n  help: {help}")));
         }
         self.assumed.push(format!(

@@ -91,8 +91,9 @@ impl<'a> Fit<'a> {
         let Some(first) = self.profile.proxy.as_deref() else { return Vec::new() };
         let mut others = self.topology.names(NodeRole::Proxy);
         if !others.contains(&first) {
+            let kind = |name: &'a str| name.trim_end_matches(|letter: char| letter.is_ascii_digit());
             let services = self.topology.names(NodeRole::Service).into_iter();
-            others.extend(services.filter(|name| name.split('-').next() == first.split('-').next()));
+            others.extend(services.filter(|name| kind(name) == kind(first)));
         }
         others.retain(|name| *name != first);
         [vec![first], others].concat()

@@ -33,7 +33,7 @@ pub(crate) struct ImportArgs {
     /// Test your application with this request, such as http://web:8000/orders or 'POST URL BODY'. It must use the database, and get a status of 2xx.
     #[arg(long, value_name = "URL")]
     check: Vec<String>,
-    /// Test your application with a command in one of its containers, such as 'web pytest -q tests/smoke'. Its exit code counts.
+    /// Test your application with a command in one of its services, such as 'web pytest -q tests/smoke'. Its exit code counts.
     #[arg(long, value_name = "SERVICE COMMAND")]
     test: Vec<String>,
     /// Add drills that upgrade the members to this image or program, fail over while the releases are mixed, and roll back.
