@@ -6,13 +6,10 @@ use super::{Drill, Group, Need};
 use crate::expect::Expect::{NoFailover, Recovery, WriteGap, WriteGapWithin};
 use crate::fault::{Action, Fault, Target};
 use crate::fit::Fit;
-use crate::platform::kubernetes::{DELETE, NOTICED_MS};
+use crate::platform::kubernetes::{DELETE, NOTICED_MS, TOLERATED_MS};
 use crate::platform::{BEYOND_RECOVERY_MS, Reason, Strike};
 use crate::standard::in_words;
 use firedrill_scenario::faults::DnsHarm;
-
-/// Pods tolerate an unreachable node for this long.
-const TOLERATED_MS: u64 = 300_000;
 
 pub(super) const GROUP: Group = Group {
     title: "Kubernetes",

@@ -5,12 +5,14 @@ use crate::fault::{Action, Restart, Target};
 use crate::profile::{Upgrade, millis};
 use crate::standard::{RESTART_MS, in_words, ms};
 use firedrill_deployments::compose::NodeRole;
-use firedrill_deployments::kubernetes::PodFacts;
+use firedrill_deployments::kubernetes::{PodFacts, SeenPod};
 use firedrill_input::Error;
 use serde_json::Value;
 
 /// The node controller has marked a silent node after 50 s and one of its rounds of 5 s.
 pub(crate) const NOTICED_MS: u64 = 55_000;
+/// Pods tolerate an unreachable node for this long.
+pub(crate) const TOLERATED_MS: u64 = 300_000;
 /// Most pods end long before their grace period does, which some operators set to half an hour.
 const GRACE_MAX_MS: u64 = 120_000;
 /// With this patch, a StatefulSet replaces only the pods that an operator deletes.
@@ -59,6 +61,29 @@ impl Kubernetes<'_> {
             true => Err("no StatefulSet of the manifests rolls the data nodes"),
             false => Ok(Vec::from_iter(self.pods.rolling_workloads.iter().map(String::as_str)).join(" ")),
         }
+    }
+
+    /// Returns the command of a runbook that deletes each replica's pod in turn, and waits for its successor.
+    fn replace_replicas(&self) -> Result<String, Reason> {
+        let rolls = |pod: &SeenPod| {
+            let owner = pod.name.rsplit_once('-').map(|(name, _)| format!("statefulset/{name}"));
+            owner.is_some_and(|owner| self.pods.rolling_workloads.contains(&owner))
+        };
+        if !self.pods.seen.iter().filter(|pod| pod.data_container.is_some()).all(rolls) {
+            return Err("a data node belongs to no StatefulSet that rolls");
+        }
+        if self.outage() > TOLERATED_MS {
+            return Err("within this RTO, Kubernetes would replace the old primary with the new release");
+        }
+        let shards = 0..self.setting.topology.shards.max(1);
+        let replicas = Vec::from_iter(shards.map(|shard| format!("replicas:{shard}"))).join("+");
+        let (pod, timeout) = ("--namespace $NAMESPACE pod/$POD", ms(self.rollout()));
+        // The successor has the same name. It may not exist at once, which `kubectl wait` takes for an error.
+        Ok(format!(
+            "{replicas} kubectl delete {pod} --timeout {timeout}; \
+             for pause in 1 2 4 8 16 32; do kubectl get {pod} && break; sleep $pause; done; \
+             kubectl wait --for condition=Ready {pod} --timeout {timeout}"
+        ))
     }
 
     /// Returns the command that deletes a pod at once, with its volumes.
@@ -146,14 +171,11 @@ impl Platform for Kubernetes<'_> {
             Rollout::All => vec![set, wait],
             Rollout::Back => vec![format!("{kubectl} rollout undo {workloads}"), wait],
             Rollout::AllButPrimary => {
-                let shards = 0..self.setting.topology.shards.max(1);
-                let replicas = Vec::from_iter(shards.map(|shard| format!("replicas:{shard}"))).join("+");
-                let pod = format!("--namespace $NAMESPACE pod/$POD --timeout {timeout}");
-                // A successor has the same name, and may not exist yet when the deletion ends.
-                let replace = format!(
-                    "{replicas} kubectl delete {pod}; sleep 2; kubectl wait --for condition=Ready {pod}"
-                );
-                vec![format!("{kubectl} patch {workloads} --type merge --patch '{ON_DELETE}'"), set, replace]
+                vec![
+                    format!("{kubectl} patch {workloads} --type merge --patch '{ON_DELETE}'"),
+                    set,
+                    self.replace_replicas()?,
+                ]
             }
         };
         // A runbook repeats a failed command for a minute.
