@@ -66,6 +66,12 @@ impl Draft {
         Some(&self.topology.pods()?.seen)
     }
 
+    /// Whether a run of these containers can tell which data node is the primary.
+    #[doc(hidden)]
+    pub fn has_primary(&self) -> bool {
+        self.topology.has_primary
+    }
+
     /// Reads the topology of a system that is a description. A reader may have changed the system until now.
     pub(crate) fn read_description(&mut self, folder: &Path) -> Result<(), Error> {
         if self.model.is_none() && !self.topology.runs_containers() {

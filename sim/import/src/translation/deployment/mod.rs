@@ -116,6 +116,8 @@ pub(crate) struct Deployment {
     pub profile: Option<Profile>,
     /// The pods of manifests that run as they are. Only their experiments of Chaos Mesh are translated.
     pub running: Option<Vec<SeenPod>>,
+    /// Whether no run of those pods can tell which of them is the primary.
+    pub hides_primary: bool,
     /// The remarks for the user that no report of a run needs to repeat.
     pub notes: Vec<String>,
     /// The user's experiments of Chaos Mesh.

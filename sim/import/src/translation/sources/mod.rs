@@ -61,6 +61,7 @@ pub(crate) fn add_experiments(ledger: &Ledger, documents: &[Node], draft: &mut D
         system: draft.system.clone(),
         summary: draft.summary.clone(),
         profile: Some(draft.profile.clone()),
+        hides_primary: !draft.has_primary(),
         running: draft.pods().map(<[_]>::to_vec),
         ..Deployment::default()
     };

@@ -142,6 +142,7 @@ impl<'a> Pods<'a> {
         // Chaos Mesh draws the pods. The primary is the worst case, and it comes first.
         let role = match selection.role {
             role if count >= all => role,
+            _ if self.deployment.hides_primary => None,
             _ if count == 1 && selection.has_primary => Some("primary"),
             Some("replicas") if count == 1 => Some("replica"),
             Some("data" | "primaries") if count == 1 => Some("primary"),
