@@ -179,8 +179,9 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
     }
     let warning = |(product, names): (&String, Vec<String>)| {
         format!(
-            "{UNTESTED_DATABASE}{product} in {} (`x-firedrill: {{role: data}}` chooses another database)",
-            listed(&names)
+            "{UNTESTED_DATABASE}{product} in {} ({} chooses another database)",
+            listed(&names),
+            subject.wording().hint("role: data")
         )
     };
     others.into_iter().map(warning).collect()
@@ -207,8 +208,8 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
         )
     });
     let silent = formation.silent.iter().map(|node| {
-        let name = &nodes[*node].name;
-        format!("{name} listens on no port that others can reach (`x-firedrill: {{role: service}}` says that it need not, and `role: job` that the drills must wait for its end)")
+        let (name, hint) = (&nodes[*node].name, subject.wording().hint("role: service"));
+        format!("{name} listens on no port that others can reach ({hint} says that it need not, and `role: job` that the drills must wait for its end)")
     });
     let unused = subject.catalog.own().filter(|product| !is_used(product, formation));
     let unused = unused.map(|it| {
@@ -264,7 +265,8 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
     }
     if formation.timing.setting.is_none() {
         let detection = formation.timing.fields["detection"].as_str().unwrap_or_default();
-        assumed.push(format!("failures are detected after {detection} or more (`x-firedrill: {{drills: {{detection: TIME}}}}` sets yours)"));
+        let hint = subject.wording().hint("drills: {detection: TIME}");
+        assumed.push(format!("failures are detected after {detection} or more ({hint} sets yours)"));
     }
     assumed
 }

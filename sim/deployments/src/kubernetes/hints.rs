@@ -5,7 +5,6 @@ use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
-use regex_lite::Regex;
 use serde_json::{Map, Value, json};
 
 const HINTS: &str = Wording::Manifests.key();
@@ -29,12 +28,6 @@ pub(super) struct Hints {
     pub(super) project: ProjectHints,
     pub(super) place: firedrill_compose::Place,
     fields: Map<String, Value>,
-}
-
-/// Rewrites the examples of hints in the summary of a survey for manifests.
-pub(super) fn reworded(message: &str) -> String {
-    let example = Regex::new(r"`x-firedrill: (\{[^`]*\})`").expect("it is valid");
-    example.replace_all(message, format!("the annotation `{HINTS}: \"$1\"`")).into_owned()
 }
 
 fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {

@@ -1,6 +1,5 @@
 //! Puts what the first start of the manifests has shown into a description and into words.
 
-use super::hints::reworded;
 use super::{Config, Container, node_labels, services};
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::discovery::watch::{Formation, Route};
@@ -132,20 +131,17 @@ impl Survey {
             "network policies are enforced, and admit the clients to each port that a rule opens to any peer".to_owned()
         }));
         of_network.extend(services::place_of_clients(cluster, &config));
-        let for_manifests = |texts: Vec<String>| texts.iter().map(|text| reworded(text)).collect();
         Survey {
             software: software.to_owned(),
-            choices: for_manifests(summary::choices(subject, &nodes, formation)),
-            warnings: for_manifests(summary::warnings(subject, &nodes, formation)),
-            assumed: for_manifests(
-                [
-                    assumed(&config),
-                    node_labels::in_words(&config),
-                    of_network,
-                    summary::assumed(subject, formation),
-                ]
-                .concat(),
-            ),
+            choices: summary::choices(subject, &nodes, formation),
+            warnings: summary::warnings(subject, &nodes, formation),
+            assumed: [
+                assumed(&config),
+                node_labels::in_words(&config),
+                of_network,
+                summary::assumed(subject, formation),
+            ]
+            .concat(),
             left_out: Vec::new(),
             profile: summary::profile(subject, formation, software),
             pods: pod_facts(cluster, &nodes, formation.primary),

@@ -105,8 +105,9 @@ impl Watch<'_> {
             .collect();
         (!holders.is_empty()).then(|| {
             format!(
-                "clients bypass the floating address of {}, so no drill tests it (`x-firedrill: {{client: {{protocol: NAME, servers: [ADDRESS:PORT]}}}}` sends them there)",
-                firedrill_reports::cover::listed(&holders)
+                "clients bypass the floating address of {}, so no drill tests it ({} sends them there)",
+                firedrill_reports::cover::listed(&holders),
+                self.subject.wording().hint("client: {protocol: NAME, servers: [ADDRESS:PORT]}")
             )
         })
     }

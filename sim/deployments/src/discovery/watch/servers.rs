@@ -5,6 +5,7 @@ use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::products::purpose_of;
 use crate::discovery::{NodeRole, Presence};
 use firedrill_binary::{Exit, Running};
+use firedrill_reports::cover::UNTESTED_DATABASE;
 use firedrill_servers::{OWN_FOLDERS, Product, Protocol, Purpose};
 use firedrill_terms::CompactSort;
 use std::collections::BTreeSet;
@@ -177,8 +178,9 @@ impl Watch<'_> {
         match stores.iter().find(|other| is_named && !is_same_database(&other.product, &first.product)) {
             None => Ok(first.product.clone()),
             Some(other) => Err(Obstacle::new(format!(
-                "{} are different databases, and a drill tests one. Give only the services of that one `x-firedrill: {{role: data}}`",
-                self.names([*first, *other])
+                "{} are different databases, and a drill tests one. Give only the services of that one {}",
+                self.names([*first, *other]),
+                self.subject.wording().hint("role: data")
             ))),
         }
     }
@@ -253,8 +255,9 @@ impl Watch<'_> {
             let own = formation.servers.iter_mut().filter(|it| it.node == node && it.role == NodeRole::Data);
             own.for_each(|it| it.role = NodeRole::Service);
             formation.bypassed.push(format!(
-                "no drill tests {}, which is a primary outside the managed cluster (`x-firedrill` settles this with `role: data` or `role: service`)",
-                self.name(node)
+                "{UNTESTED_DATABASE}{}, which is a primary outside the managed cluster (`{}` settles this with `role: data` or `role: service`)",
+                self.name(node),
+                self.subject.wording().key()
             ));
         }
     }
