@@ -75,6 +75,10 @@ pub enum Sentence {
     NoFinalState,
     /// An entry of `not_simulated`, with the release and the next step.
     UntestedRelease,
+    /// The name of a child process that has crashed, with its program and its node.
+    ChildProcess,
+    /// The failure of a first start, and the folder that keeps its logs.
+    LogsKept,
 }
 
 impl Sentence {
@@ -114,6 +118,8 @@ impl Sentence {
             Sentence::SilentMember => "{} did not say what it holds",
             Sentence::NoFinalState => "in {} of {} there is no final state: {}",
             Sentence::UntestedRelease => "{} (to test {})",
+            Sentence::ChildProcess => "{} on {}",
+            Sentence::LogsKept => "{}\n  help: the log of each container is in {}/NAME.log",
         }
     }
 
@@ -159,6 +165,18 @@ impl Sentence {
     /// Returns the pod that a step of Kubernetes is about, whatever its kind.
     pub fn pod_of(step: &str) -> Option<&str> {
         Some(step.strip_prefix("pod ")?.split_once(' ')?.0)
+    }
+
+    /// Returns the node of a process that has crashed. The name of its program may have any words.
+    pub fn node_of(process: &str) -> &str {
+        Sentence::ChildProcess.read(process).map_or(process, |values| Sentence::node_of(values[1]))
+    }
+
+    /// Returns the folder that keeps the logs of a failed start.
+    pub fn folder_of_logs(failure: &str) -> Option<&str> {
+        // Notes may follow that line.
+        let mut ends = failure.match_indices('\n').map(|(at, _)| at).chain([failure.len()]);
+        ends.find_map(|end| Sentence::LogsKept.read(&failure[..end]))?.pop()
     }
 
     /// Returns a failure without the log that follows it.
@@ -229,6 +247,13 @@ mod tests {
     #[test]
     fn the_last_value_may_have_the_words_of_the_sentence() {
         assert_eq!(Sentence::Command.read("operator to a: echo b: c").unwrap(), ["a", "echo b: c"]);
+    }
+
+    #[test]
+    fn a_node_and_a_folder_are_found_among_other_words() {
+        assert_eq!(["db-1", "sh on db-1", "go on on db-1"].map(Sentence::node_of), ["db-1"; 3]);
+        let failure = Sentence::LogsKept.with(&[&"db has ended\n  | panic", &"/logs"]) + "\n  note: a";
+        assert_eq!([&*failure, "db has ended"].map(Sentence::folder_of_logs), [Some("/logs"), None]);
     }
 
     #[test]

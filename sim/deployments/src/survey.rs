@@ -4,6 +4,7 @@ use crate::{Findings, RealPrograms, RealSystem, compose, kubernetes};
 use firedrill_binary::activity::{self, Activity};
 use firedrill_binary::{KnownLoop, Report, Values};
 use firedrill_checkers::record::NodeClass;
+use firedrill_checkers::record::Sentence;
 use firedrill_secrets::Passwords;
 use firedrill_secrets::run::{self, mask};
 use firedrill_simulator::layout::{Client, SIMULATED};
@@ -78,7 +79,7 @@ fn keep_logs(logs: &[(String, String)]) -> Option<String> {
     for (name, log) in logs {
         std::fs::write(folder.path().join(format!("{}.log", name.replace('/', "-"))), mask(log)).ok()?;
     }
-    Some(format!("\n  help: the log of each container is in {}/NAME.log", folder.keep().display()))
+    Some(Sentence::LogsKept.with(&[&"", &folder.keep().display()]))
 }
 
 fn start(system: &dyn RealSystem, loops: &[KnownLoop]) -> Result<(Report, Findings), String> {

@@ -32,6 +32,7 @@ pub(crate) use snapshot::Snapshot;
 use crate::activity;
 use crate::linux::{Event, JobId, Linux};
 use crate::{ProgramWorld, Report};
+use firedrill_checkers::record::Sentence;
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_contract::{Inspection, Op, RequestId, SocketAddrV4};
 use firedrill_simulator::shared::net::Change;
@@ -366,7 +367,11 @@ impl BinaryWorld {
             Event::Ended { job, exit } => self.job_ended(job, exit),
             Event::ChildCrashed { job, name, exit } => {
                 if let Some(&Purpose::Program(node)) = self.jobs.get(&job) {
-                    self.record_crash(node, format!("{name} on {}", self.shared.members[node].name), exit);
+                    self.record_crash(
+                        node,
+                        Sentence::ChildProcess.with(&[&name, &self.shared.members[node].name]),
+                        exit,
+                    );
                 }
             }
             Event::Socket(Change { socket, owner }) => match owner & !owner::INDEX {

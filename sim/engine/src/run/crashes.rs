@@ -24,8 +24,7 @@ pub(super) fn cause<'a>(
     if system.runs_containers() && is_deliberate(crash) && !is_abort {
         return records.journal.faults.iter().rfind(|fault| fault.began.at <= crash.at && fault.effects > 0);
     }
-    // A child process is called `NAME on NODE`.
-    let node = crash.node.rsplit(" on ").next()?;
+    let node = Sentence::node_of(&crash.node);
     let reaches = |fault: &&FaultRecord| {
         let mut targets = fault.targets.iter().filter_map(|it| records.topology.nodes.get(usize::from(it.0)));
         fault.began.at <= crash.at && targets.any(|target| target.name == node)

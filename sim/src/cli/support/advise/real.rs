@@ -8,6 +8,7 @@ use super::{Candidate, fitting, is_control};
 use crate::backends::activity;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::{self, ProgressBar};
+use firedrill_checkers::record::Sentence;
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::cover::listed;
 use firedrill_reports::result::cover::{Advice, Figures, Step};
@@ -149,8 +150,9 @@ impl Search<'_> {
             Err(why) => {
                 let (change, first) = (&candidate.advice.change, why.lines().next().unwrap_or_default());
                 let first = first.split(". ").next().unwrap_or_default().trim_end_matches([':', '.']);
-                let logs = why.lines().find_map(|line| line.split_once("help: the log"));
-                let logs = logs.map(|(_, rest)| format!(" The log{rest}.")).unwrap_or_default();
+                let logs = Sentence::folder_of_logs(&why)
+                    .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
+                let logs = logs.unwrap_or_default();
                 self.advice.rejected.push(format!("Could not be measured: {change} With it, {first}.{logs}"));
                 self.seen.push(change.clone());
                 self.unmeasured += 1;
