@@ -66,6 +66,17 @@ pub trait Startup {
     /// The request has failed, or got no answer in time.
     fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure>;
 
+    /// The same, but a failure may have one of the hidden causes.
+    #[doc(hidden)]
+    fn request_exactly(
+        &mut self,
+        from: usize,
+        settings: Settings,
+        request: Request,
+    ) -> Result<Reply, Failure> {
+        self.request(from, settings, request)
+    }
+
     /// Reads a node's log and polls it in these ways from now on.
     fn observe(
         &mut self,

@@ -47,6 +47,12 @@ impl Client {
 
     /// Continues the request, and returns its answer once. Call it after `begin`, after `deliver`, and at [`Client::wake_at`].
     pub fn poll(&mut self, now: Duration) -> Option<Result<Reply>> {
+        Some(self.poll_exactly(now)?.map_err(crate::Failure::with_general_cause))
+    }
+
+    /// The same, but a failure may have one of the hidden causes.
+    #[doc(hidden)]
+    pub fn poll_exactly(&mut self, now: Duration) -> Option<Result<Reply>> {
         self.io.0.borrow_mut().now = now;
         let polled = self.task.as_mut()?.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         let Poll::Ready((router, answer)) = polled else { return None };
@@ -77,5 +83,22 @@ impl Client {
     pub fn close(mut self) -> Vec<Effect> {
         (self.router, self.task) = (None, None);
         self.take_effects()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Cause, TlsProblem};
+
+    #[test]
+    fn users_of_the_library_see_only_the_documented_causes() {
+        let exact = [
+            Cause::Timeout,
+            Cause::Tls(TlsProblem::NotBuilt),
+            Cause::Tls(TlsProblem::Refused),
+            Cause::Unsupported,
+        ];
+        let general = exact.map(|cause| cause.because("").with_general_cause().cause);
+        assert_eq!(general, [Cause::Outage, Cause::Mistake, Cause::Denied, Cause::Denied]);
     }
 }

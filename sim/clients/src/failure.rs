@@ -13,7 +13,7 @@ pub struct Failure {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// The connection has ended, or the server has answered with an error.
+    /// The connection has ended, or the server is late or has answered with an error.
     Outage,
     /// The server is known to serve no client: its port is closed, or it is starting or stopping.
     Down,
@@ -84,6 +84,18 @@ impl Cause {
 }
 
 impl Failure {
+    /// Replaces a hidden cause with the documented one that covers it, which is what users of the library compare with.
+    #[doc(hidden)]
+    pub fn with_general_cause(self) -> Failure {
+        let cause = match self.cause {
+            Cause::Timeout => Cause::Outage,
+            cause if cause.is_mistake() => Cause::Mistake,
+            cause if cause.is_denial() => Cause::Denied,
+            cause => cause,
+        };
+        Failure { cause, ..self }
+    }
+
     /// A reply that does not follow the protocol, which usually means that the port belongs to another kind of server.
     pub(crate) fn garbled(protocol: &str) -> Failure {
         Cause::Unsupported.because(format!("the reply is not in the protocol of {protocol}"))

@@ -106,6 +106,15 @@ impl Startup for BinaryWorld {
     }
 
     fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure> {
+        self.request_once(from, settings, request).map_err(Failure::with_general_cause)
+    }
+
+    fn request_exactly(
+        &mut self,
+        from: usize,
+        settings: Settings,
+        request: Request,
+    ) -> Result<Reply, Failure> {
         self.request_once(from, settings, request)
     }
 

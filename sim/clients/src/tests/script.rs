@@ -75,7 +75,7 @@ impl Stage {
         self.client.begin(request.clone(), self.now + TIMEOUT);
         let mut pieces = VecDeque::new();
         loop {
-            let answer = self.client.poll(self.now);
+            let answer = self.client.poll_exactly(self.now);
             let effects = self.client.take_effects();
             let was_busy = !effects.is_empty();
             effects.into_iter().for_each(|effect| self.react(effect, &mut pieces));

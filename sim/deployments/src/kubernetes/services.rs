@@ -113,7 +113,7 @@ fn write(watch: &mut Watch<'_>, client: &Settings, config: &Config) -> Result<()
     }
     let write = Operation { key: "firedrill-outside".to_owned(), action: Action::Write("1".to_owned()) };
     let from = cluster_of(watch.world).settings().process(KUBECTL);
-    watch.world.request(from, client.clone(), Request::Perform(write)).map(drop).map_err(|mut failure| {
+    watch.world.request_exactly(from, client.clone(), Request::Perform(write)).map(drop).map_err(|mut failure| {
         failure.reason += ". The write succeeds from inside the cluster, so a server names an address that only pods can reach. Let it \
             announce a node port or a load balancer, or leave out the hint `outside_clients`";
         failure

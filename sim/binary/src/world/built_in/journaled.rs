@@ -50,7 +50,7 @@ impl JournaledClient {
 
     pub(super) fn poll(&mut self, now: Duration) -> (Option<Result<Reply, Failure>>, Vec<Effect>) {
         self.journal.add(0, || Input::Poll(now));
-        (self.client.poll(now), self.client.take_effects())
+        (self.client.poll_exactly(now), self.client.take_effects())
     }
 
     pub(super) fn deliver(&mut self, id: ConnectionId, event: Event<'_>) {
@@ -73,7 +73,7 @@ impl Clone for JournaledClient {
         for input in self.journal.inputs() {
             match input {
                 Input::Begin(request, deadline) => client.begin(Request::clone(request), *deadline),
-                Input::Poll(now) => _ = (client.poll(*now), client.take_effects()),
+                Input::Poll(now) => _ = (client.poll_exactly(*now), client.take_effects()),
                 Input::Connected(id) => client.deliver(*id, Event::Connected),
                 Input::Received(id, bytes) => client.deliver(*id, Event::Received(bytes)),
                 Input::Ended(id, why) => client.deliver(*id, Event::Ended(*why)),

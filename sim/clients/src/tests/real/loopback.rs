@@ -30,7 +30,7 @@ impl Loopback {
         self.client.begin(request, self.start.elapsed() / SLOWNESS + Duration::from_secs(2));
         loop {
             self.receive();
-            let answer = self.client.poll(self.start.elapsed() / SLOWNESS);
+            let answer = self.client.poll_exactly(self.start.elapsed() / SLOWNESS);
             self.client.take_effects().into_iter().for_each(|effect| self.execute(effect));
             match answer {
                 Some(answer) => return answer,

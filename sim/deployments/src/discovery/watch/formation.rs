@@ -166,7 +166,7 @@ impl Watch<'_> {
         }
         let append = Request::Perform(on_test_key(Action::Append("1".to_owned())));
         self.world
-            .request(self.clients.start, client(&account), append)
+            .request_exactly(self.clients.start, client(&account), append)
             .map(drop)
             .map_err(|why| refusal(self, why))
     }

@@ -235,7 +235,8 @@ impl Watch<'_> {
         let (Some(protocol), mut denial) = (server.protocol(), None) else { return Ok(None) };
         for account in accounts {
             let request = Request::Role(self.address(server));
-            match self.world.request(self.clients.start, account.settings(protocol.clone()), request) {
+            match self.world.request_exactly(self.clients.start, account.settings(protocol.clone()), request)
+            {
                 Ok(reply) => {
                     self.accounts.insert((server.node, server.port), account);
                     return Ok(if let Reply::Role(role, _) = reply { Some(role) } else { None });
@@ -311,7 +312,7 @@ impl Watch<'_> {
         all: &[Server],
         read: &Request,
     ) -> Result<Reply, Failure> {
-        let answer = self.world.request(self.clients.start, settings.clone(), read.clone());
+        let answer = self.world.request_exactly(self.clients.start, settings.clone(), read.clone());
         if !answer.as_ref().is_err_and(|it| it.cause.is_denial()) {
             return answer;
         }
@@ -322,7 +323,7 @@ impl Watch<'_> {
                 continue;
             }
             let settings = Settings { login: account.login(), ..settings.clone() };
-            if let Ok(reply) = self.world.request(self.clients.start, settings, read.clone()) {
+            if let Ok(reply) = self.world.request_exactly(self.clients.start, settings, read.clone()) {
                 self.accounts.insert((server.node, server.port), account);
                 return Ok(reply);
             }

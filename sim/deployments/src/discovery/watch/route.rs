@@ -70,7 +70,7 @@ impl Watch<'_> {
 
     pub(crate) fn write(&mut self, settings: &Settings) -> Result<(), Failure> {
         let request = Request::Perform(on_test_key(Action::Write("1".to_owned())));
-        self.world.request(self.clients.start, settings.clone(), request).map(drop)
+        self.world.request_exactly(self.clients.start, settings.clone(), request).map(drop)
     }
 
     /// Writes with the first login that may, and remembers it for this server. The function gives the client for a login.
@@ -171,7 +171,9 @@ impl Watch<'_> {
             let mut reads =
                 data.iter().map(|server| Request::ReadAt(server.clone(), on_test_key(Action::Read)));
             if self.write(&settings).is_ok()
-                && reads.all(|read| self.world.request(self.clients.start, settings.clone(), read).is_ok())
+                && reads.all(|read| {
+                    self.world.request_exactly(self.clients.start, settings.clone(), read).is_ok()
+                })
             {
                 (formation.client, formation.login) = (Some(settings), Some(account.in_words()));
                 return;
@@ -216,8 +218,11 @@ impl Watch<'_> {
         settings.login.tls = given_tls.or(found_tls);
         let appends = matches!(&settings.protocol, Protocol::Http(api) if !api.contains_key("write"));
         let action = if appends { Action::Append } else { Action::Write }("1".to_owned());
-        let written =
-            self.world.request(self.clients.start, settings.clone(), Request::Perform(on_test_key(action)));
+        let written = self.world.request_exactly(
+            self.clients.start,
+            settings.clone(),
+            Request::Perform(on_test_key(action)),
+        );
         formation.client = Some(settings);
         written.map(drop).map_err(|it| {
             Obstacle::new(format!(
@@ -360,7 +365,7 @@ impl Watch<'_> {
             .map(|it| (it.user.clone(), it.password.clone(), it.tls.is_some()));
         let read = Request::ReadAt(self.address(&node), on_test_key(Action::Read));
         let is_other = own != used && !matches!(client.protocol, Protocol::Http(_));
-        (is_other && self.world.request(self.clients.start, client.clone(), read).is_err())
+        (is_other && self.world.request_exactly(self.clients.start, client.clone(), read).is_err())
             .then(|| self.account(&node).login())
     }
 
