@@ -137,3 +137,15 @@ fn each_drill_of_the_manual_has_a_stored_case_and_is_never_left_out_in_silence()
     }
     assert!(never_written.is_empty(), "store a deployment that gets {never_written:?}");
 }
+
+#[test]
+fn a_fault_can_name_the_primary_of_pods_only_if_their_survey_found_one() {
+    for (name, is_valid) in [("kubernetes-sentinel", true), ("kubernetes-no-primary", false)] {
+        let case: Value = read(&Path::new(FOLDER).join(name).with_extension("json"));
+        let faults = json!([{ "crash": { "target": "primary", "at": "5s" } }]);
+        let scenario = json!({ "name": "a", "system": { "kubernetes": case["kubernetes"]["config"] }, "faults": faults });
+        let error =
+            firedrill_scenario::load_text(&scenario.to_string(), name).err().map(|error| error.to_string());
+        assert_eq!(error.is_none(), is_valid, "{error:?}");
+    }
+}
