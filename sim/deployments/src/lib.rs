@@ -17,6 +17,7 @@ pub mod programs;
 mod real_programs;
 pub mod redis_text;
 pub mod roll_call;
+mod slots;
 mod survey;
 #[doc(hidden)]
 pub mod topology;

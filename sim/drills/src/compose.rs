@@ -3,7 +3,7 @@
 use crate::Request;
 use crate::draft::Draft;
 use crate::folder::record::seen_from;
-use crate::profile::checked_catalog;
+use crate::read_profile::checked_catalog;
 use firedrill_compose::{Omission, Project};
 use firedrill_deployments::compose::Config;
 use firedrill_input::Error;

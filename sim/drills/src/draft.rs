@@ -1,8 +1,8 @@
 //! Defines `Draft`, which holds all that is known about a deployment before its drills are written.
 
 use crate::catalog::{self, Omission};
-use crate::containers::Experiment;
 use crate::expect::Objectives;
+use crate::experiment::Experiment;
 use crate::fit::Fit;
 use crate::profile::{Profile, millis};
 use crate::{Files, Model};

@@ -102,7 +102,10 @@ pub(crate) enum Action {
         every: Span,
     },
     Restore {
-        restore: Box<crate::profile::disasters::Restore>,
+        cycle: Span,
+        before_start: Vec<String>,
+        commands: Vec<String>,
+        calculated: Option<u64>,
         destroy: Option<String>,
         back: Option<u64>,
     },
@@ -154,7 +157,7 @@ impl fmt::Display for Target {
 }
 
 impl At {
-    pub fn to_json(self) -> Value {
+    fn to_json(self) -> Value {
         match self {
             At::Time(time) => json!(ms(time)),
             At::Between(from, until) => json!(format!("{}..{}", ms(from), ms(until))),
@@ -224,12 +227,12 @@ impl Action {
             Action::RepeatedRunbook { commands, times, every } => {
                 ("runbook", json!({ "commands": commands, "times": times, "every": every }))
             }
-            Action::Restore { restore, destroy, back } => {
+            Action::Restore { cycle, before_start, commands, calculated, destroy, back } => {
                 let fields = json!({
-                    "cycle": restore.every,
-                    "before_start": restore.before_start,
-                    "commands": restore.commands,
-                    "calculated": restore.calculated_ms().map(ms),
+                    "cycle": cycle,
+                    "before_start": before_start,
+                    "commands": commands,
+                    "calculated": calculated.map(ms),
                     "destroy": destroy,
                     "back": back.map(ms),
                 });

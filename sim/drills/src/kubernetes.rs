@@ -5,7 +5,7 @@ use crate::compose::without_links;
 use crate::draft::Draft;
 use crate::folder::COPIES;
 use crate::folder::record::seen_from;
-use crate::profile::checked_catalog;
+use crate::read_profile::checked_catalog;
 use crate::request::is_pipe;
 use firedrill_deployments::kubernetes::{Config, separate_secrets};
 use firedrill_input::Error;

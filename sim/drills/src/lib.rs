@@ -12,6 +12,7 @@ mod containers;
 mod description;
 mod draft;
 pub mod expect;
+mod experiment;
 mod fault;
 mod fit;
 mod folder;
@@ -21,6 +22,7 @@ mod objectives;
 mod platform;
 mod profile;
 mod quorum;
+mod read_profile;
 mod report;
 mod request;
 mod reservations;
@@ -30,8 +32,8 @@ mod upgrade;
 
 #[doc(hidden)]
 pub use catalog::manual_page;
-pub use containers::Experiment;
 pub use draft::Draft;
+pub use experiment::Experiment;
 pub use folder::{COPIES, Files};
 pub use model::{Model, NodeConfig};
 #[doc(hidden)]

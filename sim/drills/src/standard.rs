@@ -74,7 +74,7 @@ impl Standard {
 /// Lets a fault begin when the deployment is whole again after the fault before.
 pub fn when_whole(fault: &mut Value) {
     for fields in fault.as_object_mut().into_iter().flat_map(|kinds| kinds.values_mut()) {
-        fields["at"] = crate::fault::At::Whole.to_json();
+        fields["at"] = json!({ "on": "whole", "plus": "1s" });
     }
 }
 

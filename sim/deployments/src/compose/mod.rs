@@ -10,10 +10,11 @@ mod real_time;
 mod start;
 mod survey;
 
-pub use super::discovery::application::{ManagedDatabase, TestedApplication};
+pub use super::discovery::application::ManagedDatabase;
 #[doc(hidden)]
 pub use super::discovery::hints::check_hints;
 pub use super::discovery::nodes::{Node, NodeRole};
+pub use crate::programs::application::TestedApplication;
 pub use description::Config;
 pub use survey::Survey;
 
@@ -124,7 +125,7 @@ impl RealSystem for Config {
     }
 
     fn shard_of(&self, key: Key) -> Shard {
-        super::discovery::nodes::shard_of_key(&self.shards, key)
+        crate::slots::shard_of_key(&self.shards, key)
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {

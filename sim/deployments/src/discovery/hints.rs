@@ -1,8 +1,9 @@
 //! Reads `x-firedrill`, with which a Compose file overrides what Firedrill would find by itself.
 
-use super::application::{check_test, client_of, one_or_more};
+use super::application::{check_test, one_or_more};
 use super::products::catalog_beside;
 use super::{NodeRole, Wording};
+use crate::programs::application::client_of;
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use firedrill_compose::{Place, Project};
 use firedrill_contract::units::Span;

@@ -15,11 +15,13 @@ mod wording;
 
 pub(crate) use wording::Wording;
 
+use crate::programs::application::TestedApplication;
+use crate::slots::Shards;
 use firedrill_binary::Command;
 use firedrill_contract::Ipv4Addr;
 use firedrill_servers::Catalog;
 use hints::{ProjectHints, ServiceHints};
-use nodes::{Node, NodeRole, Shards};
+use nodes::{Node, NodeRole};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -46,7 +48,7 @@ pub(crate) struct Subject {
     pub(crate) date: Option<Duration>,
     /// The containers are pods, and so were not known before they started.
     pub(crate) is_in_pods: bool,
-    pub(crate) application: Option<application::TestedApplication>,
+    pub(crate) application: Option<TestedApplication>,
     pub(crate) managed: Option<application::ManagedDatabase>,
 }
 

@@ -1,7 +1,7 @@
 //! Defines how a scenario refers to manifests, and describes the cluster in which they run.
 
-use crate::discovery::application::TestedApplication;
 use crate::discovery::nodes::{Node, NodeRole};
+use crate::programs::application::TestedApplication;
 use firedrill_contract::settings;
 use firedrill_contract::units::Span;
 use std::collections::BTreeMap;

@@ -22,7 +22,8 @@ pub use manifests::{reason_to_skip, separate_secrets};
 pub use namespace::check_namespace;
 pub use survey::{PodFacts, SeenPod, Survey};
 
-use super::discovery::nodes::{NodeRole, shard_of_key};
+use super::discovery::nodes::NodeRole;
+use crate::slots::shard_of_key;
 use crate::{RealPrograms, RealSystem};
 use firedrill_checkers::measure::Voters;
 use firedrill_checkers::record::{NodeClass, NodeIndex};

@@ -4,7 +4,7 @@
 //! `description` defines the file format, `templates` fills in names and addresses, and `processes` and `client` turn
 //! the result into the programs of a world.
 
-mod application;
+pub(crate) mod application;
 mod built_in;
 mod built_in_description;
 pub(crate) mod client;
@@ -102,7 +102,7 @@ impl RealSystem for Config {
     }
 
     fn shard_of(&self, key: Key) -> Shard {
-        crate::discovery::nodes::shard_of_key(&self.shards(), key)
+        crate::slots::shard_of_key(&self.shards(), key)
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {

@@ -2,7 +2,7 @@
 
 use super::description::{Process, ProcessRole};
 use super::{Config, Mistake};
-use crate::discovery::nodes::{Shards, shard_with};
+use crate::slots::{Shards, shard_with};
 use firedrill_binary::{Monitor, Program};
 use firedrill_contract::{Observation, Shard};
 use firedrill_terms::CompactSort;

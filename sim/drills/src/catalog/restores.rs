@@ -45,8 +45,15 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
         );
     }
     faults.extend(earlier.map(|(fault, _)| fault));
-    let destroy = fit.platform.destroy_command();
-    faults.push(Action::Restore { restore: restore.clone().into(), destroy, back }.at(at));
+    let disaster = Action::Restore {
+        cycle: restore.every,
+        before_start: restore.before_start.clone(),
+        commands: restore.commands.clone(),
+        calculated: restore.calculated_ms(),
+        destroy: fit.platform.destroy_command(),
+        back,
+    };
+    faults.push(disaster.at(at));
     let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
     expect.extend(restore.calculated_ms().and(fit.objectives.rto_ms).map(|_| Expect::RestoreTime));
     // A cycle may last for hours, and about 200 writes in each are enough.

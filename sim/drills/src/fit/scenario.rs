@@ -1,8 +1,8 @@
 //! Writes the plan of a drill as a scenario. Real programs get shorter drills and fewer seeds than the models do.
 
 use super::{Fit, Load, Plan};
-use crate::containers::Experiment;
 use crate::expect::Expect;
+use crate::experiment::Experiment;
 use crate::fault::{At, Fault};
 use crate::profile::millis;
 use crate::standard::ms;

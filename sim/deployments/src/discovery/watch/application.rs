@@ -1,9 +1,8 @@
 //! Tries the checks of the user's application before the run, and finds the containers and the libraries that take part in them.
 
-use super::trial::Trial;
 use super::{Formation, Obstacle, Route, Watch};
 use crate::discovery::NodeRole;
-use crate::discovery::application::client_of;
+use crate::programs::application::{Trial, client_of};
 use firedrill_binary::Exit;
 use firedrill_binary::application::{Application, Check, Way};
 use firedrill_reports::cover::{UNTESTED_DATABASE, listed};

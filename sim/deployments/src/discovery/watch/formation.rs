@@ -5,8 +5,9 @@ use super::redis::Member;
 use super::servers::with_role;
 use super::{Obstacle, Route, Server, Watch};
 use crate::discovery::NodeRole;
-use crate::discovery::nodes::Shards;
-use firedrill_clients::{Action, Failure, Operation, Protocol, Reply, Request, Role, Settings};
+use crate::programs::application::on_test_key;
+use crate::slots::Shards;
+use firedrill_clients::{Action, Failure, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
 use firedrill_servers::Timing;
 use std::collections::BTreeMap;
@@ -50,12 +51,7 @@ pub(crate) struct Formation {
     pub(crate) start_time: std::time::Duration,
     /// The time since 1970 at which a certificate of the clients' connections expires. It is sought only for the hint `renew`.
     pub(crate) expiry: Option<std::time::Duration>,
-    pub(crate) application: Option<crate::discovery::application::TestedApplication>,
-}
-
-/// An operation on a key that the workload never uses.
-pub(super) fn on_test_key(action: Action) -> Operation {
-    Operation { key: "firedrill-ready".to_owned(), action }
+    pub(crate) application: Option<crate::programs::application::TestedApplication>,
 }
 
 impl Formation {

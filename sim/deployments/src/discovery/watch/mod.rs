@@ -19,7 +19,6 @@ mod route;
 mod servers;
 mod software;
 mod standby;
-pub(crate) mod trial;
 
 pub(crate) use formation::Formation;
 pub(crate) use observe::follow_hints;

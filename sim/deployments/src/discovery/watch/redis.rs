@@ -3,8 +3,8 @@
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::NodeRole;
-use crate::discovery::nodes::{Shards, shard_with};
 use crate::redis_text::{exchange, quoted};
+use crate::slots::{Shards, shard_with};
 use firedrill_binary::Query;
 use firedrill_checkers::meter::FOLLOWED_PRIMARY;
 use firedrill_contract::{Observation, Shard, SocketAddrV4};

@@ -1,12 +1,12 @@
 //! Finds the way that an application would take to the data, and sends the clients along it.
 
 use super::accounts::Account;
-use super::formation::on_test_key;
 use super::libraries::library_without_servers;
 use super::redis::sentinels_in;
 use super::{Formation, Obstacle, Server, Watch};
 use crate::discovery::products;
 use crate::discovery::{NodeRole, Subject};
+use crate::programs::application::on_test_key;
 use crate::programs::client::ClientSetting;
 use crate::programs::description::{BuiltInClient, ClientProgram};
 use firedrill_binary::{Command, Deployment, Program, Running};

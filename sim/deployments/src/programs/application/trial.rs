@@ -1,10 +1,8 @@
 //! Repeats a check of the application before the run, until it has passed several times in a row.
 
-use super::ROUND;
-use super::formation::on_test_key;
 use firedrill_binary::Startup;
 use firedrill_binary::application::{Check, Way};
-use firedrill_clients::{Action, Request};
+use firedrill_clients::{Action, Operation, Request};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -12,8 +10,14 @@ use std::time::Duration;
 const ATTEMPTS: usize = 5;
 /// An application may write after it has answered.
 const AFTERMATH: Duration = Duration::from_millis(100);
+const RETRIES_AFTER: Duration = Duration::from_secs(1);
 const COMMAND_WITHIN: Duration = Duration::from_secs(120);
 const GIVES_UP_AFTER: Duration = Duration::from_secs(150);
+
+/// An operation on a key that the workload never uses.
+pub(crate) fn on_test_key(action: Action) -> Operation {
+    Operation { key: "firedrill-ready".to_owned(), action }
+}
 
 pub(crate) struct Trial {
     /// The node that sends the requests, and the nodes through which the database is reached.
@@ -21,7 +25,7 @@ pub(crate) struct Trial {
     database: Vec<usize>,
     began: Duration,
     /// The time from the beginning to the end of the last attempt.
-    pub(super) age: Duration,
+    pub(crate) age: Duration,
     has_world_ended: bool,
     /// For each attempt since the last failure, the nodes that have used the database.
     users: Vec<Vec<usize>>,
@@ -61,7 +65,8 @@ impl Trial {
         // The first attempt may have to connect, or to fill a cache.
         check.usual = if self.users.len() > 1 { check.usual.max(now - start) } else { now - start };
         self.age = now - self.began;
-        self.has_world_ended = !world.wait(if result.is_ok() { AFTERMATH } else { ROUND.max(self.age / 4) });
+        self.has_world_ended =
+            !world.wait(if result.is_ok() { AFTERMATH } else { RETRIES_AFTER.max(self.age / 4) });
         let users = before.into_iter().filter(|(node, bytes)| sent(world, *node) != *bytes);
         match result {
             Ok(()) => self.users.push(users.map(|(node, _)| node).collect()),

@@ -1,10 +1,14 @@
-//! Tests an application that runs among the services of a description.
+//! Tests an application that runs among the services of a description. Containers use its `checks` and its `trial` too.
+
+mod checks;
+mod trial;
+
+pub use checks::TestedApplication;
+pub(crate) use checks::client_of;
+pub(crate) use trial::{Trial, on_test_key};
 
 use super::description::ProcessRole;
 use super::{Config, Mistake};
-use crate::compose::TestedApplication;
-use crate::discovery::application::client_of;
-use crate::discovery::watch::trial::Trial;
 use firedrill_binary::application::{Application, Check, Way};
 use firedrill_binary::{Command, Deployment, Startup};
 use std::collections::{BTreeMap, BTreeSet};
