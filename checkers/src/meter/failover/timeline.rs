@@ -417,12 +417,15 @@ fn promotions(records: &Records, line: &ShardLine) -> Vec<Promotion> {
     let signs = [marked(Mark::Promoted), marked(Mark::Writable), announced];
     let signs = signs.into_iter().find(|signs| !signs.is_empty()).unwrap_or_default();
     let mut current = first_primary(line, signs.first());
+    // All events from before the run have the time 0. A node that claimed the role last may have become a replica since.
+    let mut at_start = line.reigns.iter().filter(|reign| reign.from.0 == 0 && reign.until.0 > 0);
+    let sole_at_start = at_start.next().filter(|_| at_start.next().is_none()).map(|reign| reign.node);
     let mut found = Vec::new();
     for (at, node) in signs {
         if let Some(from) = current.filter(|from| *from != node) {
             found.push(Promotion { at, node, from });
         }
-        current = Some(node);
+        current = sole_at_start.filter(|_| at.0 == 0).or(Some(node));
     }
     found
 }
@@ -433,4 +436,23 @@ fn first_primary(line: &ShardLine, first: Option<&(SimTime, NodeIndex)>) -> Opti
     let (at, node) = first?;
     let earlier = line.primary_since.iter().rev().filter(|(since, _)| since <= at);
     earlier.map(|(_, other)| *other).find(|other| other != node)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::meter::tests::builder::*;
+
+    #[test]
+    fn the_promotion_of_a_replica_that_started_as_a_primary_is_counted() {
+        let mut story = RunBuilder::new(60_000);
+        story.promote(0, B);
+        story.demote(0, B);
+        story.good_probes(2_000, 10_000, 100, A);
+        story.kill(10_000, A);
+        story.bad_probes(10_000, 20_000, 100);
+        story.promote(20_000, B);
+        story.good_probes(20_000, 50_000, 100, B);
+        story.survives_all_but(&[B, C], &[]);
+        assert_eq!(story.measure().failover.count, 1);
+    }
 }
