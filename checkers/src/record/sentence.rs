@@ -169,7 +169,8 @@ impl Sentence {
 
     /// Returns the node of a process that has crashed. The name of its program may have any words.
     pub fn node_of(process: &str) -> &str {
-        Sentence::ChildProcess.read(process).map_or(process, |values| Sentence::node_of(values[1]))
+        let between = Sentence::ChildProcess.with(&[&"", &""]);
+        process.rsplit_once(&between).map_or(process, |(_, node)| node)
     }
 
     /// Returns the folder that keeps the logs of a failed start.
