@@ -19,6 +19,8 @@ from typing import Any
 
 Run = dict[str, Any]
 
+GALLERY = Path(__file__).resolve().parent.parent / "scenarios"
+
 # Valkey 8 has no package, so its scenarios run on Valkey 9.
 RELEASES = {name: name for name in ("redis-6.2", "redis-7.0", "redis-7.2", "redis-7.4", "redis-8", "valkey-9")}
 RELEASES["valkey-8"] = "valkey-9"
@@ -141,7 +143,7 @@ def as_release(scenario: Run, release: str) -> Run:
 
 def work(options: argparse.Namespace) -> list[tuple[Run, str, bool]]:
     """Every scenario on the release that it describes, and evenly spaced ones that name no special release on four releases."""
-    files = sorted(path for system in ("sentinel", "cluster") for path in Path("scenarios", system).glob("*.json"))
+    files = sorted(path for system in ("sentinel", "cluster") for path in (GALLERY / system).glob("*.json"))
     files = [path for path in files if not options.only or any(part in str(path) for part in options.only)]
     scenarios = [json.loads(firedrill(options.firedrill, "validate", "--print", str(path)).stdout) for path in files]
     scenarios = [scenario for scenario in scenarios if describes_a_release(scenario)]

@@ -106,7 +106,7 @@ fn digests(threads: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Some of them: `.ci/nightly` does it with all, in the release build.
+/// This takes some scenarios, and the case `sweeps/turmoil` takes all.
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_scenario_is_one_run_in_every_process_and_on_every_thread() {

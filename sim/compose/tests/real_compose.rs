@@ -1,4 +1,4 @@
-//! Compares the values of projects with those of `docker-compose config`. `.ci/compose-values` installs Compose and runs this test.
+//! Compares the values of projects with those of `docker-compose config`. The case `compose/values` installs Compose and runs this test.
 //!
 //! Compose prints a project with its variables, files and short forms resolved. That output must give the same services as the
 //! original files do. Commands and variables are also compared with the output itself, so that no fault of ours can cancel out.
@@ -17,7 +17,8 @@ const COMPOSE_REFUSES: &str = "are refused only by Compose";
 
 /// Returns the output of Compose, or its error. The engine's socket does not exist, because `config` needs none.
 fn resolved(file: &Path, home: &Path) -> Result<String, String> {
-    let program = std::env::var_os("FIREDRILL_COMPOSE").expect("`.ci/compose-values` sets FIREDRILL_COMPOSE");
+    let program =
+        std::env::var_os("FIREDRILL_COMPOSE").expect("the case compose/values sets FIREDRILL_COMPOSE");
     let (mut command, folder) = (Command::new(program), file.parent().expect("the path is absolute"));
     command.current_dir(folder).env_clear().env("HOME", home).env("PWD", folder);
     command.env("DOCKER_HOST", format!("unix://{}/absent.sock", home.display())).arg("-f").arg(file);
@@ -110,7 +111,7 @@ fn compare(file: &Path, home: &Path) -> (&'static str, String) {
 #[test]
 #[ignore = "needs Compose"]
 fn projects_have_the_values_that_compose_gives_them() {
-    let list = std::env::var("FIREDRILL_COMPOSE_FILES").expect("`.ci/compose-values` lists the files");
+    let list = std::env::var("FIREDRILL_COMPOSE_FILES").expect("the case compose/values lists the files");
     let (home, mut counts) = (tempfile::tempdir().expect("there is room"), BTreeMap::<&str, usize>::new());
     for file in list.lines().map(PathBuf::from) {
         let (outcome, why) = compare(&file, home.path());

@@ -1,4 +1,4 @@
-//! Compares the readers with Compose, Helm and the servers themselves. `.ci/importer` installs them and runs these tests.
+//! Compares the readers with Compose, Helm and the servers themselves. The case `importer/real-tools` installs them and runs these tests.
 
 use crate::project::Project;
 use crate::samples::{SAMPLES, Sample};
@@ -7,10 +7,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-/// Returns a program from one of the environments that `.ci/importer` creates.
+/// Returns a program from one of the tools of `system-tests/needs.toml`.
 fn tool(environment: &str, name: &str) -> PathBuf {
-    let tools =
-        std::env::var_os("FIREDRILL_IMPORT_TOOLS").expect("`.ci/importer` sets FIREDRILL_IMPORT_TOOLS");
+    let tools = std::env::var_os("FIREDRILL_IMPORT_TOOLS")
+        .expect("the case importer/real-tools sets FIREDRILL_IMPORT_TOOLS");
     let path = Path::new(&tools).join(environment).join("bin").join(name);
     assert!(path.is_file(), "{} is missing", path.display());
     path
@@ -53,7 +53,7 @@ fn compose_difference(project: &Project) -> Option<String> {
     difference(
         project,
         &["compose.yaml"],
-        &run(&tool("tools", "docker-compose"), &["-p", "p", "config"], project, ""),
+        &run(&tool("compose", "docker-compose"), &["-p", "p", "config"], project, ""),
     )
 }
 
@@ -154,7 +154,7 @@ fn values_merge_as_in_helm() {
         project.write("chart/Chart.yaml", "apiVersion: v2\nname: echo\nversion: 1.0.0\n");
         project.write("chart/templates/values.yaml", "{{ toYaml .Values }}\n");
         let merged = run(
-            &tool("tools", "helm"),
+            &tool("kubernetes", "helm"),
             &["template", "chart", "-f", "values.yaml", "-f", "later.yaml"],
             &project,
             "",

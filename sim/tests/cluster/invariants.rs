@@ -283,7 +283,7 @@ fn more_random_faults_break_no_promise() {
 
 /// For a longer search: `cargo test --release -p firedrill -- --ignored thousands_of_random_faults`.
 #[test]
-#[ignore = "takes minutes; .ci/nightly runs it"]
+#[ignore = "takes minutes; .ci/measure runs it"]
 fn thousands_of_random_faults_break_no_promise() {
     hunt(1_000..5_000);
 }

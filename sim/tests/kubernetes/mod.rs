@@ -1,4 +1,4 @@
-//! Tests manifests on the real control plane. `.ci/kubernetes` provides its programs and the images.
+//! Tests manifests on the real control plane. `.ci/cases kubernetes/` provides its programs and the images.
 
 use crate::user::Folder;
 use serde_json::{Value, json};
@@ -60,7 +60,7 @@ fn commands(steps: &[(u32, &str)]) -> String {
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself() {
     let folder = Folder::new("kubernetes-store");
     folder.write("store.yaml", STORE);
@@ -118,7 +118,7 @@ fn a_piped_stateful_set_moves_with_its_volume_and_keeps_its_password_to_itself()
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn piped_manifests_get_the_folders_of_the_working_directory() {
     let folder = Folder::new("kubernetes-folder");
     folder.write("store.yaml", STORE);
@@ -140,7 +140,7 @@ fn single_pod(name: &str, lines: &str) -> Folder {
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn a_late_probe_fails_only_when_its_children_have_closed_its_output() {
     // Each probe that finds the file hangs in a child for 20 s. The container's new start has a new /tmp.
     let probe = "[sh, -c, '[ ! -e /tmp/sick ] || answer=$(sleep 20)']";
@@ -154,7 +154,7 @@ fn a_late_probe_fails_only_when_its_children_have_closed_its_output() {
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn a_pod_that_is_deleted_by_force_on_an_unreachable_node_takes_writes_beside_its_successor() {
     let folder = single_pod("kubernetes-force", "");
     // The later commands find the successor under the pod's name, and replace it once more.
@@ -179,7 +179,7 @@ fn a_pod_that_is_deleted_by_force_on_an_unreachable_node_takes_writes_beside_its
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn a_data_node_can_be_replaced_by_a_pod_with_a_new_name_and_an_init_container() {
     let folder = single_pod("kubernetes-renamed", "");
     let patch = r#"{"metadata": {"name": "other"}, "spec": {"template": {"spec": {"initContainers":
@@ -195,7 +195,7 @@ fn a_data_node_can_be_replaced_by_a_pod_with_a_new_name_and_an_init_container() 
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn some_look_ups_time_out_until_a_lost_node_is_marked() {
     let lines = "      nodeSelector: {kubernetes.io/hostname: kube-node-1}
 ---
@@ -216,7 +216,7 @@ fn some_look_ups_time_out_until_a_lost_node_is_marked() {
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn a_pod_gets_its_namespace_labels_sysctls_shared_processes_and_policies() {
     let folder = Folder::new("kubernetes-settings");
     folder.write("pod.yaml", include_str!("settings.yaml"));
@@ -240,7 +240,7 @@ fn a_pod_gets_its_namespace_labels_sysctls_shared_processes_and_policies() {
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn a_policy_that_admits_no_peer_stops_the_start() {
     let folder = Folder::new("kubernetes-policy");
     let policy = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}}}";

@@ -1,4 +1,4 @@
-# An operator with a custom resource, RBAC and an admission webhook. `.ci/kubernetes` adds a ConfigMap with store_operator.py.
+# An operator with a custom resource, RBAC and an admission webhook. The case kubernetes/operator adds a ConfigMap with store_operator.py.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: stores.firedrill.test}

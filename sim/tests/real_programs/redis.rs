@@ -1,5 +1,5 @@
 //! Tests every command with `--run redis-server`. These tests need Debian's Redis, so they are ignored by default;
-//! `.ci/programs` runs them.
+//! `.ci/cases programs/` runs them.
 
 use crate::user::Folder;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-# Each line that begins with `probe` says what a container sees. `.ci/docker` compares these lines between Docker and the simulation.
+# Each line that begins with `probe` says what a container sees. The case docker/probes compares these lines between Docker and the simulation.
 name: probes
 x-firedrill: {drills: {recovery: 6s, rejoins: 2s}}
 x-script: &script {image: "redis:7", entrypoint: [sh, -c], x-firedrill: {role: service}}

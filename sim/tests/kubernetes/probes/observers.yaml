@@ -1,4 +1,4 @@
-# The objects that exist before the probes begin. A line `probe NAME: TEXT` says what a container sees, and `.ci/kubelet` compares these lines
+# The objects that exist before the probes begin. A line `probe NAME: TEXT` says what a container sees, and the case kubelet/probes compares these lines
 # between a real cluster and the simulation. The pods under test are in subjects.yaml, and probes.json creates and deletes them.
 apiVersion: v1
 kind: ConfigMap

@@ -1,0 +1,1 @@
+x-firedrill: {drills: {checkpoint: redis-cli bgrewriteaof}}
