@@ -11,6 +11,9 @@ jobs:
   gate:
     uses: ./.github/workflows/ci.yml
 
+  nightly:
+    uses: ./.github/workflows/nightly.yml
+
   linux-x86_64:
     runs-on: ubuntu-24.04
     # The image of the Compose drill is built from the packages of Debian 12, as root.
@@ -79,7 +82,7 @@ jobs:
 
   publish:
     if: github.event_name == 'push'
-    needs: [gate, linux-x86_64, from-source]
+    needs: [gate, nightly, linux-x86_64, from-source]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -20,5 +20,5 @@ runs:
         path: |
           /usr/local/cargo/registry
           target/gate
-          target/interop/neo4rs
-        key: cargo-${{ github.job }}-${{ hashFiles('Cargo.toml', 'Cargo.lock', '.ci/interop/neo4rs/Cargo.lock', '.github/workflows/*') }}
+          target/runner
+        key: cargo-${{ github.job }}-${{ hashFiles('Cargo.toml', 'Cargo.lock', 'system-tests/Cargo.lock', '.github/workflows/*') }}
