@@ -201,7 +201,7 @@ fn released_compose_drills_are_replayed_and_updated() {
 }
 
 #[test]
-#[ignore = "needs the control plane and the images of `.ci/kubernetes`"]
+#[ignore = "needs the control plane and the images of .ci/images"]
 fn released_kubernetes_drills_run() {
     assert!(std::env::var_os("FIREDRILL_IMAGES").is_some(), "FIREDRILL_IMAGES is not set");
     copy_of("kubernetes", "real").says("run drills/process-killed.json --real --seeds 1", 0, &["passed"]);

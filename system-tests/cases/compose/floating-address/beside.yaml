@@ -1,0 +1,3 @@
+services:
+  db: {x-firedrill: {machine: one}}
+  proxy-1: {x-firedrill: {machine: one}}

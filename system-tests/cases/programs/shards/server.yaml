@@ -1,0 +1,3 @@
+detection: 3s
+recovery: 10s
+asynchronous: true
