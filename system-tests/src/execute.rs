@@ -26,6 +26,8 @@ pub struct Execution<'a> {
     log: PathBuf,
     deadline: Instant,
     cpu: Duration,
+    /// The exit code of the last step, if its command has ended.
+    exit: Option<i32>,
     renew: bool,
 }
 
@@ -50,7 +52,18 @@ impl<'a> Execution<'a> {
         variables.set("FIREDRILL", build.program.display());
         File::create(&log)?;
         let (variables, deadline) = (variables.with(&case.env)?, Instant::now() + case.timeout);
-        Ok(Self { case, build, variables, temporary, work, log, deadline, cpu: Duration::ZERO, renew })
+        Ok(Self {
+            case,
+            build,
+            variables,
+            temporary,
+            work,
+            log,
+            deadline,
+            exit: None,
+            cpu: Duration::ZERO,
+            renew,
+        })
     }
 
     /// Stops at the first unmet expectation, and then keeps the working folder.
@@ -73,7 +86,10 @@ impl<'a> Execution<'a> {
         for (number, step) in (1..).zip(&self.case.steps) {
             let mut result = self.run_step(step);
             for _ in 1..step.tries.map_or(1, u8::from) {
-                result = result.or_else(|_| self.run_step(step));
+                // A race may not have shown, but another try must not hide an error.
+                if result.is_err() && self.exit == Some(0) {
+                    result = self.run_step(step);
+                }
             }
             result.with_context(|| format!("step {number}, `{}`", step.run))?;
         }
@@ -92,7 +108,9 @@ impl<'a> Execution<'a> {
             // The results of an earlier step must not meet the expectations of this one.
             files::remove_folder(&work.join(out))?;
         }
+        self.exit = None;
         let output = self.command(&words, &variables, &work)?;
+        self.exit = Some(output.exit);
         if let Some(file) = &step.save {
             fs::write(work.join(file), &output.stdout)?;
         }

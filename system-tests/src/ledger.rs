@@ -15,6 +15,8 @@ pub struct Ledger {
     path: PathBuf,
     file: File,
     logs: PathBuf,
+    root: PathBuf,
+    program: Option<PathBuf>,
     sources: Sources,
 }
 
@@ -48,7 +50,14 @@ impl Ledger {
         let logs = path.with_file_name(call);
         fs::create_dir_all(&logs)?;
         let file = File::options().create(true).append(true).open(&path)?;
-        Ok(Self { path, file, logs, sources: Sources::of(root, program)? })
+        Ok(Self {
+            path,
+            file,
+            logs,
+            root: root.to_owned(),
+            program: program.map(Path::to_owned),
+            sources: Sources::of(root, program)?,
+        })
     }
 
     pub fn path(&self) -> &Path {
@@ -82,13 +91,19 @@ impl Ledger {
         wall: Duration,
         cpu: Duration,
     ) -> Result<()> {
+        let mut sources = self.sources.clone();
+        // A case reads the checkout as it runs, so after an edit its result belongs to no commit.
+        if !Sources::of(&self.root, self.program.as_deref()).is_ok_and(|now| now == sources) {
+            eprintln!("warning: the sources have changed during the run, so {case} will not be resumed");
+            sources.commit = None;
+        }
         let entry = Entry {
             case: case.to_owned(),
             passed: result.is_ok(),
             seconds: wall.as_secs(),
             cpu_seconds: cpu.as_secs(),
             started: humantime::format_rfc3339_seconds(started).to_string(),
-            sources: self.sources.clone(),
+            sources,
             log: self.log_of(case),
             error: result.as_ref().err().map(|error| format!("{error:#}")),
         };

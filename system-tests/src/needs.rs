@@ -29,6 +29,8 @@ struct Catalogue {
     tools: BTreeMap<String, Tool>,
     /// The needs of the build of each image.
     images: BTreeMap<String, Needs>,
+    /// The files of the repository that go into images.
+    image_sources: Vec<PathBuf>,
 }
 
 /// Software that gets a folder of its own in `target/servers`.
@@ -105,12 +107,12 @@ impl Installer {
         }
         for name in &needs.images {
             let (script, layout) = (self.root.join(".ci/images"), self.root.join("target/images"));
-            once(
-                &format!("the image {name}"),
-                &layout.join(format!(".built-{name}")),
-                &files::read(&script)?,
-                || process::output(variables.command(&script).arg(&layout).arg(name)).map(drop),
-            )?;
+            let sources = self.catalogue.image_sources.iter().map(|name| self.root.join(name));
+            let recipe: String =
+                sources.chain([script.clone()]).map(|path| files::read(&path)).collect::<Result<_>>()?;
+            once(&format!("the image {name}"), &layout.join(format!(".built-{name}")), &recipe, || {
+                process::output(variables.command(&script).arg(&layout).arg(name)).map(drop)
+            })?;
             variables.set("FIREDRILL_IMAGES", layout.display());
         }
         Ok(variables)

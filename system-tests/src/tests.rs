@@ -175,6 +175,9 @@ fn a_run_continues_after_a_failure_and_resumes_until_the_sources_change() {
         checkout.shell(change);
         assert_eq!([resume(), resume()], [Ok((1, 1)), Ok((0, 1))], "{change}");
     }
+    checkout.write("two/case.toml", &format!("{HEAD}[[step]]\nrun = 'touch ${{ROOT}}/edited'\nexit = 0"));
+    assert_eq!(checkout.run("two"), Ok((1, 0)));
+    assert!(checkout.last_record()["commit"].is_null());
 }
 
 #[test]
@@ -192,5 +195,16 @@ fn a_rust_test_that_fails_or_a_filter_that_selects_none_fails_the_case() {
     for (tests, reason) in [("['bad']", "a test has failed"), ("['good', 'renamed']", "selects no test")] {
         checkout.write("one/case.toml", &case(tests));
         checkout.assert_fails(reason);
+    }
+}
+
+#[test]
+fn only_a_step_that_showed_nothing_gets_another_try() {
+    for (first, passed_and_failed) in [(0, (1, 0)), (74, (0, 1))] {
+        let checkout = Checkout::with(&format!(
+            "{HEAD}time = 'real'\n[[step]]\nrun = 'sh race.sh'\nexit = 4\ntries = 2"
+        ));
+        checkout.write("one/race.sh", &format!("[ -e tried ] && exit 4; touch tried; exit {first}"));
+        assert_eq!(checkout.run("one"), Ok(passed_and_failed));
     }
 }
