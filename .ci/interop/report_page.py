@@ -42,22 +42,22 @@ def lighten(drills: Path) -> None:
 
 def write_report(program: str, folder: Path) -> Path:
     """Writes the longest usual summary: all standard drills, advice, and a baseline from which much has changed."""
-    def run(*arguments: str) -> None:
+    def run(expected: int, *arguments: str) -> None:
         code = subprocess.run([program, *arguments], cwd=folder, stdout=subprocess.DEVNULL, check=False).returncode
-        check(code in (0, 1, 3, 7), f"firedrill {' '.join(arguments)} gives a verdict", code)
+        check(code == expected, f"firedrill {' '.join(arguments)} exits with {expected}", code)
 
     def configure(down_after: int) -> None:
         lines = f"sentinel monitor shop 10.0.0.1 6379 2\nsentinel down-after-milliseconds shop {down_after}\n"
         (folder / "sentinel.conf").write_text(lines)
 
     configure(4000)
-    run("new", "--from", "sentinel.conf", "--rto", "10s", "--rpo", "1s", "--out", "drills")
+    run(0, "new", "--from", "sentinel.conf", "--rto", "10s", "--rpo", "1s", "--out", "drills")
     lighten(folder / "drills")
-    run("run", "drills", "--runs", "1", "--save-baseline", "baseline.jsonl")
+    run(3, "run", "drills", "--runs", "1", "--save-baseline", "baseline.jsonl")
     configure(12000)
-    run("new", "--update", "--out", "drills")
+    run(0, "new", "--update", "--out", "drills")
     lighten(folder / "drills")
-    run("run", "drills", "--runs", "1", "--baseline", "baseline.jsonl", "--advise", "--out", "results")
+    run(3, "run", "drills", "--runs", "1", "--baseline", "baseline.jsonl", "--advise", "--out", "results")
     return folder / "results" / "report.html"
 
 
