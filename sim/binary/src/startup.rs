@@ -66,7 +66,7 @@ pub trait Startup {
     /// The request has failed, or got no answer in time.
     fn request(&mut self, from: usize, settings: Settings, request: Request) -> Result<Reply, Failure>;
 
-    /// The same, but a failure may have one of the hidden causes.
+    /// Works like `request`, but a failure may have one of the hidden causes.
     #[doc(hidden)]
     fn request_exactly(
         &mut self,

@@ -50,7 +50,7 @@ impl Client {
         Some(self.poll_exactly(now)?.map_err(crate::Failure::with_general_cause))
     }
 
-    /// The same, but a failure may have one of the hidden causes.
+    /// Works like `poll`, but a failure may have one of the hidden causes.
     #[doc(hidden)]
     pub fn poll_exactly(&mut self, now: Duration) -> Option<Result<Reply>> {
         self.io.0.borrow_mut().now = now;

@@ -168,7 +168,7 @@ impl Session {
         let reply = self.request(&format!("$JS.API.STREAM.MSG.GET.{STREAM}"), &query).await?;
         match reply.as_ref().and_then(|reply| reply["error"]["err_code"].as_i64()) {
             Some(NO_STREAM) => Ok(None),
-            // The server gives this code for every error of its store, so the stream's state must confirm it.
+            // NATS also returns this code when its storage fails, so check that the subject really has no message.
             Some(NO_MESSAGE) if !self.has_subject(subject).await? => Ok(None),
             _ => message_in(reply).map(Some),
         }

@@ -32,7 +32,7 @@ pub enum Expect {
     OnePrimary,
     /// Two machines hold the same address only for the moment in which one hands it back.
     OneHolder,
-    /// The same in a drill that may also cause a failover, so that two primaries do not count.
+    /// An address has one holder, as with `OneHolder`. The drill may cause a failover, so two primaries do not count.
     OneHolderDuringFailover,
     /// All nodes have the same data at the end.
     Converged,

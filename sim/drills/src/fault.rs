@@ -36,7 +36,7 @@ pub(crate) enum At {
     AfterHeal(u64),
 }
 
-/// What a fault does. The manual's page about faults explains each kind.
+/// The kind of a fault, with its target and its length. The manual's page about faults explains each kind.
 #[derive(Clone, Debug)]
 pub(crate) enum Action {
     Crash(Target, Restart),
@@ -93,7 +93,7 @@ pub(crate) enum Action {
     },
     /// A command on the target of the fault before. If it fails, the run is inconclusive.
     FollowUp(String),
-    /// The same on each of those targets.
+    /// A command on each target of the fault before.
     FollowUpOnEach(String),
     Runbook(Vec<String>),
     RepeatedRunbook {

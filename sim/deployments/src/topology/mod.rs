@@ -81,7 +81,7 @@ pub enum Route {
     Application(String),
 }
 
-/// What the first start of containers has shown. It holds no password.
+/// The facts from the first start of containers. They hold no password.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct FirstStart {

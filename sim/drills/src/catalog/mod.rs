@@ -39,7 +39,7 @@ const GROUPS: [Group; 10] = [
 struct Group {
     title: &'static str,
     about: &'static str,
-    /// What each of its drills needs.
+    /// The needs that all drills of the group share.
     needs: &'static [Need],
     drills: &'static [Drill],
 }
@@ -49,7 +49,7 @@ struct Drill {
     name: &'static str,
     /// The failure in a few plain words.
     title: &'static str,
-    /// What happens, for the manual.
+    /// The description of the failure in the manual.
     about: &'static str,
     needs: &'static [Need],
     /// Gives its faults and its expectations. It is called only if the needs are met.

@@ -19,7 +19,7 @@ pub(super) const GROUP: Group = Group {
     drills: &[RESTORE, AFTER_FAILOVER, AFTER_OUTAGE, AFTER_FULL_ARCHIVE, TO_POINT],
 };
 
-/// What happens before the last backups, and how long it takes in ms.
+/// A fault that comes before the last backups, with its length in ms.
 type Earlier = Option<(Fault, u64)>;
 
 fn cycle(fit: &Fit<'_>) -> Result<u64, Reason> {
@@ -33,7 +33,7 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
     let rounds = 3 + earlier.as_ref().map_or(0, |(_, lasts)| lasts.div_ceil(cycle));
     let [from, until] = [cycle / 10, cycle * 9 / 10].map(|phase| fit.latest_start() + rounds * cycle + phase);
     let (at, back, loss) = match point {
-        // What follows the point is archived by then, so a restore of the latest state would bring it back.
+        // The mistake is archived by then, so a restore of the latest state would bring it back.
         Some(point) => (At::Time(point + cycle + 10_000), Some(cycle + 10_000), 5_000 + restore.pause_ms()),
         None => (At::Between(from, until), None, restore.usual_loss_ms()),
     };

@@ -125,7 +125,7 @@ impl<'a> Fit<'a> {
         self.profile.repairs.get(drill).map(String::as_str)
     }
 
-    /// The same for a drill after which a data node must rejoin its cluster.
+    /// Returns the drill's own repair, or else the command with which a data node rejoins its cluster.
     pub fn rejoin(&self, drill: &str) -> Option<&'a str> {
         self.repair(drill).or(self.profile.rejoin.as_deref())
     }

@@ -36,7 +36,7 @@ impl Fit<'_> {
         (format!("{name}.json"), scenario)
     }
 
-    /// The same for an experiment of Chaos Mesh, which needs pods.
+    /// Returns the scenario of a Chaos Mesh experiment with the name of its file, if the deployment has pods.
     pub fn file_of_experiment(&self, experiment: &Experiment, prefix: &str) -> Option<(String, Value)> {
         let is_planned = experiment.faults.iter().all(|fault| fault.get("command").is_some());
         let expect = [if is_planned { Expect::WriteGap } else { Expect::Recovery }, self.lost(5)];

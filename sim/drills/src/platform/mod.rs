@@ -43,7 +43,7 @@ pub(crate) enum Rollout {
     Back,
 }
 
-/// What every platform knows about the deployment.
+/// The facts about the deployment that every platform needs.
 #[derive(Clone, Copy)]
 pub(crate) struct Setting<'a> {
     pub topology: &'a Topology,
