@@ -126,7 +126,8 @@ const PROXY_LOST: Drill = Drill {
         // With keepalived's `nopreempt`, any proxy may hold the address at the start.
         let proxies = fit.proxies();
         let expect = match proxies.iter().any(|name| fit.topology.may_be_beside_data(name)) {
-            true => [Recovery, fit.lost(5), OneHolderDuringFailover],
+            true if fit.topology.runs_containers() => [Recovery, fit.lost(5), OneHolderDuringFailover],
+            true => [Recovery, fit.lost(5), OneHolder],
             false => [Recovery, fit.lost(0), OneHolder],
         };
         let strike = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
