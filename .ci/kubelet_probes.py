@@ -16,6 +16,9 @@ from pathlib import Path
 
 NODE = Path(__file__).with_name("cluster-node")
 # Each line has its time in seconds, and its text from the word `probe` or `seen` on.
+# A line can arrive this many seconds before the line of its cause.
+OVERTAKES = 0.25
+
 Lines = list[tuple[float, str]]
 
 
@@ -66,6 +69,9 @@ def span(lines: Lines, patterns: list[str]) -> float | None:
     """Finds lines that match the patterns one after the other, and returns the time between the last two."""
     rest = iter(lines)
     times = [next((at for at, line in rest if re.match(pattern, line)), None) for pattern in patterns]
+    # A pod's own lines and the states that the watcher sees take different ways, so one can overtake the other.
+    if (start := times[-2]) is not None and patterns[-2].split()[0] != patterns[-1].split()[0]:
+        times[-1] = next((at for at, line in lines if at >= start - OVERTAKES and re.match(patterns[-1], line)), None)
     return None if times[-2] is None or times[-1] is None else round(times[-1] - times[-2], 1)
 
 
