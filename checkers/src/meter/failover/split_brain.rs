@@ -137,6 +137,7 @@ struct Ack {
     invoked: SimTime,
     completed: Instant,
     lost: bool,
+    survived: bool,
     by_probe: bool,
 }
 
@@ -150,9 +151,17 @@ impl Acks {
             {
                 let by_probe = is_probe(operation);
                 let (operation, invoked) = (index as u32, operation.invoked.at);
-                let lost = run.survival[index] == Survival::Vanished;
+                let [lost, survived] =
+                    [Survival::Vanished, Survival::Survived].map(|it| run.survival[index] == it);
                 let shard = run.shard_of(&run.records.history.operations[index]);
-                by_node[shard][node.0 as usize].push(Ack { operation, invoked, completed, lost, by_probe });
+                by_node[shard][node.0 as usize].push(Ack {
+                    operation,
+                    invoked,
+                    completed,
+                    lost,
+                    survived,
+                    by_probe,
+                });
             }
         }
         Acks { by_node }
@@ -278,8 +287,10 @@ fn divergent(shard: usize, line: &ShardLine, overlaps: &[Overlap], acks: &Acks) 
             let until = until.map(|hold| hold.until).max().unwrap_or(overlap.until);
             let theirs = acks.within(shard, other, overlap.from, SimTime(u64::MAX));
             if theirs.iter().any(|ack| !ack.lost) {
-                let lost = acks.within(shard, node, overlap.from, until).iter().filter(|ack| ack.lost);
-                off_branch.extend(lost);
+                // A write that survives after the overlap shows that this branch has won. A later loss has another cause.
+                let own = acks.within(shard, node, overlap.from, until).iter();
+                let branch = own.take_while(|ack| ack.invoked < overlap.until || !ack.survived);
+                off_branch.extend(branch.filter(|ack| ack.lost));
             }
         }
     }

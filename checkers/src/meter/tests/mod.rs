@@ -975,6 +975,18 @@ fn two_primaries_are_not_harmless_when_clients_wrote_only_to_the_replaced_one() 
 }
 
 #[test]
+fn a_later_loss_on_the_surviving_primary_is_no_divergence() {
+    let mut story = overlap_of(500);
+    let lost = story.acked(50_100, 50_101, B);
+    story.demote(51_000, B);
+    story.promote(52_000, A);
+    story.good_probes(53_000, 55_000, 100, A);
+    story.survives_all_but(&[A, B, C], &[lost]);
+    let m = story.measure();
+    assert_eq!((m.rpo.writes, m.split_brain.grade, m.split_brain.divergent_writes), (Some(1), 2, 0));
+}
+
+#[test]
 fn two_primaries_are_not_harmless_when_nobody_knows_who_acknowledged_a_write() {
     let mut story = overlap_of(5_000);
     story.probe(16_210, Some(16_213), A).answered_by = None;
