@@ -24,6 +24,11 @@ const FAILURES: [(&str, &[&str]); 9] = [
     ("expired certificates", &["certificates"]),
 ];
 
+/// A summary has a line for each of this many scenarios, which fit on one screen and on two pages.
+pub(crate) const SCENARIOS_MAX: usize = 20;
+/// The drills of one real deployment all get a line, although they need more room.
+const DRILLS_MAX: usize = 64;
+
 pub(crate) struct Account<'a> {
     campaign: &'a Campaign,
     /// The scenarios that say something about the deployment.
@@ -84,13 +89,13 @@ impl<'a> Account<'a> {
         })
     }
 
-    /// The sentences about recovery, data loss and split-brain.
+    /// The sentences about recovery, data loss, split-brain and consistency.
     pub fn results_in_words(&self) -> Vec<String> {
         let is_managed = self.summaries().any(|s| s.application.as_ref().is_some_and(|it| it.is_managed));
         let is_judged = self.rows().any(|row| row.loss.has_objective() || row.loss.is_default);
         let of_database = match is_managed {
-            true => [None, self.loss().filter(|_| is_judged), None],
-            false => [self.slowest_recovery(), self.loss(), self.split_brain()],
+            true => [None, self.loss().filter(|_| is_judged), None, self.consistency().filter(|_| is_judged)],
+            false => [self.slowest_recovery(), self.loss(), self.split_brain(), self.consistency()],
         };
         [self.slowest_application()]
             .into_iter()
@@ -240,6 +245,47 @@ impl<'a> Account<'a> {
             seconds(s.split_brain.ms_max),
             s.name
         ))
+    }
+
+    /// Describes enough scenarios to name each kind of anomaly that occurred, and counts the others.
+    fn consistency(&self) -> Option<String> {
+        let ran = || self.summaries().filter(|s| s.runs > 0);
+        let mut affected = Vec::from_iter(ran().filter(|s| s.is_inconsistent()));
+        if affected.is_empty() {
+            ran().next()?;
+            let unchecked = Vec::from_iter(ran().filter(|s| !s.is_linearizable()).map(|s| &s.name));
+            return Some(match unchecked.is_empty() {
+                true => "Every history was linearizable.".to_owned(),
+                false => {
+                    format!("Linearizability was not checked in every run of {}.", some_scenarios(&unchecked))
+                }
+            });
+        }
+        affected.sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
+        let (mut named, mut sentences, mut others) =
+            (std::collections::BTreeSet::new(), Vec::new(), Vec::new());
+        for s in affected {
+            let known = named.len();
+            named.extend(s.anomalies.keys().map(Some).chain((s.linearizable.violated > 0).then_some(None)));
+            match named.len() > known {
+                true => {
+                    sentences.push(format!("Consistency in the scenario {}: {}.", s.name, s.consistency()))
+                }
+                false => others.push(&s.name),
+            }
+        }
+        sentences.extend(
+            (!others.is_empty())
+                .then(|| format!("Such anomalies also occurred in {}.", some_scenarios(&others))),
+        );
+        Some(sentences.join(" "))
+    }
+
+    /// Whether the scenarios are few enough, and close enough to the user, that each gets its own line.
+    pub fn lists_each(&self) -> bool {
+        let all = &self.campaign.scenarios;
+        let are_real = all.iter().all(|it| it.summary.programs.is_some() || it.summary.runs == 0);
+        all.len() <= if are_real { DRILLS_MAX } else { SCENARIOS_MAX }
     }
 
     /// Says which figures have no objective of the user's.

@@ -3,6 +3,7 @@
 pub(crate) mod account;
 pub(crate) mod application;
 pub mod clients;
+pub(crate) mod consistency;
 pub mod cover;
 pub mod damage;
 pub mod headline;

@@ -3,7 +3,7 @@
 
 use super::human::{begun, complaints, paint, verdict};
 use crate::Report;
-use crate::analysis::account::Account;
+use crate::analysis::account::{Account, SCENARIOS_MAX};
 use crate::analysis::clients::{
     WORTH_SAYING_MS, answers_did_not_last, given_up, largest, lost_by_failover, not_promoted, nothing_left,
     remarks, reported, up_to_largest,
@@ -29,8 +29,6 @@ use std::io;
 
 /// Up to so many scenarios are described one by one, with everything that clients noticed.
 const HANDFUL: usize = 4;
-/// Up to so many have a line each; of more, each system has one.
-const LINES: usize = 20;
 /// Scenarios that are named with what went wrong; the rest is counted.
 const FAILURES: usize = 6;
 /// Lines on each of them.
@@ -61,19 +59,20 @@ impl Screen {
         }
         let begun = begun(campaign);
         let account = Account::of(campaign);
+        let lists_each = begun.len() <= SCENARIOS_MAX || account.lists_each();
         if begun.len() <= HANDFUL {
             for row in account.rows().filter(|row| row.summary.runs > 0 || !campaign.partial) {
                 self.describe(&campaign.scenarios[row.index], &row, out)?;
             }
         } else {
             self.failures(&begun, out)?;
-            let table = if begun.len() <= LINES { by_scenario(&begun) } else { by_system(&begun) };
+            let table = if lists_each { by_scenario(&begun) } else { by_system(&begun) };
             write!(out, "{}", table.text(self.width, self.style))?;
             self.shortened(&begun, out)?;
         }
         self.tables_of_all(campaign, begun.len(), out)?;
         self.baseline(campaign, out)?;
-        self.conclusion(campaign, &account, (HANDFUL + 1..=LINES).contains(&begun.len()), out)?;
+        self.conclusion(campaign, &account, begun.len() > HANDFUL && lists_each, out)?;
         let waiting = campaign.scenarios.len() - begun.len();
         if waiting > 0 {
             writeln!(out, "without a finished run: {}", plural(waiting as u64, "scenario"))?;
@@ -322,6 +321,7 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
     if let Some(shared) = damage::longest_shared_address(s) {
         table.row(["split-brain", &printable(&shared)]);
     }
+    table.row(["consistency", &s.consistency()]);
     if let Some(when) = crate::analysis::whole::again(s) {
         table.row(["whole again", &when]);
     }
@@ -383,11 +383,24 @@ fn two_primaries(s: &ScenarioSummary) -> String {
     }
 }
 
-/// A line each.
 /// Puts the recovery of the application beside that of its database.
 fn of_application(scenarios: &[&ScenarioResult]) -> Table {
-    let mut table = Table::new(&["scenario", "result", "runs", "database", "application", "delay", "lost"])
-        .right(&[2, 3, 4, 5, 6]);
+    let headings = [
+        "scenario",
+        "result",
+        "runs",
+        "database",
+        "application",
+        "delay",
+        "lost",
+        "two primaries",
+        "consistent",
+    ];
+    // The standby of a managed database is ours, so its state says nothing about the user's.
+    let is_managed =
+        scenarios.iter().any(|it| it.summary.application.as_ref().is_some_and(|it| it.is_managed));
+    let columns = headings.len() - if is_managed { 2 } else { 0 };
+    let mut table = Table::new(&headings[..columns]).right(&Vec::from_iter(2..columns));
     let time = |span: Option<Span>| {
         span.map_or("-".to_owned(), |it| format!("{}{}", if it.censored { "> " } else { "" }, ms(it.ms)))
     };
@@ -404,11 +417,14 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
             time(it.recovery),
             time(it.delay),
             lost.unwrap_or_else(|| "?".to_owned()),
+            split_brain_in_a_cell(s),
+            s.short_consistency().to_owned(),
         ];
         table.row(
             [Cell::from(s.name.as_str()), Cell::new(&outcome, mood)]
                 .into_iter()
-                .chain(figures.map(Cell::from)),
+                .chain(figures.map(Cell::from))
+                .take(columns),
         );
     }
     table
@@ -427,8 +443,9 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
         "lost",
         "lost during",
         "two primaries",
+        "consistent",
     ])
-    .right(&[2, 3, 4, 5, 6, 7]);
+    .right(&[2, 3, 4, 5, 6, 7, 8]);
     for scenario in scenarios {
         let s = &scenario.summary;
         // The table shows the figure that the objective applies to, as the report does.
@@ -442,12 +459,6 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
             }),
         };
         let all_lost = if s.rpo.runs_with_nothing_left > 0 { "> " } else { "" };
-        let brain = match s.split_brain.runs {
-            0 => "-".to_owned(),
-            _ if damage::is_harmless(&s.split_brain) => "harmless".to_owned(),
-            _ if s.split_brain.shared_address.is_some() => format!("{} (address)", ms(s.split_brain.ms_max)),
-            _ => ms(s.split_brain.ms_max),
-        };
         let (outcome, mood) = s.short_outcome();
         table.row([
             Cell::from(s.name.as_str()),
@@ -461,10 +472,19 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
                 .filter(|span| *span > 0.0)
                 .map_or_else(|| "-".to_owned(), |span| format!("{all_lost}{}", ms(span)))
                 .into(),
-            brain.into(),
+            split_brain_in_a_cell(s).into(),
+            s.short_consistency().into(),
         ]);
     }
     table
+}
+
+fn split_brain_in_a_cell(s: &ScenarioSummary) -> String {
+    match s.split_brain.runs {
+        0 => "-".to_owned(),
+        _ if s.split_brain.shared_address.is_some() => format!("{} (address)", ms(s.split_brain.ms_max)),
+        _ => ms(s.split_brain.ms_max),
+    }
 }
 
 fn known(samples: u64, text: String) -> String {

@@ -278,6 +278,9 @@ pub struct ScenarioSummary {
     pub failovers: FailoverSummary,
     /// Stale and dirty reads.
     pub reads: ReadSummary,
+    /// The number of each anomaly that occurred, such as `stale_reads`, in the workload and the probes of all runs.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub anomalies: BTreeMap<String, u64>,
     /// The number of unacknowledged operations in all runs, for each error that clients got.
     pub refusals: BTreeMap<Failure, u64>,
     /// The number of runs that did not recover after the last fault healed.

@@ -2,7 +2,7 @@
 //! objectives.
 
 use super::seconds;
-use crate::analysis::account::Account;
+use crate::analysis::account::{Account, SCENARIOS_MAX};
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
 use crate::result::{ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
@@ -11,9 +11,6 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{Aggregation, Expectation, parse};
 use firedrill_checkers::measure::Span;
 
-/// With more rows, the summary would not fit on two pages.
-const ROWS_MAX: usize = 20;
-
 /// Stands in the place of an objective that the user has not given.
 const NOT_GIVEN: &str = "none given";
 const NO_LIMIT: &str = "–";
@@ -21,13 +18,14 @@ const NO_LIMIT: &str = "–";
 /// Longer stories are cut at a sentence or a word. The details have them whole.
 pub(crate) const STORY_MAX: usize = 130;
 
-pub(crate) const HEADINGS: [&str; 6] =
-    ["Failure", "Recovery time", "Objective (RTO)", "Data loss", "Objective (RPO)", "Verdict"];
+pub(crate) const HEADINGS: [&str; 7] =
+    ["Failure", "Recovery time", "Objective (RTO)", "Data loss", "Objective (RPO)", "Verdict", CONSISTENCY];
+pub(crate) const CONSISTENCY: &str = "Split-brain and consistency";
 
 /// What the columns mean.
 pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time lasts from the failure until writes succeed \
     again and are kept. A write gap is the longest time between two writes that were kept. Data loss is the time during which \
-    writes were acknowledged and later lost.";
+    writes were acknowledged and later lost. Linearizable means that clients saw what a single server would show.";
 
 /// One scenario.
 pub(crate) struct Row<'a> {
@@ -42,6 +40,27 @@ pub(crate) struct Row<'a> {
     pub mood: Mood,
     /// The reasons for the verdict that the two figures do not show.
     pub reasons: String,
+}
+
+impl Row<'_> {
+    /// Describes split-brain, if there was any, and the consistency of the data.
+    pub fn consistency(&self) -> String {
+        let (s, split) = (self.summary, &self.summary.split_brain);
+        if has_only_our_standby(s) {
+            return NOT_MEASURED.to_owned();
+        }
+        let what = match damage::runs_with_two_primaries(split) {
+            _ if split.runs == 0 => return s.consistency(),
+            0 => "two machines with one address",
+            _ => "two primaries",
+        };
+        format!("{what} for {}; {}", seconds(split.ms_max), s.consistency())
+    }
+}
+
+/// The standby of a managed database is ours, so its copy says nothing about the user's.
+fn has_only_our_standby(s: &ScenarioSummary) -> bool {
+    s.application.as_ref().is_some_and(|it| it.is_managed) && limit(s, &LOSS_METRICS).is_none()
 }
 
 /// A figure beside its objective.
@@ -89,7 +108,7 @@ pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) 
     let mut all: Vec<Row<'a>> = account.rows().collect();
     let weight = |s: &ScenarioSummary| Verdict::BY_WEIGHT.iter().position(|verdict| *verdict == s.verdict);
     all.compact_sort_by_key(|row| (std::cmp::Reverse(weight(row.summary)), row.index));
-    let others = all.split_off(all.len().min(ROWS_MAX));
+    let others = all.split_off(if account.lists_each() { all.len() } else { SCENARIOS_MAX });
     let passed = others.iter().filter(|row| row.summary.verdict == Verdict::Ok).count();
     let note = (!others.is_empty()).then(|| {
         format!(
@@ -306,13 +325,7 @@ pub(crate) fn loss_in_words(s: &ScenarioSummary) -> String {
     let (span, writes) = (s.rpo.span_ms_max.unwrap_or(0.0), s.rpo.writes_max);
     match writes {
         None => NOT_MEASURED.to_owned(),
-        // The standby is ours, so its copy says nothing about the user's managed database.
-        Some(_)
-            if s.application.as_ref().is_some_and(|it| it.is_managed)
-                && limit(s, &LOSS_METRICS).is_none() =>
-        {
-            NOT_MEASURED.to_owned()
-        }
+        Some(_) if has_only_our_standby(s) => NOT_MEASURED.to_owned(),
         Some(0) if s.rpo.runs_with_loss == 0 => "none".to_owned(),
         Some(writes) if s.rpo.runs_with_nothing_left > 0 => {
             format!("all of a primary's data ({})", plural(writes, "write"))

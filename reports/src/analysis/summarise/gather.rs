@@ -91,6 +91,7 @@ impl Gatherer {
         s.linearizable = add_linearizable(take(&mut s.linearizable), m);
         s.failovers = add_failovers(take(&mut s.failovers), m);
         s.reads = add_reads(take(&mut s.reads), m);
+        crate::analysis::consistency::add(&mut s.anomalies, m);
         s.faults.injected += u64::from(m.faults);
         s.faults.effective += u64::from(m.faults_effective);
         for (failure, count) in &m.load.refusals {

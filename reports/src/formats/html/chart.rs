@@ -6,7 +6,7 @@
 use super::cover::with_code;
 use super::overview::{class, sign};
 use super::parts::{Cell, cell, styled_cell, table};
-use crate::analysis::cover::objectives::{Measured, Row};
+use crate::analysis::cover::objectives::{CONSISTENCY, Measured, Row};
 use crate::analysis::headline::Mood;
 use maud::{Markup, PreEscaped, html};
 
@@ -42,8 +42,13 @@ impl<'a> Column<'a> {
 /// `link` returns the address to which a row leads.
 pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Markup {
     let (recovery, loss) = (Column::of(rows, |row| &row.recovery), Column::of(rows, |row| &row.loss));
-    let headings =
-        ["Failure", &recovery.heading("Recovery time", "RTO"), &loss.heading("Data loss", "RPO"), "Verdict"];
+    let headings = [
+        "Failure",
+        &recovery.heading("Recovery time", "RTO"),
+        &loss.heading("Data loss", "RPO"),
+        CONSISTENCY,
+        "Verdict",
+    ];
     let cells = |row: &Row<'_>| {
         let story = html! { span.story.small.screen { (with_code(&row.failure)) } };
         let verdict = html! {
@@ -58,6 +63,7 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
             ),
             bar(&row.recovery, &recovery),
             bar(&row.loss, &loss),
+            cell(html! { small { (row.consistency()) } }),
             styled_cell(class(row.mood), verdict),
         ]
     };

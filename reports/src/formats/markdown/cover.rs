@@ -49,7 +49,7 @@ pub(super) fn programs(campaign: &Campaign) -> [String; 2] {
 fn results(account: &Account<'_>) -> String {
     let (rows, others) = rows(account);
     format!(
-        "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|\n{}\n{}{EXPLANATION}\n\n",
+        "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|---|\n{}\n{}{EXPLANATION}\n\n",
         HEADINGS.join(" | "),
         rows.iter().map(row).collect::<String>(),
         others.map_or(String::new(), |others| others + " "),
@@ -63,12 +63,13 @@ fn row(row: &Row<'_>) -> String {
     };
     let reasons = if row.reasons.is_empty() { String::new() } else { format!(": {}", text(&row.reasons)) };
     format!(
-        "| {} ({}) | {} | {} | {}{reasons} |\n",
+        "| {} ({}) | {} | {} | {}{reasons} | {} |\n",
         with_code(&row.failure.replace('|', "/")),
         text(&row.summary.name),
         measured(&row.recovery),
         measured(&row.loss),
         bold(&row.verdict, row.mood == Mood::Bad),
+        text(&row.consistency()),
     )
 }
 

@@ -1,0 +1,134 @@
+//! Counts the anomalies of the data that are neither a loss nor split-brain, and puts them into words. Every summary states them,
+//! whether or not an expectation forbids them.
+
+use crate::result::ScenarioSummary;
+use crate::text::{count, ms, plural};
+use firedrill_checkers::measure::{Linearizability, Measurement};
+use std::collections::BTreeMap;
+
+struct Anomaly {
+    /// Its key in [`ScenarioSummary::anomalies`].
+    key: &'static str,
+    /// Counts it in one run, for the workload and the probes together.
+    count: fn(&Measurement) -> u64,
+    /// The words for one, and for several.
+    words: [&'static str; 2],
+}
+
+const STALE_READS: &str = "stale_reads";
+
+const ANOMALIES: [Anomaly; 9] = [
+    Anomaly {
+        key: STALE_READS,
+        count: |m| m.reads.stale + m.reads.probe_stale,
+        words: ["stale read", "stale reads"],
+    },
+    Anomaly {
+        key: "dirty_reads",
+        count: |m| m.reads.dirty + m.reads.probe_dirty,
+        words: ["read of data that was later lost", "reads of data that was later lost"],
+    },
+    Anomaly {
+        key: "session_violations",
+        // One read can break several guarantees.
+        count: |m| m.sessions.map_or(0, |it| it.causal.max(it.read_your_writes).max(it.monotonic_reads)),
+        words: ["read that broke a session guarantee", "reads that broke a session guarantee"],
+    },
+    Anomaly {
+        key: "duplicates",
+        count: |m| m.rpo.duplicates + m.rpo.probe_duplicates,
+        words: ["duplicated write", "duplicated writes"],
+    },
+    Anomaly {
+        key: "phantom_writes",
+        count: |m| m.rpo.phantom_writes + m.rpo.probe_phantom_writes,
+        words: ["refused write that took effect", "refused writes that took effect"],
+    },
+    Anomaly {
+        key: "unexpected_values",
+        count: |m| m.rpo.unexpected.unwrap_or(0),
+        words: ["value that no client sent", "values that no client sent"],
+    },
+    Anomaly {
+        key: "runs_with_unequal_copies",
+        count: |m| u64::from(m.disagreement.is_some() || m.extra.get("digests").is_some_and(|it| *it > 1.0)),
+        words: ["run whose nodes disagree at the end", "runs whose nodes disagree at the end"],
+    },
+    Anomaly {
+        key: "restore_holes",
+        count: |m| m.restore.as_ref().and_then(|it| it.holes).unwrap_or(0),
+        words: ["hole in the restored data", "holes in the restored data"],
+    },
+    Anomaly {
+        key: "broken_backups",
+        count: |m| m.backup.as_ref().map_or(0, |it| it.broken_total),
+        words: ["broken rule of backups", "broken rules of backups"],
+    },
+];
+
+/// Adds the anomalies of a run to those of its scenario.
+pub(crate) fn add(all: &mut BTreeMap<String, u64>, run: &Measurement) {
+    for anomaly in &ANOMALIES {
+        if let found @ 1.. = (anomaly.count)(run) {
+            *all.entry(anomaly.key.to_owned()).or_default() += found;
+        }
+    }
+}
+
+/// Returns the checker's proof that a run is not linearizable.
+pub(crate) fn violation(run: &Measurement) -> Option<String> {
+    let Linearizability::Violated { key, why, .. } = &run.linearizable else { return None };
+    Some(format!("The history of the key {key} is not linearizable ({why})"))
+}
+
+impl ScenarioSummary {
+    pub(crate) fn is_inconsistent(&self) -> bool {
+        self.linearizable.violated > 0 || !self.anomalies.is_empty()
+    }
+
+    /// Whether the checker has found a linearization of every run.
+    pub(crate) fn is_linearizable(&self) -> bool {
+        self.runs > 0 && self.linearizable.holds == self.runs
+    }
+
+    /// Whether a read has missed a write that was not lost.
+    #[doc(hidden)]
+    pub fn has_stale_reads(&self) -> bool {
+        self.anomalies.contains_key(STALE_READS)
+    }
+
+    /// Returns words such as `not linearizable in 1 of 3 runs; 5 stale reads, up to 30.4 s old`.
+    pub(crate) fn consistency(&self) -> String {
+        let of_all = |some: u64| match some == self.runs {
+            true => String::new(),
+            false => format!(" in {} of {}", count(some), plural(self.runs, "run")),
+        };
+        let verdict = match self.linearizable.violated {
+            0 if self.is_linearizable() => "linearizable".to_owned(),
+            0 => format!(
+                "linearizability not checked{}",
+                of_all(self.runs.saturating_sub(self.linearizable.holds))
+            ),
+            runs => format!("not linearizable{}", of_all(runs)),
+        };
+        let found = ANOMALIES.iter().filter_map(|anomaly| {
+            let found = *self.anomalies.get(anomaly.key)?;
+            let age = self.reads.staleness_ms_max.filter(|_| anomaly.key == STALE_READS);
+            let age = age.map(|age| format!(", up to {} old", ms(age))).unwrap_or_default();
+            Some(format!("{} {}{age}", count(found), anomaly.words[usize::from(found > 1)]))
+        });
+        Vec::from_iter([verdict].into_iter().chain(found)).join("; ")
+    }
+
+    /// Returns the answer for a narrow column with the heading `consistent`.
+    pub(crate) fn short_consistency(&self) -> &'static str {
+        match () {
+            () if self.is_inconsistent() => "no",
+            () if self.is_linearizable() => "yes",
+            () => "?",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
