@@ -66,15 +66,15 @@ fn a_scenario_that_requires_a_loss_is_as_expected_and_not_green() {
 }
 
 #[test]
-fn two_primaries_without_a_write_to_the_second_are_harmless() {
-    let folder = Folder::new("harmless");
+fn a_result_says_whether_a_client_wrote_to_the_second_primary() {
+    let folder = Folder::new("unused");
     folder.scenario(
         "crash",
         &json!({"faults": [{"crash": {"target": "primary", "at": "9s", "restart_after": "8s"}}]}),
     );
-    folder.says("run crash.json", 0, &["harmless: no client wrote to the second primary"]);
+    folder.says("run crash.json", 0, &["no client wrote to the second primary"]);
     folder.scenario("cut", &json!({}));
-    assert!(!folder.run("run cut.json", 0).contains("harmless"));
+    assert!(!folder.run("run cut.json", 0).contains("no client wrote"));
 }
 
 #[test]

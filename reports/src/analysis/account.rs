@@ -218,7 +218,7 @@ impl<'a> Account<'a> {
     fn split_brain(&self) -> Option<String> {
         let ran = || self.summaries().filter(|s| s.runs > s.inert || s.split_brain.runs > 0);
         ran().next()?;
-        let order = |s: &ScenarioSummary| (!damage::is_harmless(&s.split_brain), s.split_brain.ms_max);
+        let order = |s: &ScenarioSummary| (!damage::is_unused(&s.split_brain), s.split_brain.ms_max);
         let split = ran().filter(|s| s.split_brain.runs > 0);
         let Some(s) =
             split.max_by(|a, b| order(a).0.cmp(&order(b).0).then(order(a).1.total_cmp(&order(b).1)))
@@ -235,13 +235,13 @@ impl<'a> Account<'a> {
             0 => "Two machines held one address",
             _ => "Two primaries accepted writes",
         };
-        let harmless = if damage::is_harmless(&s.split_brain) {
-            format!(", but {}", damage::HARMLESS)
+        let unused = if damage::is_unused(&s.split_brain) {
+            format!(", but {}", damage::UNUSED)
         } else {
             String::new()
         };
         Some(format!(
-            "{what} (split-brain) for {} in the scenario {}{harmless}.",
+            "{what} (split-brain) for {} in the scenario {}{unused}.",
             seconds(s.split_brain.ms_max),
             s.name
         ))

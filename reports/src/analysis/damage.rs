@@ -118,16 +118,16 @@ pub(crate) fn in_a_cell(rpo: &RpoSummary) -> String {
     most_lost(rpo).map_or_else(|| NOT_MEASURED.to_owned(), |most| most + &during.unwrap_or_default())
 }
 
-/// Why two writable primaries did no harm.
-pub(crate) const HARMLESS: &str = "no client wrote to the second primary";
+/// This is no reason to call two writable primaries harmless, because another client could have used the second one.
+pub(crate) const UNUSED: &str = "no client wrote to the second primary";
 
 /// Whether there were two writable primaries, and never a write to both.
-pub(crate) fn is_harmless(split: &SplitBrainSummary) -> bool {
+pub(crate) fn is_unused(split: &SplitBrainSummary) -> bool {
     split.grade_max == 2 && split.runs_written_without_acknowledgement == 0 && split.shared_address.is_none()
 }
 
 /// In how many runs there were two writable primaries, and never a write to both.
-pub(crate) fn harmless_runs(split: &SplitBrainSummary) -> u64 {
+pub(crate) fn unused_runs(split: &SplitBrainSummary) -> u64 {
     let by_address = split.shared_address.as_ref().map_or(0, |shared| shared.runs_without_other_harm);
     split.runs_by_grade[2].saturating_sub(split.runs_written_without_acknowledgement + by_address)
 }
@@ -154,14 +154,14 @@ pub(crate) fn longest_shared_address(s: &ScenarioSummary) -> Option<String> {
     })
 }
 
-/// `in 5 runs, for up to 26.1 s`, with the runs in which that was harmless.
+/// `in 5 runs, for up to 26.1 s`, with the runs in which no client used the second one.
 pub(crate) fn two_primaries(split: &SplitBrainSummary) -> String {
-    let harmless = match harmless_runs(split) {
-        _ if is_harmless(split) => format!("; harmless: {HARMLESS}"),
+    let unused = match unused_runs(split) {
+        _ if is_unused(split) => format!("; {UNUSED}"),
         0 => String::new(),
-        runs => format!("; harmless in {} of them: {HARMLESS}", count(runs)),
+        runs => format!("; in {} of them, {UNUSED}", count(runs)),
     };
-    format!("in {}, for up to {}{harmless}", plural(runs_with_two_primaries(split), "run"), ms(split.ms_max))
+    format!("in {}, for up to {}{unused}", plural(runs_with_two_primaries(split), "run"), ms(split.ms_max))
 }
 
 #[cfg(test)]

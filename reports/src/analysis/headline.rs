@@ -471,14 +471,14 @@ fn split_brain_line(scenarios: &[&ScenarioSummary], runs: u64) -> String {
     let with_two = scenarios.iter().filter(|s| damage::runs_with_two_primaries(&s.split_brain) > 0);
     let longest = with_two.map(|s| s.split_brain.ms_max).fold(0.0, f64::max);
     let divergent = scenarios.iter().map(|s| s.split_brain.divergent_writes_max).max().unwrap_or(0);
-    let harmless: u64 = scenarios.iter().map(|s| damage::harmless_runs(&s.split_brain)).sum();
+    let unused: u64 = scenarios.iter().map(|s| damage::unused_runs(&s.split_brain)).sum();
     let harm = match divergent {
-        _ if harmless == split => format!("harmless: {}", damage::HARMLESS),
+        _ if unused == split => format!("but {}", damage::UNUSED),
         0 => "without a divergent write of the workload".to_owned(),
         writes => format!("with up to {}", plural(writes, "divergent write")),
     };
-    let some = match (1..split).contains(&harmless) {
-        true => format!(" That was harmless in {} of them: {}.", count(harmless), damage::HARMLESS),
+    let some = match (1..split).contains(&unused) {
+        true => format!(" In {} of them, {}.", count(unused), damage::UNUSED),
         false => String::new(),
     };
     format!("Two writable primaries in {}, for up to {}, {harm}.{some}", plural(split, "run"), ms(longest))

@@ -160,8 +160,8 @@ fn split_brain(s: &ScenarioSummary) -> String {
     match s.split_brain.runs {
         0 => "split-brain 0".to_owned(),
         runs => {
-            let harmless = if damage::is_harmless(&s.split_brain) { ", harmless" } else { "" };
-            format!("split-brain {}, up to {}{harmless}", plural(runs, "run"), ms(s.split_brain.ms_max))
+            let unused = if damage::is_unused(&s.split_brain) { ", one unused" } else { "" };
+            format!("split-brain {}, up to {}{unused}", plural(runs, "run"), ms(s.split_brain.ms_max))
         }
     }
 }

@@ -53,7 +53,7 @@ fn grade(m: &Measurement) -> Stage {
     let words = match (m.split_brain.grade, lost) {
         (2, Some(lost)) if shared.is_some() => format!("{two}; {lost}"),
         (3.., Some(lost)) => format!("{two}; {lost}"),
-        (2, None) if m.split_brain.is_harmless() => format!("{two}, harmless: {}", damage::HARMLESS),
+        (2, None) if m.split_brain.is_harmless() => format!("{two}, but {}", damage::UNUSED),
         (2.., None) => format!("{two}, without loss"),
         (_, Some(lost)) => format!("data lost: {lost}"),
         (_, None) => "outage without loss".to_owned(),

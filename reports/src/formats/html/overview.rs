@@ -164,7 +164,7 @@ fn split_brain(s: &ScenarioSummary) -> String {
     match s.split_brain.runs {
         0 if s.split_brain.grade_max == 0 => "none".to_owned(),
         0 => "roles only".to_owned(),
-        runs if damage::is_harmless(&s.split_brain) => format!("{}, harmless", plural(runs, "run")),
+        runs if damage::is_unused(&s.split_brain) => format!("{}, one unused", plural(runs, "run")),
         runs if s.split_brain.shared_address.is_some() => {
             format!("{}, {} (address)", plural(runs, "run"), ms(s.split_brain.ms_max))
         }

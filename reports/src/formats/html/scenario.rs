@@ -287,7 +287,7 @@ fn split_brain(s: &ScenarioSummary) -> Markup {
         "two nodes had the role of primary",
         match split.runs_written_without_acknowledgement {
             _ if shared.is_some() => "two machines held the same address, or two nodes accepted writes",
-            0 => "harmless: two nodes would have acknowledged a write, but no client wrote to the second one",
+            0 => "two nodes would have acknowledged a write, but no client wrote to the second one",
             _ => "two nodes accepted writes, but at most one of them acknowledged any",
         },
         "both acknowledged writes",
@@ -308,7 +308,7 @@ fn split_brain(s: &ScenarioSummary) -> Markup {
             p {
                 "Longest time with " (state) " in a run: " strong { (ms(split.ms_max)) } "; "
                 "most divergent writes: " strong { (count(split.divergent_writes_max)) } "."
-                @if damage::is_harmless(split) { " Harmless: " (damage::HARMLESS) "." }
+                @if damage::is_unused(split) { " In these runs, " (damage::UNUSED) "." }
             }
             "\n"
             (table(&["#grade", "meaning", "#runs that reached it and no higher"], rows))

@@ -98,9 +98,9 @@ fn row(s: &ScenarioSummary) -> String {
     let split = match s.split_brain.runs {
         0 => format!("grade {}", s.split_brain.grade_max),
         n => {
-            let harmless = if damage::is_harmless(&s.split_brain) { ", harmless" } else { "" };
+            let unused = if damage::is_unused(&s.split_brain) { ", one unused" } else { "" };
             let (grade, longest) = (s.split_brain.grade_max, ms(s.split_brain.ms_max));
-            format!("grade {grade}, {}, {longest}{harmless}", plural(n, "run"))
+            format!("grade {grade}, {}, {longest}{unused}", plural(n, "run"))
         }
     };
     format!(

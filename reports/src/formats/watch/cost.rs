@@ -22,7 +22,7 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
     let length = shared.map_or(m.split_brain.ms, |shared| shared.ms_of_primaries);
     let two = (length > 0.0).then(|| match m.split_brain.is_harmless() {
         true => {
-            format!("There were two primaries for {}, which was harmless: {}.", ms(length), damage::HARMLESS)
+            format!("There were two primaries for {}, but {}.", ms(length), damage::UNUSED)
         }
         false => format!("Two primaries accepted writes for {}.", ms(length)),
     });

@@ -404,13 +404,13 @@ impl TimelineBuilder<'_> {
     }
 
     fn conflicts(&mut self, measured: Option<&Measurement>) {
-        let is_harmless = measured.is_some_and(|m| m.split_brain.is_harmless());
+        let is_unused = measured.is_some_and(|m| m.split_brain.is_harmless());
         for conflict in lanes(self.records).conflicts {
             let from = after_all(conflict.from);
             let length = ms((conflict.until.0 - conflict.from.0) as f64 / 1_000.0);
-            let text = match is_harmless {
+            let text = match is_unused {
                 true => {
-                    format!("two primaries for {length}, harmless: {}", crate::analysis::damage::HARMLESS)
+                    format!("two primaries for {length}, but {}", crate::analysis::damage::UNUSED)
                 }
                 false => format!("TWO PRIMARIES accept writes for {length}"),
             };
