@@ -115,6 +115,9 @@ impl Backend {
             _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Damage(_))) => {
                 Err("the fault `damage` needs real programs on simulated disks: add --real".to_owned())
             }
+            _ if scenario.faults.iter().any(|fault| matches!(fault, Fault::Hang(_))) => {
+                Err("the fault `hang` needs real programs: add --real, or use `pause`".to_owned())
+            }
             _ if scenario.probe.digest.is_some()
                 || scenario.faults.iter().any(|fault| matches!(fault, Fault::Command(it) if it.is_for_real_redis())) =>
             {

@@ -25,6 +25,7 @@ mod damage;
 mod disk;
 mod dns;
 mod failover;
+mod hang;
 mod idle;
 mod pause;
 mod rename;
@@ -118,6 +119,7 @@ kinds! {
     runbook { Runbook = "runbook" Restore = "restore" }
     upgrade { Upgrade = "upgrade" }
     damage { Damage = "damage" }
+    hang { Hang = "hang" }
 }
 
 /// The fields that a file may give each kind. A released struct cannot gain fields, so `disk` is read as another one.
@@ -158,6 +160,9 @@ pub struct Plan {
     pub isolated: Vec<NodeIndex>,
     /// An operator's commands, given through a client of the system.
     pub commands: Vec<(NodeIndex, String)>,
+    /// The commands that end the fault.
+    #[doc(hidden)]
+    pub healing_commands: Vec<(NodeIndex, String)>,
     /// The steps that follow one another after the actions. The fault ends with the last one.
     pub steps: Vec<Step>,
 }

@@ -91,6 +91,7 @@ fn needs_a_model(fault: &Fault, persistence: Persistence) -> Option<Refusal> {
         Fault::Runbook(_) | Fault::Restore(_) => {
             refuse(whole(), "they run no shell commands", "Use `command`")
         }
+        Fault::Hang(_) => refuse(whole(), "their processes belong to the host", "Use `pause`"),
         Fault::Damage(_) => refuse(whole(), "their files belong to the host", "Use `crash`"),
         Fault::Upgrade(_) => refuse(whole(), "they have one release", "Use `terminate`"),
         Fault::Failover(_) => refuse(whole(), "they have no standby", "Use `crash`"),

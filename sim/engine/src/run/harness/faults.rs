@@ -35,6 +35,7 @@ pub(super) struct InjectedFault {
     why: Option<String>,
     isolated: Vec<NodeIndex>,
     cut_clients: Vec<NodeIndex>,
+    healing_commands: Vec<(NodeIndex, String)>,
     /// The targets, each with the number of times that it had started before the fault.
     pub(super) targets: Vec<(NodeIndex, u32)>,
     pub(super) began: SimTime,
@@ -162,6 +163,7 @@ impl Harness<'_> {
             why: finds_nobody.then(|| Sentence::NoSuchNode.with(&[])),
             isolated: plan.isolated.clone(),
             cut_clients: plan.cut_clients.clone(),
+            healing_commands: plan.healing_commands.clone(),
             targets: plan.targets.iter().map(|node| (*node, self.view.starts(*node))).collect(),
             began: now,
             grace: plan.grace,
@@ -302,6 +304,11 @@ impl Harness<'_> {
         let (id, record, began) = (struck.id, struck.record, struck.began);
         let (isolated, cut_clients) = (struck.isolated.clone(), struck.cut_clients.clone());
         world.undo(id);
+        let commands = std::mem::take(&mut self.struck[at].healing_commands);
+        // The commands that began the fault have the lower numbers.
+        for (nth, (node, words)) in (commands.len()..).zip(commands) {
+            self.command(at, nth, node, words, world);
+        }
         self.clients.recorder.healed(now, record);
         for node in isolated {
             self.clients.recorder.life(now, node, Life::Rejoined);
@@ -356,6 +363,8 @@ impl Harness<'_> {
         let is_command =
             |test: &dyn Fn(&Command) -> bool| matches!(fault, Fault::Command(command) if test(command));
         match outcome {
+            // A program that has started during the fault would accept the signal to continue too.
+            _ if matches!(fault, Fault::Hang(_)) && struck.healed.is_some() => self.refusal = None,
             _ if has_triggered => struck.seen += 1,
             node::Outcome::Unknown(why) if is_command(&|command| command.explains(*why)) => struck.seen += 1,
             node::Outcome::Fail(why) | node::Outcome::Unknown(why) => {

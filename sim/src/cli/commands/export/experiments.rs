@@ -32,6 +32,7 @@ pub(super) fn check(scenario: &Scenario, commands: &commands::Args) -> Result<()
         | Fault::Idle(_)
         | Fault::Failover(_)
         | Fault::Damage(_)
+        | Fault::Hang(_)
         | Fault::Runbook(_)
         | Fault::Restore(_)
         | Fault::Upgrade(_) => lacks(&format!("`{}`", fault.kind())),
@@ -205,6 +206,7 @@ impl<'a> Export<'a> {
             | Fault::Idle(_)
             | Fault::Failover(_)
             | Fault::Damage(_)
+            | Fault::Hang(_)
             | Fault::Runbook(_)
             | Fault::Restore(_)
             | Fault::Upgrade(_) => Vec::new(),
