@@ -13,7 +13,8 @@ fault! {
     pub struct Cut for {
         /// The nodes to isolate.
         pub target: String,
-        /// The nodes from which the target is cut off. The default is all other nodes.
+        /// The nodes from which the target is cut off. The default is all other nodes. A repeated cut between `primary` and
+        /// `replica` keeps its first two nodes, so that one link flaps.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub from: Option<String>,
         /// The direction of the traffic to drop.
@@ -59,6 +60,14 @@ pub enum Shape {
 }
 
 impl Cut {
+    /// Whether it lets one link flap. Its repetitions then strike the same two nodes, also if their roles change.
+    #[doc(hidden)]
+    pub fn flaps(&self) -> bool {
+        let ends = [&*self.target, self.from.as_deref().unwrap_or_default()]
+            .map(|end| end.trim_start_matches("pod:"));
+        self.times > 1 && matches!(ends, ["primary", "replica"] | ["replica", "primary"])
+    }
+
     /// Why it begins only once although it has `times` or `every`, and what to write instead.
     pub fn half_repeated(&self) -> Option<&'static str> {
         match (self.times, self.every) {

@@ -139,6 +139,9 @@ impl Harness<'_> {
         self.see_backups(world, false);
         let fault: &Fault = &self.scenario.faults[at];
         let mut plan = fault.plan(&self.view, &mut self.random);
+        if matches!(fault, Fault::Cut(cut) if cut.flaps()) {
+            plan = Plan { heal_after: plan.heal_after, ..self.links.entry(at).or_insert(plan).clone() };
+        }
         self.apply_restart_policies(fault, &mut plan);
         let record = self.clients.recorder.fault(
             now,
@@ -410,7 +413,9 @@ impl Harness<'_> {
         }
         for struck in &mut self.struck {
             let again = noticed.get(&struck.fault).copied().unwrap_or(0);
-            let effects = if is_early(struck) { again } else { effects_of(struck) };
+            // TCP waits ever longer before it sends again, so a link that flaps may carry nothing during one of its cuts.
+            let flaps = matches!(&self.scenario.faults[struck.fault], Fault::Cut(cut) if cut.flaps());
+            let effects = if is_early(struck) || flaps { again } else { effects_of(struck) };
             let early = is_early(struck) && effects == 0;
             self.clients.recorder.set_effects(struck.record, effects);
             let too_early = || {

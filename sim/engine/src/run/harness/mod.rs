@@ -251,6 +251,8 @@ struct Harness<'a> {
     heals_late: Vec<usize>,
     /// How many times each fault of the scenario has been injected.
     strikes: Vec<u32>,
+    /// The first plan of each fault that lets a link flap.
+    links: std::collections::BTreeMap<usize, crate::faults::Plan>,
     /// The injected fault of each pending operator command, by request id.
     commands: BTreeMap<u64, usize>,
     /// The server's reply to the most recently refused command.
@@ -303,6 +305,7 @@ impl<'a> Harness<'a> {
             done_early: Vec::new(),
             held: Vec::new(),
             heals_late: Vec::new(),
+            links: Default::default(),
             strikes: vec![0; scenario.faults.len()],
             commands: BTreeMap::new(),
             refusal: None,
