@@ -35,10 +35,12 @@ whole:
   - {http: /cluster, counts: '"role": "(?:sync|quorum)_standby"', flaw: sees too few synchronous replicas}
 signs:
   - {kind: store-unreachable, log: [self because DCS is not accessible], means: "could not reach the store, and gave up the primary's role", explains: [outage]}
+known_bugs:
+  - {name: patroni/stale-primary-leads-again, clue: old-primary-leads, releases: [3.0.2]}
 advice:
   - change: "Set `synchronous_mode: true`, so that only a replica with all acknowledged writes is promoted."
     cost: Each commit then waits for a replica.
-    helps: [stale-primary, not-replicated]
+    helps: [stale-primary, not-replicated, old-primary-leads, old-primary-returned]
     edits: [{option: synchronous_mode, to: "true", default: "false", beside: &of_cluster [ttl, loop_wait, retry_timeout]}]
   - change: Set `synchronous_commit` to `on`, so that a commit waits for the disk and for the synchronous replica.
     cost: Each commit then takes longer.

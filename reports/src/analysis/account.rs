@@ -59,6 +59,11 @@ impl ScenarioSummary {
         }
     }
 
+    /// Returns a text that is equal for the drills of real programs that have the same cause.
+    pub(crate) fn identity_of_cause(&self) -> Option<String> {
+        Some(format!("{} {}", self.programs.as_ref()?.software, self.cause.as_ref()?.identity()?))
+    }
+
     /// Returns the trouble that its cause does not state already.
     pub(crate) fn further_trouble(&self) -> impl Iterator<Item = &Clue> {
         self.trouble.iter().filter(|clue| self.cause.as_ref().is_none_or(|cause| !cause.states(clue)))
@@ -381,15 +386,15 @@ impl<'a> Account<'a> {
         failed.sort_by_key(|(_, s)| {
             std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|it| *it == s.verdict))
         });
-        grouped(failed.into_iter().map(|(index, s)| (index, s, s.why())))
+        grouped(failed.into_iter().map(|(index, s)| (index, s, s.why(), s.identity_of_cause())))
     }
 
     /// Returns the trouble that no cause states, also that of the scenarios which passed.
     pub fn trouble(&self) -> Vec<Explanation<'a>> {
         let own = self.indexed().filter(|(_, s)| !s.is_control());
-        grouped(
-            own.flat_map(|(index, s)| s.further_trouble().map(move |clue| (index, s, vec![clue.sentence()]))),
-        )
+        grouped(own.flat_map(|(index, s)| {
+            s.further_trouble().map(move |clue| (index, s, vec![clue.sentence()], None))
+        }))
     }
 
     fn indexed(&self) -> impl Iterator<Item = (usize, &'a ScenarioSummary)> {
@@ -397,18 +402,22 @@ impl<'a> Account<'a> {
     }
 }
 
-/// Joins the explanations that differ only in their numbers, which are times and the numbers of members.
-fn grouped<'a>(all: impl Iterator<Item = (usize, &'a ScenarioSummary, Vec<String>)>) -> Vec<Explanation<'a>> {
-    let shape = |sentences: &[String]| sentences.concat().replace(|c: char| c.is_ascii_digit(), "");
-    let mut groups: Vec<Explanation> = Vec::new();
-    for (index, summary, sentences) in all.filter(|(.., sentences)| !sentences.is_empty()) {
-        match groups.iter_mut().find(|group| shape(&group.sentences) == shape(&sentences)) {
-            Some(group) if group.index != index => group.others.push(&summary.name),
+/// Joins the explanations with one identity. Those without any are joined if they differ only in their numbers, which are times and the
+/// numbers of members.
+fn grouped<'a>(
+    all: impl Iterator<Item = (usize, &'a ScenarioSummary, Vec<String>, Option<String>)>,
+) -> Vec<Explanation<'a>> {
+    let mut groups: Vec<(String, Explanation)> = Vec::new();
+    for (index, summary, sentences, identity) in all.filter(|(_, _, sentences, _)| !sentences.is_empty()) {
+        let identity =
+            identity.unwrap_or_else(|| sentences.concat().replace(|c: char| c.is_ascii_digit(), ""));
+        match groups.iter_mut().find(|(other, _)| *other == identity) {
+            Some((_, group)) if group.index != index => group.others.push(&summary.name),
             Some(_) => {}
-            None => groups.push(Explanation { index, summary, others: Vec::new(), sentences }),
+            None => groups.push((identity, Explanation { index, summary, others: Vec::new(), sentences })),
         }
     }
-    groups
+    groups.into_iter().map(|(_, group)| group).collect()
 }
 
 impl Explanation<'_> {

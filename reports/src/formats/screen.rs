@@ -148,8 +148,15 @@ impl Screen {
 
     /// The scenarios that did not pass, the worst first.
     fn failures(&self, begun: &[&ScenarioResult], out: &mut dyn io::Write) -> io::Result<()> {
-        let bad = worst_first(begun.iter().copied());
-        for s in bad.iter().take(FAILURES) {
+        let mut bad: Vec<(&ScenarioSummary, Vec<&str>)> = Vec::new();
+        for s in worst_first(begun.iter().copied()) {
+            let cause = s.identity_of_cause();
+            match bad.iter_mut().find(|(first, _)| cause.is_some() && first.identity_of_cause() == cause) {
+                Some((_, others)) => others.push(&s.name),
+                None => bad.push((s, Vec::new())),
+            }
+        }
+        for (s, others) in bad.iter().take(FAILURES) {
             let result = self.style.of(paint(s.verdict), s.phrase());
             writeln!(out, "{result}  {}", self.style.bold(&printable(&s.name)))?;
             let mut table = Table::default();
@@ -165,6 +172,9 @@ impl Screen {
                 Some(cause) => table.note(format!("cause: {}", cause.sentences().join(" "))),
                 None => why.for_each(|why| table.note(why)),
             }
+            if !others.is_empty() {
+                table.note(format!("with the same cause: {}", others.join(", ")));
+            }
             write!(out, "{}", table.text(self.width, self.style))?;
             if let Some(first) = s.failures.first() {
                 // Not wrapped: it could not be pasted.
@@ -172,7 +182,10 @@ impl Screen {
             }
         }
         if bad.len() > FAILURES {
-            let more = plural((bad.len() - FAILURES) as u64, "more scenario");
+            let more = plural(
+                bad[FAILURES..].iter().map(|(_, others)| 1 + others.len() as u64).sum(),
+                "more scenario",
+            );
             writeln!(out, "{more} did not pass; --full shows all")?;
         }
         if bad.is_empty() { Ok(()) } else { writeln!(out) }

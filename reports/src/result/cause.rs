@@ -16,19 +16,38 @@ pub enum Symptom {
     Redundancy,
     /// The checks of the user's application failed.
     Application,
+    /// Two primaries were writable at once.
+    SplitBrain,
+    /// Reads were stale, or the history has no linearization.
+    Inconsistency,
+    /// The primary was replaced although that was not allowed.
+    Failover,
 }
 
 impl Symptom {
+    /// Returns its name in a sentence, after "the".
+    #[doc(hidden)]
+    pub fn noun(self) -> &'static str {
+        match self {
+            Symptom::Loss => "loss",
+            Symptom::Outage => "outage",
+            Symptom::Redundancy => "lack of redundancy",
+            Symptom::Application => "failure of the application",
+            Symptom::SplitBrain => "split-brain",
+            Symptom::Inconsistency => "inconsistency",
+            Symptom::Failover => "failover",
+        }
+    }
+
     /// Returns the symptom of a run that breaks this expectation, if it is one of these.
     pub fn of(expectation: &str) -> Option<Symptom> {
-        const METRICS: [(Symptom, &[&str]); 4] = [
+        const METRICS: [(Symptom, &[&str]); 7] = [
             (
                 Symptom::Loss,
                 &[
                     "rpo",
                     "clients.lost_later",
-                    "split_brain",
-                    "linearizable",
+                    "split_brain.divergent_writes",
                     "restore.loss",
                     "restore.holes",
                     "runbook.",
@@ -49,6 +68,12 @@ impl Symptom {
             ),
             (Symptom::Redundancy, &["whole", "converged", "sentinels.", "crashes"]),
             (Symptom::Application, &["application."]),
+            (Symptom::SplitBrain, &["split_brain"]),
+            (Symptom::Inconsistency, &["linearizable", "reads.", "stale_reads", "dirty_reads", "sessions."]),
+            (
+                Symptom::Failover,
+                &["failover", "false_failovers", "needless_failovers", "unwanted_failovers", "flaps"],
+            ),
         ];
         let is_about =
             |metrics: &[&str]| metrics.iter().any(|name| expectation.trim_start().starts_with(name));
@@ -102,9 +127,12 @@ pub struct Cause {
     pub seed: Seed,
     /// The clues for its symptoms, with the most telling ones first. There are none if the cause is unknown.
     pub clues: Vec<Clue>,
+    /// The symptoms that need an explanation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub symptoms: Vec<Symptom>,
 }
 
-/// A cause is stated with this many clues.
+/// A cause is stated with this many clues, and with more if a symptom would otherwise have none.
 const STATED: usize = 2;
 
 impl Cause {
@@ -121,16 +149,51 @@ impl Cause {
                 chosen.push(clue);
             }
         }
-        Cause { seed, clues: chosen.into_iter().cloned().collect() }
+        let symptoms = Vec::from_iter(std::collections::BTreeSet::from_iter(symptoms.iter().copied()));
+        Cause { seed, clues: chosen.into_iter().cloned().collect(), symptoms }
     }
 
-    /// Returns one or two sentences with their evidence.
+    /// Adds a symptom that only another run may have, with the clues of that run.
+    #[doc(hidden)]
+    pub fn add(&mut self, symptom: Symptom, seed: Seed, clues: &[Clue]) {
+        if self.symptoms.contains(&symptom) {
+            return;
+        }
+        self.symptoms.push(symptom);
+        self.clues.iter_mut().for_each(|clue| clue.explains.retain(|other| *other != symptom));
+        let best = clues.iter().find(|clue| clue.explains.contains(&symptom));
+        self.clues
+            .extend(best.map(|clue| Clue { text: format!("Seed {seed}: {}", clue.text), ..clue.clone() }));
+    }
+
+    fn best_for(&self, symptom: Symptom) -> Option<&Clue> {
+        self.clues.iter().find(|clue| clue.explains.contains(&symptom))
+    }
+
+    /// Returns what equal causes have in common: the kinds of their best clues, and the quoted lines without their numbers. A cause that is
+    /// partly unknown equals no other.
+    pub(crate) fn identity(&self) -> Option<String> {
+        let part = |symptom: &Symptom| {
+            self.best_for(*symptom)
+                .map(|it| format!("{} {};", it.kind, it.line.replace(|c: char| c.is_ascii_digit(), "")))
+        };
+        let parts: std::collections::BTreeSet<String> =
+            self.symptoms.iter().map(part).collect::<Option<_>>()?;
+        (!parts.is_empty()).then(|| parts.into_iter().collect())
+    }
+
+    /// Returns a few sentences with their evidence, among them one for each symptom.
     pub fn sentences(&self) -> Vec<String> {
         match self.clues.as_slice() {
             [] => vec![
                 "The cause is unknown: the run shows none of the signs that Firedrill looks for.".to_owned(),
             ],
-            _ => self.stated().map(Clue::sentence).collect(),
+            _ => {
+                let unknown = self.symptoms.iter().filter(|symptom| self.best_for(**symptom).is_none());
+                let unknown =
+                    unknown.map(|symptom| format!("The cause of the {} is unknown.", symptom.noun()));
+                self.stated().map(Clue::sentence).chain(unknown).collect()
+            }
         }
     }
 
@@ -142,6 +205,8 @@ impl Cause {
     fn stated(&self) -> impl Iterator<Item = &Clue> {
         let is_new =
             |(at, clue): &(usize, &Clue)| *at == 0 || clue.line.is_empty() || clue.line != self.clues[0].line;
-        self.clues.iter().enumerate().filter(is_new).map(|(_, clue)| clue).take(STATED)
+        let is_best = |clue: &Clue| self.symptoms.iter().any(|symptom| self.best_for(*symptom) == Some(clue));
+        let distinct = self.clues.iter().enumerate().filter(is_new).map(|(_, clue)| clue);
+        distinct.enumerate().filter(move |(at, clue)| *at < STATED || is_best(clue)).map(|(_, clue)| clue)
     }
 }

@@ -111,6 +111,18 @@ pub struct Product {
     pub(crate) dialect: Option<Dialect>,
     #[doc(hidden)]
     pub jobs: Vec<Job>,
+    #[doc(hidden)]
+    pub known_bugs: Vec<KnownBug>,
+}
+
+/// A bug of some releases, which shows in a clue of this kind.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct KnownBug {
+    pub name: String,
+    pub clue: String,
+    pub releases: Vec<String>,
 }
 
 /// A process whose unfinished work only an operator can repair.

@@ -100,6 +100,7 @@ impl Reader {
                 .collect::<Result<_, _>>()?,
             signs: fields.items("signs")?.into_iter().map(sign).collect::<Result<_, _>>()?,
             advice: fields.items("advice")?.into_iter().map(advice).collect::<Result<_, _>>()?,
+            known_bugs: fields.items("known_bugs")?.into_iter().map(known_bug).collect::<Result<_, _>>()?,
             advice_from: fields.get("advice_from").map(part),
             standby: fields.get("standby").map(standby).transpose()?,
             library: library(fields.get("library"))?,
@@ -383,6 +384,17 @@ fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {
             Err(fields.error("find", "`above` and `below` need an `option`"))
         }
         None => Ok(edit),
+    }
+}
+
+fn known_bug(mapping: Cursor<'_>) -> Result<crate::product::KnownBug, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let (name, clue, releases) =
+        (fields.required("name")?, fields.required("clue")?, fields.texts("releases")?);
+    fields.finish()?;
+    match releases.is_empty() {
+        true => Err(fields.error("releases", "`releases` needs the releases that have the bug")),
+        false => Ok(crate::product::KnownBug { name, clue, releases }),
     }
 }
 

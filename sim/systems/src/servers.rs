@@ -106,6 +106,14 @@ pub fn knowledge(system: &SystemConfig) -> Knowledge {
             .collect();
         known.signs.push(sign);
     }
+    for product in catalog.products() {
+        for own in &product.known_bugs {
+            let mut bug = firedrill_reports::clues::KnownBug::default();
+            (bug.name, bug.clue) = (own.name.clone(), own.clue.clone());
+            bug.software = own.releases.iter().map(|release| format!("{} {release}", product.name)).collect();
+            known.bugs.push(bug);
+        }
+    }
     known
 }
 

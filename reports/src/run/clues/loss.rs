@@ -2,7 +2,7 @@
 
 use super::{Scene, time};
 use crate::result::cause::{Clue, Symptom::Loss};
-use crate::run::lanes::{Absence, Lane};
+use crate::run::lanes::{Absence, Interval, Lane};
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{Life, NodeClass, Role, SimTime};
 use std::collections::BTreeSet;
@@ -28,6 +28,9 @@ pub(super) fn clue(scene: &Scene) -> Option<Clue> {
     let times = Vec::from_iter(BTreeSet::from_iter(all.filter(|(_, own)| *own == shard).map(|(at, _)| at)));
     let series = times.chunk_by(|a, b| b.0 - a.0 < APART_US).max_by_key(|series| series.len())?;
     let lost = Lost { shard, first: series[0], last: series[series.len() - 1] };
+    if let Some(clue) = lost.to_old_primary(scene) {
+        return Some(clue);
+    }
     let by_failover =
         [rpo.causes, rpo.probe_causes].map(|it| (it.stale_primary + it.unreplicated, it.storage + it.other));
     match by_failover[0].0 + by_failover[1].0 > by_failover[0].1 + by_failover[1].1 {
@@ -42,6 +45,28 @@ impl Lost {
             (first, last) if first == last => format!("at {first}"),
             (first, last) => format!("from {first} to {last}"),
         }
+    }
+
+    /// Finds a replaced primary that has outlasted its successor, without having followed it in between.
+    fn to_old_primary(&self, scene: &Scene) -> Option<Clue> {
+        let new = scene.primary(self.shard, self.last).filter(|_| !scene.has_equals(self.shard))?;
+        let term = new.roles.iter().rfind(|role| role.what == Role::Primary && role.from <= self.last)?;
+        let old = scene.primary(self.shard, scene.records.end).filter(|old| old.node != new.node)?;
+        let during = |role: &&Interval<Role>| role.from < self.last && term.from < role.until;
+        let has_led = old.roles.iter().any(|role| role.what == Role::Primary && role.from < term.from);
+        if !has_led || old.roles.iter().filter(during).any(|role| role.what == Role::Replica) {
+            return None;
+        }
+        let has_restarted = old.absences.iter().any(|it| it.what == Absence::Down && it.until > term.from);
+        let text = format!(
+            "{} acknowledged writes {}, which were lost when the old primary {} {} without them",
+            new.name,
+            self.period(),
+            old.name,
+            if has_restarted { "returned and led again" } else { "led again" }
+        );
+        let kind = if has_restarted { "old-primary-returned" } else { "old-primary-leads" };
+        Some(super::clue(kind, &old.name, self.first, text, &[Loss]))
     }
 
     fn in_failover(&self, scene: &Scene) -> Option<Clue> {

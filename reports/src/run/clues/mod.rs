@@ -1,6 +1,6 @@
 //! Finds the clues that explain a run's lost writes, its longest outage and its state at the end.
 //!
-//! Every clue states only what the records show. `loss` and `outage` read the roles and the history, `members` reads the exits and the
+//! Every clue states only what the records show. `loss`, `outage` and `roles` read the roles and the history, `members` reads the exits and the
 //! state at the end, `logs` reads the lines of real programs, and `application` and `restore` the results of those drills.
 
 mod application;
@@ -9,13 +9,14 @@ mod loss;
 mod members;
 mod outage;
 mod restore;
+mod roles;
 
 use super::lanes::{Lane, Lanes, lanes};
 use crate::result::cause::{Clue, Symptom};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::record::{NodeClass, NodeIndex, Records, Role, Sentence, SimTime};
 
-/// A run keeps this many clues, because each is stored in its line of results.
+/// A run keeps only this many clues, and the first one for each symptom, because each is stored in its line of results.
 const CLUES_MAX: usize = 8;
 
 /// The facts about a deployment that its records do not show.
@@ -28,6 +29,21 @@ pub struct Knowledge {
     pub strikes_single_machines: bool,
     /// The log lines whose meaning is known, with the most telling ones first.
     pub signs: Vec<Sign>,
+    /// The known bugs that show in a clue.
+    #[doc(hidden)]
+    pub bugs: Vec<KnownBug>,
+}
+
+#[derive(Clone, Debug, Default)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct KnownBug {
+    /// The name of its scenario.
+    pub name: String,
+    /// The kind of the clue in which it shows.
+    pub clue: String,
+    /// The releases that have it, such as `Patroni 3.0.2`.
+    pub software: Vec<String>,
 }
 
 /// A log line whose meaning is known.
@@ -58,26 +74,40 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     {
         loss.explains.push(Symptom::Outage);
     }
+    // A lost write breaks linearizability too, but does not explain a stale read.
+    if let Some(loss) = loss.as_mut().filter(|_| measured.reads.stale + measured.reads.probe_stale == 0) {
+        loss.explains.push(Symptom::Inconsistency);
+    }
     let of_outage = |find: fn(&outage::Outage, &Scene, &logs::Log) -> Vec<Clue>| {
         outage.iter().flat_map(|outage| find(outage, &scene, &log)).collect()
     };
     let signs = log.signs(&scene, outage.as_ref());
     let exits = members::exits(&scene, &log, outage.as_ref(), &signs);
     let explained: Vec<String> = signs.iter().chain(&exits).map(|clue| clue.member.clone()).collect();
-    let all: [Vec<Clue>; 11] = [
+    let all: [Vec<Clue>; 14] = [
         restore::clues(&scene, &log),
         application::clues(&scene, &log),
         Vec::from_iter(loss),
         of_outage(outage::Outage::absences),
         signs,
         exits,
+        Vec::from_iter(roles::two_primaries(&scene)),
+        of_outage(outage::Outage::under_fault),
         members::hooks(&scene, &log, outage.as_ref()),
         of_outage(outage::Outage::course),
         members::flaws(&scene, &log, &explained),
         log.lasting_errors(&scene, &explained),
         of_outage(outage::Outage::complaints),
+        roles::clues(&scene),
     ];
-    all.into_iter().flatten().take(CLUES_MAX).collect()
+    let mut kept: Vec<Clue> = Vec::new();
+    for clue in all.into_iter().flatten() {
+        let is_first = |symptom: &Symptom| kept.iter().all(|other| !other.explains.contains(symptom));
+        if kept.len() < CLUES_MAX || clue.explains.iter().any(is_first) {
+            kept.push(scene.with_known_bug(clue));
+        }
+    }
+    kept
 }
 
 struct Scene<'a> {
@@ -89,6 +119,23 @@ struct Scene<'a> {
 }
 
 impl Scene<'_> {
+    fn with_known_bug(&self, mut clue: Clue) -> Clue {
+        let software =
+            self.records.programs.as_ref().map(|it| it.software.to_lowercase()).unwrap_or_default();
+        let runs = |release: &&String| {
+            software
+                .split(&release.to_lowercase())
+                .skip(1)
+                .any(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
+        };
+        for bug in self.known.bugs.iter().filter(|bug| bug.clue == clue.kind) {
+            if let Some(release) = bug.software.iter().find(runs) {
+                clue.text += &format!(" (this fits the known bug {} of {release})", bug.name);
+            }
+        }
+        clue
+    }
+
     fn of_class(&self, class: NodeClass) -> impl Iterator<Item = &Lane> + Clone {
         self.lanes.lanes.iter().filter(move |lane| lane.class == class)
     }

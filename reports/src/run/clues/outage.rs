@@ -170,6 +170,32 @@ impl Outage {
         Some(clue(if is_shared { "shared-machine" } else { "" }, "", at, text, ABOUT))
     }
 
+    /// Names a fault that took no member away, but lasted for most of the outage.
+    pub fn under_fault(&self, scene: &Scene, _: &Log) -> Vec<Clue> {
+        if self.lost_primary(scene).is_some() {
+            return Vec::new();
+        }
+        let covering = scene.records.journal.faults.iter().filter(|fault| {
+            let until = fault.healed.map_or(self.until, |healed| healed.at.min(self.until));
+            fault.effects > 0 && 2 * until.0.saturating_sub(fault.began.at.max(self.from).0) > self.length()
+        });
+        let mut partial =
+            covering.filter(|fault| ["disk", "clock", "hang", "cut"].contains(&fault.kind.as_str()));
+        Vec::from_iter(partial.next().map(|fault| {
+            let is_kept = scene.measured.failover.count == 0
+                && scene.copies(self.shard).len() > 1
+                && !scene.has_equals(self.shard);
+            let text = format!(
+                "Clients could not write from {} until {}, during the fault \u{201c}{}\u{201d}{}",
+                time(self.from),
+                self.end(),
+                fault.label,
+                if is_kept { ", and no replica took over" } else { "" }
+            );
+            clue(&format!("during-{}", fault.kind), "", self.from, text, ABOUT)
+        }))
+    }
+
     /// Tells how far the failover got, and in which part of it most of the time passed.
     pub fn course(&self, scene: &Scene, log: &Log) -> Vec<Clue> {
         let measured = scene.measured;

@@ -201,3 +201,31 @@ fn a_failed_hook_is_trouble_and_a_run_without_clues_has_an_unknown_cause() {
     );
     assert!(Run::new(&[], 40).cause(Symptom::Outage).starts_with("The cause is unknown"));
 }
+
+#[test]
+fn each_symptom_gets_its_own_cause_or_is_said_to_have_none() {
+    let run = Run::new(&[0], 62);
+    let mut cause = Cause::of(Seed(1), &run.clues(), &[Symptom::Outage, Symptom::Loss]);
+    assert_eq!(cause.sentences().last().unwrap(), "The cause of the loss is unknown.");
+    assert_eq!(cause.identity(), None);
+
+    let mut other = Run::new(&[0], 22).with(20, 1, Fact::Role(Role::Primary));
+    other.measured.failover.count = 1;
+    cause.add(Symptom::Failover, Seed(2), &other.clues());
+    assert!(cause.sentences().concat().contains("Seed 2: db-2 became the primary at 20.0 s"), "{cause:?}");
+}
+
+#[test]
+fn a_disk_that_stops_the_writes_is_their_cause_and_a_known_bug_needs_its_release() {
+    let mut run = Run::new(&[], 61);
+    let fault = &mut run.records.journal.faults[0];
+    (fault.kind, fault.label) = ("disk".to_owned(), "disk of db-1 is stuck".to_owned());
+    let (name, clue) = ("db/waits".to_owned(), "during-disk".to_owned());
+    run.known.bugs.push(KnownBug { name, clue, software: vec!["DB 1.2".to_owned()] });
+    for (software, is_named) in [("db 1.2 with etcd 3", true), ("DB 1.20", false)] {
+        run.records.programs.as_mut().unwrap().software = software.to_owned();
+        let cause = run.cause(Symptom::Outage);
+        assert!(cause.contains("disk of db-1 is stuck\u{201d}, and no replica took over"), "{cause}");
+        assert_eq!(cause.contains("db/waits"), is_named, "{cause}");
+    }
+}

@@ -88,6 +88,14 @@ impl Causes {
         }
         let run = self.worst.get(&at)?;
         let symptoms = [Symptom::of(&first.expect).as_slice(), &run.symptoms].concat();
-        Some(Cause::of(run.seed, &run.clues, &symptoms))
+        let mut cause = Cause::of(run.seed, &run.clues, &symptoms);
+        for (at, other) in
+            broken.filter(|(_, it)| firedrill_reports::damage::required([&it.expect]).is_none())
+        {
+            if let Some((symptom, run)) = Symptom::of(&other.expect).zip(self.worst.get(&at)) {
+                cause.add(symptom, run.seed, &run.clues);
+            }
+        }
+        Some(cause)
     }
 }

@@ -1,0 +1,70 @@
+//! Explains two primaries, a failover and an inconsistent history by the nodes that took part, and by the fault that came before.
+
+use super::{Scene, clue, terms, time};
+use crate::analysis::cover::seconds;
+use crate::analysis::{consistency, damage};
+use crate::result::cause::{Clue, Symptom};
+use firedrill_checkers::record::{NodeClass, SimTime};
+
+pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
+    let unnamed = |kind, text, symptom| clue(kind, "", scene.first_fault, text, &[symptom]);
+    let address = scene.measured.split_brain.shared_address.as_ref().map(damage::shared_address);
+    let all = [
+        address.map(|text| unnamed("shared-address", text, Symptom::SplitBrain)),
+        consistency::violation(scene.measured)
+            .map(|text| unnamed("not-linearizable", text, Symptom::Inconsistency)),
+        failover(scene),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+/// Names the oldest fault that was active at this time, or else the last one before it.
+fn circumstances(scene: &Scene, at: SimTime) -> String {
+    let mut begun =
+        scene.records.journal.faults.iter().filter(|fault| fault.began.at <= at && fault.effects > 0);
+    let active = begun
+        .clone()
+        .find(|fault| fault.kind != "command" && fault.healed.is_none_or(|healed| healed.at > at));
+    let fault = active.map(|fault| ("during", fault)).or_else(|| Some(("after", begun.next_back()?)));
+    fault
+        .map(|(when, fault)| format!(", {when} the fault \u{201c}{}\u{201d}", fault.label))
+        .unwrap_or_default()
+}
+
+/// Describes the longest time in which two nodes of a shard were writable.
+pub(super) fn two_primaries(scene: &Scene) -> Option<Clue> {
+    let split = &scene.measured.split_brain;
+    let lanes = scene.of_class(NodeClass::Data).filter(|_| split.grade >= 2);
+    let periods =
+        Vec::from_iter(lanes.flat_map(|lane| lane.writable.iter().map(move |period| (lane, period))));
+    let pairs = periods.iter().flat_map(|first| periods.iter().map(move |second| (first, second)));
+    let overlaps = pairs.filter(|((one, first), (other, second))| {
+        one.node != other.node
+            && first.what == second.what
+            && (first.from..first.until).contains(&second.from)
+    });
+    let (length, at, first, second) = overlaps
+        .map(|((one, first), (other, second))| {
+            (first.until.min(second.until).0 - second.from.0, second.from, one, other)
+        })
+        .max_by_key(|(length, ..)| *length)?;
+    let text = format!(
+        "{} was writable beside {} for {} from {} on{}",
+        second.name,
+        first.name,
+        seconds(length as f64 / 1e3),
+        time(at),
+        circumstances(scene, at)
+    );
+    let explains =
+        if split.grade == 4 { &[Symptom::SplitBrain, Symptom::Loss][..] } else { &[Symptom::SplitBrain] };
+    Some(clue("two-primaries", &first.name, at, text, explains))
+}
+
+fn failover(scene: &Scene) -> Option<Clue> {
+    let lanes = scene.of_class(NodeClass::Data).filter(|_| scene.measured.failover.count > 0);
+    let promotions = lanes.flat_map(|lane| terms(lane).map(move |at| (lane, at)));
+    let (lane, at) = promotions.filter(|(_, at)| *at > scene.first_fault).min_by_key(|(_, at)| *at)?;
+    let text = format!("{} became the primary at {}{}", lane.name, time(at), circumstances(scene, at));
+    Some(clue("failover", &lane.name, at, text, &[Symptom::Failover]))
+}
