@@ -15,6 +15,18 @@ files:
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
 signs:
   - {kind: torn-relay-log, log: [Relay log read failure], means: "cannot read its relay log, and replicates only after `RESET REPLICA`", explains: [redundancy, outage]}
+advice:
+  - change: Set `innodb_flush_log_at_trx_commit=1`, so that a commit is on the disk before it is acknowledged.
+    cost: Each commit then waits for the disk.
+    helps: [not-stored, lost-in-restart]
+    edits: [{find: '(innodb[-_]flush[-_]log[-_]at[-_]trx[-_]commit\s*=\s*(?:\$\{\w+:?-)?)[02]\b', to: "${1}1"}]
+  - change: Set `sync_binlog=1`, so that a power loss takes nothing from the binary log. MariaDB's default is 0.
+    cost: Each commit then waits for a second sync.
+    helps: [not-stored, lost-in-restart, fatal error 1236]
+    edits: [{find: '(sync[-_]binlog\s*=\s*)(?:[02-9]|\d\d+)\b', to: "${1}1"}]
+  - change: Set `relay_log_recovery=ON`, so that a replica fetches its relay log anew after a crash.
+    cost: The primary must still have those binary logs.
+    helps: [torn-relay-log]
 # These statements need MySQL 8.0.26 or later.
 standby:
   shell: |

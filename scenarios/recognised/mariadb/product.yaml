@@ -7,6 +7,7 @@ port: 3306
 logins: {schemes: [mysql, mariadb]}
 release: {flag: --version}
 asynchronous: true
+advice_from: mysql
 standby:
   # With a binary log, only an administrator could create triggers and functions.
   arguments: [--log-bin, --log-bin-trust-function-creators]

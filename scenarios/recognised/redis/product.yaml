@@ -39,7 +39,8 @@ signs:
 # The models also stand for Pika, which has none of these options and commands.
 advice:
   - change: Set `min-replicas-to-write 1` and `min-replicas-max-lag 2`.
-    cost: A primary without a working replica then refuses writes.
+    cost: A primary without a working replica then refuses writes, so a failover needs a second replica.
+    with_one_replica: Add a second replica, and then set `min-replicas-to-write 1` and `min-replicas-max-lag 2`.
     models: [sentinel, cluster]
     set: {min-replicas-to-write: 1, min-replicas-max-lag: 2s}
     when: "'pika' not in version and release >= [5]"
@@ -68,6 +69,9 @@ advice:
     cost: A write may then exist on only two nodes.
     helps: [NOREPLICAS]
     edits: [{option: min-replicas-to-write, to: 1, above: 1}]
+  - change: Add a replica, so that a node with the new writes is left when the successor fails too.
+    cost: It needs a machine of its own.
+    helps: [old-primary-returned]
   - change: Give every node `masterauth`, also the one that begins as the primary.
     cost: Every node then holds that password.
     helps: [no-login]

@@ -215,6 +215,9 @@ pub struct Advice {
     pub helps: Vec<String>,
     /// The steps that make the change in the user's files.
     pub edits: Vec<Edit>,
+    /// The change that takes its place where a primary has only one replica.
+    #[doc(hidden)]
+    pub with_one_replica: Option<String>,
 }
 
 /// A line of the server's log whose meaning is known.

@@ -79,6 +79,7 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
     let own = products(system, &catalog).into_iter().flat_map(|it| catalog.advice_for(it));
     let application = tested_application(system);
     let libraries = application.iter().flat_map(|it| &it.libraries).filter_map(|name| catalog.by_name(name));
+    let has_one_replica = system.topology().is_some_and(|topology| topology.replicas() == 1);
     let for_any_library =
         catalog.by_id("application").filter(|_| application.is_some_and(|it| it.libraries.is_empty()));
     libraries
@@ -87,6 +88,12 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
         .chain(own)
         .chain(catalog.general_advice(system.name()).filter(|_| system.needs_real_programs()))
         .cloned()
+        .map(|mut advice| {
+            if let Some(change) = advice.with_one_replica.take().filter(|_| has_one_replica) {
+                (advice.change, advice.edits) = (change, Vec::new());
+            }
+            advice
+        })
         .collect()
 }
 

@@ -114,6 +114,11 @@ impl Topology {
         self.members.iter().filter(|member| member.role == role).map(|member| &*member.name).collect()
     }
 
+    /// Returns the number of replicas that a primary has. With unequal shards, it is their mean, rounded down.
+    pub fn replicas(&self) -> usize {
+        (self.names(NodeRole::Data).len() / self.shards.max(1)).saturating_sub(1)
+    }
+
     pub fn runs_containers(&self) -> bool {
         !matches!(self.platform, PlatformKind::Programs)
     }
