@@ -19,6 +19,7 @@ mod deployments;
 mod exploring;
 mod failures;
 mod figures;
+mod risks;
 // Its drills are long, and its files cannot be given the attribute for that.
 #[cfg(debug_assertions)]
 mod frozen;

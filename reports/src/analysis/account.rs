@@ -369,6 +369,13 @@ impl<'a> Account<'a> {
         (!named.is_empty()).then(|| format!("No drill tested {}.", named.join(", nor ")))
     }
 
+    /// Returns a sentence for each scenario with an accepted risk.
+    pub fn risks(&self) -> Vec<String> {
+        self.indexed()
+            .filter_map(|(_, s)| Some(format!("{}: {}", s.name, s.acceptance_in_words()?)))
+            .collect()
+    }
+
     /// Names the failures that no run of the deployment has met with an effect.
     pub fn untested_failures(&self) -> Option<String> {
         let faults = self.campaign.cover.faults.as_ref()?;
@@ -384,7 +391,7 @@ impl<'a> Account<'a> {
     pub fn causes(&self) -> Vec<Explanation<'a>> {
         let mut failed: Vec<_> = self.indexed().filter(|(_, s)| s.verdict != Verdict::Ok).collect();
         failed.sort_by_key(|(_, s)| {
-            std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|it| *it == s.verdict))
+            (s.is_accepted(), std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|it| *it == s.verdict)))
         });
         grouped(failed.into_iter().map(|(index, s)| (index, s, s.why(), s.identity_of_cause())))
     }

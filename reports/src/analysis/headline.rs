@@ -61,6 +61,7 @@ impl ScenarioSummary {
 
     pub(crate) fn phrase(&self) -> &'static str {
         match () {
+            () if self.is_accepted() => "accepted",
             () if self.only_lacks_application() => "application not back",
             () if self.only_lacks_redundancy() => "not whole again",
             () => self.verdict.phrase(),
@@ -71,6 +72,7 @@ impl ScenarioSummary {
     pub(crate) fn outcome(&self) -> (String, Mood) {
         match self.expected_damage() {
             Some(damage) => (damage::as_expected(damage), Mood::Plain),
+            None if self.is_accepted() => (self.phrase().to_owned(), Mood::Unsure),
             None => (self.phrase().to_owned(), mood(self.verdict)),
         }
     }
@@ -126,9 +128,11 @@ pub fn answers(campaign: &Campaign) -> [Answer; 4] {
     all
 }
 
-/// Number of scenarios per verdict, worst first, leaving out what did not occur.
+/// Number of scenarios per verdict, worst first, leaving out what did not occur and the failures that are accepted.
 pub fn tally(scenarios: &[&ScenarioSummary]) -> Vec<(Verdict, u64)> {
-    let of = |verdict| (verdict, scenarios.iter().filter(|s| s.verdict == verdict).count() as u64);
+    let of = |verdict| {
+        (verdict, scenarios.iter().filter(|s| s.verdict == verdict && !s.is_accepted()).count() as u64)
+    };
     Verdict::BY_WEIGHT.iter().rev().map(|verdict| of(*verdict)).filter(|(_, n)| *n > 0).collect()
 }
 
@@ -150,8 +154,18 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
     let only_measured = scenarios.iter().all(|s| s.only_measured());
     let expected = expected_damage(scenarios);
     let all_damage = scenarios.iter().all(|s| s.expected_damage().is_some());
+    let accepted = scenarios.iter().filter(|s| s.is_accepted()).count() as u64;
     let short = match (total, mood(verdict)) {
         (0, _) => "Nothing was run".to_owned(),
+        (_, Mood::Good) if accepted > 0 && regressed => "No: worse than the baseline".to_owned(),
+        (_, Mood::Good) if accepted > 0 => {
+            format!(
+                "Only with {}: {} of {} passed",
+                plural(accepted, "accepted risk"),
+                count(ok),
+                plural(total, "scenario")
+            )
+        }
         (_, Mood::Good) if only_measured => "Nothing had to hold".to_owned(),
         (_, Mood::Good) if regressed => "All passed, but worse than the baseline".to_owned(),
         (_, Mood::Good) if unpaired => "All passed, but too little was compared with the baseline".to_owned(),
@@ -186,14 +200,18 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         Verdict::Ok if regressed => Mood::Bad,
         Verdict::Ok if only_measured => Mood::Unsure,
         Verdict::Ok if campaign.partial || unpaired => Mood::Unsure,
-        Verdict::Ok if expected.is_some() => Mood::Plain,
+        Verdict::Ok if expected.is_some() || accepted > 0 => Mood::Plain,
         verdict => mood(verdict),
     };
     Answer { question: "Did it pass?", short, lines, mood }
 }
 
 fn names(scenarios: &[&ScenarioSummary], verdict: Verdict) -> String {
-    let all: Vec<&str> = scenarios.iter().filter(|s| s.verdict == verdict).map(|s| s.name.as_str()).collect();
+    let all: Vec<&str> = scenarios
+        .iter()
+        .filter(|s| s.verdict == verdict && !s.is_accepted())
+        .map(|s| s.name.as_str())
+        .collect();
     let shown = all.iter().take(3).copied().collect::<Vec<_>>().join(", ");
     if all.len() > 3 { format!("{shown} and {} more", all.len() - 3) } else { shown }
 }

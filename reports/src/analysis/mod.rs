@@ -8,6 +8,7 @@ pub mod cover;
 pub mod damage;
 pub mod headline;
 pub(crate) mod restore;
+mod risks;
 pub mod side_by_side;
 pub mod summarise;
 pub mod targets;

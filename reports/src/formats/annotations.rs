@@ -33,7 +33,7 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
     for scenario in campaign.scenarios.iter().map(|s| &s.summary) {
         let changes = compared().find(|compared| compared.name == scenario.name);
         let is_worse = changes.is_some_and(|compared| compared.verdict == Change::Regressed);
-        if scenario.verdict == Verdict::Ok && !is_worse {
+        if (scenario.verdict == Verdict::Ok || scenario.is_accepted()) && !is_worse {
             continue;
         }
         let own = found.len();

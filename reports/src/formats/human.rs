@@ -111,6 +111,7 @@ fn row(s: &ScenarioSummary) -> [Cell; HEADINGS.len()] {
         runs(s).into(),
         match s.expected_damage() {
             Some(_) => Cell::from("expected"),
+            None if s.is_accepted() => Cell::new("accepted", Mood::Unsure),
             None => Cell::new(word(s.verdict), paint(s.verdict)),
         },
         recovery(s).into(),
@@ -201,7 +202,7 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
     if s.verdict == Verdict::Ok {
         return Vec::new();
     }
-    let mut out = Vec::new();
+    let mut out = Vec::from_iter(s.acceptance_in_words());
     for e in s.expectations.iter().filter(|e| e.verdict != Judgement::Ok) {
         let words = if e.text.is_empty() { &e.expect } else { &e.text };
         out.push(format!("{}: {words}", crate::result::judgement_word(e.verdict)));
@@ -236,9 +237,11 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
 /// The last line that everybody reads: `PASS  12 scenarios passed   exit 0`.
 pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
     let scenarios: Vec<&ScenarioSummary> = campaign.scenarios.iter().map(|s| &s.summary).collect();
+    let accepted = scenarios.iter().filter(|s| s.is_accepted()).count() as u64;
     let parts: Vec<String> = tally(&scenarios)
         .into_iter()
         .map(|(verdict, n)| format!("{} {}", count(n), verdict.phrase()))
+        .chain((accepted > 0).then(|| format!("{} accepted", count(accepted))))
         .collect();
     let only_measured = scenarios.iter().all(|s| s.only_measured());
     let damage = expected_damage(&scenarios);
@@ -247,7 +250,7 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
         0 if scenarios.is_empty() => style.unsure("NOTHING"),
         0 if only_measured => style.unsure("MEASURED"),
         0 if all_damage => "AS EXPECTED".to_owned(),
-        0 if damage.is_some() => "PASS".to_owned(),
+        0 if damage.is_some() || accepted > 0 => "PASS".to_owned(),
         0 => style.good("PASS"),
         6 => style.unsure("INCONCLUSIVE"),
         129 | 130 | 143 => style.unsure("STOPPED"),
@@ -258,7 +261,7 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
     let result = match parts.as_slice() {
         [] => format!("{total}: nothing was run"),
         _ if only_measured => format!("{total}, and nothing had to hold"),
-        [_] if campaign.verdict() == Verdict::Ok => match damage {
+        [_] if campaign.verdict() == Verdict::Ok && accepted == 0 => match damage {
             Some(damage) if all_damage => damage,
             Some(damage) => format!("{total} passed; as expected, {damage}"),
             None => format!("{total} passed"),

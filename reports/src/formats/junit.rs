@@ -59,6 +59,17 @@ fn suite(result: &ScenarioResult) -> TestSuite {
     let mut suite = TestSuite::new(clean(&name));
     suite.time = s.cpu_seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     properties(s, &mut suite);
+    if let Some(risk) = s.acceptance_in_words().filter(|_| s.is_accepted()) {
+        let mut skipped = TestCaseStatus::skipped();
+        skipped.set_message(clean(&risk));
+        for met in s.expectations.iter().filter(|it| it.verdict == Judgement::Ok) {
+            add_case(&mut suite, &met.expect, TestCaseStatus::success());
+        }
+        for (unmet, _) in s.unmet() {
+            add_case(&mut suite, unmet, skipped.clone());
+        }
+        return suite;
+    }
     let failures = &s.failures[..s.failures.len().min(SEED_CASES_MAX)];
     let unmet = || s.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
     for expectation in &s.expectations {

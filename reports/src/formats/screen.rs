@@ -69,6 +69,9 @@ impl Screen {
             let table = if lists_each { by_scenario(&begun) } else { by_system(&begun) };
             write!(out, "{}", table.text(self.width, self.style))?;
             self.shortened(&begun, out)?;
+            for risk in account.risks() {
+                write!(out, "{}", paragraph("risk", &risk, self.width))?;
+            }
         }
         self.tables_of_all(campaign, begun.len(), out)?;
         self.baseline(campaign, out)?;
@@ -347,7 +350,8 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
 /// The scenarios that did not pass.
 fn worst_first<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioResult>) -> Vec<&'a ScenarioSummary> {
     let summaries = scenarios.into_iter().map(|s| &s.summary);
-    let mut bad: Vec<&ScenarioSummary> = summaries.filter(|s| s.verdict != Verdict::Ok).collect();
+    let mut bad: Vec<&ScenarioSummary> =
+        summaries.filter(|s| s.verdict != Verdict::Ok && !s.is_accepted()).collect();
     bad.compact_sort_by_key(|s| std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|v| *v == s.verdict)));
     bad
 }

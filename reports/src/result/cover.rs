@@ -36,6 +36,9 @@ pub struct Cover {
     /// The parts of the deployment that are not simulated.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// The drills that were left out or changed, in sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waived: Vec<String>,
     /// The names of real servers, by the paths of their files. All other files of a run are tools and libraries.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub servers: BTreeMap<String, String>,

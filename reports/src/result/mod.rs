@@ -256,8 +256,11 @@ pub struct ScenarioSummary {
     pub inert: u64,
     /// Verdict over all runs.
     pub verdict: Verdict,
-    /// The exit code of the verdict.
+    /// The exit code of the verdict, or 0 if the failure is accepted.
     pub exit: u8,
+    /// The risk that the user has accepted for this scenario.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub acceptance: Option<Acceptance>,
     /// The expectations in the scenario's order.
     pub expectations: Vec<ExpectationResult>,
     /// Recovery time as clients saw it.
@@ -361,6 +364,21 @@ pub struct ScenarioSummary {
     /// the JSON.
     #[serde(skip)]
     pub gathered: Option<Arc<gathered::Gathered>>,
+}
+
+/// An accepted risk, and how a result compares with it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Acceptance {
+    /// The user's reason.
+    pub reason: String,
+    /// Its date and its bounds, in words.
+    pub terms: Vec<String>,
+    /// Whether the scenario has failed within these terms. Its verdict then does not count for the campaign.
+    pub applies: bool,
+    /// The reason why a failure lies outside these terms.
+    pub objection: Option<String>,
 }
 
 /// Work that runs left undone.
@@ -469,6 +487,11 @@ pub fn judgement_word(verdict: Judgement) -> &'static str {
 }
 
 impl ScenarioSummary {
+    /// Whether it has failed within the terms of an accepted risk.
+    pub(crate) fn is_accepted(&self) -> bool {
+        self.acceptance.as_ref().is_some_and(|it| it.applies)
+    }
+
     /// Returns whether the scenario passed without having any expectation that could fail.
     pub fn only_measured(&self) -> bool {
         self.verdict == Verdict::Ok && self.expectations.is_empty()
@@ -485,8 +508,12 @@ impl ScenarioSummary {
 
     /// Sets the verdict and its exit code if `verdict` is worse than the current one.
     pub fn worsen(&mut self, verdict: Verdict) {
+        if let Some(risk) = self.acceptance.as_mut().filter(|_| verdict != Verdict::Ok) {
+            (risk.applies, risk.objection) =
+                (false, Some(format!("a further check says \"{}\"", verdict.phrase())));
+        }
         self.verdict = self.verdict.worst(verdict);
-        self.exit = self.verdict.exit();
+        self.exit = if self.is_accepted() { 0 } else { self.verdict.exit() };
     }
 }
 
@@ -906,7 +933,8 @@ impl Campaign {
 
     /// The verdict that decides the exit code.
     pub fn verdict(&self) -> Verdict {
-        self.scenarios.iter().fold(Verdict::Ok, |worst, s| worst.worst(s.summary.verdict))
+        let counted = self.scenarios.iter().filter(|s| !s.summary.is_accepted());
+        counted.fold(Verdict::Ok, |worst, s| worst.worst(s.summary.verdict))
     }
 
     /// The exit code of the program.

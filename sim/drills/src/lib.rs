@@ -114,7 +114,7 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     let mut files = deployment.files(objectives, &record.prefix);
     // Drills of containers hold only names and paths, which must stay intact even if one of them is also a password.
     files.iter_mut().filter(|_| !runs_containers).for_each(|(_, file)| ledger.secrets().hide_in_file(file));
-    reservations::add(&mut files, &deployment, &unread, ledger.secrets());
+    reservations::add(&mut files, &deployment, &unread, ledger.secrets())?;
 
     let mut changes = if options.update {
         Changes::update(&options.out, &files, &deployment.copies, earlier.as_ref(), &replaced_metrics(given))?

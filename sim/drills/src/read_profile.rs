@@ -4,6 +4,7 @@ use crate::catalog::{is_reserved, is_standard};
 use crate::profile::disasters::{Restore, Sites};
 use crate::profile::{HELP, Profile};
 use firedrill_input::{Error, Ledger, Place, yaml};
+use firedrill_scenario::risks::Risk;
 use firedrill_servers::{Catalog, Product};
 use serde_json::{Map, Value};
 use std::path::Path;
@@ -67,6 +68,7 @@ impl Profile {
         {
             return Err("this time must be between 1ms and 1h".to_owned());
         }
+        self.accept.values().try_for_each(Risk::check)?;
         self.restore.iter().try_for_each(Restore::check)?;
         self.sites.iter().try_for_each(Sites::check)?;
         let risk = self.unsafe_settings.as_ref();

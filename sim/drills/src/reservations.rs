@@ -2,13 +2,20 @@
 
 use crate::draft::Draft;
 use crate::folder::Files;
+use crate::profile::Profile;
+use firedrill_input::Error;
 use firedrill_input::secrets::Secrets;
 use firedrill_scenario::reservations::{RESERVATIONS, Reservations};
 use std::collections::BTreeSet;
 
 /// Adds the reservations to the deployment's file. `unread` are the warnings about input that is not understood. They
 /// name files by their paths, and `not_simulated` says the same without depending on the working folder.
-pub(crate) fn add(files: &mut Files, deployment: &Draft, unread: &[String], secrets: &Secrets) {
+pub(crate) fn add(
+    files: &mut Files,
+    deployment: &Draft,
+    unread: &[String],
+    secrets: &Secrets,
+) -> Result<(), Error> {
     let mut seen: BTreeSet<&String> = unread.iter().collect();
     let mut reservations = Reservations::default();
     for (list, texts) in [
@@ -21,7 +28,43 @@ pub(crate) fn add(files: &mut Files, deployment: &Draft, unread: &[String], secr
             texts.into_iter().flatten().filter(|text| seen.insert(text)).map(|text| secrets.hide(text)),
         );
     }
+    reservations.waived = waived(&deployment.profile).iter().map(|text| secrets.hide(text)).collect();
+    let drills = Vec::from_iter(
+        files.iter().filter_map(|(file, it)| Some((file.strip_suffix(".json")?, it["name"].as_str()?))),
+    );
+    for (drill, risk) in &deployment.profile.accept {
+        if let Some((_, name)) = drills.iter().find(|(own, _)| own == drill) {
+            let mut risk = risk.clone();
+            risk.reason = secrets.hide(&risk.reason);
+            reservations.accepted.insert((*name).to_owned(), risk);
+        } else if deployment.omitted.iter().any(|it| it.drill == *drill) {
+            reservations
+                .waived
+                .push(format!("{drill} has an accepted risk, but the deployment does not get that drill."));
+        } else {
+            let names = Vec::from_iter(drills.iter().map(|(name, _)| *name)).join(", ");
+            return Err(Error::BadInput(format!(
+                "`accept` names `{drill}`, and there is no such drill\n  help: choose from {names}"
+            )));
+        }
+    }
     if let Some((_, file)) = files.first_mut() {
         file[RESERVATIONS] = serde_json::json!(reservations);
     }
+    Ok(())
+}
+
+/// Names the drills that a profile leaves out, or to which it gives other faults or expectations.
+fn waived(profile: &Profile) -> Vec<String> {
+    let left_out = profile
+        .without
+        .iter()
+        .map(|(drill, why)| format!("{drill} is left out: {}.", why.trim_end_matches('.')));
+    let only = (!profile.only.is_empty())
+        .then(|| format!("Only the drills that begin with {} were chosen.", profile.only.join(" or ")));
+    let changed = profile.drills.iter().flat_map(|(drill, patch)| {
+        let fields = ["expect", "faults"].into_iter().filter(|field| patch.get(field).is_some());
+        fields.map(move |field| format!("{drill} has its own `{field}`."))
+    });
+    left_out.chain(only).chain(changed).collect()
 }

@@ -122,8 +122,20 @@ impl Loaded {
     /// Writes the text anew after the scenario was changed. It takes one line, because its places are those of no file.
     #[doc(hidden)]
     pub fn renew_text(&mut self) {
+        self.write_text(self.reservations());
+    }
+
+    /// Adds an accepted risk to its reservations.
+    #[doc(hidden)]
+    pub fn accept(&mut self, risk: crate::risks::Risk) {
+        let mut reservations = self.reservations().unwrap_or_default();
+        reservations.accepted.insert(self.scenario.name.clone(), risk);
+        self.write_text(Some(reservations));
+    }
+
+    fn write_text(&mut self, reservations: Option<Reservations>) {
         let mut whole = self.scenario.to_value();
-        if let Some(reservations) = self.reservations() {
+        if let Some(reservations) = reservations {
             whole[RESERVATIONS] = serde_json::json!(reservations);
         }
         self.text = whole.to_string();

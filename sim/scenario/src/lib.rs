@@ -21,6 +21,8 @@ mod refine;
 #[doc(hidden)]
 pub mod reservations;
 mod reword;
+#[doc(hidden)]
+pub mod risks;
 mod seeds;
 #[doc(hidden)]
 pub mod shortened;

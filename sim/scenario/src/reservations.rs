@@ -23,4 +23,10 @@ pub struct Reservations {
     /// The parts of the deployment that are not simulated. Unlike `not_simulated`, they keep no scenario from passing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// A sentence for each drill that the user or a server's folder has left out or changed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waived: Vec<String>,
+    /// The risks that the user has accepted, by the names of their scenarios.
+    #[serde(skip_serializing_if = "crate::risks::Risks::is_empty")]
+    pub accepted: crate::risks::Risks,
 }

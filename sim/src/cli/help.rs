@@ -31,7 +31,7 @@ const RUN_OPTIONS: [(&str, &[&str]); 6] = [
     ("Where it runs", &["run", "with", "backend", "images", "profile", "env_file", "namespace"]),
     ("Which runs it makes", &["runs", "for", "fail_fast", "resume", "partition", "known", "upgrade_to"]),
     ("Output", &["full", "title", "keep"]),
-    ("Comparisons", &["baseline", "gate", "save_baseline", "twins"]),
+    ("Comparisons", &["accept", "baseline", "gate", "save_baseline", "twins"]),
     ("Checks of Firedrill itself", &["cross_check", "table"]),
 ];
 

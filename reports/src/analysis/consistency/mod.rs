@@ -91,12 +91,6 @@ impl ScenarioSummary {
         self.runs > 0 && self.linearizable.holds == self.runs
     }
 
-    /// Whether a read has missed a write that was not lost.
-    #[doc(hidden)]
-    pub fn has_stale_reads(&self) -> bool {
-        self.anomalies.contains_key(STALE_READS)
-    }
-
     /// Returns words such as `not linearizable in 1 of 3 runs; 5 stale reads, up to 30.4 s old`.
     pub(crate) fn consistency(&self) -> String {
         let of_all = |some: u64| match some == self.runs {

@@ -137,6 +137,7 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
     let mut reasons: Vec<String> = defaults.into_iter().flatten().chain(other_reasons(s)).collect();
     let (verdict, mood) = match (s.expected_damage(), s.verdict) {
         _ if s.runs == 0 => ("Not run".to_owned(), Mood::Unsure),
+        _ if s.is_accepted() => ("Accepted".to_owned(), Mood::Unsure),
         (Some(damage), _) => (format!("As expected: shows {damage}"), Mood::Plain),
         // The field `targets` states objectives without making the scenario fail.
         (_, Verdict::Ok) if is_missed => ("Missed".to_owned(), Mood::Bad),

@@ -209,6 +209,15 @@ pub(crate) fn changed_files(campaign: &Campaign) -> Vec<String> {
     distinct(summaries(campaign).filter_map(|s| s.programs.as_ref()).flat_map(|programs| &programs.changes))
 }
 
+/// The lists of exceptions, which stand directly below the results.
+pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 2] {
+    [
+        ("Accepted risks", Account::of(campaign).risks()),
+        ("Drills that were left out or changed", campaign.cover.waived.clone()),
+    ]
+    .map(|(heading, items)| (heading, limited(items, RESERVATIONS_MAX, RESERVATION_LENGTH_MAX)))
+}
+
 /// The lists with which the summary ends, each under its heading.
 pub(crate) fn reservations(campaign: &Campaign) -> [(&'static str, Vec<String>); 3] {
     let warnings = campaign.cover.warnings.clone();

@@ -8,7 +8,7 @@ use crate::analysis::account::{Account, Explanation};
 use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::objectives::{EXPLANATION, STORY_MAX, rows, shortened};
 use crate::analysis::cover::sentences::{
-    changed_files, changes, explanations, facts, files, no_advice, reservations, title,
+    changed_files, changes, exceptions, explanations, facts, files, no_advice, reservations, title,
 };
 use crate::analysis::headline::answers;
 use crate::result::cover::Step;
@@ -39,6 +39,7 @@ pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) 
                     (chart::LEGEND) " " (EXPLANATION)
                     @if !timelines.is_empty() { span.screen { " A failure's name leads to the timeline of its worst run." } }
                 }))
+                @for (heading, items) in exceptions(campaign) { (list(heading, &items)) }
                 @for (heading, all, more) in explanations(&account) { (explained(heading, &all, more, &link)) }
                 (advice(campaign))
             }

@@ -5,7 +5,7 @@ use crate::analysis::account::Account;
 use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
 use crate::analysis::cover::sentences::{
-    changed_files, changes, explanations, facts, files, no_advice, reservations, title,
+    changed_files, changes, exceptions, explanations, facts, files, no_advice, reservations, title,
 };
 use crate::analysis::headline::{Mood, answers};
 use crate::result::Campaign;
@@ -25,6 +25,7 @@ pub(super) fn cover(campaign: &Campaign) -> String {
     );
     if !campaign.scenarios.is_empty() {
         out += &results(&account);
+        out.extend(exceptions(campaign).map(|(heading, items)| list(heading, &items)));
         for (heading, all, more) in explanations(&account) {
             let items = all.iter().map(|one| format!("{}: {}", one.summary.name, one.text())).chain(more);
             out += &list(heading, &items.collect::<Vec<_>>());

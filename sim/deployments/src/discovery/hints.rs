@@ -38,6 +38,8 @@ pub(crate) struct ProjectHints {
     pub(crate) failed_look_up: Option<Span>,
     /// The fields of a `server.yaml`.
     pub(crate) drills: Map<String, Value>,
+    /// The drills that may fail, as the field of that name in a `server.yaml`.
+    pub(crate) accept: Map<String, Value>,
     pub(crate) accept_refusals: Vec<String>,
     pub(crate) cpu_features: Vec<String>,
 }

@@ -297,6 +297,11 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
         }
     }
     subject.hints.drills.iter().for_each(|(field, value)| profile[field] = value.clone());
+    if !subject.hints.accept.is_empty() {
+        let mut all = profile["accept"].as_object().cloned().unwrap_or_default();
+        all.extend(subject.hints.accept.clone());
+        profile["accept"] = all.into();
+    }
     if subject.hints.drills.contains_key("renew") {
         add_expiry(&mut profile, subject, formation);
     }

@@ -24,7 +24,9 @@ impl Merge<'_> {
         if edited == base || edited == fresh {
             return fresh.cloned();
         }
-        let is_reservation = place.split_once('.').is_some_and(|(outer, _)| outer == RESERVATIONS);
+        let is_reservation = place
+            .split_once('.')
+            .is_some_and(|(outer, inner)| outer == RESERVATIONS && !inner.starts_with("accepted"));
         if place == "expect" || place == NOT_SIMULATED || is_reservation {
             return self.list(place, [base, edited, fresh]);
         }

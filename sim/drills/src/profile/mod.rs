@@ -4,6 +4,7 @@ pub(crate) mod disasters;
 
 use disasters::{Restore, Sites};
 use firedrill_scenario::Span;
+use firedrill_scenario::risks::Risks;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -75,6 +76,8 @@ pub struct Profile {
     pub drills: BTreeMap<String, Value>,
     /// For a drill that does not apply, the reason.
     pub without: BTreeMap<String, String>,
+    /// The drills that may fail, by the names of their files.
+    pub(crate) accept: Risks,
     pub(crate) unsafe_settings: Option<UnsafeSettings>,
     /// What a user must know before trusting the results.
     pub warnings: Vec<String>,
@@ -141,6 +144,7 @@ impl Default for Profile {
             repairs: BTreeMap::new(),
             drills: BTreeMap::new(),
             without: BTreeMap::new(),
+            accept: Risks::new(),
             unsafe_settings: None,
             warnings: Vec::new(),
         }

@@ -5,6 +5,7 @@ use crate::campaign::{
     Interrupt, Job, Keep, MadeRuns, Part, Plan, Progress, Runs, Store, Task, cores, execute, line_of,
     line_until_broken, line_without_digest, twins,
 };
+use crate::cli::support::accept;
 use crate::cli::support::budget::Budget;
 use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::conclude::{Outputs, conclude, judged};
@@ -76,6 +77,9 @@ pub(crate) struct Args {
     /// Write the cross-check table into this Markdown file, such as sim/calibration/cross-check.md.
     #[arg(long, value_name = "FILE", requires = "cross_check")]
     table: Option<PathBuf>,
+    /// Let the drills in this file fail within its terms. `firedrill manual risks` has the format.
+    #[arg(long, value_name = "FILE")]
+    accept: Option<PathBuf>,
     /// Stop at the first failure.
     #[arg(long)]
     fail_fast: bool,
@@ -100,6 +104,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         advise::announce(&whole);
     }
     let mut cover = cover::of(&whole);
+    args.accept.iter().try_for_each(|path| accept::add_from(path, &mut whole))?;
     cover.title = args.title.clone().unwrap_or_default();
     cover.date = cover::today()?;
     let known = args.known.as_deref().map(|path| Known::read(path, &mut whole, &args.real)).transpose()?;
@@ -141,6 +146,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     // The extra seeds of `--for` are left out of baselines.
     let new = budget.as_ref().map_or(0..0, |budget| budget.new.clone());
     let mut campaign = judged(&jobs, &mut runs, store.as_ref())?;
+    accept::judge(&jobs, &mut campaign, &cover.date)?;
     let programs = campaign.scenarios.iter().filter_map(|result| result.summary.programs.as_ref());
     crate::cli::support::real::tell_changes(programs);
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
@@ -233,7 +239,7 @@ fn make_runs(
 ) -> std::io::Result<(Runs, usize)> {
     let make = |job: &Job, seed: u64| match args.out {
         Some(_) if !job.backend.repeats() => whole_runs.line_of(job, seed),
-        _ if args.fail_fast => line_until_broken(job, seed),
+        _ if args.fail_fast && accept::risk_of(job).is_none() => line_until_broken(job, seed),
         Some(_) if job.backend == crate::backends::Backend::Binary => whole_runs.line_of(job, seed),
         _ if !args.reads_digests() => line_without_digest(job, seed),
         _ => line_of(job, seed),
@@ -356,6 +362,8 @@ struct Collector<'a> {
     bar: ProgressBar,
     /// The estimated work of one run of each job.
     work: Vec<f64>,
+    /// Whether each job has an accepted risk. Only all its runs together show whether it has failed.
+    may_fail: Vec<bool>,
     fail_fast: bool,
 }
 
@@ -364,7 +372,18 @@ impl Collector<'_> {
         let work: Vec<f64> = jobs.iter().map(work).collect();
         let status = format!("0 of {} runs", remaining.len());
         let bar = ProgressBar::saying(remaining.iter().map(|task| work[task.job]).sum(), status);
-        Collector { runs, budget: None, total: remaining.len(), done: 0, failed: 0, bar, work, fail_fast }
+        let may_fail = jobs.iter().map(|job| accept::risk_of(job).is_some()).collect();
+        Collector {
+            runs,
+            may_fail,
+            budget: None,
+            total: remaining.len(),
+            done: 0,
+            failed: 0,
+            bar,
+            work,
+            fail_fast,
+        }
     }
 
     /// Returns all results. Dropping the collector removes the progress bar.
@@ -378,7 +397,7 @@ impl Progress for Collector<'_> {
         crate::cli::support::real::must_have_started(&line).map_err(std::io::Error::other)?;
         self.runs.append(task.job, &line)?;
         self.done += 1;
-        if line.failed() {
+        if line.failed() && !self.may_fail[task.job] {
             self.failed += 1;
             self.bar.keep(&failure(&line));
         }

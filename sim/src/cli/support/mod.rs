@@ -3,6 +3,7 @@
 #[macro_use]
 pub(super) mod stdout;
 
+pub(super) mod accept;
 pub(super) mod advise;
 pub(super) mod baseline;
 pub(super) mod budget;

@@ -32,8 +32,8 @@ pub(super) fn add(jobs: &[Job], cover: &mut Cover) {
             add_reservations(job, reservations, cover);
         }
     }
-    let Cover { sources, warnings, assumptions, left_out, untested, .. } = cover;
-    for list in [sources, warnings, assumptions, left_out, untested] {
+    let Cover { sources, warnings, assumptions, left_out, untested, waived, .. } = cover;
+    for list in [sources, warnings, assumptions, left_out, untested, waived] {
         *list = distinct(std::mem::take(list).into_iter());
     }
 }
@@ -70,6 +70,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         cover.sources.push(format!("{what}, with the reservations below (scenarios in {place})"));
         cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
+        cover.waived.extend(import.waived(folder, &Vec::from_iter(names.clone())));
         let is_edited = names.chain([DEPLOYMENT]).any(|name| import.is_edited(folder, name));
         cover.assumptions.extend(match is_recorded {
             true => is_edited.then(|| EDITED.to_owned()),
@@ -80,7 +81,8 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
 }
 
 fn add_reservations(job: &Job, reservations: Reservations, cover: &mut Cover) {
-    let Reservations { warnings, assumed, mut left_out, .. } = reservations;
+    let Reservations { warnings, assumed, mut left_out, waived, .. } = reservations;
+    cover.waived.extend(waived);
     // An entry may begin with the name of an option, which must not be capitalised.
     cover.warnings.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
     cover.assumptions.extend(assumed.iter().map(|text| format!("Assumed: {}.", text.trim_end_matches('.'))));
@@ -123,6 +125,33 @@ impl Import {
             name => name.to_owned(),
         };
         listed(&self.from.iter().map(name).collect::<Vec<_>>())
+    }
+
+    /// Names the generated drills that are not among these files, and those whose faults or expectations were edited.
+    fn waived(&self, folder: &str, chosen: &[&str]) -> Vec<String> {
+        let (mut sentences, mut absent) = (Vec::new(), Vec::new());
+        for (file, generated) in self.generated.iter().filter(|(file, _)| *file != DEPLOYMENT) {
+            let drill = file.trim_end_matches(".json");
+            if !chosen.contains(&file.as_str()) {
+                absent.push(drill);
+            } else if let Some(now) = read(&Path::new(folder).join(file)) {
+                let is_kept = |text: &&Value| now["expect"].as_array().is_some_and(|all| all.contains(text));
+                let dropped =
+                    generated["expect"].as_array().into_iter().flatten().filter(|text| !is_kept(text));
+                sentences.extend(
+                    dropped
+                        .filter_map(Value::as_str)
+                        .map(|text| format!("{drill} no longer expects `{text}`.")),
+                );
+                sentences.extend(
+                    (now["faults"] != generated["faults"])
+                        .then(|| format!("The faults of {drill} were edited.")),
+                );
+            }
+        }
+        sentences
+            .extend((!absent.is_empty()).then(|| format!("This command did not run {}.", listed(&absent))));
+        sentences
     }
 
     /// Whether a file differs from what was generated. The copies count as a part of the deployment.

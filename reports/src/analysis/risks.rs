@@ -1,0 +1,59 @@
+//! Gives the figures with which an accepted risk is compared, and describes the outcome.
+
+use crate::result::cause::Symptom;
+use crate::result::{Judgement, ScenarioResult, ScenarioSummary};
+
+impl ScenarioSummary {
+    /// Returns each expectation that is not known to hold, with its kind of failure. A run that does not recover fails without one.
+    #[doc(hidden)]
+    pub fn unmet(&self) -> impl Iterator<Item = (&str, Option<Symptom>)> {
+        let unmet =
+            self.expectations.iter().filter(|it| it.verdict != Judgement::Ok).map(|it| it.expect.as_str());
+        unmet.chain((self.stuck > 0).then_some("stuck")).map(|text| (text, Symptom::of(text)))
+    }
+
+    /// Returns a sentence about its accepted risk, without its name.
+    pub(crate) fn acceptance_in_words(&self) -> Option<String> {
+        let it = self.acceptance.as_ref()?;
+        let terms = if it.terms.is_empty() { String::new() } else { format!(" ({})", it.terms.join(", ")) };
+        let risk = format!("\u{201c}{}\u{201d}{terms}", it.reason.trim());
+        Some(match &it.objection {
+            Some(why) => format!("the accepted risk {risk} does not apply, because {why}."),
+            None if it.applies => format!("it fails, which is accepted: {risk}."),
+            None => format!("the accepted risk {risk} did not show in these runs."),
+        })
+    }
+}
+
+impl ScenarioResult {
+    /// Returns the largest value of the metrics that were measured, or `None` if it is only a lower bound.
+    fn worst(&self, metrics: &[&str]) -> Option<f64> {
+        let gathered = self.gathered();
+        let own = gathered.figures.iter().filter(|(metric, _)| metrics.contains(&metric.0.name));
+        let all: Option<Vec<f64>> =
+            own.map(|(_, figure)| (figure.censored == 0).then_some(figure.max)).collect();
+        all?.into_iter().reduce(f64::max)
+    }
+
+    /// Returns the longest recovery, by the metrics that the scenario limits if it limits any.
+    #[doc(hidden)]
+    pub fn worst_recovery_ms(&self) -> Option<f64> {
+        const METRICS: [&str; 5] =
+            ["rto", "rto.write_gap", "application.rto", "application.delay", "restore.rto"];
+        let limits = Vec::from_iter(
+            self.summary.expectations.iter().flat_map(|it| firedrill_checkers::expect::parse(&it.expect)),
+        );
+        let limited = Vec::from_iter(
+            METRICS.into_iter().filter(|name| limits.iter().any(|it| it.subject.name() == *name)),
+        );
+        self.worst(if limited.is_empty() { &METRICS } else { &limited }).filter(|_| self.summary.stuck == 0)
+    }
+
+    #[doc(hidden)]
+    pub fn worst_loss_ms(&self) -> Option<f64> {
+        let s = &self.summary;
+        let span = self.worst(&[if s.restore.is_some() { "restore.loss" } else { "rpo.span" }])?;
+        // A single lost write spans no time, but exceeds a bound of 0.
+        (s.rpo.runs_unknown == 0).then_some(if s.rpo.runs_with_loss > 0 { span.max(0.001) } else { span })
+    }
+}

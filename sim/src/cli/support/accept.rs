@@ -1,0 +1,40 @@
+//! Applies the risks that the user has accepted, in a hint or with `--accept`.
+
+use crate::campaign::Job;
+use crate::cli::Failure;
+use crate::scenario::risks::{self, Risk};
+use firedrill_reports::result::Campaign;
+use firedrill_reports::text::printable;
+use std::path::Path;
+
+pub(crate) fn risk_of(job: &Job) -> Option<Risk> {
+    job.loaded.reservations()?.accepted.remove(&job.loaded.scenario.name)
+}
+
+/// Writes the risks of a file into the texts of their scenarios, which a campaign stores.
+pub(crate) fn add_from(path: &Path, jobs: &mut [Job]) -> Result<(), Failure> {
+    for (name, risk) in risks::read(path).map_err(|why| Failure::BadInput(why.to_string()))? {
+        match jobs.iter_mut().find(|job| job.loaded.scenario.name == name) {
+            Some(job) => job.loaded.accept(risk),
+            None => super::progress::say(&printable(&format!(
+                "warning: {} accepts a risk of `{name}`, but no scenario of this command has that name",
+                path.display()
+            ))),
+        }
+    }
+    Ok(())
+}
+
+/// Compares the results with their risks on the day of the runs, or today if that day is not known.
+pub(crate) fn judge(jobs: &[Job], campaign: &mut Campaign, day: &str) -> Result<(), Failure> {
+    for (job, result) in jobs.iter().zip(&mut campaign.scenarios).filter(|(_, it)| it.summary.runs > 0) {
+        let Some(risk) = risk_of(job) else { continue };
+        let day = if day.is_empty() { super::cover::today()? } else { day.to_owned() };
+        let acceptance = risk.judge(result, &day);
+        if acceptance.applies {
+            result.summary.exit = 0;
+        }
+        result.summary.acceptance = Some(acceptance);
+    }
+    Ok(())
+}

@@ -1,0 +1,70 @@
+//! Tests that an accepted risk lets a command pass only within its terms, and that no report hides it.
+
+use crate::user::Folder;
+use serde_json::json;
+
+/// Returns a folder with a scenario that loses the writes of several seconds, and with a risk that has these further fields.
+fn accepting(name: &str, expect: &[&str], fields: &str) -> Folder {
+    let folder = Folder::new(name);
+    folder.scenario("cut", &json!({"name": "cut", "seeds": "1..2", "expect": expect}));
+    folder.write("risks.yaml", format!("cut: {{reason: RISK-12, {fields}}}"));
+    folder
+}
+
+#[test]
+fn an_accepted_failure_passes_the_command_and_stands_in_every_report() {
+    let folder = accepting("accepted", &["rpo.writes_max == 0"], "rpo: 10m, until: 2999-01-01");
+    folder.run("run cut.json", 1);
+    folder.says(
+        "run cut.json --accept risks.yaml --fail-fast --out out",
+        0,
+        &["RISK-12", "1 accepted", "2 runs"],
+    );
+    for report in ["report.md", "report.html", "report.txt", "junit.xml", "summary.json"] {
+        assert!(folder.read(&format!("out/{report}")).contains("RISK-12"), "{report}");
+    }
+    let page = folder.read("out/report.md");
+    assert!(page.contains("| Accepted") && !page.contains("| Met"), "{page}");
+    assert!(!folder.read("out/junit.xml").contains("<failure"));
+    folder.says("report out --format markdown", 0, &["RISK-12"]);
+}
+
+#[test]
+fn a_worse_figure_another_kind_and_a_passed_date_fail_again() {
+    for (also, fields, why) in [
+        ("stuck == 0", "rpo: 1s", "exceeds the accepted 1s"),
+        ("stuck == 0", "kinds: [loss], rto: 1ms", "exceeds the accepted 1ms"),
+        ("stuck == 0", "rto: 10m", "`rpo.writes_max == 0` is another kind"),
+        ("failovers == 0", "kinds: [loss]", "`failovers == 0` is another kind"),
+        ("stuck == 0", "until: 2001-01-01", "only until 2001-01-01"),
+    ] {
+        accepting("refused", &["rpo.writes_max == 0", also], fields).says(
+            "run cut.json --accept risks.yaml",
+            1,
+            &[why],
+        );
+    }
+}
+
+#[test]
+fn a_result_without_evidence_is_not_accepted() {
+    let folder = accepting("unproven", &[], "");
+    folder.scenario(
+        "cut",
+        &json!({"name": "cut", "seeds": "1", "expect": ["rpo.writes_max == 0"], "not_simulated": ["a hook"]}),
+    );
+    folder.says("run cut.json --accept risks.yaml", 1, &["lack evidence"]);
+}
+
+#[test]
+fn a_mistake_in_a_risk_is_refused_with_its_place() {
+    for (fields, why) in
+        [("until: 2027-02-30", "write a day"), ("untill: 2027-02-01", "untill"), ("kinds: [lost]", "lost")]
+    {
+        accepting("mistaken", &[], fields).says(
+            "run cut.json --accept risks.yaml",
+            65,
+            &["risks.yaml:1", why],
+        );
+    }
+}
