@@ -12,6 +12,7 @@ log_from: etcd
 detection: 900ms
 recovery: 6s
 rejoins: 10s
+linearizable: true
 without:
   volume-lost: a member without its data cannot return, so an operator must replace it with `etcdctl member remove` and `add`
 fills_disk: true

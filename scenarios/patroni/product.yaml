@@ -22,6 +22,8 @@ rejoins: 3 * loop_wait + 10
 stable: loop_wait + 3
 settles: loop_wait + 3 if synchronous_mode in [true, 'on', 'true', 'quorum'] else 3
 asynchronous: synchronous_mode not in [true, 'on', 'true', 'quorum']
+# A primary that cannot renew the leader key demotes itself before that key expires.
+fencing: ttl
 fills_disk: true
 # The log has segments in reserve. Each round begins a new one, and the rounds end when the server fails or refuses the login.
 burst: >-

@@ -14,6 +14,8 @@ log: {suspected: heartbeat timeout reached, elected: election won}
 detection: 4s
 recovery: 30s
 rejoins: 30s
+# The built-in client reads in the mode `consistent`.
+linearizable: true
 whole:
   - {http: /v1/status/leader, lacks: '\r\n\r\n""', flaw: knows no leader}
   - {http: /v1/status/peers, counts: '"[^"]+:\d+"', flaw: knows too few servers}

@@ -51,6 +51,31 @@ pub enum Expect {
     /// A restore loses the writes of at most this many ms.
     RestoreLoss(u64),
     RestoreTime,
+    /// No more is lost than the server's promises allow. Without any promise, that is nothing.
+    #[doc(hidden)]
+    Loses(Loss),
+    /// The writes of at most this many ms are lost.
+    #[doc(hidden)]
+    LossWithin(u64),
+    /// No write is lost that was acknowledged while two primaries were writable.
+    #[doc(hidden)]
+    NoDivergence,
+    #[doc(hidden)]
+    Linearizable,
+}
+
+/// The loss that the faults of a drill can excuse if replication is asynchronous.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub enum Loss {
+    None,
+    /// This many failures each take the writes that were not yet on a disk or a replica.
+    Failures(u64),
+    /// A primary goes on acknowledging writes while it is replaced.
+    Isolation,
+    /// The primary fails while its replicas lag by this time.
+    Lag(u64),
 }
 
 /// The limits for recovery time and data loss, in ms.
@@ -99,6 +124,10 @@ impl Objectives {
             (Expect::LostWrites(_), Some(0)) | (Expect::LostWrites(0), None) => format!("{writes} == 0"),
             (Expect::LostWrites(_), Some(rpo)) => format!("{window} <= {}", ms(rpo)),
             (Expect::LostWrites(limit), None) => format!("{writes} <= {limit}"),
+            (Expect::LossWithin(limit), None) => format!("{window} <= {}", ms(limit)),
+            (Expect::LossWithin(_) | Expect::Loses(_), _) => self.text(Expect::LostWrites(0)),
+            (Expect::NoDivergence, _) => "split_brain.divergent_writes == 0".to_owned(),
+            (Expect::Linearizable, _) => "linearizable".to_owned(),
             (Expect::NoFailover, _) => "failovers == 0".to_owned(),
             (Expect::OnePrimary, _) => "split_brain.grade == 0".to_owned(),
             (Expect::Converged, _) => "converged".to_owned(),

@@ -21,6 +21,7 @@ mod model;
 mod objectives;
 mod platform;
 mod profile;
+mod promises;
 mod quorum;
 mod read_profile;
 mod report;
@@ -39,6 +40,8 @@ pub use model::{Model, NodeConfig};
 #[doc(hidden)]
 pub use platform::kubernetes::DELETE;
 pub use profile::Profile;
+#[doc(hidden)]
+pub use promises::Promises;
 pub use quorum::tolerates_no_loss;
 pub use report::{Report, entry_for};
 pub use request::Request;

@@ -2,6 +2,8 @@
 
 use crate::Files;
 use crate::expect::Objectives;
+use crate::profile::Profile;
+use crate::promises::Promises;
 use serde::{Deserialize, Serialize};
 
 /// Makes the drills for these objectives, with this prefix in their names.
@@ -13,6 +15,8 @@ pub struct Model {
     pub drills: MakeDrills,
     /// The time in ms that a healthy failover needs.
     pub usual_recovery_ms: u64,
+    #[doc(hidden)]
+    pub promises: Promises,
     /// Whether nothing replaces a primary.
     pub is_unwatched: bool,
     /// The load of the drills, in words.
@@ -31,6 +35,7 @@ impl Default for Model {
         Model {
             drills: Box::new(|_, _| Vec::new()),
             usual_recovery_ms: 0,
+            promises: Promises::of(&Profile::default()),
             is_unwatched: false,
             load: String::new(),
             chart: None,

@@ -3,6 +3,7 @@
 use crate::draft::Draft;
 use crate::expect::Objectives;
 use crate::profile::millis;
+use crate::promises::Promises;
 use firedrill_reports::text;
 
 impl Objectives {
@@ -40,18 +41,26 @@ impl Objectives {
         match self.rpo_ms {
             given if !deployment.topology.measures_loss() => {
                 if given.is_some() {
-                    deployment.breaks_unseen("the loss of data that --rpo limits, because the workload only checks for answers".to_owned());
+                    deployment.breaks_unseen(
+                        "the loss of data that --rpo limits, because the workload only checks for answers"
+                            .to_owned(),
+                    );
                 }
             }
             Some(0) => deployment.used.push("RPO 0".to_owned()),
             Some(rpo) => deployment.used.push(format!("RPO {}", time(rpo))),
-            None if deployment.model.is_none() && !deployment.profile.asynchronous => {
-                deployment.assumed.push("a loss target (RPO) of no write at all (`--rpo` sets yours)".to_owned())
+            None if deployment.model.is_none() && !deployment.profile.asynchronous => deployment
+                .assumed
+                .push("a loss target (RPO) of no write at all (`--rpo` sets yours)".to_owned()),
+            None => {
+                let promises = deployment
+                    .model
+                    .as_ref()
+                    .map_or(Promises::of(&deployment.profile), |model| model.promises);
+                deployment
+                    .assumed
+                    .push(format!("a loss target (RPO) of {} (`--rpo` sets yours)", promises.in_words()));
             }
-            None => deployment.assumed.push(
-                "a loss target (RPO) of 5 writes for a failover, 200 for a long network cut, and none otherwise (`--rpo` sets yours)"
-                    .to_owned(),
-            ),
         }
         if !is_managed {
             self.report_failover(deployment, detection);

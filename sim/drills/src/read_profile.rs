@@ -58,6 +58,7 @@ impl Profile {
             .chain(&self.whole_within)
             .chain(&self.lag)
             .chain(&[
+                self.unsynced,
                 self.failover_takes,
                 self.away_for,
                 self.old_answer_for,

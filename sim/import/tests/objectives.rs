@@ -77,7 +77,7 @@ fn objectives_replace_every_assumed_target() {
 #[test]
 fn assumed_targets_and_the_load_are_reported() {
     let assumed = report(&project().options(&FILES))["assumed"].to_string();
-    for text in ["(RTO) of 10.0 s", "(RPO) of 5 writes", "200 operations a second"] {
+    for text in ["(RTO) of 10.0 s", "s for a failure", "200 operations a second"] {
         assert!(assumed.contains(text), "{assumed}");
     }
 }

@@ -9,8 +9,11 @@ use serde_json::{Map, Value, json};
 use std::time::Duration;
 
 /// The fields that are formulas. All but `stable` are also fields of a `server.yaml`.
-pub(crate) const TIMES: [&str; 7] = ["detection", "recovery", "pause", "rejoins", "round", "settles", STABLE];
-pub(crate) const CONDITIONS: [&str; 1] = ["asynchronous"];
+pub(crate) const TIMES: [&str; 9] =
+    ["detection", "recovery", "pause", "rejoins", "round", "settles", STABLE, UNSYNCED, FENCING];
+pub(crate) const CONDITIONS: [&str; 2] = ["asynchronous", "linearizable"];
+const UNSYNCED: &str = "unsynced";
+const FENCING: &str = "fencing";
 const STABLE: &str = "stable";
 
 /// The variable for the number of proxies between the clients and the data.
@@ -60,6 +63,7 @@ impl Timing {
             match (name.as_str(), self.fields.get_mut(&name), value) {
                 // The start of containers waits for `stable` instead.
                 ("settles", ..) => {}
+                (UNSYNCED | FENCING, _, time) => self.promise(name, time),
                 (STABLE, _, time) => {
                     self.stable = Duration::from_secs_f64(seconds_in(&time).unwrap_or_default())
                 }
@@ -73,6 +77,28 @@ impl Timing {
         }
         self.folders.push(product.id().to_owned());
         Ok(())
+    }
+
+    /// Adds only the promises about lost writes that follow from the settings of one node.
+    #[doc(hidden)]
+    pub fn add_promises(&mut self, product: &Product, told: &Value) -> Result<(), Error> {
+        for (name, time) in product.drills_with(told)? {
+            self.promise(name, time);
+        }
+        Ok(())
+    }
+
+    /// The quickest way of fencing stops a primary, and the slowest sync decides what a failure takes.
+    fn promise(&mut self, name: String, time: Value) {
+        let (new, old) = (seconds_in(&time).unwrap_or_default(), self.fields.get(&name).and_then(seconds_in));
+        let wins = match name.as_str() {
+            FENCING => new > 0.0 && old.is_none_or(|old| new < old),
+            UNSYNCED => Some(new) > old,
+            _ => false,
+        };
+        if wins {
+            self.fields.insert(name, time);
+        }
     }
 }
 

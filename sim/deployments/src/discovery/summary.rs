@@ -286,6 +286,10 @@ pub(crate) fn profile(subject: &Subject, formation: &Formation, software: &str) 
     if requests.is_some_and(|requests| !requests.contains_key(&ClientOperation::Append)) {
         profile["workload"] = json!("register");
     }
+    // The user's own client may read in a way for which the server promises less.
+    if subject.hints.client.is_some() && profile["linearizable"] == true {
+        profile["linearizable"] = json!(false);
+    }
     if let Some(proxy) = formation.with_role(NodeRole::Proxy).first() {
         profile["proxy"] = json!(subject.nodes[proxy.node].name);
     }

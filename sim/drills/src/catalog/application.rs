@@ -3,6 +3,7 @@
 use super::Planner::One;
 use super::{Drill, Group, Need};
 use crate::expect::Expect;
+use crate::expect::Loss;
 use crate::fault::{Action, Fault, Restart, Target};
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
@@ -38,12 +39,12 @@ pub(super) const OF_MANAGED_DATABASE: Group = Group {
     ],
 };
 
-/// Plans a drill that sets the length of the outage itself, and may lose this many writes.
-fn plan(fit: &Fit<'_>, story: &str, faults: Vec<Fault>, lasts: u64, writes: u64) -> Plan {
-    let mut plan = fit.plan(story, faults, lasts, &[Expect::ApplicationDelay, fit.lost(writes)]);
+/// Plans a drill that sets the length of the outage itself, and may have this loss.
+fn plan(fit: &Fit<'_>, story: &str, faults: Vec<Fault>, lasts: u64, loss: Loss) -> Plan {
+    let mut plan = fit.plan(story, faults, lasts, &[Expect::ApplicationDelay, fit.lost(loss)]);
     if fit.topology.managed.is_some() {
         // The state of a managed database is its provider's concern.
-        plan.expect.retain(|expect| matches!(expect, Expect::ApplicationDelay | Expect::LostWrites(_)));
+        plan.expect.retain(|expect| matches!(expect, Expect::ApplicationDelay | Expect::Loses(_)));
     }
     plan
 }
@@ -96,7 +97,7 @@ const IDLE_DROPPED: Drill = Drill {
             in_words(after)
         );
         let gateway = Action::Idle { target: users(fit)?, from, after, lasts };
-        Ok(plan(fit, &story, vec![gateway.at(fit.start())], lasts, 0))
+        Ok(plan(fit, &story, vec![gateway.at(fit.start())], lasts, Loss::None))
     }),
 };
 
@@ -115,7 +116,7 @@ const NAME_SERVER_DOWN: Drill = Drill {
             "The application's name server fails for {}, and its connections are reset meanwhile.",
             in_words(lasts)
         );
-        Ok(plan(fit, &story, faults, lasts, 0))
+        Ok(plan(fit, &story, faults, lasts, Loss::None))
     }),
 };
 
@@ -126,7 +127,7 @@ const CONNECTIONS_RESET: Drill = Drill {
     needs: &[],
     plan: One(|fit| {
         let story = "All connections to the database are reset, as when a proxy fails over.";
-        Ok(plan(fit, story, vec![Action::Reset(database(fit)?).at(fit.start())], 1_000, 0))
+        Ok(plan(fit, story, vec![Action::Reset(database(fit)?).at(fit.start())], 1_000, Loss::None))
     }),
 };
 
@@ -138,7 +139,7 @@ const DATABASE_RESTART: Drill = Drill {
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
         let story = "The database restarts, as for a minor upgrade.";
-        Ok(plan(fit, story, vec![stop.at(fit.start())], grace + RESTART_MS, 0))
+        Ok(plan(fit, story, vec![stop.at(fit.start())], grace + RESTART_MS, Loss::None))
     }),
 };
 
@@ -151,7 +152,7 @@ const DATABASE_AWAY: Drill = Drill {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
         let story = format!("The database is stopped for {}.", in_words(away));
-        Ok(plan(fit, &story, vec![stop.at(fit.start())], grace.max(away), 0))
+        Ok(plan(fit, &story, vec![stop.at(fit.start())], grace.max(away), Loss::None))
     }),
 };
 
@@ -168,7 +169,7 @@ const START_WHILE_AWAY: Drill = Drill {
             "The database is stopped for {}, and the application is restarted meanwhile.",
             in_words(away)
         );
-        Ok(plan(fit, &story, vec![stop.at(fit.after(0)), restart], grace.max(away), 0))
+        Ok(plan(fit, &story, vec![stop.at(fit.after(0)), restart], grace.max(away), Loss::None))
     }),
 };
 
@@ -184,7 +185,7 @@ const PRIMARY_SILENT: Drill = Drill {
             in_words(takes)
         );
         // The standby may lack the last writes, for which the application is not to blame.
-        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, 5))
+        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::Failures(1)))
     }),
 };
 
@@ -199,7 +200,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
             "The primary stays up but turns read-only, and its name moves to the standby {} later.",
             in_words(takes)
         );
-        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, 0))
+        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::None))
     }),
 };
 
@@ -221,6 +222,6 @@ const OLD_ANSWER: Drill = Drill {
             "After a failover, the old primary returns read-only, and the name server keeps its address for {}.",
             in_words(stale)
         );
-        Ok(plan(fit, &story, faults, lasts, 0))
+        Ok(plan(fit, &story, faults, lasts, Loss::None))
     }),
 };

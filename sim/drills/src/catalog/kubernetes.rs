@@ -4,6 +4,7 @@ use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Group, Need};
 use crate::expect::Expect::{NoFailover, Recovery, WriteGap, WriteGapWithin};
+use crate::expect::Loss;
 use crate::fault::{Action, Fault, Target};
 use crate::fit::Fit;
 use crate::platform::kubernetes::{DELETE, NOTICED_MS, TOLERATED_MS};
@@ -45,7 +46,9 @@ const POD_DELETED: Drill = Drill {
     title: "The primary's pod is deleted",
     about: "The pod ends with its hooks and its grace period.",
     needs: &[],
-    plan: One(|fit| Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[WriteGap, fit.lost(0)]))),
+    plan: One(|fit| {
+        Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[WriteGap, fit.lost(Loss::None)]))
+    }),
 };
 
 const POD_FORCE_DELETED: Drill = Drill {
@@ -61,7 +64,7 @@ const POD_FORCE_DELETED: Drill = Drill {
         let action =
             Action::Command { target: fit.primary().target, words: format!("{DELETE} pod $POD --force") };
         let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), action, story);
-        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[WriteGap, fit.lost(5)]))
+        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[WriteGap, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -81,7 +84,12 @@ const NODE_DRAINED: Drill = Drill {
             "The {} is drained within the disruption budgets, and later accepts pods again.",
             fit.primary().own("node")
         );
-        Ok(fit.plan(&story, vec![command(fit, drain), back], deletion(fit)?.lasts, &[WriteGap, fit.lost(0)]))
+        Ok(fit.plan(
+            &story,
+            vec![command(fit, drain), back],
+            deletion(fit)?.lasts,
+            &[WriteGap, fit.lost(Loss::None)],
+        ))
     }),
 };
 
@@ -99,7 +107,12 @@ const ZONE_LOST: Drill = Drill {
             in_words(down)
         );
         let fault = Action::HostCrash { target: Target::ZoneOf(victim.target.into()), down }.at(fit.start());
-        Ok(fit.plan(&story, vec![fault], down + fit.cluster()?.start(), &[Recovery, fit.lost(5)]))
+        Ok(fit.plan(
+            &story,
+            vec![fault],
+            down + fit.cluster()?.start(),
+            &[Recovery, fit.lost(Loss::Failures(1))],
+        ))
     }),
 };
 
@@ -119,7 +132,7 @@ const ROLLING_UPDATE: Drill = Drill {
             "A rolling update replaces each pod of the data nodes.",
             faults,
             lasts,
-            &[WriteGap, fit.lost(0)],
+            &[WriteGap, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -136,7 +149,12 @@ const API_SERVER_DOWN: Drill = Drill {
             in_words(lasts)
         );
         let fault = Action::Pause { target: Target::named("kube-apiserver"), lasts }.at(fit.start());
-        Ok(fit.plan(&story, vec![fault], lasts, &[WriteGapWithin(fit.pause()), NoFailover, fit.lost(0)]))
+        Ok(fit.plan(
+            &story,
+            vec![fault],
+            lasts,
+            &[WriteGapWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
+        ))
     }),
 };
 
@@ -160,7 +178,7 @@ const DNS_DOWN: Drill = Drill {
             &story,
             vec![outage.at(fit.start()), action.at(fit.start())],
             lasts,
-            &[WriteGap, fit.lost(0)],
+            &[WriteGap, fit.lost(Loss::None)],
         ))
     }),
 };

@@ -11,10 +11,22 @@ Firedrill writes these drills for a [Compose file](compose.md), for [manifests](
 real programs. `new` and `run` name each drill that your deployment does not get, with the reason. `new --format json` has that list in
 `omitted`. A need such as `switchover` is a [field](folders.md#the-fields) of a `server.yaml`, or of the [hint `drills`](compose.md#hints).
 
-A drill expects recovery within the target and no lost write, or a small loss if replication is asynchronous. The deployment must be
+A drill expects recovery within the target and no lost write, unless [the settings allow a loss](#limits). The deployment must be
 [whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
 cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
 can show.
+
+## Limits
+
+`--rto` and `--rpo` apply to every drill. Without `--rpo`, a deployment with asynchronous replication may lose only what its settings allow:
+
+| Fault | The writes of this time may be lost | Examples |
+|---|---|---|
+| A machine fails. | The time until a write is on a disk or a replica (`unsynced`). | It is 2 s with `appendfsync everysec`, and 1 s by default. |
+| The primary is isolated. | The time until it refuses writes (`fencing`). | It follows from `min-replicas-max-lag`, `cluster-node-timeout` or Patroni's `ttl`. |
+
+If no setting fences an isolated primary, it must stop before its successor takes over. A write that is lost to split-brain then fails the drill,
+whatever the RPO is. The drills of etcd and Consul also expect linearizability. You can [accept](risks.md) a failure that you cannot cure.
 ";
 
 /// The kinds of deployment, in the order of [`Need::platforms`].

@@ -6,6 +6,7 @@ use super::{Drill, Group, Need};
 use crate::expect::Expect::{
     OneHolder, OneHolderDuringFailover, Recovery, WriteGap, WriteGapAfter, WriteGapWithin,
 };
+use crate::expect::Loss;
 use crate::fault::{Action, At, Restart, Target};
 use crate::fit::{Fit, Plan};
 use crate::platform::{Reason, Strike, Victim};
@@ -48,7 +49,7 @@ fn usual<'a>(fit: &Fit<'a>, role: NodeRole) -> Result<&'a str, Reason> {
 
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
     let story = fit.platform.power_off(victim).story;
-    fit.sequence(&story, vec![fit.power_loss(victim)], &[WriteGap, fit.lost(5)])
+    fit.sequence(&story, vec![fit.power_loss(victim)], &[WriteGap, fit.lost(Loss::Failures(1))])
 }
 
 const REPLICA_LOST: Drill = Drill {
@@ -113,7 +114,11 @@ const COORDINATOR_DOWN: Drill = Drill {
             in_words(fit.long())
         );
         let strike = Strike::lasting(fit.long(), Action::Crash(target, Restart::After(fit.long())), story);
-        Ok(fit.once(strike, fit.repair("coordinator-down"), &[WriteGapWithin(fit.pause()), fit.lost(0)]))
+        Ok(fit.once(
+            strike,
+            fit.repair("coordinator-down"),
+            &[WriteGapWithin(fit.pause()), fit.lost(Loss::None)],
+        ))
     }),
 };
 
@@ -126,9 +131,11 @@ const PROXY_LOST: Drill = Drill {
         // With keepalived's `nopreempt`, any proxy may hold the address at the start.
         let proxies = fit.proxies();
         let expect = match proxies.iter().any(|name| fit.topology.may_be_beside_data(name)) {
-            true if fit.topology.runs_containers() => [Recovery, fit.lost(5), OneHolderDuringFailover],
-            true => [Recovery, fit.lost(5), OneHolder],
-            false => [Recovery, fit.lost(0), OneHolder],
+            true if fit.topology.runs_containers() => {
+                [Recovery, fit.lost(Loss::Failures(1)), OneHolderDuringFailover]
+            }
+            true => [Recovery, fit.lost(Loss::Failures(1)), OneHolder],
+            false => [Recovery, fit.lost(Loss::None), OneHolder],
         };
         let strike = |name| fit.platform.power_off(&Victim::new(Target::named(name), "a proxy"));
         Ok(fit.in_turn("proxy", proxies.into_iter().map(strike).collect(), fit.repair("proxy-lost"), &expect))
@@ -153,7 +160,7 @@ const PROXY_KILLED: Drill = Drill {
             )
         };
         let strikes = fit.proxies().into_iter().map(strike).collect();
-        Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(0)]))
+        Ok(fit.in_turn("proxy", strikes, fit.repair("proxy-killed"), &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -163,7 +170,11 @@ const ALL_RESTART: Drill = Drill {
     about: "All machines lose power at once, and restart after 2 s.",
     needs: &[],
     plan: One(|fit| {
-        Ok(fit.once(fit.platform.power_cycle_all(), fit.repair("all-restart"), &[Recovery, fit.lost(5)]))
+        Ok(fit.once(
+            fit.platform.power_cycle_all(),
+            fit.repair("all-restart"),
+            &[Recovery, fit.lost(Loss::Failures(1))],
+        ))
     }),
 };
 
@@ -185,6 +196,6 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
             in_words(RENEWED_AFTER_MS)
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
-        Ok(fit.plan(&story, faults, lasts, &[WriteGapAfter(RENEWED_AFTER_MS), fit.lost(5)]))
+        Ok(fit.plan(&story, faults, lasts, &[WriteGapAfter(RENEWED_AFTER_MS), fit.lost(Loss::Failures(1))]))
     }),
 };

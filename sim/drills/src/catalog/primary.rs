@@ -3,6 +3,7 @@
 use super::Planner::One;
 use super::{Drill, Group, Need};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin};
+use crate::expect::Loss;
 use crate::fault::Action;
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::{Strike, Victim};
@@ -42,7 +43,12 @@ const PROCESS_KILLED: Drill = Drill {
     about: "Its process is killed. Docker's restart policy, the kubelet or a supervisor starts it again.",
     needs: &[],
     plan: One(|fit| {
-        Ok(take_out(fit, "process-killed", &|victim| fit.platform.kill(victim), &[Recovery, fit.lost(0)]))
+        Ok(take_out(
+            fit,
+            "process-killed",
+            &|victim| fit.platform.kill(victim),
+            &[Recovery, fit.lost(Loss::None)],
+        ))
     }),
 };
 
@@ -52,7 +58,12 @@ const MACHINE_LOST: Drill = Drill {
     about: "The machine loses power for a long time.",
     needs: &[],
     plan: One(|fit| {
-        Ok(take_out(fit, "machine-lost", &|victim| fit.platform.power_off(victim), &[Recovery, fit.lost(5)]))
+        Ok(take_out(
+            fit,
+            "machine-lost",
+            &|victim| fit.platform.power_off(victim),
+            &[Recovery, fit.lost(Loss::Failures(1))],
+        ))
     }),
 };
 
@@ -70,7 +81,7 @@ const FROZEN: Drill = Drill {
             );
             Strike::lasting(lasts, Action::Pause { target: target.clone(), lasts }, story)
         };
-        Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(5)]))
+        Ok(take_out(fit, "frozen", &freeze, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -80,7 +91,12 @@ const LONG_CUT: Drill = Drill {
     about: "The primary and one client are cut off for a long time.",
     needs: &[],
     plan: One(|fit| {
-        Ok(take_out(fit, "long-cut", &|victim| fit.platform.isolate(victim), &[Recovery, fit.lost(200)]))
+        Ok(take_out(
+            fit,
+            "long-cut",
+            &|victim| fit.platform.isolate(victim),
+            &[Recovery, fit.lost(Loss::Isolation)],
+        ))
     }),
 };
 
@@ -97,7 +113,11 @@ const SHORT_CUT: Drill = Drill {
             in_words(lasts)
         );
         let strike = Strike::lasting(lasts, Action::Cut { target, lasts, with_client: true }, story);
-        Ok(fit.once(strike, fit.repair("short-cut"), &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(0)]))
+        Ok(fit.once(
+            strike,
+            fit.repair("short-cut"),
+            &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
+        ))
     }),
 };
 
@@ -113,7 +133,7 @@ const SWITCHOVER: Drill = Drill {
             down: Some(0),
             lasts: millis(fit.profile.round),
         };
-        Ok(fit.once(strike, fit.repair("switchover"), &[WriteGapWithin(fit.pause()), fit.lost(0)]))
+        Ok(fit.once(strike, fit.repair("switchover"), &[WriteGapWithin(fit.pause()), fit.lost(Loss::None)]))
     }),
 };
 
@@ -127,7 +147,7 @@ const PLANNED_RESTART: Drill = Drill {
         Ok(fit.once(
             fit.platform.stop(&fit.primary()),
             fit.rejoin("planned-restart"),
-            &[WriteGap, fit.lost(0)],
+            &[WriteGap, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -151,7 +171,7 @@ const VOLUME_LOST: Drill = Drill {
             "data node",
             strikes,
             repair,
-            &[if is_command { WriteGap } else { Recovery }, fit.lost(5)],
+            &[if is_command { WriteGap } else { Recovery }, fit.lost(Loss::Failures(1))],
         ))
     }),
 };
@@ -168,7 +188,7 @@ const SLOW_DISK: Drill = Drill {
             in_words(lasts)
         );
         let action = Action::Disk { target, harm: DiskHarm::Slow(Span::millis(200)), lasts };
-        let expect = [WriteGapWithin(fit.pause()), NoFailover, fit.lost(0)];
+        let expect = [WriteGapWithin(fit.pause()), NoFailover, fit.lost(Loss::None)];
         Ok(fit.once(Strike::lasting(lasts, action, story), fit.repair("slow-disk"), &expect))
     }),
 };
@@ -183,7 +203,7 @@ const DISK_FULL: Drill = Drill {
         let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
         let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Full, lasts }, story);
         // A server may refuse only the writes that need a new block, so the first refusal can come late.
-        let mut plan = fit.once(strike, fit.repair("disk-full"), &[WriteGap, fit.lost(5)]);
+        let mut plan = fit.once(strike, fit.repair("disk-full"), &[WriteGap, fit.lost(Loss::Failures(1))]);
         if let Some(words) = &fit.profile.burst {
             plan.faults.insert(1, Action::FollowUp(words.clone()).at(fit.after(500)));
         }

@@ -4,6 +4,7 @@ use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Group, Need};
 use crate::expect::Expect::{Recovery, WriteGap};
+use crate::expect::Loss;
 use crate::fault::{Action, Restart, Target};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
 use crate::platform::Victim;
@@ -26,11 +27,11 @@ pub(super) const GROUP: Group = Group {
     ],
 };
 
-fn after_failover(fit: &Fit<'_>, then: &str, step: Step, writes: u64) -> Plan {
+fn after_failover(fit: &Fit<'_>, then: &str, step: Step, loss: Loss) -> Plan {
     let story = format!(
         "The primary loses power, and returns after the failover. When the deployment is whole, {then}."
     );
-    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[WriteGap, fit.lost(writes)])
+    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[WriteGap, fit.lost(loss)])
 }
 
 const ROLLING_RESTART: Drill = Drill {
@@ -52,7 +53,7 @@ const ROLLING_RESTART: Drill = Drill {
             "An operator restarts each member in turn, and waits each time until the deployment is whole."
         };
         let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
-        Ok(fit.sequence(story, steps, &[WriteGap, fit.lost(0)]))
+        Ok(fit.sequence(story, steps, &[WriteGap, fit.lost(Loss::None)]))
     }),
 };
 
@@ -73,7 +74,7 @@ const ROLLING_KILL: Drill = Drill {
             "The process of each member is killed in turn. Only {} starts it again.",
             fit.platform.restarter()
         );
-        Ok(fit.sequence(&story, steps, &[WriteGap, fit.lost(0)]))
+        Ok(fit.sequence(&story, steps, &[WriteGap, fit.lost(Loss::None)]))
     }),
 };
 
@@ -98,7 +99,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
             "While {arbiter} is down, the process of the primary is killed, and stays down for {}.",
             in_words(long)
         );
-        Ok(fit.sequence(&story, vec![Step { faults, lasts }], &[Recovery, fit.lost(5)]))
+        Ok(fit.sequence(&story, vec![Step { faults, lasts }], &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -114,13 +115,13 @@ const SECOND_FAILOVER: Drill = Drill {
                 fit,
                 "the new primary loses power too",
                 fit.power_loss(&Victim::primary()),
-                10,
+                Loss::Failures(2),
             ));
         }
         let steps = (0..2 * shards).map(|turn| fit.power_loss(&Target::PrimaryOfShard(turn % shards).into()));
         let story = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
                      the deployment is whole.";
-        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(10 * shards as u64)]))
+        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2 * shards as u64))]))
     }),
 };
 
@@ -137,7 +138,7 @@ const ARBITERS_RESTART: Drill = Drill {
         } else {
             fit.restart(&Target::Arbiters.into())
         };
-        Ok(after_failover(fit, "all arbiters are restarted together", step, 5))
+        Ok(after_failover(fit, "all arbiters are restarted together", step, Loss::Failures(1)))
     }),
 };
 
@@ -149,6 +150,6 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     plan: One(|fit| {
         let strike = fit.platform.power_cycle_all();
         let step = fit.step(fit.platform.setting().brief(strike.action, strike.story), None);
-        Ok(after_failover(fit, "all machines lose power for a moment", step, 10))
+        Ok(after_failover(fit, "all machines lose power for a moment", step, Loss::Failures(2)))
     }),
 };

@@ -3,6 +3,7 @@
 use super::Planner::Variants;
 use super::{Drill, Group, Need};
 use crate::expect::Expect;
+use crate::expect::Loss;
 use crate::fault::{Action, Target};
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
@@ -27,11 +28,11 @@ fn site_of_primary<'a>(fit: &Fit<'_>, sites: &'a Sites) -> Option<&'a String> {
     own.or(sites.members.first_key_value()).map(|(site, _)| site)
 }
 
-/// Plans a failure of each site, which may lose this many writes. The function gets the length of that failure in ms.
+/// Plans a failure of each site, which may have this loss. The function gets the length of that failure in ms.
 fn of_each_site(
     fit: &Fit<'_>,
     what: &str,
-    writes: u64,
+    loss: Loss,
     failure: fn(Target, u64) -> Action,
 ) -> Result<Vec<Plan>, Reason> {
     let sites = fit.sites()?;
@@ -43,7 +44,7 @@ fn of_each_site(
         let mut story = format!("The site {site} {what} for {}, and then returns.", in_words(down));
         let mut faults = vec![failure(target, down).at(fit.after(0))];
         let mut expect =
-            vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(writes)];
+            vec![Expect::RecoveryWithin(fit.objectives.assumed_recovery_ms + reaction), fit.lost(loss)];
         if let Some(commands) = commands {
             story += &format!(" An operator fails over after {}.", in_words(reaction));
             faults.push(Action::Runbook(commands.clone()).at(fit.after(reaction.max(1))));
@@ -61,7 +62,7 @@ const SITE_LOST: Drill = Drill {
     about: "The site loses power, and returns after the failover.",
     needs: &[],
     plan: Variants(|fit| {
-        of_each_site(fit, "loses power", 5, |target, down| Action::HostCrash { target, down })
+        of_each_site(fit, "loses power", Loss::Failures(1), |target, down| Action::HostCrash { target, down })
     }),
 };
 
@@ -72,6 +73,6 @@ const SITE_CUT: Drill = Drill {
     needs: &[],
     plan: Variants(|fit| {
         let cut = |target, lasts| Action::Cut { target, lasts, with_client: true };
-        of_each_site(fit, "is cut off with one client", 200, cut)
+        of_each_site(fit, "is cut off with one client", Loss::Isolation, cut)
     }),
 };

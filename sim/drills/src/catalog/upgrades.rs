@@ -3,6 +3,7 @@
 use super::Planner::One;
 use super::{Drill, Group, Need};
 use crate::expect::Expect::{RunbookSucceeds, WriteGap};
+use crate::expect::Loss;
 use crate::fault::{Action, Target};
 use crate::fit::{Fit, Plan, Step};
 use crate::platform::{Reason, Rollout, Victim};
@@ -37,10 +38,10 @@ fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
     Ok(steps)
 }
 
-/// Plans an upgrade whose story ends with `then`, and which may lose this many writes.
-fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, writes: u64) -> Result<Plan, Reason> {
+/// Plans an upgrade whose story ends with `then`, and which may have this loss.
+fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, loss: Loss) -> Result<Plan, Reason> {
     let release = fit.upgrade()?.to.rsplit('/').next().unwrap_or_default();
-    let mut expect = vec![WriteGap, fit.lost(writes)];
+    let mut expect = vec![WriteGap, fit.lost(loss)];
     if steps.iter().any(|step| matches!(step.faults[0].action, Action::Runbook(_))) {
         expect.push(RunbookSucceeds);
     }
@@ -54,7 +55,7 @@ const UPGRADE: Drill = Drill {
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
             one. A StatefulSet chooses its own order.",
     needs: &[],
-    plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, 0)),
+    plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, Loss::None)),
 };
 
 const UPGRADE_FAILOVER: Drill = Drill {
@@ -66,7 +67,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
     plan: One(|fit| {
         let mut steps = steps(fit, Rollout::AllButPrimary)?;
         steps.push(fit.power_loss(&Victim::primary()));
-        plan(fit, ". Before the last one, the primary loses power", steps, 5)
+        plan(fit, ". Before the last one, the primary loses power", steps, Loss::Failures(1))
     }),
 };
 
@@ -81,6 +82,6 @@ const UPGRADE_ROLLBACK: Drill = Drill {
             all.push(operator(fit, Action::Runbook(vec![format!("{} {words}", Target::Data)])));
         }
         all.extend(steps(fit, Rollout::Back)?);
-        plan(fit, ", and then rolls them back", all, 0)
+        plan(fit, ", and then rolls them back", all, Loss::None)
     }),
 };

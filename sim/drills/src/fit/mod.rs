@@ -6,7 +6,7 @@ mod scenario;
 
 pub(crate) use plan::{Load, Plan, REPAIR_AFTER_MS, Step};
 
-use crate::expect::{Expect, Objectives};
+use crate::expect::{Expect, Loss, Objectives};
 use crate::fault::{At, Target};
 use crate::platform::{Platform, Setting, Victim};
 use crate::profile::{Profile, millis};
@@ -50,7 +50,8 @@ impl<'a> Fit<'a> {
     /// The latest time at which the first fault begins. It includes the warm-up, and a fault needs writes before it.
     pub fn latest_start(&self) -> u64 {
         // A loss can exceed the objective only if older writes exist.
-        let history = self.objectives.rpo_ms.unwrap_or(0).min(HISTORY_MAX_MS) + 1_000;
+        let usual = if self.profile.asynchronous { millis(self.profile.unsynced) } else { 0 };
+        let history = self.objectives.rpo_ms.unwrap_or(usual).min(HISTORY_MAX_MS) + 1_000;
         millis(self.profile.settles).max(millis(self.topology.warmup) + history) + millis(self.profile.round)
     }
 
@@ -71,9 +72,9 @@ impl<'a> Fit<'a> {
         self.profile.whole_within.map_or(usual + self.profile.lag.map_or(0, millis), millis)
     }
 
-    /// Allows this many lost writes if replication is asynchronous.
-    pub fn lost(&self, writes: u64) -> Expect {
-        Expect::LostWrites(if self.profile.asynchronous { writes } else { 0 })
+    /// Allows this loss if replication is asynchronous.
+    pub fn lost(&self, loss: Loss) -> Expect {
+        Expect::Loses(if self.profile.asynchronous { loss } else { Loss::None })
     }
 
     pub fn names(&self, role: NodeRole) -> Vec<&'a str> {

@@ -1,7 +1,7 @@
 //! Puts strikes together to the plan of a drill, with the repairs that they need.
 
 use super::Fit;
-use crate::expect::Expect;
+use crate::expect::{Expect, Loss};
 use crate::fault::{Action, At, Fault, Restart, Target};
 use crate::platform::{Strike, Victim};
 use crate::profile::Workload;
@@ -50,10 +50,20 @@ impl Fit<'_> {
     /// Adds the expectations about the end of a run, and removes those that cannot be checked in this deployment.
     pub fn plan(&self, story: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
         let topology = self.topology;
-        let mut expect = [expect, &[Expect::Converged, Expect::SentinelsAgree, Expect::Whole]].concat();
+        // A lost write breaks linearizability, so a drill that may lose one cannot expect it.
+        let keeps_all = expect.iter().any(|it| matches!(it, Expect::Loses(Loss::None)));
+        let mut expect =
+            [expect, &[Expect::Linearizable, Expect::Converged, Expect::SentinelsAgree, Expect::Whole]]
+                .concat();
         expect.retain(|expect| match expect {
             Expect::NoFailover => topology.has_primary,
-            Expect::LostWrites(_) => topology.measures_loss(),
+            Expect::Loses(_) => topology.measures_loss(),
+            Expect::Linearizable => {
+                keeps_all
+                    && self.profile.linearizable
+                    && topology.compares_copies()
+                    && self.profile.workload != Workload::Queue
+            }
             // A queue is read only once, so its copies cannot be compared.
             Expect::Converged => topology.compares_copies() && self.profile.workload != Workload::Queue,
             Expect::SentinelsAgree => topology.asks_sentinels,

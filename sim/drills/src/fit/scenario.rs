@@ -1,10 +1,11 @@
 //! Writes the plan of a drill as a scenario. Real programs get shorter drills and fewer seeds than the models do.
 
 use super::{Fit, Load, Plan};
-use crate::expect::Expect;
+use crate::expect::{Expect, Loss};
 use crate::experiment::Experiment;
 use crate::fault::{At, Fault};
 use crate::profile::millis;
+use crate::promises::Promises;
 use crate::standard::ms;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
@@ -39,7 +40,8 @@ impl Fit<'_> {
     /// Returns the scenario of a Chaos Mesh experiment with the name of its file, if the deployment has pods.
     pub fn file_of_experiment(&self, experiment: &Experiment, prefix: &str) -> Option<(String, Value)> {
         let is_planned = experiment.faults.iter().all(|fault| fault.get("command").is_some());
-        let expect = [if is_planned { Expect::WriteGap } else { Expect::Recovery }, self.lost(5)];
+        let expect =
+            [if is_planned { Expect::WriteGap } else { Expect::Recovery }, self.lost(Loss::Failures(1))];
         let lasts =
             EXPERIMENT_MS + experiment.lasts_ms + self.recovery + millis(self.topology.pods()?.start_time);
         let mut plan = self.plan(&experiment.story, Vec::new(), lasts, &expect);
@@ -80,7 +82,7 @@ impl Fit<'_> {
             "duration": ms(heal + tail),
             "heal_at": ms(heal),
             "faults": plan.faults.iter().map(Fault::to_json).collect::<Vec<_>>(),
-            "expect": expect.iter().map(|expect| self.objectives.text(*expect)).collect::<Vec<_>>(),
+            "expect": Promises::of(self.profile).texts(&expect, self.objectives),
             "seeds": "1..3",
         });
         if let Some(sites) = &self.profile.sites {

@@ -33,6 +33,14 @@ pub struct Profile {
     pub round: Span,
     /// Whether the server acknowledges writes that no replica has yet. The default objectives then allow a small loss.
     pub asynchronous: bool,
+    /// The age of the oldest write that a failure may then take.
+    #[doc(hidden)]
+    pub unsynced: Span,
+    /// The time after which an isolated primary refuses writes. It is 0 if no setting promises that.
+    #[doc(hidden)]
+    pub fencing: Span,
+    /// Whether the server promises linearizability to the clients of the drills.
+    pub(crate) linearizable: bool,
     /// Whether the server needs new space on its disk for the writes of a drill, and not only the space that it has reserved.
     pub fills_disk: bool,
     /// The command that uses up the reserved space of the primary when its disk is full.
@@ -120,6 +128,9 @@ impl Default for Profile {
             settles: Span::secs(3),
             round: Span::secs(1),
             asynchronous: false,
+            unsynced: Span::secs(1),
+            fencing: Span::secs(0),
+            linearizable: false,
             fills_disk: false,
             burst: None,
             coordinator: None,

@@ -33,6 +33,7 @@ impl Deployment {
         let model = draft.model.insert(Model::default());
         (model.usual_recovery_ms, model.is_unwatched) =
             (scenarios::usual_recovery_ms(&self), self.is_unwatched);
+        model.promises = scenarios::promises(&self);
         (model.load, model.nodes) = (scenarios::ASSUMED_LOAD.to_owned(), node_config::of(&self));
         (model.closing_notes, model.is_minor) = (closing_notes, is_bookkeeping);
         model.chart = Some(self.chart.clone()).filter(|chart| !chart.is_empty());

@@ -127,6 +127,19 @@ impl Watch<'_> {
         info.contains(&dialect.is_primary) && info.contains(&dialect.never_syncs)
     }
 
+    /// Asks a data node for the settings that its folder names. Those that it does not tell keep their defaults.
+    fn told_settings(&mut self, server: &Server) -> Value {
+        let (ask, names) = (self.dialect(server).ask_setting, server.product.settings.keys());
+        let reply = self.ask_redis(
+            server,
+            &Vec::from_iter(names.clone().map(|name| format!("{ask} {name}"))).join("\r\n"),
+        );
+        let value = |name: &str| {
+            number(&reply, name).map_or_else(|| json!(values(&reply, name).first()), Value::from)
+        };
+        names.map(|name| (name.clone(), value(name))).collect()
+    }
+
     fn is_in_cluster(&mut self, server: &Server) -> bool {
         let dialect = self.dialect(server);
         self.ask_redis(server, &dialect.ask_mode).contains(&dialect.is_cluster)
@@ -138,6 +151,12 @@ impl Watch<'_> {
             return Ok(());
         }
         formation.never_syncs = !self.subject.is_surveyed() && data.iter().any(|it| self.never_syncs(it));
+        if !self.subject.is_surveyed() {
+            for server in data.iter().filter(|it| !it.product.settings.is_empty()) {
+                let told = self.told_settings(server);
+                formation.timing.add_promises(&server.product, &told).map_err(Obstacle::in_folder)?;
+            }
+        }
         if data.iter().any(|server| self.is_in_cluster(server)) {
             return self.examine_cluster(&data, formation);
         }

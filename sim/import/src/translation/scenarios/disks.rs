@@ -3,9 +3,8 @@
 
 use super::{AT, Drill, LAST_BEGIN_MS, drill, gone_ms, ms};
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_drills::expect::Expect::{
-    Converged, LostWrites, NoFailover, Recovery, WriteGap, WriteGapWithin,
-};
+use firedrill_drills::expect::Expect::{Converged, Loses, NoFailover, Recovery, WriteGap, WriteGapWithin};
+use firedrill_drills::expect::Loss;
 use firedrill_drills::standard::Standard;
 use serde_json::{Value, json};
 
@@ -57,7 +56,7 @@ fn slow_log(deployment: &Deployment) -> Drill {
         "Each sync of the primary's disk takes 200 ms longer for half a minute. No failover should follow.",
         Standard::SlowDisk.fault("primary", AT, 30_000),
         30_000,
-        gap.into_iter().chain([NoFailover, LostWrites(0), Converged]).collect(),
+        gap.into_iter().chain([NoFailover, Loses(Loss::None), Converged]).collect(),
     )
 }
 
@@ -83,7 +82,7 @@ fn slow_failover(deployment: &Deployment, recovery: u64) -> Drill {
         ),
         faults: with_slow_disks("200ms", killed, out),
         lasts_ms: out,
-        expect: vec![Recovery, LostWrites(5), Converged],
+        expect: vec![Recovery, Loses(Loss::Failures(1)), Converged],
     }
 }
 
@@ -98,7 +97,7 @@ fn slow_restart(deployment: &Deployment, recovery: u64) -> Drill {
             .to_owned(),
         faults: with_slow_disks("500ms", killed, recovery),
         lasts_ms: recovery,
-        expect: vec![Recovery, LostWrites(0), Converged],
+        expect: vec![Recovery, Loses(Loss::None), Converged],
     }
 }
 
@@ -113,7 +112,7 @@ fn full(deployment: &Deployment) -> Option<Drill> {
         "The primary's disk is full until after the next snapshot is due. A server that cannot write it refuses writes.",
         json!({ "disk": { "target": "primary", "at": AT, "harm": "full", "for": ms(lasts) } }),
         lasts,
-        vec![WriteGap, LostWrites(0), Converged],
+        vec![WriteGap, Loses(Loss::None), Converged],
     ))
 }
 
@@ -124,7 +123,7 @@ fn replica_lost(deployment: &Deployment) -> Option<Drill> {
             "The machine of a replica loses power. Clients should not notice it.",
             json!({ "host_crash": { "target": "data-2", "at": AT, "restart_after": "30s" } }),
             30_000,
-            vec![WriteGapWithin(1_000), NoFailover, LostWrites(0), Converged],
+            vec![WriteGapWithin(1_000), NoFailover, Loses(Loss::None), Converged],
         )
     })
 }

@@ -5,7 +5,8 @@ use super::{AT, Drill, ms};
 use crate::translation::deployment::cluster::shards_of_replicas;
 use crate::translation::deployment::pods::{HookFailover, Pods};
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_drills::expect::Expect::{Converged, LostWrites, OnePrimary, RecoveryWithin, WriteGapWithin};
+use firedrill_drills::expect::Expect::{Converged, Loses, OnePrimary, RecoveryWithin, WriteGapWithin};
+use firedrill_drills::expect::Loss;
 use firedrill_protocols::cluster::slots::even_split;
 use serde_json::{Value, json};
 
@@ -52,7 +53,7 @@ impl Moment {
 
 /// The primary's pod is evicted.
 pub(super) fn eviction(deployment: &Deployment, pods: Pods, recovery: u64) -> Drill {
-    let expect = vec![WriteGapWithin(10_000), LostWrites(0), Converged];
+    let expect = vec![WriteGapWithin(10_000), Loses(Loss::None), Converged];
     if deployment.has_sentinels() {
         return Drill {
             name: "planned-restart",
@@ -99,7 +100,7 @@ pub(super) fn start_together(deployment: &Deployment, recovery: u64) -> Option<D
     }
     let back = DOWN_MS + deployment.pods.map_or(0, Pods::unseen_ms);
     let mut fault = json!({ "target": all.join("+"), "at": AT, "grace": "10s", "restart_after": ms(back) });
-    let mut expect = vec![RecoveryWithin(back + recovery + 10_000), OnePrimary, LostWrites(0), Converged];
+    let mut expect = vec![RecoveryWithin(back + recovery + 10_000), OnePrimary, Loses(Loss::None), Converged];
     let mut story = "All pods end at the same moment and start together, as after a restart of the whole Kubernetes cluster.".to_owned();
     if deployment.loses_volumes {
         fault["data"] = json!("volume_lost");
@@ -107,7 +108,7 @@ pub(super) fn start_together(deployment: &Deployment, recovery: u64) -> Option<D
     }
     if deployment.start_script.is_some() {
         // The model can only show that the servers themselves would come together. Whether they get the chance is up to the script.
-        expect.retain(|expect| !deployment.loses_volumes || !matches!(expect, LostWrites(_)));
+        expect.retain(|expect| !deployment.loses_volumes || !matches!(expect, Loses(_)));
     } else if deployment.pods.is_some_and(|pods| !pods.keeps_address) {
         fault["new_address"] = json!(true);
     }
@@ -200,7 +201,7 @@ fn when_ready(deployment: &Deployment, pods: Pods) -> Drill {
         lasts_ms: u64::from(deployment.nodes) * each + pods.primary_back_ms - pods.back_ms
             + pods.follows_itself_ms.unwrap_or(pods.repaired_after_ms),
         faults: Value::Array(faults),
-        expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],
+        expect: vec![WriteGapWithin(5_000), Loses(Loss::None), Converged],
     }
 }
 
@@ -238,7 +239,7 @@ fn by_time(deployment: &Deployment, pods: Pods) -> Drill {
         story: format!("`helm upgrade`: each pod is replaced once, the highest number first.{then}"),
         faults: Value::Array(faults),
         lasts_ms: u64::from(nodes) * turn + pods.unseen_ms(),
-        expect: vec![WriteGapWithin(10_000), LostWrites(0), Converged],
+        expect: vec![WriteGapWithin(10_000), Loses(Loss::None), Converged],
     }
 }
 

@@ -8,12 +8,15 @@ use crate::translation::deployment::pods::{NEW_POD_MS, Pods};
 use crate::translation::deployment::{Deployment, Experiment, Kind};
 use firedrill_drills::Files;
 use firedrill_drills::expect::Expect::{
-    self, Converged, LostWrites, NoFailover, Recovery, RecoveryWithin, WriteGapWithin,
+    self, Converged, Loses, NoFailover, Recovery, RecoveryWithin, WriteGapWithin,
 };
+use firedrill_drills::expect::Loss;
 use firedrill_drills::expect::Objectives;
 use firedrill_drills::standard::{RESTART_MS, SHORT_MS, Standard, in_words, ms};
+use firedrill_drills::{Profile, Promises};
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_scenario::NOT_SIMULATED;
+use firedrill_servers::{Catalog, Timing};
 use serde_json::{Value, json};
 
 /// The load of every scenario, in words.
@@ -80,7 +83,7 @@ impl Drill {
             ("faults", self.faults.clone()),
             (
                 "expect",
-                self.expect.iter().chain([&Expect::Whole]).map(|expect| objectives.text(*expect)).collect(),
+                json!(promises(deployment).texts(&[&self.expect[..], &[Expect::Whole]].concat(), objectives)),
             ),
             ("seeds", json!("1..20")),
         ];
@@ -155,6 +158,27 @@ pub(crate) fn usual_recovery_ms(deployment: &Deployment) -> u64 {
     }
 }
 
+/// Returns what the folders of the servers promise with the settings of a model, so that it gets the same limits as its containers would.
+pub(crate) fn promises(deployment: &Deployment) -> Promises {
+    let (data, folders) = match deployment.kind {
+        Kind::Sentinel => (&deployment.system["sentinel"]["data"], &["redis"][..]),
+        Kind::Cluster => (&deployment.system["cluster"], &["redis", "cluster"][..]),
+        Kind::Memgraph | Kind::Programs => (&Value::Null, &[][..]),
+    };
+    let settings = json!({
+        "appendonly": if data["persistence"] == "log_every_second" { "yes" } else { "no" },
+        "min-replicas-to-write": data["min-replicas-to-write"],
+        "min-replicas-max-lag": data["min-replicas-max-lag"],
+        "cluster-node-timeout": ms(deployment.detection_ms),
+    });
+    let mut timing = Timing::default();
+    for product in folders.iter().filter_map(|id| Catalog::built_in().by_id(id)) {
+        // A time of more than a day is an error, and promises nothing.
+        _ = timing.add_promises(product, &settings);
+    }
+    Promises::of(&Profile::of_value(timing.fields.into()).unwrap_or_default())
+}
+
 /// Returns the scenarios of a model, by the names of their files.
 pub(crate) fn files(deployment: &Deployment, objectives: Objectives, prefix: &str) -> Files {
     let recovery = objectives.time_for_failover_ms(usual_recovery_ms(deployment));
@@ -175,7 +199,7 @@ fn of_experiment(experiment: &Experiment, deployment: &Deployment, recovery: u64
         story: experiment.story.clone(),
         faults: json!(experiment.faults),
         lasts_ms: experiment.lasts_ms + recovery + deployment.pods.map_or(0, |pods| pods.repaired_after_ms),
-        expect: vec![Recovery, LostWrites(5), Converged],
+        expect: vec![Recovery, Loses(Loss::Failures(1)), Converged],
     }
 }
 
@@ -254,7 +278,7 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
     let (out, gone) = (recovery + 20_000, gone_ms(recovery));
     // Memgraph's new MAIN answers with errors until its SYNC replica is back, so a short absence would pass for the recovery time.
     let zone_gone = if deployment.kind == Kind::Memgraph { gone } else { out };
-    let taken_over = || vec![Recovery, LostWrites(5), Converged];
+    let taken_over = || vec![Recovery, Loses(Loss::Failures(1)), Converged];
     vec![
         process_killed(recovery, deployment),
         standard(
@@ -286,7 +310,7 @@ fn losses(recovery: u64, deployment: &Deployment) -> Vec<Drill> {
             &format!("The primary and one client are cut off from everything else for {}.", in_words(out)),
             out,
             out,
-            vec![Recovery, LostWrites(200), Converged],
+            vec![Recovery, Loses(Loss::Isolation), Converged],
         ),
     ]
 }
@@ -299,7 +323,7 @@ fn lone_primary_lost(recovery: u64, deployment: &Deployment) -> Option<Drill> {
         &format!("The machine of {node}, a primary without a replica, loses power for {}.", in_words(gone)),
         json!({ "host_crash": { "target": node, "at": AT, "restart_after": ms(gone) } }),
         gone,
-        vec![Recovery, LostWrites(5), Converged],
+        vec![Recovery, Loses(Loss::Failures(1)), Converged],
     ))
 }
 
@@ -313,7 +337,7 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
             "The primary's process is killed. Kubernetes starts it again, and the Service leads clients there when it is ready.",
             RESTART_MS + unseen,
             recovery.max(unseen),
-            vec![Recovery, LostWrites(0), Converged],
+            vec![Recovery, Loses(Loss::None), Converged],
         )
     } else if deployment.stays_down {
         standard(
@@ -324,7 +348,7 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
             ),
             out,
             out,
-            vec![Recovery, LostWrites(5), Converged],
+            vec![Recovery, Loses(Loss::Failures(1)), Converged],
         )
     } else {
         standard(
@@ -332,7 +356,7 @@ fn process_killed(recovery: u64, deployment: &Deployment) -> Drill {
             "The primary's process is killed, and its supervisor starts it again two seconds later.",
             RESTART_MS,
             recovery,
-            vec![Recovery, LostWrites(0), Converged],
+            vec![Recovery, Loses(Loss::None), Converged],
         )
     }
 }
@@ -350,7 +374,7 @@ fn moments(detection: u64) -> Vec<Drill> {
             ),
             json!({ "pause": { "target": "primary", "at": AT, "for": ms(stall) } }),
             stall,
-            vec![RecoveryWithin(stall + 1_000), NoFailover, LostWrites(0), Converged],
+            vec![RecoveryWithin(stall + 1_000), NoFailover, Loses(Loss::None), Converged],
         ),
         standard(
             Standard::ShortCut,
@@ -361,7 +385,7 @@ fn moments(detection: u64) -> Vec<Drill> {
             cut,
             cut,
             // TCP doubles its pauses, so a packet may be sent again only as long after the cut as the cut lasted.
-            vec![RecoveryWithin(2 * cut + 1_500), NoFailover, LostWrites(0), Converged],
+            vec![RecoveryWithin(2 * cut + 1_500), NoFailover, Loses(Loss::None), Converged],
         ),
     ]
 }
@@ -372,7 +396,7 @@ fn planned_restart(recovery: u64) -> Drill {
         "The primary is restarted, as `systemctl restart` does it.",
         RESTART_MS,
         recovery,
-        vec![WriteGapWithin(10_000), LostWrites(0), Converged],
+        vec![WriteGapWithin(10_000), Loses(Loss::None), Converged],
     )
 }
 
@@ -397,7 +421,7 @@ fn pod_lost(deployment: &Deployment, recovery: u64, back: u64) -> Option<Drill> 
         ),
         json!({ "crash": lost }),
         recovery,
-        vec![Recovery, LostWrites(0), Converged],
+        vec![Recovery, Loses(Loss::None), Converged],
     ))
 }
 
@@ -412,7 +436,7 @@ fn volume_lost(deployment: &Deployment, recovery: u64, back: u64) -> Option<Dril
             &format!("The primary is killed and loses its data, as when a volume is deleted. It is back, empty, {when} later."),
             back,
             recovery,
-            vec![Recovery, LostWrites(0), Converged],
+            vec![Recovery, Loses(Loss::None), Converged],
         )
     })
 }
@@ -424,7 +448,7 @@ fn tables_expire() -> Drill {
         story: "Nothing fails, but clients need a new routing table, as they do every 5 minutes.".to_owned(),
         faults: json!([]),
         lasts_ms: 250_000,
-        expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],
+        expect: vec![WriteGapWithin(5_000), Loses(Loss::None), Converged],
     }
 }
 
@@ -453,7 +477,7 @@ fn pods_together(deployment: &Deployment) -> Drill {
         "`helm upgrade` with the chart's `updateStrategy: RollingUpdate` replaces all pods at the same time. Set it to OnDelete to go pod by pod.",
         json!({ "terminate": restart }),
         20_000,
-        vec![WriteGapWithin(20_000), LostWrites(0), Converged],
+        vec![WriteGapWithin(20_000), Loses(Loss::None), Converged],
     )
 }
 
@@ -512,6 +536,6 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
         story: story.to_owned(),
         lasts_ms: at + pause - LAST_BEGIN_MS,
         faults: Value::Array(faults),
-        expect: vec![WriteGapWithin(5_000), LostWrites(0), Converged],
+        expect: vec![WriteGapWithin(5_000), Loses(Loss::None), Converged],
     }
 }
