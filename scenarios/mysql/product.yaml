@@ -8,6 +8,7 @@ logins: {schemes: [mysql]}
 access: {refuses_host: [is not allowed to connect]}
 release: {flag: --version}
 asynchronous: true
+fills_disk: true
 files:
   of: MySQL or MariaDB
   words: mysql mysqld mariadb galera xtradb pxc proxysql innodbcluster

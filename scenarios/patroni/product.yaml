@@ -24,6 +24,14 @@ settles: loop_wait + 3 if synchronous_mode in [true, 'on', 'true', 'quorum'] els
 asynchronous: synchronous_mode not in [true, 'on', 'true', 'quorum']
 # A primary that cannot renew the leader key demotes itself before that key expires.
 fencing: ttl
+manager: patroni
+# `patronictl` gets the same configuration as the running Patroni, which is its last argument.
+usual_switchover:
+  primary: >-
+    for id in /proc/[0-9]*; do set -- $(tr '\0' ' ' 2> /dev/null < $id/cmdline);
+    case "/${1##*/}/${2##*/}" in */patroni*) for file; do :; done ;; esac; done;
+    case ${file##*/} in patroni | patroni.py) [ -d "$file" ] || file= ;; esac;
+    "$(command -v patronictl || echo /patronictl.py)" ${file:+-c "$file"} switchover --force
 fills_disk: true
 # The log has segments in reserve. Each round begins a new one, and the rounds end when the server fails or refuses the login.
 burst: >-
@@ -42,7 +50,7 @@ known_bugs:
 advice:
   - change: "Set `synchronous_mode: true`, so that only a replica with all acknowledged writes is promoted."
     cost: Each commit then waits for a replica.
-    helps: [stale-primary, not-replicated, old-primary-leads, old-primary-returned]
+    helps: [stale-primary, not-replicated, old-primary-leads, old-primary-returned, two-primaries]
     edits: [{option: synchronous_mode, to: "true", default: "false", beside: &of_cluster [ttl, loop_wait, retry_timeout]}]
   - change: Set `synchronous_commit` to `on`, so that a commit waits for the disk and for the synchronous replica.
     cost: Each commit then takes longer.

@@ -10,6 +10,7 @@ timeout: down-after-milliseconds
 detection: down_after_milliseconds
 # The sentinels must then agree, and elect a leader.
 recovery: 1.5 * down_after_milliseconds + 5
+usual_switchover: {arbiter: "redis:SENTINEL FAILOVER {group}"}
 dialect:
   ask_groups: SENTINEL MASTERS
   ask_primary: SENTINEL MASTER

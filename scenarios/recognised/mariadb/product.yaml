@@ -7,6 +7,7 @@ port: 3306
 logins: {schemes: [mysql, mariadb]}
 release: {flag: --version}
 asynchronous: true
+fills_disk: true
 advice_from: mysql
 standby:
   # With a binary log, only an administrator could create triggers and functions.

@@ -62,6 +62,9 @@ pub enum Expect {
     NoDivergence,
     #[doc(hidden)]
     Linearizable,
+    /// Another node has become the primary.
+    #[doc(hidden)]
+    Handover,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
@@ -128,6 +131,7 @@ impl Objectives {
             (Expect::LossWithin(_) | Expect::Loses(_), _) => self.text(Expect::LostWrites(0)),
             (Expect::NoDivergence, _) => "split_brain.divergent_writes == 0".to_owned(),
             (Expect::Linearizable, _) => "linearizable".to_owned(),
+            (Expect::Handover, _) => "failovers >= 1".to_owned(),
             (Expect::NoFailover, _) => "failovers == 0".to_owned(),
             (Expect::OnePrimary, _) => "split_brain.grade == 0".to_owned(),
             (Expect::Converged, _) => "converged".to_owned(),

@@ -3,7 +3,7 @@
 
 use crate::standard::ms;
 use firedrill_scenario::Span;
-use firedrill_scenario::faults::{DiskHarm, DnsHarm, Keeps, OldPrimary};
+use firedrill_scenario::faults::{Direction, DiskHarm, DnsHarm, Keeps, OldPrimary};
 use serde_json::{Value, json};
 use std::fmt;
 
@@ -12,6 +12,9 @@ pub(crate) enum Target {
     Primary,
     PrimaryOfShard(usize),
     Replica,
+    Replicas,
+    /// The first client of the workload.
+    Client,
     Data,
     Arbiters,
     /// The targets of the fault before.
@@ -34,6 +37,8 @@ pub(crate) enum At {
     Whole,
     /// This long after the end of the fault before.
     AfterHeal(u64),
+    /// This long after the start of the fault before.
+    AfterStart(u64),
 }
 
 /// The kind of a fault, with its target and its length. The manual's page about faults explains each kind.
@@ -62,6 +67,17 @@ pub(crate) enum Action {
         target: Target,
         lasts: u64,
         with_client: bool,
+    },
+    CutLink(Link),
+    Clock {
+        target: Target,
+        skew: Skew,
+        lasts: u64,
+    },
+    Hang {
+        target: Target,
+        program: String,
+        lasts: u64,
     },
     Disk {
         target: Target,
@@ -111,6 +127,27 @@ pub(crate) enum Action {
     },
 }
 
+/// A cut between two groups, which both still reach all others.
+#[derive(Clone, Debug)]
+pub(crate) struct Link {
+    pub target: Target,
+    pub from: Target,
+    pub direction: Direction,
+    pub lasts: u64,
+    /// Whether one client is on the side of the target.
+    pub with_client: bool,
+    /// The number of cuts, and the time from the start of one to that of the next.
+    pub repeats: Option<(u64, u64)>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Skew {
+    Ahead(u64),
+    Behind(u64),
+    /// The clocks run fast by this many parts per million.
+    Drift(i64),
+}
+
 /// The way in which a killed process returns.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Restart {
@@ -143,6 +180,8 @@ impl fmt::Display for Target {
             Target::Primary => out.write_str("primary"),
             Target::PrimaryOfShard(shard) => write!(out, "primary:{shard}"),
             Target::Replica => out.write_str("replica"),
+            Target::Replicas => out.write_str("replicas"),
+            Target::Client => out.write_str("client"),
             Target::Data => out.write_str("data"),
             Target::Arbiters => out.write_str("arbiters"),
             Target::Same => out.write_str("same"),
@@ -162,6 +201,7 @@ impl At {
             At::Time(time) => json!(ms(time)),
             At::Between(from, until) => json!(format!("{}..{}", ms(from), ms(until))),
             At::Whole => json!({ "on": "whole", "plus": "1s" }),
+            At::AfterStart(delay) => json!({ "on": "began", "plus": ms(delay) }),
             At::AfterHeal(delay) => json!({ "on": "healed", "plus": ms(delay) }),
         }
     }
@@ -180,6 +220,9 @@ impl Action {
             | Action::Upgrade { target, .. }
             | Action::Pause { target, .. }
             | Action::Cut { target, .. }
+            | Action::CutLink(Link { target, .. })
+            | Action::Clock { target, .. }
+            | Action::Hang { target, .. }
             | Action::Disk { target, .. }
             | Action::Dns { target, .. }
             | Action::Reset(target)
@@ -209,6 +252,26 @@ impl Action {
             Action::Cut { lasts, with_client, .. } => {
                 ("cut", json!({ "for": ms(*lasts), "with_clients": with_client.then_some(1) }))
             }
+            Action::CutLink(link) => {
+                let fields = json!({
+                    "from": link.from.to_string(),
+                    "direction": Some(link.direction).filter(|it| *it != Direction::Both),
+                    "for": ms(link.lasts),
+                    "with_clients": link.with_client.then_some(1),
+                    "times": link.repeats.map(|(times, _)| times),
+                    "every": link.repeats.map(|(_, every)| ms(every)),
+                });
+                ("cut", fields)
+            }
+            Action::Clock { skew, lasts, .. } => {
+                let (field, size) = match *skew {
+                    Skew::Ahead(time) => ("jump", json!(ms(time))),
+                    Skew::Behind(time) => ("jump_back", json!(ms(time))),
+                    Skew::Drift(ppm) => ("drift_ppm", json!(ppm)),
+                };
+                ("clock", json!({ field: size, "for": ms(*lasts) }))
+            }
+            Action::Hang { program, lasts, .. } => ("hang", json!({ "program": program, "for": ms(*lasts) })),
             Action::Disk { harm, lasts, .. } => ("disk", json!({ "harm": harm, "for": ms(*lasts) })),
             Action::Dns { harm, lasts, .. } => ("dns", json!({ "harm": harm, "for": ms(*lasts) })),
             Action::Reset(_) => ("reset", json!({})),

@@ -45,8 +45,19 @@ const STEPS: [&str; 6] = ["suspected", "declared", "elected", "promoting", "abor
 const ROLES_IN_LOG: [&str; 4] = ["primary", "replica", "candidate", "refuses_writes"];
 
 /// The fields of a `server.yaml` that are no formulas, and do not name the nodes of one deployment.
-const OF_DRILLS: [&str; 9] =
-    ["workload", "switchover", "rejoin", "fills_disk", "burst", "repairs", "without", "drills", "warnings"];
+const OF_DRILLS: [&str; 11] = [
+    "workload",
+    "switchover",
+    "usual_switchover",
+    "manager",
+    "rejoin",
+    "fills_disk",
+    "burst",
+    "repairs",
+    "without",
+    "drills",
+    "warnings",
+];
 
 /// It puts a folder without a rank after all that have one.
 const LAST: u16 = u16::MAX;

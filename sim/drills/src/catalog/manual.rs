@@ -18,7 +18,10 @@ can show.
 
 ## Limits
 
-`--rto` and `--rpo` apply to every drill. Without `--rpo`, a deployment with asynchronous replication may lose only what its settings allow:
+`--rto` and `--rpo` apply to every drill. Where several faults at once may stop the writes, the recovery time counts from their end, so
+the limit in the result includes their length.
+
+Without `--rpo`, a deployment with asynchronous replication may lose only what its settings allow:
 
 | Fault | The writes of this time may be lost | Examples |
 |---|---|---|

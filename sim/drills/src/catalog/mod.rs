@@ -4,8 +4,10 @@
 //! list of drills that a deployment does not get.
 
 mod application;
+mod clocks;
 mod control;
 mod kubernetes;
+mod links;
 mod manual;
 mod members;
 mod needs;
@@ -22,9 +24,11 @@ use crate::platform::Reason;
 use needs::Need;
 use serde::{Deserialize, Serialize};
 
-const GROUPS: [Group; 10] = [
+const GROUPS: [Group; 12] = [
     primary::GROUP,
     members::GROUP,
+    links::GROUP,
+    clocks::GROUP,
     sequences::GROUP,
     kubernetes::GROUP,
     application::OF_ANY_DATABASE,
@@ -88,11 +92,12 @@ fn entries() -> impl Iterator<Item = Entry> {
 
 /// Finds the entry that a profile means with a name. The control is no such entry, because it is itself a change of one.
 fn find(name: &str) -> Option<Entry> {
-    entries().filter(|entry| !entry.needs(Need::UnsafeSettings)).find(|entry| {
+    let fitting = entries().filter(|entry| !entry.needs(Need::UnsafeSettings)).filter(|entry| {
         let has_variants = matches!(entry.drill.plan, Planner::Variants(_));
         name.strip_prefix(entry.drill.name)
             .is_some_and(|rest| rest.is_empty() || has_variants && rest.starts_with('-'))
-    })
+    });
+    fitting.max_by_key(|entry| entry.drill.name.len())
 }
 
 impl Entry {

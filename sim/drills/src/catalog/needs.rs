@@ -11,6 +11,10 @@ use firedrill_deployments::compose::{ManagedDatabase, NodeRole, TestedApplicatio
 pub(super) enum Need {
     OwnDatabase,
     Failover,
+    Peer,
+    UnattendedRejoin,
+    Manager,
+    Syncs,
     Arbiter,
     Coordinator,
     Proxy,
@@ -43,10 +47,14 @@ impl Need {
         Some(match self {
             Need::OwnDatabase => "a database that does not stand for a managed one",
             Need::Failover => "a primary and a replica",
+            Need::Peer => "a second data node",
+            Need::UnattendedRejoin => "data nodes that need no `rejoin`",
+            Need::Manager => "`manager`",
+            Need::Syncs => "`slow-disk`",
             Need::Arbiter => "an arbiter",
             Need::Coordinator => "an arbiter, or `coordinator`",
             Need::Proxy => "a proxy",
-            Need::Switchover => "`switchover`",
+            Need::Switchover => "Sentinel, Patroni or `switchover`",
             Need::GrowingFiles => "`fills_disk`",
             Need::Renewal => "`renew`",
             Need::UnattendedStart => "`all-restart` without `repairs`",
@@ -85,6 +93,20 @@ impl Need {
                 require(fit.names(NodeRole::Data).len() > 1, "there is only one data node")?;
                 require(topology.has_primary, "nothing tells which data node is the primary")?;
                 require(!profile.without.contains_key("machine-lost"), "`machine-lost` is left out")
+            }
+            Need::Peer => {
+                Need::OwnDatabase.check(fit)?;
+                require(fit.names(NodeRole::Data).len() > 1, "there is only one data node")?;
+                require(topology.replicas() > 0, "not every primary has a replica")
+            }
+            Need::UnattendedRejoin => require(
+                fit.rejoin("machine-lost").or(fit.repair("long-cut")).is_none(),
+                "a data node rejoins only with an operator's command, and these faults do not say which node needs it",
+            ),
+            Need::Manager => fit.manager().map(drop),
+            Need::Syncs => require(!profile.without.contains_key("slow-disk"), "`slow-disk` is left out"),
+            Need::Switchover if profile.usual_switchover.is_some() && profile.switchover.is_none() => {
+                Need::Failover.check(fit)
             }
             Need::Coordinator if profile.coordinator.is_some() => Ok(()),
             Need::Arbiter | Need::Coordinator => fit.last_arbiter().map(drop),
@@ -125,6 +147,13 @@ impl Need {
 impl Fit<'_> {
     pub(super) fn last_arbiter(&self) -> Result<&str, Reason> {
         self.names(NodeRole::Arbiter).pop().ok_or("there is no arbiter")
+    }
+
+    pub(super) fn manager(&self) -> Result<&str, Reason> {
+        self.profile
+            .manager
+            .as_deref()
+            .ok_or("no program is known that manages the database beside it (`manager`)")
     }
 
     pub(super) fn first_proxy(&self) -> Result<&str, Reason> {

@@ -4,11 +4,12 @@ use super::Planner::One;
 use super::{Drill, Group, Need};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin};
 use crate::expect::Loss;
-use crate::fault::Action;
+use crate::fault::{Action, At, Link, Target};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::{Strike, Victim};
-use crate::profile::millis;
+use crate::profile::{Switchover, millis};
 use crate::standard::{SHORT_MS, in_words};
+use firedrill_deployments::topology::Route;
 use firedrill_scenario::Span;
 use firedrill_scenario::faults::DiskHarm;
 
@@ -28,6 +29,8 @@ pub(super) const GROUP: Group = Group {
         VOLUME_LOST,
         SLOW_DISK,
         DISK_FULL,
+        DISK_HANGS,
+        MANAGER_HANGS,
     ],
 };
 
@@ -88,15 +91,10 @@ const FROZEN: Drill = Drill {
 const LONG_CUT: Drill = Drill {
     name: "long-cut",
     title: "The primary is cut off",
-    about: "The primary and one client are cut off for a long time.",
+    about: "The primary and one client are cut off for a long time. Clients that use your application all keep their way to it.",
     needs: &[],
     plan: One(|fit| {
-        Ok(take_out(
-            fit,
-            "long-cut",
-            &|victim| fit.platform.isolate(victim),
-            &[Recovery, fit.lost(Loss::Isolation)],
-        ))
+        Ok(take_out(fit, "long-cut", &|victim| fit.isolation(victim), &[Recovery, fit.lost(Loss::Isolation)]))
     }),
 };
 
@@ -127,13 +125,24 @@ const SWITCHOVER: Drill = Drill {
     about: "An operator hands the primary's role to a replica.",
     needs: &[Need::Switchover],
     plan: One(|fit| {
+        let (target, words, loss) = match (&fit.profile.switchover, &fit.profile.usual_switchover) {
+            (None, Some(Switchover::Primary(words))) => (Target::Primary, &**words, Loss::None),
+            (None, Some(Switchover::Arbiter(words))) => {
+                (Target::named(fit.last_arbiter()?), &**words, Loss::Isolation)
+            }
+            _ => (fit.primary().target, fit.switchover()?, Loss::None),
+        };
         let strike = Strike {
-            action: Action::Command { target: fit.primary().target, words: fit.switchover()?.to_owned() },
+            action: Action::Command { target, words: words.to_owned() },
             story: "An operator hands the primary's role to a replica.".to_owned(),
             down: Some(0),
             lasts: millis(fit.profile.round),
         };
-        Ok(fit.once(strike, fit.repair("switchover"), &[WriteGapWithin(fit.pause()), fit.lost(Loss::None)]))
+        Ok(fit.once(
+            strike,
+            fit.repair("switchover"),
+            &[WriteGapWithin(fit.pause()), fit.lost(loss), Expect::Handover],
+        ))
     }),
 };
 
@@ -196,7 +205,7 @@ const SLOW_DISK: Drill = Drill {
 const DISK_FULL: Drill = Drill {
     name: "disk-full",
     title: "The primary's disk is full",
-    about: "The disk has no free space for a long time. etcd, PostgreSQL, Redis and Valkey get this drill.",
+    about: "The disk has no free space for a long time. etcd, MariaDB, MySQL, PostgreSQL, Redis and Valkey get this drill.",
     needs: &[Need::GrowingFiles],
     plan: One(|fit| {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
@@ -208,5 +217,39 @@ const DISK_FULL: Drill = Drill {
             plan.faults.insert(1, Action::FollowUp(words.clone()).at(fit.after(500)));
         }
         Ok(Plan { load: Load::LargeValues, ..plan })
+    }),
+};
+
+const DISK_HANGS: Drill = Drill {
+    name: "disk-hangs",
+    title: "The primary's disk hangs",
+    about: "The disk answers nothing for a long time, while the process runs on.",
+    needs: &[Need::Peer, Need::Syncs],
+    plan: One(|fit| {
+        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
+        let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Stuck, lasts }, story);
+        Ok(fit.once(strike, fit.repair("disk-hangs"), &[WriteGap, fit.lost(Loss::Failures(1))]))
+    }),
+};
+
+const MANAGER_HANGS: Drill = Drill {
+    name: "manager-hangs",
+    title: "The primary's manager hangs",
+    about: "A manager such as Patroni stops for a long time, while its database runs on. Without a proxy, one client loses its way to \
+            that database, and tries any second primary.",
+    needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
+    plan: One(|fit| {
+        let (program, lasts) = (fit.manager()?.to_owned(), fit.long());
+        let mut story =
+            format!("On the primary, {program} hangs for {}, while the database runs on.", in_words(lasts));
+        let mut faults = vec![Action::Hang { target: Target::Primary, program, lasts }.at(fit.start())];
+        if fit.topology.route == Route::Direct {
+            let link = Link { with_client: true, ..fit.link(Target::Client, Target::Primary, lasts) };
+            faults.push(Action::CutLink(link).at(At::AfterStart(0)));
+            story += " One client looks for another primary.";
+        }
+        // A replica gets all writes until its promotion, so only the time with two primaries can lose more than a failure does.
+        Ok(fit.plan(&story, faults, lasts, &[WriteGap, fit.lost(Loss::Failures(1))]))
     }),
 };

@@ -3,18 +3,19 @@
 use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Group, Need};
-use crate::expect::Expect::{Recovery, WriteGap};
+use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
 use crate::expect::Loss;
-use crate::fault::{Action, Restart, Target};
+use crate::fault::{Action, At, Restart, Target};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
 use crate::platform::Victim;
+use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::PlatformKind;
 
 pub(super) const GROUP: Group = Group {
     title: "Several faults",
-    about: "A weakness often shows only after a failover or a restart. A fault that follows another one waits until the \
+    about: "A weakness often shows only after a failover or a restart. Unless its drill says otherwise, a fault waits until the \
             deployment is whole again.",
     needs: &[Need::OwnDatabase],
     drills: &[
@@ -24,6 +25,8 @@ pub(super) const GROUP: Group = Group {
         SECOND_FAILOVER,
         ARBITERS_RESTART,
         RESTART_AFTER_FAILOVER,
+        FAILOVER_UNDER_LAG,
+        OLD_PRIMARY_RETURNS,
     ],
 };
 
@@ -151,5 +154,48 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
         let strike = fit.platform.power_cycle_all();
         let step = fit.step(fit.platform.setting().brief(strike.action, strike.story), None);
         Ok(after_failover(fit, "all machines lose power for a moment", step, Loss::Failures(2)))
+    }),
+};
+
+const FAILOVER_UNDER_LAG: Drill = Drill {
+    name: "failover-under-lag",
+    title: "The primary fails while its replicas lag",
+    about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. The \
+            recovery time counts from that loss.",
+    needs: &[Need::Failover, Need::UnattendedRejoin],
+    plan: One(|fit| {
+        // A manager must have had the time to notice the lag.
+        let lag = millis(fit.profile.round) + 2_000;
+        let strike = fit.platform.power_off(&Target::Same.into());
+        let stall = Action::CutLink(fit.link(Target::Primary, Target::Replicas, lag + 500));
+        let story = format!(
+            "The replicas get nothing for {}, and the primary then loses power for {}.",
+            in_words(lag),
+            in_words(fit.platform.outage())
+        );
+        let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
+        Ok(fit.plan(&story, faults, lag + strike.lasts, &[WriteGapAfter(lag), fit.lost(Loss::Lag(lag))]))
+    }),
+};
+
+const OLD_PRIMARY_RETURNS: Drill = Drill {
+    name: "old-primary-returns",
+    title: "The old primary returns while its successor is down",
+    about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long. Writes may \
+            stop until both are back.",
+    needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
+    plan: One(|fit| {
+        let (first, away) = (fit.platform.outage(), 2 * fit.platform.outage());
+        let faults = vec![
+            Action::HostCrash { target: Target::Primary, down: first + RESTART_MS }.at(fit.start()),
+            Action::HostCrash { target: Target::Primary, down: away }.at(At::AfterStart(first)),
+        ];
+        let story = format!(
+            "The primary loses power for {}. Just before it returns, its successor loses power for {}.",
+            in_words(first + RESTART_MS),
+            in_words(away)
+        );
+        let lasts = fit.platform.power_off(&Victim::primary()).lasts + away;
+        Ok(fit.plan(&story, faults, lasts, &[WriteGapAfter(lasts - first), fit.lost(Loss::Failures(2))]))
     }),
 };

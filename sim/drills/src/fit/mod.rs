@@ -1,6 +1,7 @@
 //! Fits a drill to one deployment. This module answers the catalogue's questions about the deployment, `plan` puts strikes together,
 //! and `scenario` writes the result. All times are in ms.
 
+mod network;
 mod plan;
 mod scenario;
 

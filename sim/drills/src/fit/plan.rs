@@ -46,6 +46,12 @@ pub(crate) struct Step {
     pub lasts: u64,
 }
 
+impl Plan {
+    pub fn named(self, variant: Option<&str>) -> Plan {
+        Plan { variant: variant.map(str::to_owned), ..self }
+    }
+}
+
 impl Fit<'_> {
     /// Adds the expectations about the end of a run, and removes those that cannot be checked in this deployment.
     pub fn plan(&self, story: &str, faults: Vec<Fault>, lasts: u64, expect: &[Expect]) -> Plan {
@@ -56,7 +62,7 @@ impl Fit<'_> {
             [expect, &[Expect::Linearizable, Expect::Converged, Expect::SentinelsAgree, Expect::Whole]]
                 .concat();
         expect.retain(|expect| match expect {
-            Expect::NoFailover => topology.has_primary,
+            Expect::NoFailover | Expect::Handover => topology.has_primary,
             Expect::Loses(_) => topology.measures_loss(),
             Expect::Linearizable => {
                 keeps_all

@@ -51,6 +51,10 @@ pub struct Profile {
     pub proxy: Option<String>,
     /// The command that hands the primary's role over. It runs on the primary.
     pub switchover: Option<String>,
+    /// The server's own way of a switchover. It may lose writes, so an upgrade does not use it.
+    pub(crate) usual_switchover: Option<Switchover>,
+    /// The program that runs beside the database, and fails it over.
+    pub(crate) manager: Option<String>,
     /// The time for which a drill waits until the deployment is whole again. The default follows from the other times.
     pub whole_within: Option<Span>,
     /// The time by which a copy is meant to be behind the primary.
@@ -100,6 +104,15 @@ pub(crate) enum Workload {
     Queue,
 }
 
+/// A command that hands the primary's role over, by the member that gets it.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Switchover {
+    Primary(String),
+    /// The primary does not learn of such a command, so only its fencing limits the loss.
+    Arbiter(String),
+}
+
 /// A standard drill that must lose writes after a change of the settings.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -136,6 +149,8 @@ impl Default for Profile {
             coordinator: None,
             proxy: None,
             switchover: None,
+            usual_switchover: None,
+            manager: None,
             whole_within: None,
             lag: None,
             rejoin: None,

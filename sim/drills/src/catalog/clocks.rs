@@ -1,0 +1,99 @@
+//! Lists the drills in which the clocks of machines disagree.
+
+use super::Planner::{One, Variants};
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
+use crate::expect::Loss;
+use crate::fault::{Action, At, Skew, Target};
+use crate::fit::Fit;
+use crate::platform::{BEYOND_RECOVERY_MS, Strike, Victim};
+use crate::profile::millis;
+use crate::standard::in_words;
+
+/// chrony corrects a clock by up to 8.3 %, so a protocol that uses leases must allow for a few per cent.
+const DRIFT_PPM: i64 = 40_000;
+
+pub(super) const GROUP: Group = Group {
+    title: "Clocks",
+    about: "A jump is larger than the time that a failover usually takes, and at least 30 s.",
+    needs: &[Need::OwnDatabase],
+    drills: &[CLOCK_JUMP, CLOCK_JUMP_IN_FAILOVER, CLOCK_DRIFT],
+};
+
+/// A jump must exceed every timeout of the deployment, whatever the user's objective is.
+fn jump(fit: &Fit<'_>) -> u64 {
+    (millis(fit.profile.recovery) + BEYOND_RECOVERY_MS).max(30_000)
+}
+
+const CLOCK_JUMP: Drill = Drill {
+    name: "clock-jump",
+    title: "A clock jumps",
+    about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` strike the other roles.",
+    needs: &[],
+    plan: Variants(|fit| {
+        let (jump, lasts) = (jump(fit), fit.long());
+        let plan = |variant: Option<&str>, Victim { target, words }: Victim| {
+            let step = |skew| {
+                let action = Action::Clock { target: target.clone(), skew, lasts };
+                fit.step(Strike::lasting(lasts, action, String::new()), None)
+            };
+            let story = format!(
+                "The clock of {words} is {} ahead for {}, and later as far behind.",
+                in_words(jump),
+                in_words(lasts)
+            );
+            let steps = vec![step(Skew::Ahead(jump)), step(Skew::Behind(jump))];
+            fit.sequence(&story, steps, &[WriteGap, fit.lost(Loss::None)]).named(variant)
+        };
+        let replica = Need::Failover
+            .check(fit)
+            .map(|()| plan(Some("replica"), Victim::new(Target::Replica, "a replica")));
+        let arbiter = fit.separate_arbiter().map(|name| plan(Some("arbiter"), Victim::member(name)));
+        Ok([plan(None, fit.primary())].into_iter().chain(replica).chain(arbiter).collect())
+    }),
+};
+
+const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
+    name: "clock-jump-in-failover",
+    title: "Clocks jump during a failover",
+    about: "The primary's machine is lost, and the clocks of a replica and an arbiter then jump forward. Writes may stop until the \
+            machine is back.",
+    needs: &[Need::Failover, Need::UnattendedRejoin],
+    plan: One(|fit| {
+        let (strike, delay) =
+            (fit.platform.power_off(&Victim::primary()), fit.objectives.first_detection_ms / 2);
+        let target = Target::Several(
+            [Target::Replica].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
+        );
+        let clock = Action::Clock { target, skew: Skew::Ahead(jump(fit)), lasts: fit.long() };
+        let story =
+            format!("{} During the failover, other clocks jump {} ahead.", strike.story, in_words(jump(fit)));
+        let faults = vec![strike.action.at(fit.start()), clock.at(At::AfterStart(delay))];
+        Ok(fit.plan(
+            &story,
+            faults,
+            strike.lasts + delay,
+            &[WriteGapAfter(strike.lasts), fit.lost(Loss::Failures(1))],
+        ))
+    }),
+};
+
+const CLOCK_DRIFT: Drill = Drill {
+    name: "clock-drift",
+    title: "Clocks drift during a partition",
+    about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then cut off, as in `long-cut`.",
+    needs: &[Need::Failover, Need::UnattendedRejoin],
+    plan: One(|fit| {
+        let (strike, lead) = (fit.isolation(&Victim::primary()), millis(fit.profile.round) + 2_000);
+        let lasts = lead + strike.lasts;
+        // Drifts add up, and the primary is among the servers.
+        let faults = vec![
+            Action::Clock { target: fit.servers(), skew: Skew::Drift(DRIFT_PPM), lasts }.at(fit.start()),
+            Action::Clock { target: Target::Primary, skew: Skew::Drift(-2 * DRIFT_PPM), lasts }
+                .at(At::AfterStart(0)),
+            strike.action.at(At::AfterStart(lead)),
+        ];
+        let story = format!("The primary's clock runs 8 % slower than the others. {}", strike.story);
+        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Isolation)]))
+    }),
+};

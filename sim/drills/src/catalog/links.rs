@@ -1,0 +1,116 @@
+//! Lists the drills that cut only some links of the primary, so that the members disagree about its state.
+
+use super::Planner::{One, Variants};
+use super::{Drill, Group, Need};
+use crate::expect::Expect::{self, WriteGap, WriteGapAfter};
+use crate::expect::Loss;
+use crate::fault::{Action, Link, Target};
+use crate::fit::{Fit, Plan};
+use crate::platform::Victim;
+use crate::standard::in_words;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_scenario::faults::Direction;
+
+/// A link that flaps fails at least this often.
+const FLAPS_MIN: u64 = 4;
+
+pub(super) const GROUP: Group = Group {
+    title: "Single links",
+    about: "The primary keeps its clients. If Firedrill cannot tell which node is the primary, the first data node takes its place.",
+    needs: &[Need::Peer, Need::UnattendedRejoin],
+    drills: &[PARTIAL_CUT, ONE_WAY_CUT, FLAPPING_LINK],
+};
+
+fn one_replica(fit: &Fit<'_>) -> Victim {
+    match fit.topology.has_primary {
+        true => Victim::new(Target::Replica, "one replica"),
+        false => Victim::new(Target::named(fit.names(NodeRole::Data)[1]), "another one"),
+    }
+}
+
+fn plan(fit: &Fit<'_>, story: &str, link: Link, gap: Expect) -> Plan {
+    let lasts = link.repeats.map_or(link.lasts, |(times, every)| times * every);
+    fit.plan(story, vec![Action::CutLink(link).at(fit.start())], lasts, &[gap, fit.lost(Loss::Isolation)])
+}
+
+const PARTIAL_CUT: Drill = Drill {
+    name: "partial-cut",
+    title: "One link is cut",
+    about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
+            The variant `-replicas` cuts all replicas off, so writes may stop until it ends. The variant `-arbiters` cuts the arbiters off.",
+    needs: &[],
+    plan: Variants(|fit| {
+        let (primary, lasts) = (fit.primary(), fit.long());
+        let cut = |Victim { target, words }: Victim, gap| {
+            let story = format!(
+                "The network fails for {} between {} and {words}. One client cannot reach the former either.",
+                in_words(lasts),
+                primary.words
+            );
+            plan(
+                fit,
+                &story,
+                Link { with_client: true, ..fit.link(target, primary.target.clone(), lasts) },
+                gap,
+            )
+        };
+        let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1).then(|| {
+            cut(Victim::new(Target::Replicas, "all replicas"), WriteGapAfter(lasts)).named(Some("replicas"))
+        });
+        let arbiters = fit.separate_arbiter().map(|_| {
+            let separate = fit.separate_arbiters();
+            let words = if separate == fit.names(NodeRole::Arbiter) {
+                "the arbiters".to_owned()
+            } else {
+                separate.join(", ")
+            };
+            cut(Victim::new(Target::all(&separate), &words), WriteGap).named(Some("arbiters"))
+        });
+        Ok([cut(one_replica(fit), WriteGap)].into_iter().chain(replicas).chain(arbiters).collect())
+    }),
+};
+
+const ONE_WAY_CUT: Drill = Drill {
+    name: "one-way-cut",
+    title: "The network fails in one direction",
+    about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it.",
+    needs: &[],
+    plan: Variants(|fit| {
+        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let cut = |direction, what: &str| {
+            let story = format!("For {}, {words} {what}.", in_words(lasts));
+            plan(fit, &story, Link { direction, ..fit.link(target.clone(), fit.servers(), lasts) }, WriteGap)
+        };
+        Ok(vec![
+            cut(Direction::Inbound, "can send to the other members, but receives nothing from them"),
+            cut(Direction::Outbound, "receives from the other members, but cannot send to them")
+                .named(Some("outbound")),
+        ])
+    }),
+};
+
+const FLAPPING_LINK: Drill = Drill {
+    name: "flapping-link",
+    title: "One link flaps",
+    about: "The link between the primary and one replica fails again and again, each time for longer than the detection takes.",
+    needs: &[],
+    plan: One(|fit| {
+        let (primary, other, detection) =
+            (fit.primary(), one_replica(fit), fit.objectives.first_detection_ms);
+        let (down, up) = (detection + 2_000, (detection / 2).max(1_000));
+        let times = fit.long().div_ceil(down + up).max(FLAPS_MIN);
+        let story = format!(
+            "The link between {} and {} fails {times} times for {}, and works for {} in between.",
+            primary.words,
+            other.words,
+            in_words(down),
+            in_words(up)
+        );
+        Ok(plan(
+            fit,
+            &story,
+            Link { repeats: Some((times, down + up)), ..fit.link(other.target, primary.target, down) },
+            WriteGap,
+        ))
+    }),
+};

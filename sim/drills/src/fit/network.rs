@@ -1,0 +1,74 @@
+//! Chooses the two sides of a cut.
+
+use super::Fit;
+use crate::fault::{Action, Link, Target};
+use crate::platform::{Strike, Victim};
+use crate::standard::in_words;
+use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::{Member, Route};
+use firedrill_scenario::faults::Direction;
+
+impl<'a> Fit<'a> {
+    /// Returns the data nodes and the arbiters.
+    pub fn servers(&self) -> Target {
+        let arbiters = (!self.names(NodeRole::Arbiter).is_empty()).then_some(Target::Arbiters);
+        Target::Several([Target::Data].into_iter().chain(arbiters).collect())
+    }
+
+    /// Returns the arbiters that share neither a machine nor a pod with a data node.
+    pub fn separate_arbiters(&self) -> Vec<&'a str> {
+        let is_beside = |name: &str| match self.topology.pods() {
+            Some(_) => self.topology.is_in_data_pod(name),
+            None => self.topology.may_be_beside_data(name),
+        };
+        self.names(NodeRole::Arbiter).into_iter().filter(|name| !is_beside(name)).collect()
+    }
+
+    pub fn separate_arbiter(&self) -> Option<&'a str> {
+        self.separate_arbiters().pop()
+    }
+
+    /// Returns a cut between two groups. In Kubernetes it separates their pods, and spares the other pods of those nodes.
+    pub fn link(&self, target: Target, from: Target, lasts: u64) -> Link {
+        let (target, from) = (self.alone(target), self.alone(from));
+        Link { target, from, direction: Direction::Both, lasts, with_client: false, repeats: None }
+    }
+
+    fn alone(&self, target: Target) -> Target {
+        match target {
+            Target::Several(all) => Target::Several(all.into_iter().map(|one| self.alone(one)).collect()),
+            Target::Client => target,
+            one => self.platform.alone(&one.to_string()),
+        }
+    }
+
+    /// Cuts the victim off together with a writer. Clients that use the application can only write if that still reaches the victim.
+    pub fn isolation(&self, victim: &Victim) -> Strike {
+        let topology = self.topology;
+        let (Route::Application(addresses), 1..) = (&topology.route, topology.replicas()) else {
+            return self.platform.isolate(victim);
+        };
+        let is_entry = |member: &Member| {
+            let service = member.name.trim_end_matches(|it: char| it.is_ascii_digit()).trim_end_matches('-');
+            addresses.split([' ', ':']).any(|host| host == member.name || host == service)
+        };
+        // A service may be a part of the failover, such as a witness. Behind a proxy, it may also be a part of the application.
+        let is_direct = topology.members.iter().any(|it| is_entry(it) && it.product.is_empty());
+        let is_tested =
+            |member: &Member| topology.application.iter().any(|it| it.members.contains(&member.name));
+        let services = topology
+            .members
+            .iter()
+            .filter(|it| is_direct && it.role == NodeRole::Service && !is_entry(it) && !is_tested(it));
+        let others = Target::Several(
+            [self.servers()].into_iter().chain(services.map(|it| Target::named(&it.name))).collect(),
+        );
+        let lasts = self.platform.outage();
+        let story = format!(
+            "A cut separates {} from the other members for {}, but not from the application.",
+            victim.words,
+            in_words(lasts)
+        );
+        Strike::lasting(lasts, Action::CutLink(self.link(victim.target.clone(), others, lasts)), story)
+    }
+}
