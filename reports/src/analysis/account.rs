@@ -4,7 +4,7 @@
 use super::clients::answered_before;
 use super::cover::advice::some_scenarios;
 use super::cover::objectives::{Row, longest_outage, loss_in_words, outage_of, row, shown_gap};
-use super::cover::{listed, seconds};
+use super::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK, listed, seconds};
 use super::damage;
 use super::headline::{expected_damage, runs_without_success};
 use crate::result::cause::Clue;
@@ -12,13 +12,16 @@ use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, plural};
 
 /// The failures that a reviewer may ask about, each with the kinds of faults that test it.
-const FAILURES: [(&str, &[&str]); 9] = [
+const FAILURES: [(&str, &[&str]); 12] = [
     ("a killed process", &["crash"]),
     ("power loss", &["host_crash", "failover"]),
     ("a frozen process", &["pause", "suspend"]),
     ("a network cut", &["cut"]),
+    ("a cut of single links", &[PARTIAL_CUT]),
+    ("a one-way cut", &[ONE_WAY_CUT]),
     ("a slow or lossy network", &["slow"]),
     ("a slow or failing disk", &["disk"]),
+    ("a disk that hangs", &[STUCK_DISK]),
     ("clock errors", &["clock"]),
     ("DNS failures", &["dns", "rename"]),
     ("expired certificates", &["certificates"]),

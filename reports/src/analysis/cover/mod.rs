@@ -9,9 +9,17 @@ pub mod advice;
 pub(crate) mod objectives;
 pub(crate) mod sentences;
 
-/// Begins the warning about a database that runs beside the tested one. The verdict repeats it up to its first bracket.
+/// Begins the warning about a part that no drill tests, such as a second database. The verdict repeats it up to its first bracket.
 #[doc(hidden)]
 pub const UNTESTED_DATABASE: &str = "no drill tests ";
+
+/// [`crate::result::cover::Cover::faults`] has these finer kinds beside those of a scenario.
+#[doc(hidden)]
+pub const PARTIAL_CUT: &str = "partial_cut";
+#[doc(hidden)]
+pub const ONE_WAY_CUT: &str = "one_way_cut";
+#[doc(hidden)]
+pub const STUCK_DISK: &str = "stuck_disk";
 
 /// A time in seconds. The summary uses this one unit, so that a column can be compared at a glance.
 pub(crate) fn seconds(ms: f64) -> String {

@@ -187,6 +187,33 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
     others.into_iter().map(warning).collect()
 }
 
+/// Names each group of unknown servers with the same image and port, which may be the database that the user wants to test.
+fn unknown_groups(subject: &Subject, nodes: &[Node], formation: &Formation) -> Vec<String> {
+    let is_tested = |node: &Node| {
+        formation.route == Route::Application
+            || formation.application.iter().any(|it| it.members.contains(&node.name))
+    };
+    let mut groups = BTreeMap::<_, Vec<&String>>::new();
+    for server in formation.servers.iter().filter(|it| it.product.name.is_empty()) {
+        let node = &nodes[server.node];
+        if node.role == NodeRole::Service
+            && subject.instances[server.node].hints.role.is_none()
+            && !is_tested(node)
+        {
+            groups.entry((&node.image, server.port)).or_default().push(&node.name);
+        }
+    }
+    let groups = std::collections::BTreeSet::from_iter(groups.into_values().filter(|names| names.len() > 1));
+    let hint = subject.wording().hint("role: data");
+    let warning = |names: Vec<&String>| {
+        format!(
+            "{UNTESTED_DATABASE}the group of {} (they get no workload; {hint} chooses them as the database)",
+            listed(&names)
+        )
+    };
+    groups.into_iter().map(warning).collect()
+}
+
 fn is_used(product: &Product, formation: &Formation) -> bool {
     // Such a program is no server of the formation, because it listens on no port.
     product.purpose == Purpose::FloatingAddress
@@ -224,6 +251,7 @@ pub(crate) fn warnings(subject: &Subject, nodes: &[Node], formation: &Formation)
         .chain(formation.discord.iter().map(|discord| format!("before any fault, {discord}")))
         .chain(silent)
         .chain(other_databases(subject, nodes, formation))
+        .chain(unknown_groups(subject, nodes, formation))
         .chain(unused)
         .chain(formation.bypassed.clone())
         .chain(formation.application.as_ref().and_then(|it| it.doubt.clone()))

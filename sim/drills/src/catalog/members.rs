@@ -196,6 +196,8 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
             in_words(RENEWED_AFTER_MS)
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
-        Ok(fit.plan(&story, faults, lasts, &[WriteGapAfter(RENEWED_AFTER_MS), fit.lost(Loss::Failures(1))]))
+        let plan =
+            fit.plan(&story, faults, lasts, &[WriteGapAfter(RENEWED_AFTER_MS), fit.lost(Loss::Failures(1))]);
+        Ok(Plan { tags: &["certificate-expires"], ..plan })
     }),
 };

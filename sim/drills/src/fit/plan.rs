@@ -25,6 +25,8 @@ pub(crate) struct Plan {
     pub lasts: u64,
     pub expect: Vec<Expect>,
     pub load: Load,
+    /// The tags that tell a report what the drill tests beyond its faults.
+    pub tags: &'static [&'static str],
     /// Whether the run keeps its length, and does not wait until the deployment is whole.
     pub has_fixed_times: bool,
     /// The user's merge patches of the scenario.

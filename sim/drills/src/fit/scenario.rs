@@ -85,6 +85,9 @@ impl Fit<'_> {
             "expect": Promises::of(self.profile).texts(&expect, self.objectives),
             "seeds": "1..3",
         });
+        if !plan.tags.is_empty() {
+            scenario["tags"] = json!(plan.tags);
+        }
         if let Some(sites) = &self.profile.sites {
             sites.place(&mut scenario);
         }

@@ -5,6 +5,7 @@ use crate::fault::Target;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Topology;
+use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
 use firedrill_scenario::Span;
 use firedrill_scenario::units::Bytes;
 use serde::Deserialize;
@@ -173,10 +174,14 @@ impl Sites {
             .find(|name| self.members.values().flatten().all(|it| it != name))
     }
 
-    /// Warns of each arbiter without a site, and of a site that has most of the arbiters.
+    /// Warns of each member without a site, and of a site that has most of the arbiters.
     pub(crate) fn warnings(&self, topology: &Topology) -> Vec<String> {
         let arbiters = topology.names(NodeRole::Arbiter);
-        let homeless = arbiters.iter().filter(|name| self.members.values().flatten().all(|it| it != *name));
+        // Every pod is in the zone of its node.
+        let others = [NodeRole::Proxy, NodeRole::Service].into_iter().filter(|_| !self.are_zones);
+        let all = arbiters.iter().copied().chain(others.flat_map(|role| topology.names(role)));
+        let homeless =
+            Vec::from_iter(all.filter(|name| self.members.values().flatten().all(|it| it != name)));
         let majority = self.members.iter().filter_map(|(site, members)| {
             let own = members.iter().filter(|it| arbiters.contains(&it.as_str())).count();
             (2 * own > arbiters.len()).then(|| {
@@ -186,8 +191,9 @@ impl Sites {
                 )
             })
         });
-        homeless
-            .map(|name| format!("{name} is in no site, so it survives the loss of each"))
+        (!homeless.is_empty())
+            .then(|| format!("{UNTESTED_DATABASE}the loss of a site with {} (a member in no site survives the loss of each)", listed(&homeless)))
+            .into_iter()
             .chain(majority)
             .collect()
     }

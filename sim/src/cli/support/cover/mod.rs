@@ -9,8 +9,10 @@ mod system;
 
 use crate::campaign::{COVER, Job};
 use crate::cli::Failure;
+use crate::faults::{Direction, DiskHarm, Fault, Shape};
 use crate::scenario::Scenario;
 use firedrill_protocols::contract::WallTime;
+use firedrill_reports::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK};
 use firedrill_reports::result::cover::Cover;
 use firedrill_reports::text::{count, ms, number, plural};
 use std::path::{Path, PathBuf};
@@ -29,13 +31,27 @@ pub(crate) fn of(jobs: &[Job]) -> Cover {
     cover.load = distinct(scenarios().map(load));
     cover.accuracy = distinct(systems.iter().map(|system| system.accuracy.clone()));
     cover.configuration = distinct(scenarios().flat_map(containers::configuration));
-    let kinds = |scenario: &Scenario| distinct(scenario.faults.iter().map(|fault| fault.kind().to_owned()));
     cover.faults = Some(scenarios().map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
     origin::add(jobs, &mut cover);
     programs::add(jobs, &mut cover);
     cover.assumptions.extend(limits::assumptions(jobs));
     cover.untested.extend(limits::untested(jobs));
     cover
+}
+
+/// Returns the kinds of a scenario's faults. A real certificate expires without a fault, so its drill has a tag.
+fn kinds(scenario: &Scenario) -> Vec<String> {
+    let finer = |fault: &Fault| match fault {
+        Fault::Cut(cut) if cut.direction != Direction::Both => ONE_WAY_CUT,
+        Fault::Cut(cut) if cut.from.is_some() && cut.target != "client" || cut.shape != Shape::Split => {
+            PARTIAL_CUT
+        }
+        Fault::Disk(disk) if disk.harm == DiskHarm::Stuck => STUCK_DISK,
+        _ => "",
+    };
+    let of_faults = scenario.faults.iter().flat_map(|fault| [fault.kind(), finer(fault)]);
+    let expires = scenario.tags.iter().any(|tag| tag == "certificate-expires");
+    distinct(of_faults.chain(expires.then_some("certificates")).map(str::to_owned))
 }
 
 /// The texts that are not empty, each once, in their order.
