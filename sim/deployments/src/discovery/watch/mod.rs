@@ -169,8 +169,11 @@ impl Watch<'_> {
     fn completed(&mut self, formation: Formation) -> Formation {
         let is_wanted = self.subject.hints.drills.contains_key("renew") && !self.subject.is_surveyed();
         let start_time = self.world.now();
-        let expiry =
-            formation.client.as_ref().filter(|_| is_wanted).and_then(|it| self.end_of_certificates(it));
+        let expiry = formation
+            .client
+            .as_ref()
+            .filter(|_| is_wanted)
+            .and_then(|it| self.end_of_certificates(it, &formation.with_role(NodeRole::Data)));
         Formation { start_time, expiry, ..formation }
     }
 

@@ -371,13 +371,18 @@ impl Watch<'_> {
 
     /// Returns the time at which the first certificate expires that the clients meet or show. A client that trusts only one
     /// certificate can write exactly if that one is in the server's chain.
-    pub(super) fn end_of_certificates(&mut self, client: &Settings) -> Option<Duration> {
+    pub(super) fn end_of_certificates(&mut self, client: &Settings, data: &[Server]) -> Option<Duration> {
         let tls = client.login.tls.as_ref()?;
         let mut ends = Vec::from_iter(tls.identity.iter().flat_map(|it| &it.chain).map(|it| it.not_after));
         for (_, certificate) in self.subject.certificates.all() {
             let mut client = client.clone();
             client.login.tls.iter_mut().for_each(|tls| tls.authorities = [certificate.clone()].into());
-            ends.extend(self.write(&client).ok().map(|()| certificate.not_after));
+            let is_used = self.write(&client).is_ok()
+                || data.iter().any(|server| {
+                    let request = Request::Role(self.address(server));
+                    self.world.request_exactly(self.clients.start, client.clone(), request).is_ok()
+                });
+            ends.extend(is_used.then_some(certificate.not_after));
         }
         ends.into_iter().min()
     }
