@@ -6,7 +6,7 @@ port: 5432
 typical: true
 release: {flag: --version}
 # With `POSTGRES_HOST_AUTH_METHOD=trust`, the official image has a user without a password.
-logins: {user_variables: [POSTGRES_USER], schemes: [postgres]}
+logins: {user_variables: [POSTGRES_USER], database_variable: POSTGRES_USER, schemes: [postgres]}
 log: {promoting: received promote request}
 recovery: 60s
 rejoins: 40s

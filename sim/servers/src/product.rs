@@ -189,6 +189,9 @@ pub struct Logins {
     pub database: String,
     /// The variables that name a user who may have no password.
     pub user_variables: Vec<String>,
+    /// The variable with a user after whom the image names its database, if no other variable names that.
+    #[doc(hidden)]
+    pub database_variable: Option<String>,
     pub password_variables: Vec<String>,
     /// The options of its command line and configuration files whose values are passwords.
     pub password_options: Vec<String>,

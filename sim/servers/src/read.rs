@@ -293,6 +293,7 @@ fn logins(mapping: Option<Cursor<'_>>) -> Result<Logins, Error> {
         user: fields.text("user")?.unwrap_or_default(),
         database: fields.text("database")?.unwrap_or_default(),
         user_variables: fields.texts("user_variables")?,
+        database_variable: fields.text("database_variable")?,
         password_variables: fields.texts("password_variables")?,
         password_options: fields.texts("password_options")?,
         files: fields.texts("files")?,

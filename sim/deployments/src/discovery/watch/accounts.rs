@@ -73,10 +73,15 @@ pub(super) fn in_variables(variables: &BTreeMap<String, String>, places: &[&Logi
             ends.iter().find_map(|end| variables.get(&format!("{prefix}{end}"))).cloned().unwrap_or_default()
         };
         let origin = format!("the variable {name}");
+        let names_database = places.iter().any(|it| it.database_variable == Some(format!("{prefix}USER")));
+        let of_user = names_database.then(|| beside(&["USER"]));
         Some(Account {
             user: if is_user { value.clone() } else { beside(&["USER", "USERNAME"]) },
             password,
-            database: beside(&["DB", "DATABASE", "VHOST"]),
+            database: Some(beside(&["DB", "DATABASE", "VHOST"]))
+                .filter(|it| !it.is_empty())
+                .or(of_user)
+                .unwrap_or_default(),
             origin,
             tls: None,
         })
