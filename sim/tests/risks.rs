@@ -7,7 +7,7 @@ use serde_json::json;
 fn accepting(name: &str, expect: &[&str], fields: &str) -> Folder {
     let folder = Folder::new(name);
     folder.scenario("cut", &json!({"name": "cut", "seeds": "1..2", "expect": expect}));
-    folder.write("risks.yaml", format!("cut: {{reason: RISK-12, {fields}}}"));
+    folder.write("risks.yaml", &format!("cut: {{reason: RISK-12, {fields}}}"));
     folder
 }
 

@@ -1,15 +1,14 @@
 //! Gives the figures with which an accepted risk is compared, and describes the outcome.
 
-use crate::result::cause::Symptom;
 use crate::result::{Judgement, ScenarioResult, ScenarioSummary};
 
 impl ScenarioSummary {
-    /// Returns each expectation that is not known to hold, with its kind of failure. A run that does not recover fails without one.
+    /// Returns each expectation that is not known to hold. A run that does not recover fails without one.
     #[doc(hidden)]
-    pub fn unmet(&self) -> impl Iterator<Item = (&str, Option<Symptom>)> {
+    pub fn unmet(&self) -> impl Iterator<Item = &str> {
         let unmet =
             self.expectations.iter().filter(|it| it.verdict != Judgement::Ok).map(|it| it.expect.as_str());
-        unmet.chain((self.stuck > 0).then_some("stuck")).map(|text| (text, Symptom::of(text)))
+        unmet.chain((self.stuck > 0).then_some("stuck"))
     }
 
     /// Returns a sentence about its accepted risk, without its name.
@@ -26,6 +25,10 @@ impl ScenarioSummary {
 }
 
 impl ScenarioResult {
+    #[doc(hidden)]
+    pub const RECOVERY_METRICS: [&str; 5] =
+        ["rto", "rto.write_gap", "application.rto", "application.delay", "restore.rto"];
+
     /// Returns the largest value of the metrics that were measured, or `None` if it is only a lower bound.
     fn worst(&self, metrics: &[&str]) -> Option<f64> {
         let gathered = self.gathered();
@@ -38,21 +41,27 @@ impl ScenarioResult {
     /// Returns the longest recovery, by the metrics that the scenario limits if it limits any.
     #[doc(hidden)]
     pub fn worst_recovery_ms(&self) -> Option<f64> {
-        const METRICS: [&str; 5] =
-            ["rto", "rto.write_gap", "application.rto", "application.delay", "restore.rto"];
         let limits = Vec::from_iter(
             self.summary.expectations.iter().flat_map(|it| firedrill_checkers::expect::parse(&it.expect)),
         );
         let limited = Vec::from_iter(
-            METRICS.into_iter().filter(|name| limits.iter().any(|it| it.subject.name() == *name)),
+            Self::RECOVERY_METRICS
+                .into_iter()
+                .filter(|name| limits.iter().any(|it| it.subject.name() == *name)),
         );
-        self.worst(if limited.is_empty() { &METRICS } else { &limited }).filter(|_| self.summary.stuck == 0)
+        self.worst(if limited.is_empty() { &Self::RECOVERY_METRICS } else { &limited })
+            .filter(|_| self.summary.stuck == 0)
     }
 
     #[doc(hidden)]
     pub fn worst_loss_ms(&self) -> Option<f64> {
         let s = &self.summary;
-        let span = self.worst(&[if s.restore.is_some() { "restore.loss" } else { "rpo.span" }])?;
+        let span = match s.restore {
+            Some(_) => self.worst(&["restore.loss"])?,
+            None if s.rpo.runs_with_nothing_left > 0 => return None,
+            // A run in which a fault had no effect is not among the figures, but its loss counts.
+            None => self.worst(&["rpo.span"])?.max(s.rpo.span_ms_max.unwrap_or(0.0)),
+        };
         // A single lost write spans no time, but exceeds a bound of 0.
         (s.rpo.runs_unknown == 0).then_some(if s.rpo.runs_with_loss > 0 { span.max(0.001) } else { span })
     }

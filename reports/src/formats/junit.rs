@@ -65,7 +65,7 @@ fn suite(result: &ScenarioResult) -> TestSuite {
         for met in s.expectations.iter().filter(|it| it.verdict == Judgement::Ok) {
             add_case(&mut suite, &met.expect, TestCaseStatus::success());
         }
-        for (unmet, _) in s.unmet() {
+        for unmet in s.unmet() {
             add_case(&mut suite, unmet, skipped.clone());
         }
         return suite;

@@ -3,13 +3,23 @@
 use crate::Span;
 use firedrill_input::{Error, Ledger, Place, text, yaml};
 use firedrill_reports::result::cause::Symptom;
-use firedrill_reports::result::{Acceptance, ScenarioResult, Verdict};
+use firedrill_reports::result::{Acceptance, Judgement, ScenarioResult, Verdict};
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
 
 const HELP: &str = "`firedrill manual risks` has the fields";
+/// These metrics count only writes that the time of a loss includes.
+const LOSS_METRICS: [&str; 7] = [
+    "rpo.span",
+    "rpo.writes",
+    "rpo.bytes",
+    "rpo.runs_with_loss",
+    "clients.lost_later",
+    "restore.loss",
+    "split_brain.divergent_writes",
+];
 
 /// The accepted risks, by the names of their drills.
 pub type Risks = BTreeMap<String, Risk>;
@@ -84,14 +94,21 @@ impl Risk {
         acceptance
     }
 
-    /// Without a bound or a kind, the user has accepted every failure of the drill.
-    fn covers(&self, symptom: Option<Symptom>) -> bool {
-        match symptom {
-            _ if self.kinds.is_empty() && self.rto.is_none() && self.rpo.is_none() => true,
-            Some(Symptom::Outage | Symptom::Application) if self.rto.is_some() => true,
-            Some(Symptom::Loss) if self.rpo.is_some() => true,
-            _ => symptom.is_some_and(|symptom| self.kinds.contains(&symptom)),
-        }
+    /// Without a bound or a kind, the user has accepted every failure of the drill. A bound covers only what it measures.
+    fn covers(&self, expectation: &str) -> bool {
+        let parsed = firedrill_checkers::expect::parse(expectation).ok();
+        let metric = parsed.as_ref().map_or("", |it| it.subject.name());
+        self.kinds.is_empty() && self.rto.is_none() && self.rpo.is_none()
+            || self.rto.is_some() && ScenarioResult::RECOVERY_METRICS.contains(&metric)
+            || self.rpo.is_some() && LOSS_METRICS.contains(&metric)
+            || self.kinds.iter().any(|kind| match metric {
+                "split_brain.divergent_writes" => [Symptom::Loss, Symptom::SplitBrain].contains(kind),
+                "restore.holes" | "rpo.duplicates" | "rpo.phantom_writes" | "rpo.unexpected" => {
+                    *kind == Symptom::Inconsistency
+                }
+                "runbook.succeeds" => false,
+                _ => Symptom::of(expectation) == Some(*kind),
+            })
     }
 
     fn objection(&self, result: &ScenarioResult, day: &str) -> Option<String> {
@@ -102,9 +119,10 @@ impl Risk {
             return Some(format!("it was accepted only until {until}"));
         } else if !matches!(s.verdict, Verdict::TargetMissed | Verdict::Stuck | Verdict::Safety)
             || !s.unproven.is_empty()
+            || s.expectations.iter().any(|it| it.verdict == Judgement::Inconclusive)
         {
             return Some("the runs lack evidence".to_owned());
-        } else if let Some((failure, _)) = s.unmet().find(|(_, symptom)| !self.covers(*symptom)) {
+        } else if let Some(failure) = s.unmet().find(|failure| !self.covers(failure)) {
             return Some(format!("`{failure}` is another kind of failure"));
         }
         let bounds =

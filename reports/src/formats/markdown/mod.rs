@@ -106,7 +106,10 @@ fn row(s: &ScenarioSummary) -> String {
     format!(
         "| {} | {} | {} ({}) | {} | {}{few} | {} | {} | {phase} | {} | {split} |\n",
         text(&s.name),
-        s.expected_damage().map_or_else(|| verdict(s.verdict), damage::as_expected),
+        s.expected_damage().map_or_else(
+            || if s.is_accepted() { s.phrase().to_owned() } else { verdict(s.verdict) },
+            damage::as_expected
+        ),
         count(s.runs),
         count(s.inert),
         percentile(rto, "p50"),

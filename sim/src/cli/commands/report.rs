@@ -171,8 +171,6 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
     let described =
         || if plan.engine == ENGINE { crate::cli::support::cover::of(&jobs) } else { Default::default() };
     campaign.cover = crate::cli::support::cover::stored(folder)?.unwrap_or_else(described);
-    let day = campaign.cover.date.clone();
-    crate::cli::support::accept::judge(&jobs, &mut campaign, &day)?;
     if campaign.partial && campaign.verdict() == Verdict::Ok {
         campaign.exit = Some(Verdict::Inconclusive.exit());
     }

@@ -146,7 +146,6 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     // The extra seeds of `--for` are left out of baselines.
     let new = budget.as_ref().map_or(0..0, |budget| budget.new.clone());
     let mut campaign = judged(&jobs, &mut runs, store.as_ref())?;
-    accept::judge(&jobs, &mut campaign, &cover.date)?;
     let programs = campaign.scenarios.iter().filter_map(|result| result.summary.programs.as_ref());
     crate::cli::support::real::tell_changes(programs);
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {

@@ -25,16 +25,15 @@ pub(crate) fn add_from(path: &Path, jobs: &mut [Job]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Compares the results with their risks on the day of the runs, or today if that day is not known.
-pub(crate) fn judge(jobs: &[Job], campaign: &mut Campaign, day: &str) -> Result<(), Failure> {
+/// Compares the results with their risks as of today. An old `SOURCE_DATE_EPOCH` or an old campaign must not keep a risk alive.
+pub(crate) fn judge(jobs: &[Job], campaign: &mut Campaign) {
+    let day = super::cover::real_day();
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios).filter(|(_, it)| it.summary.runs > 0) {
         let Some(risk) = risk_of(job) else { continue };
-        let day = if day.is_empty() { super::cover::today()? } else { day.to_owned() };
         let acceptance = risk.judge(result, &day);
         if acceptance.applies {
             result.summary.exit = 0;
         }
         result.summary.acceptance = Some(acceptance);
     }
-    Ok(())
 }

@@ -40,6 +40,7 @@ pub(crate) fn judged(jobs: &[Job], runs: &mut Runs, store: Option<&Store>) -> Re
         })?;
         campaign.scenarios.push(ScenarioResult { summary, ..ScenarioResult::default() });
     }
+    super::accept::judge(jobs, &mut campaign);
     Ok(campaign)
 }
 

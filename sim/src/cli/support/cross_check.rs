@@ -45,10 +45,8 @@ pub(crate) fn check(
             PLACE.renew(path, |table| with_row(table, name, &row(name, &check)))?;
         }
         if !check.equal {
-            let verdict = result.summary.verdict.worst(Verdict::Inconclusive);
             result.summary.notes.push("the kernel and turmoil disagree".to_owned());
-            result.summary.verdict = verdict;
-            result.summary.exit = verdict.exit();
+            result.summary.worsen(Verdict::Inconclusive);
         }
         result.summary.cross_check = Some(check);
     }

@@ -6,7 +6,7 @@ use firedrill_calibration::measured::ReadError;
 
 /// Every exit code with its short name and its meaning, for the help and the manual.
 pub(crate) const CODES: [(u8, &str, &str); 18] = [
-    (0, "passed", "Every expectation is met."),
+    (0, "passed", "Every expectation is met, or its failure is accepted."),
     (1, "safety broken", "A safety rule is broken, such as `rpo.writes == 0` or `linearizable`."),
     (2, "wrong usage", "The command line is wrong."),
     (3, "target missed", "A threshold is exceeded, such as `rto.max <= 10s`."),

@@ -84,6 +84,9 @@ impl Known {
     ) -> Result<(), Failure> {
         let (now, is_partial) = (with_commit(campaign.cover.date.clone()), campaign.partial);
         for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
+            if result.summary.acceptance.as_ref().is_some_and(|it| it.applies) {
+                continue;
+            }
             let name = job.loaded.scenario.name.clone();
             let mut added = 0;
             for failure in &mut result.summary.failures {

@@ -117,7 +117,8 @@ impl Plan {
         parts.as_array_mut().expect("it is a list").extend(
             of_folders
                 .chain(self.hints.date.clone().map(Into::into))
-                .chain(self.hints.standby.map(Into::into)),
+                .chain(self.hints.standby.map(Into::into))
+                .chain((!self.hints.accept.is_empty()).then(|| self.hints.accept.clone().into())),
         );
         digest_of(&parts)
     }

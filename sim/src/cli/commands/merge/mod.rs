@@ -124,7 +124,6 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     store.replace_earlier()?;
     drop(runs);
     let mut campaign = judged(&jobs, &mut all, Some(&store))?;
-    crate::cli::support::accept::judge(&jobs, &mut campaign, &cover.date)?;
     baseline::compare_with(earlier, &args.gate, &jobs, &mut all, &(0..0), &mut campaign)?;
     let threads = args.jobs.unwrap_or_else(cores);
     campaign.cover = cover;

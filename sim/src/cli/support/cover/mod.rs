@@ -79,7 +79,6 @@ fn load(scenario: &Scenario) -> String {
 }
 
 /// Today's date in UTC, or that of `SOURCE_DATE_EPOCH`.
-#[expect(clippy::disallowed_methods, reason = "a report states the real day of its runs")]
 pub(crate) fn today() -> Result<String, Failure> {
     let seconds = match std::env::var("SOURCE_DATE_EPOCH").ok().filter(|text| !text.is_empty()) {
         Some(text) => {
@@ -92,14 +91,21 @@ pub(crate) fn today() -> Result<String, Failure> {
                 },
             )?
         }
-        None => {
-            std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default().as_secs()
-                as i64
-        }
+        None => return Ok(real_day()),
     };
+    Ok(day_of(seconds))
+}
+
+#[expect(clippy::disallowed_methods, reason = "reports and accepted risks need the real day")]
+pub(crate) fn real_day() -> String {
+    day_of(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default().as_secs()
+        as i64)
+}
+
+fn day_of(seconds: i64) -> String {
     let mut date = firedrill_node::process::utc(WallTime(seconds * 1_000_000));
     date.truncate("2026-01-01".len());
-    Ok(date)
+    date
 }
 
 /// The cover of a stored campaign. Earlier releases stored none, and neither does a campaign that was killed.
