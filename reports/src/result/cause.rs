@@ -138,6 +138,16 @@ const STATED: usize = 2;
 impl Cause {
     /// Chooses the clues of a run that has these symptoms. Each symptom gets its best clue before any gets a second one.
     pub fn of(seed: Seed, clues: &[Clue], symptoms: &[Symptom]) -> Cause {
+        // The stored runs of earlier releases explain these two symptoms as a loss.
+        let is_explained = |symptom: Symptom| clues.iter().any(|clue| clue.explains.contains(&symptom));
+        let symptoms = &Vec::from_iter(symptoms.iter().map(|symptom| match symptom {
+            Symptom::SplitBrain | Symptom::Inconsistency
+                if !is_explained(*symptom) && is_explained(Symptom::Loss) =>
+            {
+                Symptom::Loss
+            }
+            other => *other,
+        }));
         let mut chosen: Vec<&Clue> = Vec::new();
         for symptom in symptoms {
             if !chosen.iter().any(|clue| clue.explains.contains(symptom)) {
@@ -160,6 +170,9 @@ impl Cause {
             return;
         }
         self.symptoms.push(symptom);
+        if seed == self.seed {
+            return *self = Cause::of(seed, &[clues, &self.clues].concat(), &self.symptoms);
+        }
         self.clues.iter_mut().for_each(|clue| clue.explains.retain(|other| *other != symptom));
         let best = clues.iter().find(|clue| clue.explains.contains(&symptom));
         self.clues
@@ -174,7 +187,13 @@ impl Cause {
     /// partly unknown equals no other.
     pub(crate) fn identity(&self) -> Option<String> {
         let part = |symptom: &Symptom| {
+            // These kinds only name a fault or a symptom, which differs from drill to drill.
+            let is_vague = |kind: &str| {
+                kind.starts_with("during-")
+                    || ["failover", "two-primaries", "not-linearizable"].contains(&kind)
+            };
             self.best_for(*symptom)
+                .filter(|it| !is_vague(&it.kind))
                 .map(|it| format!("{} {};", it.kind, it.line.replace(|c: char| c.is_ascii_digit(), "")))
         };
         let parts: std::collections::BTreeSet<String> =

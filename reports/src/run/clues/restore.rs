@@ -36,7 +36,8 @@ fn unfenced(scene: &Scene) -> Option<Clue> {
         time(at)
     );
     let has_two = scene.measured.split_brain.grade >= 2 && scene.measured.restore.is_none();
-    has_two.then(|| clue("unfenced", "", at, text, &[Symptom::Loss, Symptom::Redundancy]))
+    has_two
+        .then(|| clue("unfenced", "", at, text, &[Symptom::Loss, Symptom::SplitBrain, Symptom::Redundancy]))
 }
 
 fn loss(scene: &Scene, log: &Log) -> Option<Clue> {
