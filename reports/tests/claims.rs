@@ -250,7 +250,12 @@ fn every_figure_and_claim_of_the_summary_agrees_with_the_runs() {
         );
         let [rto, rpo] = [case.rto, case.rpo]
             .map(|given| given.map_or("none given".to_owned(), |seconds| format!("{seconds} s")));
-        assert_eq!(heading, format!("Failure Recovery time (RTO: {rto}) Data loss (RPO: {rpo}) Verdict"));
+        assert_eq!(
+            heading,
+            format!(
+                "Failure Recovery time (RTO: {rto}) Data loss (RPO: {rpo}) Split-brain and consistency Verdict"
+            )
+        );
         let untested = page
             .split("No run has tested these failures")
             .nth(1)

@@ -209,7 +209,13 @@ impl Screen {
                 paragraph("note", &format!("{}: {}", trouble.summary.name, trouble.text()), self.width)
             )?;
         }
-        let results = if has_table { account.results_in_words() } else { Vec::new() };
+        let results = match account.summaries().filter(|s| s.is_inconsistent()).count() as u64 {
+            _ if has_table => account.results_in_words(),
+            some @ 1.. if !account.lists_each() => {
+                vec![format!("The data was inconsistent in {}; --full shows how.", plural(some, "scenario"))]
+            }
+            _ => Vec::new(),
+        };
         let sentences: Vec<String> = results
             .into_iter()
             .chain(account.without_objectives())
@@ -402,21 +408,11 @@ fn two_primaries(s: &ScenarioSummary) -> String {
 
 /// Puts the recovery of the application beside that of its database.
 fn of_application(scenarios: &[&ScenarioResult]) -> Table {
-    let headings = [
-        "scenario",
-        "result",
-        "runs",
-        "database",
-        "application",
-        "delay",
-        "lost",
-        "two primaries",
-        "consistent",
-    ];
+    let headings = ["scenario", "result", "runs", "database", "application", "delay", "lost", "anomaly"];
     // The standby of a managed database is ours, so its state says nothing about the user's.
     let is_managed =
         scenarios.iter().any(|it| it.summary.application.as_ref().is_some_and(|it| it.is_managed));
-    let columns = headings.len() - if is_managed { 2 } else { 0 };
+    let columns = headings.len() - usize::from(is_managed);
     let mut table = Table::new(&headings[..columns]).right(&Vec::from_iter(2..columns));
     let time = |span: Option<Span>| {
         span.map_or("-".to_owned(), |it| format!("{}{}", if it.censored { "> " } else { "" }, ms(it.ms)))
@@ -434,8 +430,7 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
             time(it.recovery),
             time(it.delay),
             lost.unwrap_or_else(|| "?".to_owned()),
-            split_brain_in_a_cell(s),
-            s.short_consistency().to_owned(),
+            if s.split_brain.runs > 0 { "split-brain" } else { s.anomaly_in_a_cell() }.to_owned(),
         ];
         table.row(
             [Cell::from(s.name.as_str()), Cell::new(&outcome, mood)]
@@ -451,18 +446,15 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
     if scenarios.iter().any(|scenario| scenario.summary.application.is_some()) {
         return of_application(scenarios);
     }
-    let mut table = Table::new(&[
-        "scenario",
-        "result",
-        "runs",
-        "recovery",
-        "slowest",
-        "lost",
-        "lost during",
-        "two primaries",
-        "consistent",
-    ])
-    .right(&[2, 3, 4, 5, 6, 7, 8]);
+    // With a column for the runs, the names of drills would not fit into 100 characters.
+    let runs = scenarios
+        .first()
+        .map(|it| it.summary.runs)
+        .filter(|runs| scenarios.iter().all(|it| it.summary.runs == *runs));
+    let title =
+        runs.map_or("scenario (runs)".to_owned(), |runs| format!("scenario ({} each)", plural(runs, "run")));
+    let mut table = Table::new(&[&title, "result", "recovery", "slowest", "lost", "split-brain", "anomaly"])
+        .right(&[2, 3, 4, 5, 6]);
     for scenario in scenarios {
         let s = &scenario.summary;
         // The table shows the figure that the objective applies to, as the report does.
@@ -477,20 +469,21 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
         };
         let all_lost = if s.rpo.runs_with_nothing_left > 0 { "> " } else { "" };
         let (outcome, mood) = s.short_outcome();
+        let during =
+            s.rpo.span_ms_max.filter(|span| *span > 0.0).map(|span| format!(" in {all_lost}{}", ms(span)));
         table.row([
-            Cell::from(s.name.as_str()),
+            Cell::from(if runs.is_some() {
+                s.name.clone()
+            } else {
+                format!("{} ({})", s.name, count(s.runs))
+            }),
             Cell::new(&outcome, mood),
-            count(s.runs).into(),
             median.into(),
             slowest.into(),
-            damage::most_lost(&s.rpo).unwrap_or_else(|| "?".to_owned()).into(),
-            s.rpo
-                .span_ms_max
-                .filter(|span| *span > 0.0)
-                .map_or_else(|| "-".to_owned(), |span| format!("{all_lost}{}", ms(span)))
+            (damage::most_lost(&s.rpo).unwrap_or_else(|| "?".to_owned()) + &during.unwrap_or_default())
                 .into(),
             split_brain_in_a_cell(s).into(),
-            s.short_consistency().into(),
+            s.anomaly_in_a_cell().into(),
         ]);
     }
     table

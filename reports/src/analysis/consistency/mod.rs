@@ -114,11 +114,11 @@ impl ScenarioSummary {
         Vec::from_iter([verdict].into_iter().chain(found)).join("; ")
     }
 
-    /// Returns the answer for a narrow column with the heading `consistent`.
-    pub(crate) fn short_consistency(&self) -> &'static str {
+    /// Returns the answer for a narrow column with the heading `anomaly`.
+    pub(crate) fn anomaly_in_a_cell(&self) -> &'static str {
         match () {
-            () if self.is_inconsistent() => "no",
-            () if self.is_linearizable() => "yes",
+            () if self.is_inconsistent() => "yes",
+            () if self.is_linearizable() => "-",
             () => "?",
         }
     }

@@ -484,7 +484,7 @@ mod tests {
         scenarios.push(judged(&["rto.max <= 1s"]));
         let campaign = Campaign { scenarios, ..Campaign::default() };
         let (rows, note) = rows(&Account::of(&campaign));
-        assert_eq!((rows.len(), rows[0].index), (ROWS_MAX, 30));
+        assert_eq!((rows.len(), rows[0].index), (SCENARIOS_MAX, 30));
         assert_eq!(note.unwrap(), "The details list 11 more scenarios, of which 11 passed.");
     }
 }
