@@ -29,7 +29,7 @@ manager: patroni
 usual_switchover:
   primary: >-
     for id in /proc/[0-9]*; do set -- $(tr '\0' ' ' 2> /dev/null < $id/cmdline);
-    case "/${1##*/}/${2##*/}" in */patroni*) for file; do :; done ;; esac; done;
+    case ${1##*/} in python*) shift ;; esac; case ${1##*/} in patroni | patroni.py) for file; do :; done ;; esac; done;
     case ${file##*/} in patroni | patroni.py) [ -d "$file" ] || file= ;; esac;
     "$(command -v patronictl || echo /patronictl.py)" ${file:+-c "$file"} switchover --force
 fills_disk: true

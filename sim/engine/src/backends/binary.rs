@@ -96,6 +96,10 @@ pub(super) fn can_run(scenario: &Scenario) -> Result<(), String> {
             "real programs get no certificates from `network.tls`: leave it out, or run the model".to_owned()
         );
     }
+    if !scenario.system.needs_real_programs() && scenario.faults.iter().any(|it| matches!(it, Fault::Hang(_)))
+    {
+        return Err("the fault `hang` needs containers or a description: use `pause`".to_owned());
+    }
     let modelled = programs_of(scenario)?.modelled_commands;
     for fault in &scenario.faults {
         if let Fault::Command(command) = fault

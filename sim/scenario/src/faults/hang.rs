@@ -12,7 +12,7 @@ fault! {
     pub struct Hang for {
         /// The nodes on which the program hangs.
         pub target: String,
-        /// The beginning of the file name of the program or script, such as `patroni`.
+        /// The file name of the program or script, with or without its ending, such as `patroni`.
         pub program: String,
     }
 }
@@ -22,8 +22,9 @@ impl Hang {
     fn command(&self, signal: &str) -> String {
         let program = &self.program;
         format!(
-            "found=; cd /proc; for id in [0-9]*; do set -f; set -- $(tr '\\0' ' ' 2> /dev/null < $id/cmdline); \
-             case \"/${{1##*/}}/${{2##*/}}\" in */{program}*) [ $id != 1 ] && kill -{signal} $id && found=$id ;; esac; done; \
+            "found=; for path in /proc/[0-9]*; do id=${{path##*/}}; set -f; set -- $(tr '\\0' ' ' 2> /dev/null < $path/cmdline); \
+             case ${{1##*/}} in python* | perl* | ruby* | sh | bash) shift ;; esac; \
+             case ${{1##*/}} in {program} | {program}[.:]*) [ $id != 1 ] && kill -{signal} $id && found=$id ;; esac; done; \
              [ -n \"$found\" ] || {{ echo '{program} does not run, or only as process 1'; false; }}"
         )
     }

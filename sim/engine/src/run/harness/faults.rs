@@ -139,7 +139,9 @@ impl Harness<'_> {
         self.see_backups(world, false);
         let fault: &Fault = &self.scenario.faults[at];
         let mut plan = fault.plan(&self.view, &mut self.random);
-        if matches!(fault, Fault::Cut(cut) if cut.flaps()) {
+        let has_link =
+            plan.actions.iter().any(|action| matches!(action, Action::Block(pairs) if !pairs.is_empty()));
+        if matches!(fault, Fault::Cut(cut) if cut.flaps()) && (has_link || self.links.contains_key(&at)) {
             plan = Plan { heal_after: plan.heal_after, ..self.links.entry(at).or_insert(plan).clone() };
         }
         self.apply_restart_policies(fault, &mut plan);
@@ -367,7 +369,14 @@ impl Harness<'_> {
             |test: &dyn Fn(&Command) -> bool| matches!(fault, Fault::Command(command) if test(command));
         match outcome {
             // A program that has started during the fault would accept the signal to continue too.
-            _ if matches!(fault, Fault::Hang(_)) && struck.healed.is_some() => self.refusal = None,
+            _ if matches!(fault, Fault::Hang(_)) && struck.healed.is_some() => {
+                // Without an answer, the program may still be stopped, which is not the deployment's fault.
+                if matches!(outcome, node::Outcome::Unknown(_)) {
+                    (struck.seen, struck.why) =
+                        (0, Some("the command that ends the hang got no answer".to_owned()));
+                }
+                self.refusal = None;
+            }
             _ if has_triggered => struck.seen += 1,
             node::Outcome::Unknown(why) if is_command(&|command| command.explains(*why)) => struck.seen += 1,
             node::Outcome::Fail(why) | node::Outcome::Unknown(why) => {
@@ -414,7 +423,8 @@ impl Harness<'_> {
         for struck in &mut self.struck {
             let again = noticed.get(&struck.fault).copied().unwrap_or(0);
             // TCP waits ever longer before it sends again, so a link that flaps may carry nothing during one of its cuts.
-            let flaps = matches!(&self.scenario.faults[struck.fault], Fault::Cut(cut) if cut.flaps());
+            let flaps = matches!(&self.scenario.faults[struck.fault], Fault::Cut(cut) if cut.from.is_some())
+                && !struck.targets.is_empty();
             let effects = if is_early(struck) || flaps { again } else { effects_of(struck) };
             let early = is_early(struck) && effects == 0;
             self.clients.recorder.set_effects(struck.record, effects);
