@@ -1,6 +1,7 @@
 //! Derives the default limits on lost writes from the promises of a server's settings. All times are in ms.
 
 use crate::expect::{Expect, Loss, Objectives};
+use crate::platform::BEYOND_RECOVERY_MS;
 use crate::profile::{Profile, millis};
 
 /// The promises of a deployment with asynchronous replication.
@@ -37,9 +38,12 @@ impl Promises {
             (Loss::Lag(lag), fencing) => {
                 vec![Expect::LossWithin(fencing.unwrap_or(lag).min(lag) + self.unsynced)]
             }
-            (Loss::Isolation, Some(fencing)) => vec![Expect::LossWithin(fencing)],
+            (Loss::Isolation, Some(fencing)) if fencing < recovery + BEYOND_RECOVERY_MS => {
+                vec![Expect::LossWithin(fencing)]
+            }
+            // A promise that outlasts the cut could never be broken, so it counts as none.
             // Something that we do not know may fence the primary, but it must do so before the successor takes over.
-            (Loss::Isolation, None) => vec![Expect::LossWithin(recovery), Expect::NoDivergence],
+            (Loss::Isolation, _) => vec![Expect::LossWithin(recovery), Expect::NoDivergence],
         }
     }
 

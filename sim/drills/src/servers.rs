@@ -53,6 +53,10 @@ impl Server {
         let (mut profile, mut usual) = (None, Map::new());
         if let Some(product) = Product::of_description(&file)? {
             usual = product.drills_with(&system["programs"]["settings"])?;
+            // A description may let its client read in a way for which the server promises less.
+            if system.to_string().contains("serializable") {
+                usual.remove("linearizable");
+            }
             profile = Some(Profile::of_product(&product, usual.clone())?);
         }
         if gallery::is_file(&beside) {

@@ -56,6 +56,7 @@ fn objectives_replace_every_assumed_target() {
         "rto.max <= 90s",
         "write_gap.max <= 90s",
         "rpo.span_max <= 1500ms",
+        "split_brain.divergent_writes == 0",
         "failovers == 0",
         "converged",
         "whole",

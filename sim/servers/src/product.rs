@@ -267,6 +267,14 @@ impl Product {
         self.folder.file_name().and_then(|name| name.to_str()).unwrap_or_default()
     }
 
+    /// Whether a field of the drills comes from a built-in folder.
+    #[doc(hidden)]
+    pub fn inherits(&self, field: &str) -> bool {
+        let formulas = self.formulas.iter().map(|(name, _, place)| (name, place));
+        let mut all = formulas.chain(self.drills.iter().map(|(name, part)| (name, &part.place)));
+        all.any(|(name, place)| *name == field && place.starts_with(firedrill_gallery::BUILT_IN))
+    }
+
     pub fn has_program(&self, path: &str) -> bool {
         self.programs.iter().any(|own| Some(own.as_str()) == path.rsplit('/').next())
     }

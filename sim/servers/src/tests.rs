@@ -118,9 +118,31 @@ fn a_folder_with_a_built_in_name_replaces_single_fields() {
     assert!(etcd.is_own && etcd.log.as_ref().unwrap().value["elected"] == "became leader at term");
     assert_eq!(
         Value::from(etcd.usual_drills().unwrap()),
-        json!({"detection": "900ms", "fills_disk": true, "recovery": "9s", "rejoins": "10s"})
+        json!({"detection": "900ms", "fills_disk": true, "linearizable": true, "recovery": "9s", "rejoins": "10s"})
     );
     assert_eq!(catalog.products().len(), Catalog::built_in().products().len());
+}
+
+#[test]
+fn a_deployment_promises_only_what_the_settings_of_each_node_do() {
+    let promised = |all: &[&Value]| {
+        let (mut timing, redis) = (Timing::default(), &**Catalog::built_in().by_id("redis").unwrap());
+        timing.add_promises(&Vec::from_iter(all.iter().map(|told| (redis, (*told).clone())))).unwrap();
+        json!([timing.fields.get("unsynced"), timing.fields.get("fencing")])
+    };
+    let quick = json!({"min-replicas-to-write": 1, "min-replicas-max-lag": 2});
+    let slow = json!({"min-replicas-to-write": 1, "appendonly": "yes"});
+    assert_eq!(promised(&[&quick]), json!(["1s", "4s"]));
+    assert_eq!(promised(&[&slow, &quick]), json!(["2s", "12s"]));
+    assert_eq!(promised(&[&quick, &json!({})]), json!(["1s", null]));
+}
+
+#[test]
+fn a_folder_may_replace_the_settings_of_an_inherited_promise() {
+    let catalog = with_files(&[("redis/product.yaml", "settings: {hz: 10}\nrecovery: 9s\n")]).unwrap();
+    let redis = catalog.by_id("redis").unwrap();
+    assert!(redis.inherits("fencing") && !redis.inherits("recovery"));
+    assert!(!redis.usual_drills().unwrap().contains_key("fencing"));
 }
 
 #[test]

@@ -79,11 +79,21 @@ impl Timing {
         Ok(())
     }
 
-    /// Adds only the promises about lost writes that follow from the settings of one node.
+    /// Adds only the promises about lost writes that follow from the settings of these nodes. Any node can become the primary, so each
+    /// must fence itself.
     #[doc(hidden)]
-    pub fn add_promises(&mut self, product: &Product, told: &Value) -> Result<(), Error> {
-        for (name, time) in product.drills_with(told)? {
-            self.promise(name, time);
+    pub fn add_promises(&mut self, nodes: &[(&Product, Value)]) -> Result<(), Error> {
+        let mut fencings = Vec::new();
+        for (product, told) in nodes {
+            let mut fields = product.drills_with(told)?;
+            fencings.push(fields.get(FENCING).and_then(seconds_in).unwrap_or_default());
+            if let Some((name, time)) = fields.remove_entry(UNSYNCED) {
+                self.promise(name, time);
+            }
+        }
+        if !fencings.contains(&0.0) {
+            let slowest = Span(Duration::from_secs_f64(fencings.into_iter().fold(0.0, f64::max)));
+            self.promise(FENCING.to_owned(), json!(slowest));
         }
         Ok(())
     }
@@ -93,8 +103,7 @@ impl Timing {
         let (new, old) = (seconds_in(&time).unwrap_or_default(), self.fields.get(&name).and_then(seconds_in));
         let wins = match name.as_str() {
             FENCING => new > 0.0 && old.is_none_or(|old| new < old),
-            UNSYNCED => Some(new) > old,
-            _ => false,
+            _ => Some(new) > old,
         };
         if wins {
             self.fields.insert(name, time);
@@ -162,6 +171,14 @@ impl Product {
                 }
                 false => continue,
             };
+            // A user's folder that replaces `settings` may lack those from which a built-in promise follows.
+            if value.is_err()
+                && !self.folder.starts_with(firedrill_gallery::BUILT_IN)
+                && [UNSYNCED, FENCING].contains(name)
+                && self.inherits(name)
+            {
+                continue;
+            }
             let wrong = |why| Error::BadInput(format!("{place}: {name}: {why}\n  help: {HELP}"));
             fields.insert((*name).to_owned(), value.map_err(wrong)?);
         }

@@ -291,6 +291,12 @@ pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
                 .to_owned(),
         );
     }
+    if formation.hides_settings {
+        let hint = subject.wording().hint("drills: {unsynced: TIME, fencing: TIME}");
+        assumed.push(format!(
+            "the default settings limit a loss, because a data node does not tell its own ({hint} sets yours)"
+        ));
+    }
     if formation.timing.setting.is_none() {
         let detection = formation.timing.fields["detection"].as_str().unwrap_or_default();
         let hint = subject.wording().hint("drills: {detection: TIME}");

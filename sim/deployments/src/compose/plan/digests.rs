@@ -5,6 +5,7 @@ use crate::compose::SHELL;
 use firedrill_binary::file_fingerprint;
 use firedrill_compose::{Service, Source};
 use firedrill_secrets::{MASK, is_secret_name};
+use firedrill_servers::Product;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
@@ -113,7 +114,7 @@ impl Plan {
         let of_folders = self
             .catalog
             .own()
-            .map(|it| serde_json::json!([it.name, it.usual_drills().ok(), it.client.is_some()]));
+            .map(|it| serde_json::json!([it.name, fields_in_basis(it), it.client.is_some()]));
         parts.as_array_mut().expect("it is a list").extend(
             of_folders
                 .chain(self.hints.date.clone().map(Into::into))
@@ -122,6 +123,18 @@ impl Plan {
         );
         digest_of(&parts)
     }
+}
+
+/// Returns the fields of a user's folder, without those that it inherits and that a released built-in folder lacked. These would change
+/// the digests in stored drills.
+fn fields_in_basis(product: &Product) -> Option<serde_json::Map<String, serde_json::Value>> {
+    const ADDED: [&str; 5] = ["unsynced", "fencing", "linearizable", "manager", "usual_switchover"];
+    let mut fields = product.usual_drills().ok()?;
+    let is_added = |name: &str| {
+        ADDED.contains(&name) || name == "fills_disk" && ["mysql", "mariadb"].contains(&product.id())
+    };
+    fields.retain(|name, _| !is_added(name) || !product.inherits(name));
+    Some(fields)
 }
 
 #[cfg(test)]

@@ -42,6 +42,8 @@ pub(crate) struct Formation {
     pub(crate) bypassed: Vec<String>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
     pub(crate) never_syncs: bool,
+    /// A data node has not told the settings that limit its loss.
+    pub(crate) hides_settings: bool,
     pub(crate) jobs: Vec<usize>,
     /// The containers that run without listening, and may still start a server.
     pub(crate) silent: Vec<usize>,

@@ -152,10 +152,11 @@ impl Watch<'_> {
         }
         formation.never_syncs = !self.subject.is_surveyed() && data.iter().any(|it| self.never_syncs(it));
         if !self.subject.is_surveyed() {
-            for server in data.iter().filter(|it| !it.product.settings.is_empty()) {
-                let told = self.told_settings(server);
-                formation.timing.add_promises(&server.product, &told).map_err(Obstacle::in_folder)?;
-            }
+            let asked = data.iter().filter(|it| !it.product.settings.is_empty());
+            let told = Vec::from_iter(asked.map(|server| (&*server.product, self.told_settings(server))));
+            formation.hides_settings =
+                told.iter().any(|(product, told)| product.settings.keys().all(|name| told[name].is_null()));
+            formation.timing.add_promises(&told).map_err(Obstacle::in_folder)?;
         }
         if data.iter().any(|server| self.is_in_cluster(server)) {
             return self.examine_cluster(&data, formation);

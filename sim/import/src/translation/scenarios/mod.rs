@@ -174,7 +174,7 @@ pub(crate) fn promises(deployment: &Deployment) -> Promises {
     let mut timing = Timing::default();
     for product in folders.iter().filter_map(|id| Catalog::built_in().by_id(id)) {
         // A time of more than a day is an error, and promises nothing.
-        _ = timing.add_promises(product, &settings);
+        _ = timing.add_promises(&[(product, settings.clone())]);
     }
     Promises::of(&Profile::of_value(timing.fields.into()).unwrap_or_default())
 }
