@@ -1,6 +1,7 @@
 about: NATS JetStream with 3 servers and one stream of 3 replicas
 switchover: /usr/bin/python3 client.py step-down
-without: {}
+without:
+  disk-hangs: JetStream syncs only every two minutes, so it would not notice a hang of this length
 drills:
   slow-disk:
     # JetStream syncs only now and then in the background, so a shorter fault would have no effect.

@@ -56,14 +56,14 @@ const CLOCK_JUMP: Drill = Drill {
 const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     name: "clock-jump-in-failover",
     title: "Clocks jump during a failover",
-    about: "The primary's machine is lost, and the clocks of a replica and an arbiter then jump forward. Writes may stop until the \
+    about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward. Writes may stop until the \
             machine is back.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
     plan: One(|fit| {
         let (strike, delay) =
             (fit.platform.power_off(&Victim::primary()), fit.objectives.first_detection_ms / 2);
         let target = Target::Several(
-            [Target::Replica].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
+            [Target::Data].into_iter().chain(fit.separate_arbiter().map(Target::named)).collect(),
         );
         let clock = Action::Clock { target, skew: Skew::Ahead(jump(fit)), lasts: fit.long() };
         let story =

@@ -9,6 +9,7 @@ use crate::fit::{Fit, Plan};
 use crate::platform::Victim;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::Route;
 use firedrill_scenario::faults::Direction;
 
 /// A link that flaps fails at least this often.
@@ -37,22 +38,22 @@ const PARTIAL_CUT: Drill = Drill {
     name: "partial-cut",
     title: "One link is cut",
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
-            The variant `-replicas` cuts all replicas off, so writes may stop until it ends. The variant `-arbiters` cuts the arbiters off.",
+            The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node. \
+            Writes may stop while the primary reaches no replica.",
     needs: &[],
     plan: Variants(|fit| {
         let (primary, lasts) = (fit.primary(), fit.long());
+        // A proxy or an application chooses the primary for all its clients.
+        let with_client = fit.topology.route == Route::Direct;
+        let client = if with_client { " One client cannot reach the former either." } else { "" };
         let cut = |Victim { target, words }: Victim, gap| {
+            let may_stop = if matches!(gap, WriteGap) { "" } else { " Writes may stop meanwhile." };
             let story = format!(
-                "The network fails for {} between {} and {words}. One client cannot reach the former either.",
+                "The network fails for {} between {} and {words}.{may_stop}{client}",
                 in_words(lasts),
                 primary.words
             );
-            plan(
-                fit,
-                &story,
-                Link { with_client: true, ..fit.link(target, primary.target.clone(), lasts) },
-                gap,
-            )
+            plan(fit, &story, Link { with_client, ..fit.link(target, primary.target.clone(), lasts) }, gap)
         };
         let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1).then(|| {
             cut(Victim::new(Target::Replicas, "all replicas"), WriteGapAfter(lasts)).named(Some("replicas"))
@@ -66,7 +67,8 @@ const PARTIAL_CUT: Drill = Drill {
             };
             cut(Victim::new(Target::all(&separate), &words), WriteGap).named(Some("arbiters"))
         });
-        Ok([cut(one_replica(fit), WriteGap)].into_iter().chain(replicas).chain(arbiters).collect())
+        let gap = if fit.topology.replicas() > 1 { WriteGap } else { WriteGapAfter(lasts) };
+        Ok([cut(one_replica(fit), gap)].into_iter().chain(replicas).chain(arbiters).collect())
     }),
 };
 

@@ -119,6 +119,9 @@ impl Entry {
         let named = |mut plan: Plan| {
             let suffix = plan.variant.take().map(|variant| format!("-{variant}"));
             let name = format!("{}{}", self.drill.name, suffix.unwrap_or_default());
+            if self.needs(Need::UnattendedRejoin) {
+                fit.repair_last(&mut plan, fit.repair(&name));
+            }
             plan.patches.extend(fit.profile.drills.get(&name).cloned());
             (name, plan)
         };
@@ -131,7 +134,13 @@ impl Entry {
         // The user has asked for these in another place than `only`.
         let is_requested = self.needs(Need::NewRelease) || self.needs(Need::UnsafeSettings);
         let is_chosen = is_requested || only.is_empty() || only.iter().any(|start| name.starts_with(start));
-        without.get(name).map(String::as_str).or((!is_chosen).then_some("`only` chooses other drills"))
+        // The variants of a site stand for other sites, and the plain name only for one of them.
+        let of_all = without.get(self.drill.name).filter(|_| !self.needs(Need::Sites));
+        without
+            .get(name)
+            .or(of_all)
+            .map(String::as_str)
+            .or((!is_chosen).then_some("`only` chooses other drills"))
     }
 }
 

@@ -91,7 +91,7 @@ const FROZEN: Drill = Drill {
 const LONG_CUT: Drill = Drill {
     name: "long-cut",
     title: "The primary is cut off",
-    about: "The primary and one client are cut off for a long time. Clients that use your application all keep their way to it.",
+    about: "The primary and one client are cut off for a long time. In Compose, clients that use your application all keep their way to it.",
     needs: &[],
     plan: One(|fit| {
         Ok(take_out(fit, "long-cut", &|victim| fit.isolation(victim), &[Recovery, fit.lost(Loss::Isolation)]))
@@ -141,7 +141,11 @@ const SWITCHOVER: Drill = Drill {
         Ok(fit.once(
             strike,
             fit.repair("switchover"),
-            &[WriteGapWithin(fit.pause()), fit.lost(loss), Expect::Handover],
+            &[
+                if matches!(loss, Loss::None) { WriteGapWithin(fit.pause()) } else { WriteGap },
+                fit.lost(loss),
+                Expect::Handover,
+            ],
         ))
     }),
 };
@@ -229,7 +233,7 @@ const DISK_HANGS: Drill = Drill {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
         let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
         let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Stuck, lasts }, story);
-        Ok(fit.once(strike, fit.repair("disk-hangs"), &[WriteGap, fit.lost(Loss::Failures(1))]))
+        Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[WriteGap, fit.lost(Loss::Failures(1))]))
     }),
 };
 

@@ -161,7 +161,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     name: "failover-under-lag",
     title: "The primary fails while its replicas lag",
     about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. The \
-            recovery time counts from that loss.",
+            recovery time counts from that loss. Asynchronous replication loses the writes of the stall, and so misses a shorter RPO.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
     plan: One(|fit| {
         // A manager must have had the time to notice the lag.

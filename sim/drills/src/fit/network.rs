@@ -45,7 +45,10 @@ impl<'a> Fit<'a> {
     /// Cuts the victim off together with a writer. Clients that use the application can only write if that still reaches the victim.
     pub fn isolation(&self, victim: &Victim) -> Strike {
         let topology = self.topology;
-        let (Route::Application(addresses), 1..) = (&topology.route, topology.replicas()) else {
+        // A pod may keep its lock in the control plane, from which only the cut of its whole node separates it.
+        let (Route::Application(addresses), 1.., None) =
+            (&topology.route, topology.replicas(), topology.pods())
+        else {
             return self.platform.isolate(victim);
         };
         let is_entry = |member: &Member| {

@@ -94,6 +94,14 @@ impl Fit<'_> {
         plan
     }
 
+    /// Adds an operator's command on the target of a plan's last fault, when all its faults are over.
+    pub fn repair_last(&self, plan: &mut Plan, repair: Option<&str>) {
+        let Some(words) = repair else { return };
+        plan.lasts += REPAIR_AFTER_MS;
+        plan.faults.push(Action::FollowUp(words.to_owned()).at(self.after(plan.lasts)));
+        plan.story += REPAIRED;
+    }
+
     /// Plans the same strike for several victims, of which `each` names one.
     pub fn in_turn(
         &self,

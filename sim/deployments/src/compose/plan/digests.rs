@@ -131,7 +131,8 @@ fn fields_in_basis(product: &Product) -> Option<serde_json::Map<String, serde_js
     const ADDED: [&str; 5] = ["unsynced", "fencing", "linearizable", "manager", "usual_switchover"];
     let mut fields = product.usual_drills().ok()?;
     let is_added = |name: &str| {
-        ADDED.contains(&name) || name == "fills_disk" && ["mysql", "mariadb"].contains(&product.id())
+        ADDED.contains(&name)
+            || name == "fills_disk" && ["mysql", "mariadb", "galera"].contains(&product.id())
     };
     fields.retain(|name, _| !is_added(name) || !product.inherits(name));
     Some(fields)
