@@ -61,6 +61,7 @@ impl Human {
                 .into_iter()
                 .chain(application)
                 .chain(lost)
+                .chain(s.is_inconsistent().then(|| s.consistency()))
                 .chain(call)
                 .chain(whole);
             let cause = s.cause.iter().map(|cause| format!("cause: {}", cause.sentences().join(" ")));
