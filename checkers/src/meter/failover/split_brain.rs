@@ -23,7 +23,7 @@ use crate::measure::{Interval, SharedAddress, SplitBrain};
 use crate::meter::data::final_state::Survival;
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
-use crate::record::{Instant, NodeIndex, Outcome, SimTime};
+use crate::record::{Instant, NodeIndex, Outcome, Sentence, SimTime};
 use firedrill_terms::CompactSort;
 
 /// The maximum number of periods with two writable primaries that a measurement lists. Further periods count
@@ -70,6 +70,7 @@ fn of_primaries(run: &Run) -> SplitBrain {
     }
     let acks = Acks::collect(run);
     for (shard, line) in run.timeline.shards.iter().enumerate() {
+        let line = &ShardLine { writable: without_hangs(run, shard, line, &acks), ..line.clone() };
         let found = judge(shard, line, &acks);
         worst.grade = worst.grade.max(found.grade);
         worst.both_written |= both_written(run, shard, line) || lost_in_overlap(shard, line, &acks);
@@ -81,6 +82,30 @@ fn of_primaries(run: &Run) -> SplitBrain {
         worst.ack_window_ms = larger(worst.ack_window_ms, found.ack_window_ms);
     }
     worst
+}
+
+/// Returns the writable periods without the times in which a real program acknowledged nothing more because its disk hung. Such a
+/// program cannot tell its state, so its last known one would count.
+fn without_hangs(run: &Run, shard: usize, line: &ShardLine, acks: &Acks) -> Vec<WritablePeriod> {
+    let mut periods = line.writable.clone();
+    let faults = run.records.journal.faults.iter().filter(|_| run.records.programs.is_some());
+    for fault in faults.filter(|fault| fault.effects > 0 && Sentence::DiskHangs.matches(&fault.label)) {
+        let healed = fault.healed.map_or(run.records.end, |healed| healed.at);
+        for &node in &fault.targets {
+            let answers = acks.within(shard, node, fault.began.at, healed).iter().map(|ack| ack.completed.at);
+            let silent = answers.filter(|at| *at < healed).max().unwrap_or(fault.began.at);
+            let parts = |period: WritablePeriod| match period.node == node {
+                true => vec![
+                    WritablePeriod { until: period.until.min(silent), ..period },
+                    WritablePeriod { from: period.from.max(healed), ..period },
+                ],
+                false => vec![period],
+            };
+            periods = periods.into_iter().flat_map(parts).filter(|part| part.from < part.until).collect();
+        }
+        periods.compact_sort_by_key(|period| period.from);
+    }
+    periods
 }
 
 /// Whether two nodes each took a write while both were writable. Only a definite failure shows that a write was not taken, and

@@ -975,6 +975,19 @@ fn two_primaries_are_not_harmless_when_clients_wrote_only_to_the_replaced_one() 
 }
 
 #[test]
+fn a_real_primary_whose_disk_hangs_is_writable_only_until_its_last_answer() {
+    let length = |last_answer: u64| {
+        let mut story = overlap_of(20_000);
+        story.records.programs = Some(Default::default());
+        story.fault(10_000, "disk", A).label = "disk of a hangs".to_owned();
+        story.acked(last_answer - 1, last_answer, A);
+        story.survives_all_but(&[B, C], &[]);
+        story.measure().split_brain.ms
+    };
+    assert_eq!([length(11_000), length(18_000)], [0.0, 3_000.0]);
+}
+
+#[test]
 fn a_later_loss_on_the_surviving_primary_is_no_divergence() {
     let mut story = overlap_of(500);
     let lost = story.acked(50_100, 50_101, B);
