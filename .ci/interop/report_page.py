@@ -53,11 +53,11 @@ def write_report(program: str, folder: Path) -> Path:
     configure(4000)
     run(0, "new", "--from", "sentinel.conf", "--rto", "10s", "--rpo", "1s", "--out", "drills")
     lighten(folder / "drills")
-    run(3, "run", "drills", "--runs", "1", "--save-baseline", "baseline.jsonl")
+    run(1, "run", "drills", "--runs", "1", "--save-baseline", "baseline.jsonl")
     configure(12000)
     run(0, "new", "--update", "--out", "drills")
     lighten(folder / "drills")
-    run(3, "run", "drills", "--runs", "1", "--baseline", "baseline.jsonl", "--advise", "--out", "results")
+    run(1, "run", "drills", "--runs", "1", "--baseline", "baseline.jsonl", "--advise", "--out", "results")
     return folder / "results" / "report.html"
 
 

@@ -93,6 +93,11 @@ impl ScenarioSummary {
 
     /// Returns words such as `not linearizable in 1 of 3 runs; 5 stale reads, up to 30.4 s old`.
     pub(crate) fn consistency(&self) -> String {
+        self.consistency_in_parts().concat()
+    }
+
+    /// Returns the words about linearizability, and those about the anomalies that follow them.
+    pub(crate) fn consistency_in_parts(&self) -> [String; 2] {
         let of_all = |some: u64| match some == self.runs {
             true => String::new(),
             false => format!(" in {} of {}", count(some), plural(self.runs, "run")),
@@ -109,9 +114,9 @@ impl ScenarioSummary {
             let found = *self.anomalies.get(anomaly.key)?;
             let age = self.reads.staleness_ms_max.filter(|_| anomaly.key == STALE_READS);
             let age = age.map(|age| format!(", up to {} old", ms(age))).unwrap_or_default();
-            Some(format!("{} {}{age}", count(found), anomaly.words[usize::from(found > 1)]))
+            Some(format!("; {} {}{age}", count(found), anomaly.words[usize::from(found > 1)]))
         });
-        Vec::from_iter([verdict].into_iter().chain(found)).join("; ")
+        [verdict, found.collect()]
     }
 
     /// Returns the answer for a narrow column with the heading `anomaly`.

@@ -43,18 +43,19 @@ pub(crate) struct Row<'a> {
 }
 
 impl Row<'_> {
-    /// Describes split-brain, if there was any, and the consistency of the data.
-    pub fn consistency(&self) -> String {
+    /// Describes split-brain, if there was any, and the consistency of the data. The second part counts the anomalies.
+    pub fn consistency(&self) -> [String; 2] {
         let (s, split) = (self.summary, &self.summary.split_brain);
         if has_only_our_standby(s) {
-            return NOT_MEASURED.to_owned();
+            return [NOT_MEASURED.to_owned(), String::new()];
         }
+        let [verdict, anomalies] = s.consistency_in_parts();
         let what = match damage::runs_with_two_primaries(split) {
-            _ if split.runs == 0 => return s.consistency(),
+            _ if split.runs == 0 => return [verdict, anomalies],
             0 => "two machines with one address",
             _ => "two primaries",
         };
-        format!("{what} for {}; {}", seconds(split.ms_max), s.consistency())
+        [format!("{what} for {}; {verdict}", seconds(split.ms_max)), anomalies]
     }
 }
 

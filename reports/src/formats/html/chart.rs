@@ -16,7 +16,7 @@ const FULL_PERCENT: f64 = 92.0;
 pub(super) const LEGEND: &str =
     "The upright lines are your objectives. A bar with an arrow had not ended, or took all data.";
 
-/// The scale of a column, and the objective if all its rows have the same one.
+/// The scale of a column, and the objective if most of its rows have the same one.
 struct Column<'a> {
     longest: f64,
     objective: Option<&'a str>,
@@ -27,10 +27,12 @@ impl<'a> Column<'a> {
         let times = rows.iter().flat_map(|row| [figure(row).ms, figure(row).bound_ms]).flatten();
         let judged: Vec<&Measured> =
             rows.iter().filter(|row| !row.summary.is_control()).map(figure).collect();
-        let first = judged.first().filter(|it| it.has_objective() || it.is_default);
-        let objective = first
-            .map(|it| it.objective.as_str())
-            .filter(|first| judged.iter().all(|it| it.objective == *first));
+        let is_usual =
+            |one: &&str| 2 * judged.iter().filter(|it| it.objective == *one).count() > judged.len();
+        // A row without an objective of its own could not show that the heading is not for it.
+        let covers =
+            |one: &&str| judged.iter().all(|it| it.has_objective() || it.is_default && it.objective == *one);
+        let objective = judged.iter().map(|it| it.objective.as_str()).find(is_usual).filter(covers);
         Column { longest: times.filter(|ms| ms.is_finite()).fold(1.0, f64::max), objective }
     }
 
@@ -51,6 +53,9 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
     ];
     let cells = |row: &Row<'_>| {
         let story = html! { span.story.small.screen { (with_code(&row.failure)) } };
+        // On paper, the counts have no room, so they stand there only if nothing else shows the damage.
+        let ([consistency, anomalies], is_violated) =
+            (row.consistency(), row.summary.linearizable.violated > 0);
         let verdict = html! {
             span {
                 b { (sign(row.mood)) (PreEscaped("&nbsp;")) (row.verdict) }
@@ -63,7 +68,7 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
             ),
             bar(&row.recovery, &recovery),
             bar(&row.loss, &loss),
-            cell(html! { small { (row.consistency()) } }),
+            cell(html! { small { (consistency) span.screen[is_violated] { (anomalies) } } }),
             styled_cell(class(row.mood), verdict),
         ]
     };
@@ -91,7 +96,7 @@ fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {
             }
             span {
                 @if figure.is_missed { b.bad { (sign(Mood::Bad)) (PreEscaped("&nbsp;")) (figure.value) } } @else { (figure.value) }
-                @if figure.has_objective() && objective.is_none() { " " small.soft { "(objective: " (figure.objective) ")" } }
+                @if figure.has_objective() && objective != Some(&figure.objective) { " " small.soft { "(objective: " (figure.objective) ")" } }
             }
         }
     })

@@ -70,7 +70,7 @@ fn row(row: &Row<'_>) -> String {
         measured(&row.recovery),
         measured(&row.loss),
         bold(&row.verdict, row.mood == Mood::Bad),
-        text(&row.consistency()),
+        text(&row.consistency().concat()),
     )
 }
 
