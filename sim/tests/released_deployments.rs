@@ -183,10 +183,13 @@ fn every_field_of_a_released_server_description_shapes_the_drills() {
         }
         for expectation in released["expect"].as_array().expect("a drill has expectations") {
             // New drills limit a loss by a time, where this release counted writes.
-            let kept = expectation
-                .as_str()
-                .map(|text| if text.starts_with("rpo.writes_max <=") { "rpo.span_max <=" } else { text });
-            assert!(kept.is_some_and(|kept| now["expect"].to_string().contains(kept)), "{name}: {now}");
+            let wanted = match expectation.as_str().expect("an expectation is a text") {
+                "rpo.writes_max <= 5" => vec!["rpo.span_max <= 1s"],
+                "rpo.writes_max <= 200" => vec!["rpo.span_max <= 17s", "split_brain.divergent_writes == 0"],
+                other => vec![other],
+            };
+            let all = now["expect"].as_array().expect("a drill has expectations");
+            assert!(wanted.iter().all(|text| all.iter().any(|own| own == text)), "{name}: {now}");
         }
     }
     assert_eq!(stored(&folder, "new/frozen.json")["story"], "The store hangs.");
