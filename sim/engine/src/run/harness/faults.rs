@@ -36,6 +36,8 @@ pub(super) struct InjectedFault {
     isolated: Vec<NodeIndex>,
     cut_clients: Vec<NodeIndex>,
     healing_commands: Vec<(NodeIndex, String)>,
+    /// The pairs of machines that it separates, if it cuts only some links.
+    links: Vec<(u16, u16)>,
     /// The targets, each with the number of times that it had started before the fault.
     pub(super) targets: Vec<(NodeIndex, u32)>,
     pub(super) began: SimTime,
@@ -71,6 +73,16 @@ pub(super) fn refusal_of(why: node::Failure) -> &'static str {
 /// Returns whether the action kills processes.
 fn stops(action: &Action) -> bool {
     matches!(action, Action::Kill(_) | Action::LoseHost(_))
+}
+
+/// Returns the pairs of machines that a cut with `from` separates. Other faults have none.
+fn cut_links(fault: &Fault, plan: &Plan) -> Vec<(u16, u16)> {
+    match (fault, &plan.actions[..]) {
+        (Fault::Cut(cut), [Action::Block(pairs)]) if cut.from.is_some() => {
+            pairs.iter().map(|(a, b)| (a.0, b.0)).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Returns the time from the injection of a fault to the last restart that it plans.
@@ -139,9 +151,9 @@ impl Harness<'_> {
         self.see_backups(world, false);
         let fault: &Fault = &self.scenario.faults[at];
         let mut plan = fault.plan(&self.view, &mut self.random);
-        let has_link =
-            plan.actions.iter().any(|action| matches!(action, Action::Block(pairs) if !pairs.is_empty()));
-        if matches!(fault, Fault::Cut(cut) if cut.flaps()) && (has_link || self.links.contains_key(&at)) {
+        if matches!(fault, Fault::Cut(cut) if cut.flaps())
+            && (!cut_links(fault, &plan).is_empty() || self.links.contains_key(&at))
+        {
             plan = Plan { heal_after: plan.heal_after, ..self.links.entry(at).or_insert(plan).clone() };
         }
         self.apply_restart_policies(fault, &mut plan);
@@ -169,6 +181,7 @@ impl Harness<'_> {
             isolated: plan.isolated.clone(),
             cut_clients: plan.cut_clients.clone(),
             healing_commands: plan.healing_commands.clone(),
+            links: cut_links(fault, &plan),
             targets: plan.targets.iter().map(|node| (*node, self.view.starts(*node))).collect(),
             began: now,
             grace: plan.grace,
@@ -420,12 +433,16 @@ impl Harness<'_> {
         for struck in self.struck.iter().filter(|struck| !is_early(struck)) {
             *noticed.entry(struck.fault).or_default() += effects_of(struck);
         }
+        // TCP waits ever longer before it sends again, so a link that flaps may carry nothing during one of its cuts. The repetitions
+        // that cut exactly the same links therefore share their effects.
+        let mut of_links = std::collections::BTreeMap::<_, u64>::new();
+        for struck in self.struck.iter().filter(|struck| !is_early(struck) && !struck.links.is_empty()) {
+            *of_links.entry((struck.fault, struck.links.clone())).or_default() += effects_of(struck);
+        }
         for struck in &mut self.struck {
             let again = noticed.get(&struck.fault).copied().unwrap_or(0);
-            // TCP waits ever longer before it sends again, so a link that flaps may carry nothing during one of its cuts.
-            let flaps = matches!(&self.scenario.faults[struck.fault], Fault::Cut(cut) if cut.from.is_some())
-                && !struck.targets.is_empty();
-            let effects = if is_early(struck) || flaps { again } else { effects_of(struck) };
+            let shared = of_links.get(&(struck.fault, struck.links.clone())).copied();
+            let effects = if is_early(struck) { again } else { shared.unwrap_or_else(|| effects_of(struck)) };
             let early = is_early(struck) && effects == 0;
             self.clients.recorder.set_effects(struck.record, effects);
             let too_early = || {
