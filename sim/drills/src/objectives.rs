@@ -57,9 +57,10 @@ impl Objectives {
                     .model
                     .as_ref()
                     .map_or(Promises::of(&deployment.profile), |model| model.promises);
-                deployment
-                    .assumed
-                    .push(format!("a loss target (RPO) of {} (`--rpo` sets yours)", promises.in_words()));
+                deployment.assumed.push(format!(
+                    "a loss target (RPO) of {} (`--rpo` sets yours)",
+                    promises.in_words(self.assumed_recovery_ms)
+                ));
             }
         }
         if !is_managed {
