@@ -189,7 +189,7 @@ pub struct Logins {
     pub database: String,
     /// The variables that name a user who may have no password.
     pub user_variables: Vec<String>,
-    /// The variable with a user after whom the image names its database, if no other variable names that.
+    /// A variable such as `POSTGRES_USER`, which names both a user and the default database.
     #[doc(hidden)]
     pub database_variable: Option<String>,
     pub password_variables: Vec<String>,
