@@ -1,8 +1,14 @@
-//! Carries out operations in SQL. A key is one row of the table `firedrill`, and a list is a text with commas.
+//! Carries out operations in SQL. A register is one row of the table `firedrill`, and so is each element of a list. A row with the whole
+//! list would repair a replica that has skipped an earlier write.
 
 use crate::failure::{Cause, Failure, Result};
 use crate::io::Connection;
 use crate::{Action, Operation, Reply};
+
+/// An append is sent this often at most, while other clients take the position that it wants.
+const APPEND_ATTEMPTS: usize = 8;
+/// The key of an element ends with its position. All positions have ten digits, so every collation sorts them alike.
+const POSITIONS: [u64; 2] = [1_000_000_000, 9_999_999_999];
 
 /// The result of a statement that has succeeded. `NULL` is an empty text.
 #[derive(Debug, Default)]
@@ -52,6 +58,8 @@ pub(crate) type Answer = std::result::Result<Rows, Refusal>;
 pub(crate) trait Database {
     /// What follows an `insert` to make it an update, before the new content of the column `v`.
     const ON_DUPLICATE: &str;
+    /// The end of an `insert` that keeps a duplicate key out of the server's log.
+    const UNLESS_DUPLICATE: &str;
 
     fn connection(&self) -> &Connection;
     fn table(&self) -> String;
@@ -70,13 +78,21 @@ fn quoted(text: &str) -> String {
 }
 
 fn statement<D: Database>(table: &str, Operation { key, action }: &Operation) -> String {
+    let ([first, last], prefix) = (POSITIONS, quoted(&format!("{key}n")));
+    let [from, to] = [first, last].map(|position| quoted(&format!("{key}n{position}")));
+    let elements = format!("from {table} where k between {from} and {to}");
     let (key, on_duplicate) = (quoted(key), D::ON_DUPLICATE);
     let insert = |value: &str| format!("insert into {table} (k, v) values ({key}, {})", quoted(value));
     match action {
-        Action::Read | Action::ReadList => format!("select v from {table} where k = {key}"),
-        Action::Append(value) => {
-            format!("{} {on_duplicate} concat({table}.v, ',', {})", insert(value), quoted(value))
-        }
+        Action::Read => format!("select v from {table} where k = {key}"),
+        Action::ReadList => format!("select v {elements} order by k"),
+        // The numbers of a sequence do not follow the order of the commits, so a later read could find a new element before an old one.
+        Action::Append(value) => format!(
+            "insert into {table} (k, v) select concat({prefix}, coalesce(cast(right(max(k), 10) as decimal), {first}) + 1), {} \
+             {elements}{}",
+            quoted(value),
+            D::UNLESS_DUPLICATE
+        ),
         Action::Write(value) => format!("{} {on_duplicate} {}", insert(value), quoted(value)),
         Action::Cas { expected: None, value } => insert(value),
         Action::Cas { expected: Some(expected), value } => {
@@ -89,6 +105,10 @@ fn statement<D: Database>(table: &str, Operation { key, action }: &Operation) ->
 async fn execute<D: Database>(database: &mut D, operation: &Operation) -> Result<Answer> {
     database.connection().begin_operation(operation.action.is_write())?;
     let mut answer = database.query(&statement::<D>(&database.table(), operation)).await?;
+    if matches!((&answer, &operation.action), (Ok(Rows { affected: 0, .. }), Action::Append(_))) {
+        answer =
+            Err(Refusal { kind: Kind::Duplicate, message: "another client has appended first".to_owned() });
+    }
     if let Err(Refusal { kind: kind @ Kind::Conflict, .. }) = &mut answer
         && operation.action.is_write()
         && !database.is_conflict_final().await
@@ -110,12 +130,16 @@ pub(crate) async fn perform(database: &mut impl Database, operation: &Operation)
             _ => answer = execute(database, operation).await?,
         }
     }
+    for _ in 1..APPEND_ATTEMPTS {
+        if let (Err(Refusal { kind: Kind::Duplicate | Kind::Conflict, .. }), Action::Append(_)) =
+            (&answer, action)
+        {
+            answer = execute(database, operation).await?;
+        }
+    }
     match (answer, action) {
         (Ok(Rows { affected, .. }), _) if action.is_write() => Ok(action.written(affected > 0)),
-        (Ok(Rows { rows, .. }), _) => {
-            let values = rows.iter().flatten().flat_map(|list| list.split(','));
-            Ok(action.found(values.map(str::to_owned).collect()))
-        }
+        (Ok(Rows { rows, .. }), _) => Ok(action.found(rows.into_iter().flatten().collect())),
         (Err(Refusal { kind: Kind::NoTable, .. }), Action::Read | Action::ReadList) => {
             Ok(action.found(Vec::new()))
         }

@@ -1,4 +1,5 @@
-//! Speaks ZooKeeper's protocol. A key is a node with one value in each line. Each connection has a session of its own.
+//! Speaks ZooKeeper's protocol. A register is a node, and a list is the sequential children of a node.
+//! Each connection has a session of its own.
 
 use crate::failure::{Cause, Failure, Result, text};
 use crate::io::{Connection, Io};
@@ -14,7 +15,11 @@ const ALL_PERMISSIONS: i32 = 31;
 const CREATE: i32 = 1;
 const GET_DATA: i32 = 4;
 const SET_DATA: i32 = 5;
+const GET_CHILDREN: i32 = 8;
 const SYNC: i32 = 9;
+
+const PERSISTENT: i32 = 0;
+const SEQUENTIAL: i32 = 2;
 
 const NO_NODE: i32 = -101;
 const NO_AUTH: i32 = -102;
@@ -39,6 +44,13 @@ fn with_length(bytes: &[u8]) -> Vec<u8> {
 
 fn number_at(bytes: &[u8], at: usize) -> Result<i32> {
     bytes.get(at..).and_then(<[u8]>::first_chunk).map(|it| i32::from_be_bytes(*it)).ok_or_else(garbled)
+}
+
+/// Returns the part of a request `create` that follows the path.
+fn creation(data: &str, mode: i32) -> Vec<u8> {
+    let entry = [1, ALL_PERMISSIONS].map(i32::to_be_bytes).concat();
+    let [data, scheme, id] = [data, "world", "anyone"].map(|text| with_length(text.as_bytes()));
+    [data, entry, scheme, id, mode.to_be_bytes().into()].concat()
 }
 
 /// Asks with the first of three commands that the server allows. They need no session.
@@ -106,27 +118,50 @@ impl Session {
         }
     }
 
-    /// The values of a node, and its version if it exists.
-    async fn read(&mut self, path: &str) -> Result<(Vec<String>, Option<i32>)> {
-        let Some(reply) = self.call(GET_DATA, path, &[0]).await? else { return Ok((Vec::new(), None)) };
+    /// The value of a node, and its version if it exists.
+    async fn read(&mut self, path: &str) -> Result<(Option<String>, Option<i32>)> {
+        let Some(reply) = self.call(GET_DATA, path, &[0]).await? else { return Ok((None, None)) };
         let end = 4 + number_at(&reply, 0)?.max(0) as usize;
         // The version follows two transaction ids and two times.
         let version = number_at(&reply, end + 32)?;
-        Ok((text(&reply[4..end]).lines().map(str::to_owned).collect(), Some(version)))
+        Ok(((end > 4).then(|| text(&reply[4..end])), Some(version)))
     }
 
     /// Returns false if another client has changed the node since it had this version.
-    async fn write(&mut self, path: &str, values: &[String], version: Option<i32>) -> Result<bool> {
-        let data = with_length(values.join("\n").as_bytes());
+    async fn write(&mut self, path: &str, value: &str, version: Option<i32>) -> Result<bool> {
         let (kind, rest) = match version {
-            Some(version) => (SET_DATA, [&data[..], &version.to_be_bytes()].concat()),
-            None => {
-                let entry = [1, ALL_PERMISSIONS].map(i32::to_be_bytes).concat();
-                (CREATE, [data, entry, with_length(b"world"), with_length(b"anyone"), vec![0; 4]].concat())
+            Some(version) => {
+                (SET_DATA, [&with_length(value.as_bytes())[..], &version.to_be_bytes()].concat())
             }
+            None => (CREATE, creation(value, PERSISTENT)),
         };
         self.connection.begin_operation(true)?;
         Ok(self.call(kind, path, &rest).await?.is_some())
+    }
+
+    /// The child's name has the value without its padding, so that one request reads the whole list.
+    async fn append(&mut self, path: &str, value: &str) -> Result<()> {
+        let child = format!("{path}/{}-", value.trim_end_matches('.'));
+        loop {
+            self.connection.begin_operation(true)?;
+            if self.call(CREATE, &child, &creation(value, SEQUENTIAL)).await?.is_some() {
+                return Ok(());
+            }
+            self.call(CREATE, path, &creation("", PERSISTENT)).await?;
+        }
+    }
+
+    async fn read_list(&mut self, path: &str) -> Result<Vec<String>> {
+        let Some(reply) = self.call(GET_CHILDREN, path, &[0]).await? else { return Ok(Vec::new()) };
+        let (mut at, mut children) = (4, std::collections::BTreeSet::new());
+        for _ in 0..number_at(&reply, 0)? {
+            let end = at + 4 + number_at(&reply, at)?.max(0) as usize;
+            let name = text(reply.get(at + 4..end).ok_or_else(garbled)?);
+            let (value, position) = name.rsplit_once('-').ok_or_else(garbled)?;
+            children.insert((position.to_owned(), value.to_owned()));
+            at = end;
+        }
+        Ok(children.into_iter().map(|(_, value)| value).collect())
     }
 
     pub(crate) async fn perform(&mut self, Operation { key, action }: &Operation) -> Result<Reply> {
@@ -135,18 +170,19 @@ impl Session {
         if self.syncs {
             self.call(SYNC, "/", &[]).await?;
         }
+        let new = match action {
+            Action::Read => return Ok(Reply::Value(self.read(&path).await?.0)),
+            Action::ReadList => return self.read_list(&path).await.map(Reply::List),
+            Action::Append(value) => return self.append(&path, value).await.map(|()| Reply::Done),
+            Action::Write(value) | Action::Cas { value, .. } => value,
+            Action::Remove => "",
+        };
         loop {
-            let (mut values, version) = self.read(&path).await?;
-            match action {
-                Action::Read | Action::ReadList => return Ok(action.found(values)),
-                Action::Cas { expected, .. } if values.first() != expected.as_ref() => {
-                    return Ok(Reply::Mismatch);
-                }
-                Action::Append(value) => values.push(value.clone()),
-                Action::Write(value) | Action::Cas { value, .. } => values = vec![value.clone()],
-                Action::Remove => values.clear(),
+            let (old, version) = self.read(&path).await?;
+            if matches!(action, Action::Cas { expected, .. } if old != *expected) {
+                return Ok(Reply::Mismatch);
             }
-            if self.write(&path, &values, version).await? {
+            if self.write(&path, new, version).await? {
                 return Ok(Reply::Done);
             }
         }

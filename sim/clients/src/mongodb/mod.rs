@@ -150,7 +150,11 @@ impl Session {
         }
         let reply = self.call(&self.database, ("find", COLLECTION.into()), options).await?;
         let values = reply["cursor"]["firstBatch"][0]["v"].as_array().into_iter().flatten();
-        values.map(|value| value.as_str().map(str::to_owned).ok_or_else(garbled)).collect()
+        // A secondary that has skipped an append fills its position with null.
+        values
+            .filter(|value| !value.is_null())
+            .map(|value| value.as_str().map(str::to_owned).ok_or_else(garbled))
+            .collect()
     }
 
     pub(crate) async fn perform(&self, Operation { key, action }: &Operation) -> Result<Reply> {

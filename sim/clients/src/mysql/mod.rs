@@ -81,6 +81,7 @@ impl Session {
 
 impl Database for Session {
     const ON_DUPLICATE: &str = "on duplicate key update v =";
+    const UNLESS_DUPLICATE: &str = "";
 
     fn connection(&self) -> &Connection {
         &self.connection

@@ -128,6 +128,7 @@ impl Session {
 
 impl Database for Session {
     const ON_DUPLICATE: &str = "on conflict (k) do update set v =";
+    const UNLESS_DUPLICATE: &str = " on conflict (k) do nothing";
 
     fn connection(&self) -> &Connection {
         &self.connection

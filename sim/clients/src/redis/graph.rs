@@ -1,4 +1,5 @@
-//! Carries out operations as Cypher queries of FalkorDB, which is a module of Redis. A key is one vertex, and a list is a text with commas.
+//! Carries out operations as Cypher queries of FalkorDB, which is a module of Redis. A key is one vertex, with an edge to each element
+//! of its list.
 
 use super::{Session, garbled, text_of};
 use crate::failure::{Failure, Result};
@@ -12,8 +13,11 @@ impl Session {
     pub(super) async fn perform_in_graph(&self, graph: &str, operation: &Operation) -> Result<Reply> {
         let (vertex, action) = (format!("(n:Firedrill {{k: '{}'}})", operation.key), &operation.action);
         let query = match action {
-            Action::Read | Action::ReadList => format!("MATCH {vertex} RETURN n.v"),
-            Action::Append(value) => format!("MERGE {vertex} SET n.v = coalesce(n.v, '') + '{value},'"),
+            Action::Read => format!("MATCH {vertex} RETURN n.v"),
+            Action::ReadList => format!("MATCH {vertex}-[:HAS]->(e) RETURN e.v ORDER BY e.at"),
+            Action::Append(value) => format!(
+                "MERGE {vertex} SET n.size = coalesce(n.size, 0) + 1 WITH n CREATE (n)-[:HAS]->(:FiredrillElement {{at: n.size, v: '{value}'}})"
+            ),
             Action::Write(value) => format!("MERGE {vertex} SET n.v = '{value}'"),
             Action::Remove => format!("MATCH {vertex} DELETE n"),
             Action::Cas { .. } => return Err(Failure::needs_workload("append", action)),
@@ -30,7 +34,6 @@ impl Session {
         // A reply has the names of the columns, the rows, and statistics.
         let Some(Frame::Array(rows)) = parts.get(1) else { return Err(garbled()) };
         let first = |row: &Frame| if let Frame::Array(cells) = row { text_of(cells.first()?) } else { None };
-        let list: String = rows.iter().filter_map(first).collect();
-        Ok(action.found(list.split_terminator(',').map(str::to_owned).collect()))
+        Ok(action.found(rows.iter().filter_map(first).collect()))
     }
 }

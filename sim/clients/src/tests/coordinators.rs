@@ -51,3 +51,13 @@ fn etcd_says_why_its_gateway_cannot_be_used() {
         assert!(failure.cause == Cause::Unsupported && failure.reason.contains(words), "{failure:?}");
     }
 }
+
+#[test]
+fn zookeeper_orders_a_list_by_the_numbers_of_its_children() {
+    let numbers = |all: &[i32]| Vec::from_iter(all.iter().flat_map(|it| it.to_be_bytes()));
+    let children =
+        [&numbers(&[52, 1, 0, 0, 0, 2, 12])[..], b"3-0000000001", &numbers(&[12]), b"8-0000000000"];
+    let script = [accept("a:1"), answer("", numbers(&[8, 0, 10_000])), answer("/k1", children.concat())];
+    let read = end(&settings(Protocol::Zookeeper { syncs: false }, &["a:1"]), read_list(), &script);
+    assert_eq!(read, End::Ok(Reply::List(vec!["8".to_owned(), "3".to_owned()])));
+}

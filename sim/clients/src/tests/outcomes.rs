@@ -25,8 +25,14 @@ fn a_list_is_read_from_replies_that_are_split_at_every_byte() {
     let pairs = r#"{"header":{},"kvs":[{"value":"Mg==","create_revision":"10"},{"value":"MQ==","create_revision":"9"}]}"#;
     for (name, reply) in [
         ("redis", b"*2\r\n$1\r\n1\r\n$1\r\n2\r\n".to_vec()),
-        ("postgresql", postgresql::row(&["1,2"])),
-        ("mysql", mysql::rows(&[&["1,2"]])),
+        (
+            "postgresql",
+            postgresql::ready(
+                &["1", "2"]
+                    .map(|it| postgresql::message(b'D', &[b"\0\x01\0\0\0\x01", it.as_bytes()].concat())),
+            ),
+        ),
+        ("mysql", mysql::rows(&[&["1"], &["2"]])),
         ("etcd", response(200, pairs).into_bytes()),
     ] {
         let list = Reply::List(vec!["1".to_owned(), "2".to_owned()]);
@@ -193,4 +199,20 @@ fn a_copy_is_read_again_if_the_kept_session_has_died_unnoticed() {
     let script = [session(), vec![Step::Last("", Vec::new())], session()].concat();
     let ends = play(&settings(Protocol::Postgresql, &["a:1"]), &[read(), read()], &script);
     assert_eq!(ends[1], End::Ok(Reply::Value(Some("7".to_owned()))));
+}
+
+#[test]
+fn an_append_inserts_one_row_and_is_repeated_only_if_it_had_no_effect() {
+    let append = || crate::Request::Perform(super::operation(crate::Action::Append("7".to_owned())));
+    let inserted = |count: &str| {
+        postgresql::ready(&[postgresql::message(b'C', format!("INSERT 0 {count}\0").as_bytes())])
+    };
+    for (name, taken, done) in
+        [("postgresql", inserted("0"), inserted("1")), ("mysql", mysql::error(1, 1062), mysql::ok(1, 1))]
+    {
+        let taken = answer("max(k)", taken);
+        assert_eq!(after(name, append(), &[taken.clone(), answer("max(k)", done)]), End::Ok(Reply::Done));
+        assert!(matches!(after(name, append(), &[taken.clone(), answer("", "")]), End::Unknown(_)));
+        assert_eq!(after(name, append(), &vec![taken; 8]).refusal(), Some(crate::Cause::Conflict));
+    }
 }
