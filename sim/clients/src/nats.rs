@@ -49,9 +49,21 @@ fn message_in(reply: Option<Value>) -> Result<(u64, String)> {
     message["seq"].as_u64().zip(value.map(|value| text(&value))).ok_or_else(garbled)
 }
 
+/// Whether the server speaks first. With `handshake_first`, it waits for TLS instead.
+async fn is_greeted(connection: &Connection) -> Result<bool> {
+    let limit = connection.shorten_wait(INFO_WITHIN);
+    let begun = connection.read(|input| input.first().map(|_| (true, 0))).await;
+    connection.restore_wait(limit);
+    begun.or_else(|failure| if failure.cause == Cause::Timeout { Ok(false) } else { Err(failure) })
+}
+
 impl Session {
     pub(crate) async fn open(io: &Io, settings: &Settings, to: &Address) -> Result<Session> {
         let (login, connection) = (&settings.login, io.connect_plainly(to, b"").await?);
+        let is_tls_first = login.tls.is_some() && !is_greeted(&connection).await?;
+        if is_tls_first {
+            connection.secure(to, login).await?;
+        }
         let greeting = connection.read_line().await?;
         let info: Value = greeting
             .strip_prefix("INFO ")
@@ -60,7 +72,9 @@ impl Session {
         if info["tls_required"] == true && login.tls.is_none() {
             return Err(Cause::Tls(TlsProblem::Demanded).because("the server demands TLS"));
         }
-        connection.secure(to, login).await?;
+        if !is_tls_first {
+            connection.secure(to, login).await?;
+        }
         let mut options = json!({ "verbose": false, "headers": true, "no_responders": true });
         match (&*login.user, &*login.password) {
             (_, "") => {}

@@ -179,18 +179,15 @@ impl Session {
         self.append(&end).await?;
         self.connection.rule_out_effect();
         // The consumer of an earlier read holds its messages until the server has noticed its end.
-        let count = loop {
-            if let [count @ 1..=u32::MAX, 0] = self.declare_queue().await? {
-                break count;
-            }
-        };
-        if count >= u16::MAX.into() {
-            return Err(Cause::Mistake.because("65,535 messages or more: lower the workload's rate"));
-        }
+        while !matches!(self.declare_queue().await?, [1..=u32::MAX, 0]) {}
         self.call(READER, OPEN_CHANNEL, &[&[0]]).await?;
         self.call(READER, PREFETCH, &[&[0; 4], &u16::MAX.to_be_bytes(), &[0]]).await?;
-        self.call(READER, CONSUME, &[RESERVED, &short(QUEUE), &short(""), &[0], NO_ARGUMENTS]).await?;
-        loop {
+        for held in (0..u16::MAX).cycle() {
+            // An acknowledgement would remove a message, so a consumer that holds its limit gets a successor.
+            if held == 0 {
+                self.call(READER, CONSUME, &[RESERVED, &short(QUEUE), &short(""), &[0], NO_ARGUMENTS])
+                    .await?;
+            }
             let message = self.next_message().await?;
             if message == end {
                 break;
