@@ -39,6 +39,7 @@ impl Client {
         let mut router = self.router.take().expect("a client works on one request at a time");
         let mut state = self.io.0.borrow_mut();
         (state.deadline, state.is_in_doubt) = (deadline, false);
+        (state.request, state.is_repeatable, state.was_in_doubt) = (state.request + 1, false, false);
         self.task = Some(Box::pin(async move {
             let answer = router.answer(&request).await;
             (router, answer)
@@ -76,7 +77,8 @@ impl Client {
 
     /// Whether the last request may have changed data. If it has failed or passed its deadline, `false` is final.
     pub fn may_have_written(&self) -> bool {
-        self.io.0.borrow().is_in_doubt
+        let state = self.io.0.borrow();
+        state.is_in_doubt || state.was_in_doubt
     }
 
     /// Ends the client, and returns the effects that close its connections.

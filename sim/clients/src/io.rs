@@ -46,6 +46,12 @@ pub(crate) struct State {
     pub(crate) limit: Option<Duration>,
     /// A write was sent, and the server has not refused it.
     pub(crate) is_in_doubt: bool,
+    /// The number of the current request.
+    pub(crate) request: u64,
+    /// The current write has an identity, by which a server would recognise its repetition.
+    pub(crate) is_repeatable: bool,
+    /// An earlier attempt of the current write may have had an effect.
+    pub(crate) was_in_doubt: bool,
     pub(crate) effects: Vec<Effect>,
     streams: BTreeMap<ConnectionId, Stream>,
     connections: u64,
@@ -95,6 +101,15 @@ impl Io {
         let mut state = self.0.borrow_mut();
         state.nonces += 1;
         Sha256::digest([state.seed.to_le_bytes(), state.nonces.to_le_bytes()].concat()).into()
+    }
+
+    /// Whether the write that has failed may be sent again. That is true only once for each request.
+    pub(crate) fn begin_repetition(&self) -> bool {
+        let mut state = self.0.borrow_mut();
+        let may_repeat =
+            state.is_repeatable && state.is_in_doubt && !state.was_in_doubt && state.now < state.deadline;
+        state.was_in_doubt |= may_repeat;
+        may_repeat
     }
 
     /// Limits the following waits to the time of one login. That may outlast the request, whose successor then has a connection.
@@ -219,6 +234,13 @@ impl Connection {
         self.io.check_deadline()?;
         self.io.0.borrow_mut().is_in_doubt = is_write;
         Ok(())
+    }
+
+    /// Allows the current write to be repeated, and returns the numbers of the client and of its request.
+    pub(crate) fn identify_write(&self) -> (u64, u64) {
+        let mut state = self.io.0.borrow_mut();
+        state.is_repeatable = true;
+        (state.seed, state.request)
     }
 
     /// Records that the server has refused the operation in a way that rules out any effect.

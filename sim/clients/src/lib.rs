@@ -39,6 +39,8 @@ pub use client::Client;
 pub use failure::TlsProblem;
 pub use failure::{Cause, Failure};
 pub use io::{ConnectionId, Effect, Event};
+#[doc(hidden)]
+pub use mongodb::options::MONGODB_OPTIONS;
 pub use operation::{Action, Operation, Reply, Request, Role};
 pub use redis::cluster::slot_of;
 pub use redis::graph::GRAPH;

@@ -99,6 +99,7 @@ impl Router {
                     redirect = Some(to);
                 }
                 Cause::Expired if attempts < ATTEMPTS => {}
+                Cause::Outage if self.io.begin_repetition() => {}
                 _ => return Err(failure),
             }
         }

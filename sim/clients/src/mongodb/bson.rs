@@ -4,6 +4,9 @@ use crate::failure::text;
 use serde_json::{Map, Value};
 
 pub(super) const BINARY: &str = "$binary";
+/// These keys mark a number of 64 bits, and a text of 16 bytes that is a UUID.
+pub(super) const LONG: &str = "$numberLong";
+pub(super) const UUID: &str = "$uuid";
 /// MongoDB allows no deeper documents.
 const DEPTH_MAX: usize = 200;
 
@@ -22,9 +25,11 @@ pub(crate) fn document<'a>(fields: impl IntoIterator<Item = (&'a str, &'a Value)
                 let names = Vec::from_iter((0..items.len()).map(|at| at.to_string()));
                 (0x04, document(Vec::from_iter(names.iter().map(String::as_str).zip(items))))
             }
-            Value::Object(inner) => match inner.get(BINARY).and_then(Value::as_str) {
-                Some(text) => (0x05, counted(text.len(), &[&[0], text.as_bytes()])),
-                None => (0x03, document(Vec::from_iter(inner.iter().map(|(name, it)| (&**name, it))))),
+            Value::Object(inner) => match inner.iter().next().map(|(name, it)| (&**name, it)) {
+                Some((BINARY, Value::String(text))) => (0x05, counted(text.len(), &[&[0], text.as_bytes()])),
+                Some((UUID, Value::String(text))) => (0x05, counted(text.len(), &[&[4], text.as_bytes()])),
+                Some((LONG, number)) => (0x12, number.as_i64().unwrap_or(0).to_le_bytes().to_vec()),
+                _ => (0x03, document(Vec::from_iter(inner.iter().map(|(name, it)| (&**name, it))))),
             },
         };
         body.extend([&[kind], name.as_bytes(), &[0], &content].concat());

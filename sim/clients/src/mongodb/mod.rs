@@ -1,7 +1,7 @@
-//! Speaks the protocol of MongoDB 3.6 and later. A key is one document with an array. The server's default concerns apply, as they do
-//! for an application that names none.
+//! Speaks the protocol of MongoDB 3.6 and later. A key is one document with an array.
 
 pub(crate) mod bson;
+pub(crate) mod options;
 
 use crate::failure::{Cause, Failure, Result};
 use crate::io::{Connection, Io};
@@ -25,6 +25,7 @@ const DUPLICATE_KEY: i64 = 11_000;
 pub(crate) struct Session {
     pub(crate) connection: Connection,
     database: String,
+    options: options::Options,
     purpose: Purpose,
 }
 
@@ -64,10 +65,16 @@ impl Session {
         purpose: Purpose,
     ) -> Result<Session> {
         let (login, connection) = (&settings.login, io.connect(to, b"", &settings.login).await?);
-        let database = if settings.database.is_empty() { COLLECTION } else { &settings.database };
-        let session = Session { connection, database: database.to_owned(), purpose };
+        let (database, query) = settings.database.split_once('?').unwrap_or((&settings.database, ""));
+        let database = if database.is_empty() { COLLECTION } else { database };
+        let mut session =
+            Session { connection, database: database.to_owned(), options: options::parse(query)?, purpose };
+        let hello = session.hello().await?;
+        // The specification "Retryable Writes" excludes a server without sessions, and one that stands alone.
+        session.options.retries &= hello["logicalSessionTimeoutMinutes"].is_number()
+            && (hello["setName"].is_string() || hello["msg"] == "isdbgrid");
         // An arbiter knows no users.
-        if session.hello().await?["arbiterOnly"] == true {
+        if hello["arbiterOnly"] == true {
             return Ok(session);
         }
         if !login.password.is_empty() {
@@ -157,6 +164,20 @@ impl Session {
             .collect()
     }
 
+    /// Returns the fields of the command that makes this update.
+    fn fields_of(&self, update: Value) -> Value {
+        let mut fields = json!({ "updates": [update] });
+        if !self.options.concern.is_empty() {
+            fields["writeConcern"] = self.options.concern.clone().into();
+        }
+        if self.options.retries {
+            let (client, request) = self.connection.identify_write();
+            fields["lsid"] = json!({ "id": { bson::UUID: format!("{client:016x}") } });
+            fields["txnNumber"] = json!({ bson::LONG: request });
+        }
+        fields
+    }
+
     pub(crate) async fn perform(&self, Operation { key, action }: &Operation) -> Result<Reply> {
         self.connection.begin_operation(action.is_write())?;
         let set = |value: &str| json!({ "$set": { "v": [value] } });
@@ -174,9 +195,8 @@ impl Session {
             }
             Action::Remove => json!({ "q": { "_id": key }, "u": { "$unset": { "v": "" } } }),
         };
-        let reply = self
-            .exchange(&self.database, ("update", COLLECTION.into()), json!({ "updates": [update] }))
-            .await?;
+        let reply =
+            self.exchange(&self.database, ("update", COLLECTION.into()), self.fields_of(update)).await?;
         // After any other error, a primary that steps down may have applied the write.
         if reply["code"] == UNAUTHORIZED {
             self.connection.rule_out_effect();

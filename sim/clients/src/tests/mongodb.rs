@@ -67,3 +67,34 @@ fn a_server_without_scram_is_not_taken_for_an_outage() {
     let attempt = [hello(), reply("saslStart", json!({ "ok": 0, "code": 334 }))];
     assert_eq!(after("a", &[attempt.clone(), attempt].concat()).refusal(), Some(Cause::Unsupported));
 }
+
+#[test]
+fn a_write_is_repeated_once_and_stays_in_doubt_if_the_repetition_is_refused() {
+    let attempt = |fields| {
+        let hello = reply(
+            "isMaster",
+            json!({ "ok": 1, "ismaster": true, "setName": "a", "logicalSessionTimeoutMinutes": 30 }),
+        );
+        vec![accept("a:1"), hello.clone(), hello, reply("txnNumber\0\x01\0\0\0\0\0\0\0", fields)]
+    };
+    let stepped_down = || json!({ "ok": 0, "code": 189 });
+    let then = |fields| {
+        end(
+            &settings(Protocol::Mongodb, &["a:1"]),
+            write(),
+            &[attempt(stepped_down()), attempt(fields)].concat(),
+        )
+    };
+    assert_eq!(then(json!({ "ok": 1, "n": 1 })), End::Ok(Reply::Done));
+    assert!(matches!(then(stepped_down()), End::Unknown(_)));
+    assert!(matches!(then(json!({ "ok": 0, "code": 13 })), End::Unknown(_)));
+}
+
+#[test]
+fn the_database_gives_the_write_concern() {
+    let with =
+        |database: &str| Settings { database: database.to_owned(), ..settings(Protocol::Mongodb, &["a:1"]) };
+    let script = [accept("a:1"), hello(), hello(), reply("\x10w\0\x01", json!({ "ok": 1, "n": 1 }))];
+    assert_eq!(end(&with("shop?W=1"), write(), &script), End::Ok(Reply::Done));
+    assert_eq!(end(&with("shop?wait=1"), write(), &script[..1]).refusal(), Some(Cause::Mistake));
+}

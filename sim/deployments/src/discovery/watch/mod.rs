@@ -7,6 +7,7 @@
 
 mod accounts;
 mod application;
+mod databases;
 mod formation;
 mod libraries;
 mod logins;

@@ -130,7 +130,12 @@ impl Watch<'_> {
             self.prefer_application_login(first, formation);
         }
         match &described_client(self.subject, Some(&first.product)).map_err(Obstacle::in_folder)? {
-            Some(ClientProgram::BuiltIn(client)) => return self.follow_hint(client, formation),
+            Some(ClientProgram::BuiltIn(client)) => {
+                if client.database.is_none() && client.protocol.of_one_server().is_some() {
+                    self.prefer_application_database(first, formation);
+                }
+                return self.follow_hint(client, formation);
+            }
             Some(program) if formation.client.is_none() || library_without_servers(program).is_none() => {
                 // The program only learns about the sentinels, so they need not work for the built-in client.
                 _ = self.prefer_sentinels(formation);
@@ -149,6 +154,7 @@ impl Watch<'_> {
                 if formation.route == Route::Proxies {
                     self.prefer_application_login(first, formation);
                 }
+                self.prefer_application_database(first, formation);
                 self.prefer_sentinels(formation)?;
                 self.prefer_routers(formation)?;
                 formation.bypassed.extend(self.bypassed_address());

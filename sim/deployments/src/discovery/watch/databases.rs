@@ -1,0 +1,91 @@
+//! Lets the clients write where and how the application does. A backup or a filter of replication may cover only its database.
+
+use super::{Formation, Server, Watch};
+use crate::discovery::NodeRole;
+use crate::programs::application::on_test_key;
+use firedrill_clients::{Action, MONGODB_OPTIONS, Protocol, Request, Settings};
+use regex_lite::Regex;
+use std::sync::LazyLock;
+
+/// Exporters and health checks connect to these databases.
+const OF_SERVERS: [&str; 6] = ["", "admin", "local", "mysql", "postgres", "template1"];
+
+/// Returns the database of each URL with one of these schemes, and those of its options that MongoDB's client knows.
+fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
+    static URL: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"([a-z]+)[a-z0-9+]*://[^\s/?"']+/?([\w-]*)\??([^\s"']*)"#).expect("it is valid")
+    });
+    let is_known = |pair: &&str| {
+        pair.split_once('=').is_some_and(|(name, value)| {
+            MONGODB_OPTIONS.contains(&&*name.to_lowercase())
+                && !value.is_empty()
+                && value.chars().all(|it| it.is_alphanumeric() || it == '_')
+        })
+    };
+    let urls = URL.captures_iter(text).filter(|url| schemes.iter().any(|it| url[1].starts_with(it)));
+    urls.map(|url| {
+        (
+            url[2].to_owned(),
+            Vec::from_iter(url[3].split(['&', ',', ';', ']', '}']).filter(is_known)).join("&"),
+        )
+    })
+    .collect()
+}
+
+impl Watch<'_> {
+    pub(super) fn prefer_application_database(&mut self, primary: &Server, formation: &mut Formation) {
+        let has_names =
+            |it: &Settings| matches!(it.protocol, Protocol::Postgresql | Protocol::Mysql | Protocol::Mongodb);
+        // The clients only tell when a managed database is back.
+        let Some(mut client) =
+            formation.client.clone().filter(|it| has_names(it) && self.subject.managed.is_none())
+        else {
+            return;
+        };
+        let variables = self.subject.instances.iter().flat_map(|it| it.environment.values());
+        let texts = variables.chain(self.subject.texts.iter().map(|(_, text)| text));
+        let urls = Vec::from_iter(texts.flat_map(|text| in_urls(text, &primary.product.logins.schemes)));
+        if client.database.is_empty() {
+            let of_variables = self.candidates(primary, &formation.servers).into_iter().map(|it| it.database);
+            let names = urls.iter().map(|(name, _)| name.clone()).chain(of_variables);
+            let usable = names
+                .filter(|name| !OF_SERVERS.contains(&&**name))
+                .find(|name| self.can_use(&Settings { database: name.clone(), ..client.clone() }, formation));
+            client.database = usable.unwrap_or_default();
+        }
+        // The weakest write concern decides what the deployment can lose.
+        let weakness = |options: &&String| {
+            ["w=0", "w=1"].map(|weak| options.split('&').any(|it| it.eq_ignore_ascii_case(weak)))
+        };
+        let options =
+            urls.iter().map(|(_, options)| options).filter(|it| !it.is_empty()).max_by_key(weakness);
+        if let Some(options) =
+            options.filter(|_| matches!(client.protocol, Protocol::Mongodb) && !client.database.contains('?'))
+        {
+            client.database += &format!("?{options}");
+        }
+        if let Some(login) = formation.login.as_mut().filter(|_| !client.database.is_empty()) {
+            *login += &format!(", and use the database `{}`", client.database);
+        }
+        formation.client = Some(client);
+    }
+
+    /// Whether a client can read at every data node, as the final reads do, and can write. The reads come first, because a write would
+    /// create a database of PostgreSQL.
+    fn can_use(&mut self, client: &Settings, formation: &Formation) -> bool {
+        formation.with_role(NodeRole::Data).iter().all(|server| {
+            let read = Request::ReadAt(self.address(server), on_test_key(Action::Read));
+            self.world.request_exactly(self.clients.start, client.clone(), read).is_ok()
+        }) && self.write(client).is_ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_url_gives_its_database_and_write_concern_with_or_without_a_login() {
+        let text = "mongodb://a:1,b:2/shop?replicaSet=r&w=1&retryWrites=false redis://c/2 {URL: mongodb+srv://u:p@d/?W=2}";
+        let found = super::in_urls(text, &["mongodb".to_owned()]);
+        assert_eq!(found, [("shop".into(), "w=1&retryWrites=false".into()), (String::new(), "W=2".into())]);
+    }
+}
