@@ -86,6 +86,9 @@ impl Shared {
         for (node, managed) in &self.containers {
             let host = self.members[*node].host;
             self.linux.set_prefix_length(host, managed.spec.prefix_length);
+            if let Some(gateway) = managed.spec.gateway {
+                self.linux.net.join_bridge(host, managed.spec.prefix_length, gateway);
+            }
             for other in (0..self.hosts.len() as u16).map(HostIndex).filter(|other| *other != host) {
                 if self
                     .containers_on(host)

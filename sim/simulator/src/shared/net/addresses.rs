@@ -147,9 +147,22 @@ impl Net {
         self.services.get(&to).copied().or_else(|| self.host_at(to.ip()))
     }
 
+    /// Lets a machine ask in vain for the unused addresses of its network, which ends with "No route to host".
+    #[doc(hidden)]
+    pub fn join_bridge(&mut self, host: HostIndex, prefix: u8, gateway: Ipv4Addr) {
+        self.host_mut(host).bridge = Some((prefix, gateway));
+    }
+
+    fn unused_on_bridge(&self, from: HostIndex, to: SocketAddr) -> Option<Ipv4Addr> {
+        let (IpAddr::V4(ip), (prefix, gateway)) = (to.ip(), self.host(from).bridge?) else { return None };
+        let (own, mask) = (self.host(from).ip.to_bits(), host_bits(prefix));
+        let is_of_bridge = ip.to_bits() ^ own <= mask && ip != gateway && ip.to_bits() != own | mask;
+        (is_of_bridge && self.route(from, to).is_none()).then_some(ip)
+    }
+
     /// The machine that a packet goes to, which `from` is about to send.
     pub(super) fn next_hop(&mut self, from: HostIndex, to: SocketAddr) -> Hop<HostIndex> {
-        match self.as_floating(to.ip()) {
+        match self.as_floating(to.ip()).or_else(|| self.unused_on_bridge(from, to)) {
             Some(ip) => self.resolve(from, ip),
             None => self.route(from, to).into(),
         }

@@ -99,6 +99,8 @@ struct Host {
     flows: BTreeSet<(SocketAddr, SocketAddr)>,
     /// The address from which translated connections seem to come.
     proxy_address: Option<Ipv4Addr>,
+    /// The length of its bridge's prefix and the bridge's gateway, if the machine is a container.
+    bridge: Option<(u8, Ipv4Addr)>,
     neighbours: BTreeMap<Ipv4Addr, neighbours::Neighbour>,
     /// Counts changes of the address. A connection works only while both ends have the address that it began with.
     addressing: u32,
@@ -252,6 +254,7 @@ impl Net {
             filter: Filter::default(),
             flows: BTreeSet::new(),
             proxy_address: None,
+            bridge: None,
             neighbours: BTreeMap::new(),
             addressing: 0,
             power: Power::On,

@@ -143,3 +143,16 @@ fn a_power_loss_removes_the_added_addresses() {
     net.power_on(B);
     assert!(!net.holds(B, FLOATING.into()));
 }
+
+#[test]
+fn an_unused_address_of_a_bridge_has_no_route_but_its_gateway_is_only_silent() {
+    for (gateway, error) in
+        [(Ipv4Addr::new(10, 9, 9, 1), Err(ErrorKind::HostUnreachable)), (FLOATING, Err(ErrorKind::TimedOut))]
+    {
+        let (mut net, _) = listening(8);
+        net.join_bridge(A, 8, gateway);
+        let client = dial(&mut net, service());
+        net.advance(200 * SECOND);
+        assert_eq!(net.connected(client), error);
+    }
+}
