@@ -1,4 +1,4 @@
-"""A client on libpq, which looks among all servers for the one that accepts writes. A key is one row with an array."""
+"""A client on libpq, which looks among all servers for the one that accepts writes. Each element of a list is one row."""
 
 import contextlib
 import os
@@ -10,10 +10,13 @@ from operations import Operation, Refused, serve, servers_for
 
 TABLE = "create table if not exists drill (key text primary key, items text[] not null)"
 INSERT = "insert into drill values (%(key)s, array[%(value)s]) on conflict (key) do "
+# The key of an element ends with its position, which always has ten digits.
+ELEMENTS = "from drill where key between %(key)s || 'n1000000000' and %(key)s || 'n9999999999'"
+NEXT_KEY = "%(key)s || 'n' || (coalesce(right(max(key), 10)::bigint, 1000000000) + 1)"
 STATEMENTS = {
     "read": "select items[1] from drill where key = %(key)s",
-    "read_list": "select items from drill where key = %(key)s",
-    "append": INSERT + "update set items = drill.items || excluded.items",
+    "read_list": f"select array(select items[1] {ELEMENTS} order by key)",
+    "append": f"insert into drill select {NEXT_KEY}, array[%(value)s] {ELEMENTS} on conflict (key) do nothing",
     "write": INSERT + "update set items = excluded.items",
     "remove": "delete from drill where key = %(key)s",
     "cas": "update drill set items = array[%(value)s] where key = %(key)s and items[1] = %(expected)s",
@@ -53,6 +56,9 @@ def perform(op: Operation) -> Any:
         with contextlib.suppress(psycopg2.errors.UniqueViolation):
             cursor.execute(TABLE)
         return perform(op)
+    # Another client may have taken the position.
+    while name == "append" and cursor.rowcount == 0:
+        cursor.execute(STATEMENTS[name], op)
     connections[node] = connection
     if name.startswith("read"):
         return next((row[0] for row in cursor), [] if name == "read_list" else None)

@@ -1,4 +1,4 @@
-"""A client on kazoo. A key is a node with one value a line. With READS=local, reads do not `sync` first."""
+"""A client on kazoo. A register is a node, and a list is its sequential children. With READS=local, reads do not `sync` first."""
 
 import logging
 import os
@@ -30,19 +30,27 @@ def perform(op: Operation) -> Any:
     client = connected(op, seconds)
     if "node" not in op and os.environ.get("READS") != "local":
         client.sync_async("/").get(timeout=seconds)
+    if name == "append":
+        client.create_async(f"{path}/{op['value'].rstrip('.')}-", op["value"].encode(), sequence=True, makepath=True).get(timeout=seconds)
+        return None
+    if name == "read_list":
+        try:
+            children = [child.split("-") for child in client.get_children_async(path).get(timeout=seconds)]
+        except NoNodeError:
+            return []
+        return [value for value, _ in sorted(children, key=lambda child: child[1])]
     # A write succeeds only if nobody has changed the node since it was read, so it is safe to try again.
     while True:
         try:
             data, stat = client.get_async(path).get(timeout=seconds)
         except NoNodeError:
             data, stat = b"", None
-        values = data.decode().split()
-        if name.startswith("read"):
-            return values if name == "read_list" else next(iter(values), None)
-        if name == "cas" and next(iter(values), None) != op["expected"]:
+        value = data.decode() or None
+        if name == "read":
+            return value
+        if name == "cas" and value != op["expected"]:
             return False
-        kept = values if name == "append" else []
-        data = "\n".join(kept if name == "remove" else [*kept, op["value"]]).encode()
+        data = b"" if name == "remove" else op["value"].encode()
         try:
             (client.set_async(path, data, stat.version) if stat else client.create_async(path, data)).get(timeout=seconds)
             return True if name == "cas" else None
