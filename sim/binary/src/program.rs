@@ -172,6 +172,9 @@ pub struct Additions {
     /// The run also waits for this, after the commands of `once` have succeeded on all nodes.
     pub formed: Option<Monitor<bool>>,
     pub capabilities: Vec<Capability>,
+    /// Whether the program has the device `/dev/watchdog`.
+    #[doc(hidden)]
+    pub has_watchdog: bool,
     /// A client that runs in the supervisor, in the place of the command.
     pub built_in: Option<firedrill_clients::Settings>,
     pub upgrade: Option<Upgrade>,

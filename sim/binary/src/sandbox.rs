@@ -34,6 +34,9 @@ pub struct Sandbox {
     pub cpu_limit: Option<u32>,
     /// The names and values of kernel settings. Each must pass [`Sandbox::simulates_sysctl`].
     pub sysctls: Vec<(String, String)>,
+    /// The paths below `/dev` that lead to the machine's watchdog.
+    #[doc(hidden)]
+    pub watchdogs: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -107,6 +110,7 @@ impl Sandbox {
             memory_limit: None,
             cpu_limit: None,
             sysctls: Vec::new(),
+            watchdogs: Vec::new(),
             image,
         }
     }

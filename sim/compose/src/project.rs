@@ -144,6 +144,9 @@ pub struct Service {
     pub read_only: bool,
     /// Names in upper case and without `CAP_`, or `ALL`.
     pub cap_add: Vec<String>,
+    /// The paths in the container at which `devices` provides the host's watchdog.
+    #[doc(hidden)]
+    pub watchdogs: Vec<String>,
     pub cap_drop: Vec<String>,
     pub privileged: bool,
     pub no_new_privileges: bool,

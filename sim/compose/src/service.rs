@@ -135,6 +135,17 @@ fn add_environment(
     Ok(())
 }
 
+/// Returns the path in the container if an entry of `devices` is a watchdog that may be written.
+fn watchdog_in(device: Cursor<'_>) -> Option<&str> {
+    let parts = match device.peek() {
+        Some(text) => Vec::from_iter(text.split(':')),
+        None => ["source", "target", "permissions"].iter().filter_map(|key| device.get(key).peek()).collect(),
+    };
+    let target = parts.iter().rfind(|part| part.starts_with('/'))?;
+    let is_writable = parts.iter().all(|part| part.starts_with('/') || part.contains('w'));
+    (parts[0].starts_with("/dev/watchdog") && target.starts_with("/dev/") && is_writable).then_some(*target)
+}
+
 fn add_rights(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     let capabilities = |key: &str| {
         values::distinct_texts(node.get(key))
@@ -148,6 +159,12 @@ fn add_rights(node: Cursor<'_>, service: &mut Service) -> Result<(), Error> {
     service.cap_drop = capabilities("cap_drop");
     service.privileged = flag(node.get("privileged"), false)?;
     service.read_only = flag(node.get("read_only"), false)?;
+    for device in node.get("devices").items() {
+        if let Some(path) = watchdog_in(device) {
+            device.mark_used();
+            service.watchdogs.push(path.to_owned());
+        }
+    }
     for option in node.get("security_opt").items() {
         if let Some(value) = option.peek().and_then(|text| text.strip_prefix("no-new-privileges")) {
             option.mark_used();

@@ -24,6 +24,8 @@ pub(super) enum Alarm {
     TimerFile(FileId),
     /// The device has had time for an asynchronous request of a process.
     Aio(ProcessId, u64),
+    /// The watchdog that this node has started.
+    Watchdog(usize),
     /// A timer of the world, with the world's own number.
     World(u64),
 }
@@ -57,6 +59,7 @@ pub(super) struct Machine {
     faults: Vec<(FaultId, ClockFault)>,
     pub(super) suspended_by: Vec<FaultId>,
     pub(super) has_power: bool,
+    pub(super) watchdog: super::calls::Watchdog,
     timers: BTreeMap<TimerKey, Alarm>,
     last_timer: u64,
 }
@@ -82,6 +85,7 @@ impl Machine {
             faults: Vec::new(),
             suspended_by: Vec::new(),
             has_power: true,
+            watchdog: Default::default(),
             timers: BTreeMap::new(),
             last_timer: 0,
         }
@@ -107,6 +111,7 @@ impl Machine {
         self.uptime = self.shown as i64 - self.counted(now) as i64;
         self.boot_id = boot_id(&mut self.random);
         self.timers.clear();
+        self.watchdog = Default::default();
         self.tune(now);
     }
 
@@ -236,6 +241,9 @@ impl Linux {
             Alarm::Timeout(thread) => self.unblock(thread, Wake::Timer),
             Alarm::Scheduled(thread) => self.enqueue(thread),
             Alarm::Aio(process, number) => self.device_answered(process, number),
+            Alarm::Watchdog(node) => {
+                self.events.extend(self.machine_of(node).has_power.then_some(Event::WatchdogExpired { node }))
+            }
             Alarm::World(number) => self.events.push(Event::Timer(number)),
             Alarm::Signal(id, number) => {
                 let Some(timer) =

@@ -79,6 +79,10 @@ pub enum Event {
     /// A socket of the world's own has changed.
     Socket(Change),
     Timer(u64),
+    /// The machine of this node must be reset.
+    WatchdogExpired {
+        node: usize,
+    },
     /// A node has stopped right before a send.
     Held {
         node: usize,

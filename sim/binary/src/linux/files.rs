@@ -285,6 +285,7 @@ impl Linux {
                 self.close_ends(socket.ends);
             }
             Kind::Inotify(_) => self.stores[node].watches.forget(id),
+            Kind::Device(super::fs::Device::Watchdog, _) => self.close_watchdog(node),
             Kind::Timer(timer) => self.cancel_timer(node, timer.interval.next),
             _ => {}
         }

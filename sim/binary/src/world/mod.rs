@@ -24,6 +24,7 @@ mod snapshot;
 mod start;
 mod startup;
 mod upgrades;
+mod watchdog;
 
 pub(crate) use assembly::{Clients, Servers, divide};
 pub(crate) use images::{output_of, run_alone, run_container};
@@ -391,6 +392,7 @@ impl BinaryWorld {
                 point,
                 subject,
             }),
+            Event::WatchdogExpired { node } => self.reset_by_watchdog(node),
             Event::Held { node } => self.shared.announce_life(node, Life::Paused),
             Event::Address { node, address, is_held } => self.shared.happenings.push(Happening::Address {
                 node: NodeIndex(node as u16),

@@ -176,6 +176,9 @@ impl BinaryWorld {
         let tree = self.shared.linux.tree(node);
         images::name_machine(tree, host);
         launch.files.iter().for_each(|(path, bytes)| tree.put_file(path, bytes));
+        if self.programs[&node].additions.has_watchdog {
+            self.shared.linux.give_watchdog(node);
+        }
         self.update_hosts_files();
         self.shared.linux.start_job(node, &launch.command, self.programs[&node].program.is_client)
     }

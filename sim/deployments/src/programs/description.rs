@@ -116,6 +116,9 @@ settings! {
         /// The privileges of the process, which it needs to move a floating address. They apply only inside the simulation.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         capabilities: Vec<Capability> = Vec::new(),
+        /// Whether the process has a simulated `/dev/watchdog`, which resets its machine unless it is written in time.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        watchdog: bool = false,
         /// For each event, a regular expression that matches the output lines which announce the event.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         log: BTreeMap<Event, String> = BTreeMap::new(),

@@ -347,6 +347,7 @@ fn program_of(
     program.start_delay = process.start_after.unwrap_or_default().0;
     (program.restart_after, program.leaves_children) =
         (process.restart_after.map(|span| span.0), process.leaves_children);
+    additions.has_watchdog = process.watchdog;
     additions.capabilities = (process.capabilities.iter())
         .map(|capability| match capability {
             Capability::NetAdmin => firedrill_binary::Capability::NetAdmin,

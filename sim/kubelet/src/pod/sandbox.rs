@@ -44,13 +44,25 @@ impl Pod {
             container.working_directory().map_or(sandbox.working_directory, str::to_owned);
         sandbox.memory_limit = thousandths(container.memory_limit()).map(|it| it / 1_000);
         sandbox.cpu_limit = thousandths(container.cpu_limit()).map(|it| it as u32);
-        sandbox.mounts = container.mounts().map(|mount| self.mount(mount, &variables)).collect();
+        for mount in container.mounts() {
+            // The device cgroup lets only a privileged container open a device of the node.
+            match self.is_watchdog(mount) && container.security().is_privileged() {
+                true => sandbox.watchdogs.push(mount.path().to_owned()),
+                false => sandbox.mounts.push(self.mount(mount, &variables)),
+            }
+        }
         self.add_usual_mounts(&mut sandbox, container, node, address);
         command.environment = image.config.environment.clone().into_iter().chain(variables).collect();
         context.common.slots[slot].environments.insert(node, command.environment.clone());
         context.runtime.start_container(node, sandbox, command);
         self.containers[at].begin_life(&pod, context.runtime.now());
         Ok(())
+    }
+
+    fn is_watchdog(&self, spec: view::Mount<'_>) -> bool {
+        let volume = view::Pod(&self.object).volumes().find(|volume| volume.name() == spec.volume());
+        spec.path().starts_with("/dev/")
+            && volume.and_then(|it| it.host_path()).is_some_and(|path| path.starts_with("/dev/watchdog"))
     }
 
     fn source_of(&self, volume: &str) -> Source {

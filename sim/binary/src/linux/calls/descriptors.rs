@@ -193,6 +193,9 @@ impl Linux {
                 Ok(0)
             }
             FIOASYNC | FICLONE => self.admit(&options::IOCTL, request).map(|()| 0),
+            _ if matches!(self.files[id].kind, Kind::Device(crate::linux::fs::Device::Watchdog, _)) => {
+                self.control_watchdog(call, request, address)
+            }
             _ if request >> 8 == 0x89 && self.files[id].is_socket() => {
                 self.interface_request(call, request, address)
             }

@@ -150,6 +150,7 @@ impl Linux {
             Kind::Device(Device::Random, _) => {
                 buffers.fill(&self.random_bytes(call.node, buffers.len().min(CHUNK)))?
             }
+            Kind::Device(Device::Watchdog, _) => return Err(Errno::INVAL.into()),
             Kind::Device(..) => 0,
             Kind::Pipe(ends) => {
                 let pipe = ends.input.ok_or(Errno::BADF)?;
@@ -218,6 +219,7 @@ impl Linux {
                 8
             }
             Kind::Device(Device::Full, _) => return Err(Errno::NOSPC.into()),
+            Kind::Device(Device::Watchdog, _) => self.write_to_watchdog(call.node, &buffers.read(CHUNK)?),
             Kind::Device(..) => buffers.len(),
             Kind::Text { ref target, .. } => {
                 let target = target.clone();

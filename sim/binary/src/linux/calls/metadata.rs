@@ -40,6 +40,7 @@ fn status_of(id: InodeId, inode: &Inode, mounted: Option<Mounted>) -> Status {
         Body::Device(Device::Full) => (0, 0x107),
         Body::Device(Device::Random) => (0, 0x109),
         Body::Device(Device::Terminal) => (0, 0x500),
+        Body::Device(Device::Watchdog) => (0, 0xa82),
         Body::Directory(_) => (BLOCK, 0),
         Body::Socket | Body::Fifo | Body::Proc => (0, 0),
     };

@@ -44,6 +44,7 @@ mod timers;
 mod unix;
 mod users;
 mod waits;
+mod watchdog;
 mod watched;
 
 pub use aio::AioContexts;
@@ -53,6 +54,7 @@ pub use memory::Segment;
 pub use netlink::NetlinkSocket;
 pub use scheduling::Scheduling;
 pub use semaphores::Semaphores;
+pub use watchdog::Watchdog;
 
 use super::files::Kind;
 use super::processes::Thread;

@@ -307,6 +307,10 @@ impl Linux {
                 Ok(Kind::Regular { inode, offset: 0, path })
             }
             Body::Device(Device::Terminal) | Body::Socket => Err(Errno::NXIO.into()),
+            Body::Device(Device::Watchdog) => {
+                self.open_watchdog(call.node)?;
+                Ok(Kind::Device(Device::Watchdog, Target::Inode(inode)))
+            }
             Body::Device(device) => Ok(Kind::Device(*device, Target::Inode(inode))),
             Body::Fifo => self.open_fifo(call, inode, flags),
             Body::Directory(_) | Body::Symlink(_) | Body::Proc => {

@@ -38,6 +38,9 @@ fn usual_mounts(tree: &mut Tree, sandbox: &Sandbox) -> [(&'static str, Mounted);
         ("/sys/fs/cgroup", new(Format::CGROUP, 0o555, true)),
     ];
     tree.fill_devices(devices.root);
+    for path in sandbox.watchdogs.iter().filter_map(|path| path.strip_prefix("/dev")) {
+        tree.add_watchdog(devices.root, path);
+    }
     tree.fill_system(system.root);
     for (name, text) in sys::cgroup_files(sandbox) {
         tree.add(cgroup.root, name.as_bytes(), tree.file_with((text + "\n").as_bytes()), 0o644);

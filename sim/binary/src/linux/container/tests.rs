@@ -288,3 +288,20 @@ fn an_end_of_the_pause_or_a_visit_of_another_root_is_a_problem() {
         assert!(linux.problems().concat().contains(words), "{script}");
     }
 }
+
+#[test]
+fn a_watchdog_expires_a_minute_after_its_last_write_unless_that_had_the_magic_letter() {
+    for (letter, expected) in [("1", Some(65)), ("V", None)] {
+        let (mut linux, _) =
+            started([Sandbox { watchdogs: vec!["/dev/watchdog".into()], ..sandbox(&[]) }], 1);
+        let script = format!("exec 3> /dev/watchdog; echo > /dev/watchdog; sleep 5; printf {letter} >&3");
+        assert!(shell(&mut linux, 0, &script).contains("busy"));
+        let expiry = (5..100).find(|second| {
+            let mut events = Vec::new();
+            linux.advance((second + 1) * SECOND);
+            linux.take_events(&mut events);
+            events.iter().any(|event| matches!(event, crate::linux::Event::WatchdogExpired { node: 0 }))
+        });
+        assert_eq!(expiry, expected);
+    }
+}

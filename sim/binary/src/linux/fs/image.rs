@@ -118,6 +118,13 @@ impl Tree {
         self.add(root, b"mqueue", Body::empty_directory(), 0o1777);
     }
 
+    /// Adds a watchdog device at a path below a folder, unless that path exists.
+    pub fn add_watchdog(&mut self, root: InodeId, path: &str) {
+        if let Ok(((directory, name), None)) = Mounts::alone(root).walk(self, path, true) {
+            self.add(directory, &name, Body::Device(Device::Watchdog), 0o666);
+        }
+    }
+
     /// Fills the `/sys` of a container.
     pub fn fill_system(&mut self, root: InodeId) {
         for (path, target) in sys::LINKS {

@@ -66,6 +66,7 @@ pub enum Device {
     Random,
     /// There is no terminal, so this one cannot be opened.
     Terminal,
+    Watchdog,
 }
 
 /// The entries that show through a directory until they are hidden.

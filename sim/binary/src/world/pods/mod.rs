@@ -97,6 +97,11 @@ impl Shared {
         self.pods.as_ref().is_none_or(|pods| node < pods.first_added)
     }
 
+    /// Returns the machine of a pod's host. Any other host is a machine itself.
+    pub(super) fn machine_below(&self, host: HostIndex) -> HostIndex {
+        self.pods.as_ref().and_then(|pods| *pods.slots.get(&host)?).unwrap_or(host)
+    }
+
     pub(super) fn is_agent(&self, node: usize) -> bool {
         self.pods.as_ref().is_some_and(|pods| pods.agents.contains(&node))
     }

@@ -82,6 +82,7 @@ impl Plan {
         if let Some(file) = self.project.files.first().and_then(|path| path.metadata().ok()) {
             sandbox.project_owner = Some(std::os::unix::fs::MetadataExt::uid(&file));
         }
+        sandbox.watchdogs.clone_from(&service.watchdogs);
         sandbox.groups.clone_from(&service.group_add);
         (sandbox.added_capabilities, sandbox.dropped_capabilities) = match service.privileged {
             true => (vec!["ALL".to_owned()], Vec::new()),
