@@ -81,6 +81,12 @@ pub struct Measurement {
     pub truth_agrees: Option<bool>,
     /// System-specific metrics by name, such as the write gap of a switchover or the time of a restore.
     pub extra: std::collections::BTreeMap<String, f64>,
+    /// A sentence for each fact of `probe.evidence` that the run has not shown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing_evidence: Vec<String>,
+    /// A sentence for each limit of that evidence, such as a volume that was spared. These do not keep the run from passing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limits_of_evidence: Vec<String>,
     /// The work that was still in progress when the run ended. A longer run would show its outcome.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub under_way: Vec<String>,

@@ -27,6 +27,9 @@ whole:
     counts: '(?m)^\w{40} \S+ (?:myself,)?(?:master|slave)(?:,nofailover)? .* connected'
     at_least: members
     flaw: sees too few working nodes
+audit:
+  risks:
+    - {option: cluster-replica-validity-factor, is: '[1-9]\d*', means: a replica that has not reached its primary since its own start never takes over. The value 0 allows that}
 signs:
   - kind: no-cluster-file
     log: [No cluster configuration found]

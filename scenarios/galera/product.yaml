@@ -6,6 +6,7 @@ needs_majority: true
 # The others evict a node that has been silent for evs.suspect_timeout, and commit nothing until then.
 detection: 4s
 asynchronous: false
+long_outage: 0s
 # Galera needs no binary log, and its cache and InnoDB reserve their space.
 fills_disk: false
 signs:

@@ -9,11 +9,23 @@ access: {refuses_host: [is not allowed to connect]}
 release: {flag: --version}
 asynchronous: true
 fills_disk: true
+# A replica gives up after a number of attempts, which last 10 minutes by default in MySQL 8.4.
+long_outage: 15m
 files:
   of: MySQL or MariaDB
   words: mysql mysqld mariadb galera xtradb pxc proxysql innodbcluster
   names: "*.cnf my.ini"
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
+audit:
+  same: [binlog_format, character_set_server, log_bin, lower_case_table_names, max_allowed_packet, max_connections, sql_mode, time_zone]
+  everywhere: [login]
+  risks:
+    - {option: slave_skip_errors, is: 'all|[\d,]+', means: "a replica drops the changes that it cannot apply, and goes on with other data than its primary"}
+    - {option: slave_exec_mode, is: idempotent, means: a replica hides the errors that would show that its data differs}
+    - {option: binlog_format, is: statement, means: a statement that is not deterministic gives a replica other data than its primary}
+    - {option: innodb_doublewrite, is: "off", means: a power loss can leave a torn page that recovery cannot repair}
+    - {option: MEMORY-table, is: ".+", means: a restart empties this table}
+    - {option: MyISAM-table, is: ".+", means: "a crash can corrupt this table, and Galera does not replicate it by default"}
 signs:
   - {kind: torn-relay-log, log: [Relay log read failure], means: "cannot read its relay log, and replicates only after `RESET REPLICA`", explains: [redundancy, outage]}
 advice:

@@ -6,6 +6,7 @@ recovery: 30s
 rejoins: 30s
 # Unlike a plain MySQL, a group acknowledges a write only when a majority has it.
 asynchronous: false
+long_outage: 0s
 switchover: ./group.sh switch
 repairs:
   volume-lost: ./group.sh join

@@ -75,6 +75,9 @@ advice:
     cost: With asynchronous replication, such a failover can lose commits that a restart would have kept.
     helps: [disk-full]
     edits: [{option: primary_start_timeout, to: 0, above: 0, default: 300, beside: *of_cluster}]
+  - change: "Give each member the device `/dev/watchdog`, and set `watchdog: {mode: required}`, so that a primary whose Patroni hangs is reset."
+    cost: A Patroni that stalls for almost `ttl` then reboots its machine.
+    helps: [during-hang, old-primary-leads, two-primaries]
 advice_from: postgresql
 files:
   words: patroni spilo zalan crunchydata stackgres pgv2

@@ -146,6 +146,8 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
     let missing = whole::missing_data_node(records).map(|name| format!("{name} is not running"));
     let disagreement = run.finals.disagreement(&run).or(missing.clone());
     Measurement {
+        missing_evidence: Vec::new(),
+        limits_of_evidence: Vec::new(),
         strikes: crate::injections::strikes(records),
         application: application::measure(records),
         restore: restore::measure(&run),

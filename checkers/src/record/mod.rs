@@ -15,6 +15,8 @@ pub mod programs;
 pub mod roll_calls;
 pub mod runbooks;
 mod sentence;
+#[doc(hidden)]
+pub mod witnessed;
 
 pub use firedrill_terms::{Failure, Mark, Role, SENT_AGAIN, Shard};
 #[doc(hidden)]

@@ -74,6 +74,10 @@ pub struct Programs {
     /// The checks of the user's application. Only records have this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub application: Option<super::application::Application>,
+    /// Only the records of a scenario with `probe.evidence` have this field.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witnessed: Option<super::witnessed::Witnessed>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -92,7 +96,7 @@ impl Programs {
     pub(crate) fn measured(&self) -> Programs {
         let mut copy = self.clone();
         copy.fingerprints.read.clear();
-        copy.application = None;
+        (copy.application, copy.witnessed) = (None, None);
         copy
     }
 }

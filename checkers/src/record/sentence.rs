@@ -79,6 +79,8 @@ pub enum Sentence {
     ChildProcess,
     /// The failure of a first start, and the folder that keeps its logs.
     LogsKept,
+    /// The note of a scenario, with the runs that lack evidence, all runs and the reason.
+    StoryUnproven,
 }
 
 impl Sentence {
@@ -91,6 +93,7 @@ impl Sentence {
             Sentence::EarlyExit => "ended with {} before any fault",
             Sentence::HasEnded => ": it has ended with {}",
             Sentence::NotWholeAtStart => "the system was not whole before any fault: {}",
+            Sentence::StoryUnproven => "in {} of {} the drill did not do what its story says: {}",
             Sentence::Signal => "signal {}",
             Sentence::LastLines => "{}. Its last lines:{}",
             Sentence::PreStopFailed => "its preStop hook has failed: {}",

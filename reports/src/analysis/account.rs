@@ -10,6 +10,7 @@ use super::headline::{expected_damage, runs_without_success};
 use crate::result::cause::Clue;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, plural};
+use firedrill_checkers::record::Sentence;
 
 /// The failures that a reviewer may ask about, each with the kinds of faults that test it.
 const FAILURES: [(&str, &[&str]); 12] = [
@@ -29,7 +30,7 @@ const FAILURES: [(&str, &[&str]); 12] = [
 
 /// A summary has a line for each of this many scenarios, which fit on one screen and on two pages.
 pub(crate) const SCENARIOS_MAX: usize = 20;
-/// The drills of one real deployment all get a line, although they need more room.
+/// The drills of one deployment all get a line, although they need more room.
 const DRILLS_MAX: usize = 64;
 
 pub(crate) struct Account<'a> {
@@ -144,6 +145,7 @@ impl<'a> Account<'a> {
             self.controls(),
             partial,
             self.other_databases(),
+            self.limits_of_evidence(),
             self.caveat(),
         ];
         self.results_in_words().into_iter().chain(limits.into_iter().flatten()).collect()
@@ -293,7 +295,7 @@ impl<'a> Account<'a> {
     pub fn lists_each(&self) -> bool {
         let all = &self.campaign.scenarios;
         let are_real = all.iter().all(|it| it.summary.programs.is_some() || it.summary.runs == 0);
-        all.len() <= if are_real { DRILLS_MAX } else { SCENARIOS_MAX }
+        all.len() <= if are_real || self.campaign.cover.are_drills { DRILLS_MAX } else { SCENARIOS_MAX }
     }
 
     /// Says which figures have no objective of the user's.
@@ -361,6 +363,13 @@ impl<'a> Account<'a> {
         (!all.is_empty()).then(|| format!("{}.", capitalised(&all.join(", and "))))
     }
 
+    pub(crate) fn limits_of_evidence(&self) -> Option<String> {
+        let all = std::collections::BTreeSet::from_iter(self.summaries().flat_map(|s| &s.limits_of_evidence));
+        all.into_iter()
+            .map(|limit| format!("{}.", capitalised(limit)))
+            .reduce(|text, next| text + " " + &next)
+    }
+
     pub(crate) fn other_databases(&self) -> Option<String> {
         let named = self.campaign.cover.warnings.iter().filter_map(|it| {
             it.strip_prefix(crate::analysis::cover::UNTESTED_DATABASE)?
@@ -382,7 +391,8 @@ impl<'a> Account<'a> {
     /// Names the failures that no run of the deployment has met with an effect.
     pub fn untested_failures(&self) -> Option<String> {
         let faults = self.campaign.cover.faults.as_ref()?;
-        let effective = self.summaries().filter(|s| s.runs > s.inert);
+        let is_untrue = |note: &String| Sentence::StoryUnproven.read(note).is_some();
+        let effective = self.summaries().filter(|s| s.runs > s.inert && !s.unproven.iter().any(is_untrue));
         let tested: Vec<&String> = effective.filter_map(|s| faults.get(&s.name)).flatten().collect();
         let is_tested = |kinds: &[&str]| tested.iter().any(|kind| kinds.contains(&kind.as_str()));
         let missing: Vec<&str> =

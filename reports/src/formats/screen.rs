@@ -220,6 +220,7 @@ impl Screen {
             .into_iter()
             .chain(account.without_objectives())
             .chain(account.other_databases())
+            .chain(account.limits_of_evidence())
             .collect();
         if !sentences.is_empty() {
             write!(out, "{}", paragraph("summary", &sentences.join(" "), self.width))?;

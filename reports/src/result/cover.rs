@@ -16,6 +16,10 @@ pub struct Cover {
     pub date: String,
     /// The files that describe the deployment.
     pub sources: Vec<String>,
+    /// Whether the scenarios include the standard drills of a deployment.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub are_drills: bool,
     /// The software and its release, such as `Redis 7.0`. This list and the next three hold each distinct text of the scenarios.
     pub software: Vec<String>,
     /// The nodes and their roles.

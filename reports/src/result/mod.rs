@@ -342,6 +342,9 @@ pub struct ScenarioSummary {
     /// The notes that make the result inconclusive, such as a fault without effect.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unproven: Vec<String>,
+    /// The limits of its evidence that do not keep it from passing, such as a volume that a restore has spared.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limits_of_evidence: Vec<String>,
     /// The reason why a run failed, or `null` if none did.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<cause::Cause>,

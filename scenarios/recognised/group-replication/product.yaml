@@ -5,6 +5,7 @@ group_ports: [33061]
 # A member is suspected after 5 s.
 detection: 5s
 asynchronous: false
+long_outage: 0s
 needs_operator:
   - log: The member configuration is not compatible with the group configuration
     reason: MySQL refused a member that joined during a switchover, which needs `START GROUP_REPLICATION`

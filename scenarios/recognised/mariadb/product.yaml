@@ -8,6 +8,8 @@ logins: {schemes: [mysql, mariadb]}
 release: {flag: --version}
 asynchronous: true
 fills_disk: true
+# A replica gives up after a number of attempts, which last 10 minutes by default in MySQL 8.4.
+long_outage: 15m
 advice_from: mysql
 standby:
   # With a binary log, only an administrator could create triggers and functions.

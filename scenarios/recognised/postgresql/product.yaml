@@ -21,6 +21,13 @@ burst: >-
 needs_operator:
   - log: the lock file is the remnant of a previous server startup crash
     reason: a crash during PostgreSQL's start left an empty lock file, which must be deleted
+audit:
+  same: [archive_mode, max_connections, max_wal_senders, shared_preload_libraries, ssl, synchronous_commit, timezone, wal_level]
+  everywhere: [logical-slot]
+  risks:
+    - {option: unlogged-table, is: ".+", means: a crash or a failover empties this table}
+    - {option: fsync, is: "off", means: a power loss can corrupt the database}
+    - {option: full_page_writes, is: "off", means: a power loss can leave a torn page that recovery cannot repair}
 signs:
   - {kind: not-admitted, log: [no pg_hba.conf entry for replication], means: shows that pg_hba.conf does not admit a node for replication, explains: [redundancy, outage]}
   - {kind: diverged, log: [forked off current database system timeline], means: "has WAL that its new primary lacks, and was not rewound", explains: [redundancy]}

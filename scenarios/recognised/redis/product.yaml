@@ -34,6 +34,12 @@ needs_operator:
   - log: Bad file format reading the append only file
     after_power_loss: true
     reason: a power loss tore an append-only file, which needs `redis-check-aof --fix`
+audit:
+  same: [appendonly, databases, loadmodule, maxmemory, maxmemory-policy, min-replicas-to-write, notify-keyspace-events, proto-max-bulk-len, rename-command, requirepass]
+  everywhere: [login]
+  risks:
+    - {option: replica-read-only, is: "no", means: "a demoted primary goes on acknowledging the writes of its old clients, which no other node gets"}
+    - {option: replica-ignore-maxmemory, is: "no", means: a replica evicts keys that its primary keeps}
 signs:
   - kind: no-login
     log: ["replication with an error: NOAUTH", Unable to AUTH to]

@@ -208,6 +208,8 @@ pub struct Report {
     /// A run that records its notes also lists these.
     #[doc(hidden)]
     pub durable_steps: Vec<DurableStep>,
+    #[doc(hidden)]
+    pub witnessed: firedrill_checkers::record::witnessed::Witnessed,
     /// The attempts of the application's checks.
     pub application: Option<firedrill_checkers::record::application::Application>,
 }

@@ -62,6 +62,17 @@ impl Console {
 }
 
 impl Question {
+    /// Returns the question whether a data node still has the user's own data.
+    #[doc(hidden)]
+    pub fn about_inventory(node: usize, client: Settings, server: firedrill_clients::Address) -> Question {
+        Question::new(
+            node,
+            Way::Connect(client, Request::Inventory(server)),
+            "does not show all your own data",
+            |_| Answer::Counted(0),
+        )
+    }
+
     pub fn new(node: usize, way: Way, flaw: &str, read: impl Fn(&str) -> Answer + 'static) -> Question {
         Question { node, way, flaw: flaw.to_owned(), needs_answer: false, read: Rc::new(read) }
     }

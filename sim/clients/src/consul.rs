@@ -2,6 +2,7 @@
 
 use crate::failure::{Cause, Failure, Result, text};
 use crate::http::{Link, Message};
+use crate::inventory::{self, Inventory};
 use crate::io::Io;
 use crate::session::Purpose;
 use crate::{Action, Address, Operation, Reply, Role, Settings};
@@ -87,6 +88,12 @@ impl Session {
         }
         self.link.connection.rule_out_effect();
         Err(Cause::Conflict.because("another client has changed the key"))
+    }
+
+    pub(crate) async fn inventory(&mut self) -> Result<Inventory> {
+        let reply = self.call("GET", "kv/?recurse&stale", "").await?;
+        let lasting = reply.as_array().into_iter().flatten().filter(|pair| pair["Session"].is_null());
+        Ok(inventory::of_keys(lasting.filter_map(|pair| Some(pair["Key"].as_str()?.to_owned()))))
     }
 
     pub(crate) async fn role(&mut self) -> Result<Reply> {

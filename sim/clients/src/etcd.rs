@@ -2,6 +2,7 @@
 
 use crate::failure::{Cause, Failure, Result, text};
 use crate::http::{Link, Message};
+use crate::inventory::{self, Inventory};
 use crate::io::Io;
 use crate::session::Purpose;
 use crate::{Action, Address, Operation, Reply, Role, Settings};
@@ -126,6 +127,15 @@ impl Session {
         pairs.sort_by_key(|pair| number(&pair["create_revision"]));
         let value = |pair: &Value| Some(text(&BASE64.decode(pair["value"].as_str()?).ok()?));
         Ok(action.found(pairs.into_iter().map(value).collect::<Option<_>>().ok_or_else(garbled)?))
+    }
+
+    pub(crate) async fn inventory(&mut self) -> Result<Inventory> {
+        let all = json!({ "key": "AA==", "range_end": "AA==", "keys_only": true, "serializable": true });
+        let reply = self.call("kv/range", &all).await?;
+        let lasting = reply["kvs"].as_array().into_iter().flatten().filter(|pair| pair["lease"].is_null());
+        Ok(inventory::of_keys(
+            lasting.filter_map(|pair| Some(text(&BASE64.decode(pair["key"].as_str()?).ok()?))),
+        ))
     }
 
     pub(crate) async fn role(&mut self) -> Result<Reply> {

@@ -112,6 +112,13 @@ impl Io {
         may_repeat
     }
 
+    /// Waits for this time. It fails at once if the request would be over by then.
+    pub(crate) async fn pause(&self, span: Duration) -> Option<()> {
+        let until = Some(self.0.borrow().now + span).filter(|until| *until < self.0.borrow().deadline)?;
+        self.0.borrow_mut().limit = Some(until);
+        poll_fn(|_| if self.0.borrow().now < until { Poll::Pending } else { Poll::Ready(Some(())) }).await
+    }
+
     /// Limits the following waits to the time of one login. That may outlast the request, whose successor then has a connection.
     pub(crate) fn allow_login(&self) {
         let mut state = self.0.borrow_mut();
@@ -241,6 +248,10 @@ impl Connection {
         let mut state = self.io.0.borrow_mut();
         state.is_repeatable = true;
         (state.seed, state.request)
+    }
+
+    pub(crate) fn forbid_repetition(&self) {
+        self.io.0.borrow_mut().is_repeatable = false;
     }
 
     /// Records that the server has refused the operation in a way that rules out any effect.

@@ -12,10 +12,12 @@
 mod amqp;
 mod bolt;
 mod client;
+mod configuration;
 mod consul;
 mod etcd;
 mod failure;
 pub mod http;
+mod inventory;
 mod io;
 mod mongodb;
 mod mysql;

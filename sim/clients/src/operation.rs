@@ -13,6 +13,12 @@ pub enum Request {
     /// Sends these bytes over a new connection, and reads until the function accepts the reply or the connection ends. The reply is
     /// a value.
     Exchange(Address, Vec<u8>, fn(&[u8]) -> bool),
+    /// Counts the user's own data in this server's copy.
+    #[doc(hidden)]
+    Inventory(Address),
+    /// Lists this server's settings and users.
+    #[doc(hidden)]
+    Configuration(Address),
 }
 
 #[derive(Clone, Debug)]
@@ -75,6 +81,9 @@ pub enum Reply {
     List(Vec<String>),
     /// The server's role, and its term if the protocol has terms.
     Role(Role, Option<u64>),
+    /// The number of entries in each part of the data, such as `the table shop.orders`.
+    #[doc(hidden)]
+    Inventory(std::collections::BTreeMap<String, u64>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,6 +10,9 @@ use std::collections::BTreeMap;
 /// An operation is sent this many times at most, after redirects and expired logins.
 const ATTEMPTS: usize = 5;
 
+/// MongoDB's drivers ask the servers this often while a write waits for a primary (`minHeartbeatFrequencyMS`).
+const SEARCHES_APART: std::time::Duration = std::time::Duration::from_millis(500);
+
 pub(crate) struct Router {
     settings: Settings,
     io: Io,
@@ -44,6 +47,12 @@ impl Router {
             Request::Perform(operation) => self.perform(operation, None).await,
             Request::ReadAt(server, operation) => self.perform(operation, Some(server)).await,
             Request::Role(server) => self.role(server).await,
+            Request::Inventory(server) => {
+                crate::inventory::take(&self.io, &self.settings, server).await.map(Reply::Inventory)
+            }
+            Request::Configuration(server) => {
+                crate::configuration::read(&self.io, &self.settings, server).await.map(Reply::List)
+            }
             Request::Exchange(server, bytes, is_complete) => {
                 self.io.allow_answer(false);
                 let connection = self.io.connect(server, b"", &self.settings.login).await?;
@@ -99,7 +108,11 @@ impl Router {
                     redirect = Some(to);
                 }
                 Cause::Expired if attempts < ATTEMPTS => {}
-                Cause::Outage if self.io.begin_repetition() => {}
+                Cause::Outage if self.io.begin_repetition() => {
+                    while let Err(failure) = self.find_server(&operation.key).await {
+                        self.io.pause(SEARCHES_APART).await.ok_or(failure)?;
+                    }
+                }
                 _ => return Err(failure),
             }
         }

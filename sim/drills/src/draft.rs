@@ -38,6 +38,8 @@ pub struct Draft {
     pub(crate) without_effect: Vec<(String, String)>,
     /// The standard drills that the deployment does not get. Making its files fills this in.
     pub(crate) omitted: Vec<Omission>,
+    /// The titles of those whose failures can still strike it.
+    pub(crate) untested: Vec<String>,
     /// The user's experiments of Chaos Mesh on real pods.
     pub experiments: Vec<Experiment>,
     /// The options that the simulation uses, with their values.
@@ -196,7 +198,7 @@ impl Draft {
     fn standard_drills(&mut self, objectives: Objectives, prefix: &str) -> Files {
         let fit = Fit::new(&self.topology, &self.profile, objectives);
         let selection = catalog::select(&fit);
-        self.omitted = selection.omitted;
+        (self.omitted, self.untested) = (selection.omitted, catalog::untested(&fit));
         let experiments = self.experiments.iter().filter_map(|it| fit.file_of_experiment(it, prefix));
         selection.plans.iter().map(|(name, plan)| fit.file(name, plan, prefix)).chain(experiments).collect()
     }

@@ -109,8 +109,8 @@ pub(crate) enum Action {
     },
     /// A command on the target of the fault before. If it fails, the run is inconclusive.
     FollowUp(String),
-    /// A command on each target of the fault before.
-    FollowUpOnEach(String),
+    /// A command on each of these targets.
+    FollowUpOnEach(Target, String),
     Runbook(Vec<String>),
     RepeatedRunbook {
         commands: Vec<String>,
@@ -124,6 +124,7 @@ pub(crate) enum Action {
         calculated: Option<u64>,
         destroy: Option<String>,
         back: Option<u64>,
+        delay: Option<u64>,
     },
 }
 
@@ -226,10 +227,11 @@ impl Action {
             | Action::Disk { target, .. }
             | Action::Dns { target, .. }
             | Action::Reset(target)
+            | Action::FollowUpOnEach(target, _)
             | Action::Idle { target, .. }
             | Action::Failover { target, .. }
             | Action::Command { target, .. } => Some(target),
-            Action::FollowUp(_) | Action::FollowUpOnEach(_) => Some(&Target::Same),
+            Action::FollowUp(_) => Some(&Target::Same),
             Action::Runbook(_) | Action::RepeatedRunbook { .. } | Action::Restore { .. } => None,
         }
     }
@@ -283,14 +285,14 @@ impl Action {
             }
             Action::Command { words, .. } => ("command", json!({ "words": words })),
             Action::FollowUp(words) => ("command", json!({ "words": words, "unplanned": true })),
-            Action::FollowUpOnEach(words) => {
+            Action::FollowUpOnEach(_, words) => {
                 ("command", json!({ "words": words, "unplanned": true, "each": true }))
             }
             Action::Runbook(commands) => ("runbook", json!({ "commands": commands })),
             Action::RepeatedRunbook { commands, times, every } => {
                 ("runbook", json!({ "commands": commands, "times": times, "every": every }))
             }
-            Action::Restore { cycle, before_start, commands, calculated, destroy, back } => {
+            Action::Restore { cycle, before_start, commands, calculated, destroy, back, delay } => {
                 let fields = json!({
                     "cycle": cycle,
                     "before_start": before_start,
@@ -298,6 +300,7 @@ impl Action {
                     "calculated": calculated.map(ms),
                     "destroy": destroy,
                     "back": back.map(ms),
+                    "delay": delay.map(ms),
                 });
                 ("restore", fields)
             }

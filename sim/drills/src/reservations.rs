@@ -29,6 +29,7 @@ pub(crate) fn add(
         );
     }
     reservations.waived = waived(&deployment.profile).iter().map(|text| secrets.hide(text)).collect();
+    reservations.without_drill.clone_from(&deployment.untested);
     let drills = Vec::from_iter(
         files.iter().filter_map(|(file, it)| Some((file.strip_suffix(".json")?, it["name"].as_str()?))),
     );

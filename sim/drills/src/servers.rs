@@ -54,7 +54,7 @@ impl Server {
         if let Some(product) = Product::of_description(&file)? {
             usual = product.drills_with(&system["programs"]["settings"])?;
             // A description may let its client read in a way for which the server promises less.
-            if system.to_string().contains("serializable") {
+            if reads_stale(&system["programs"]) {
                 usual.remove("linearizable");
             }
             profile = Some(Profile::of_product(&product, usual.clone())?);
@@ -112,6 +112,14 @@ impl Server {
             ..Draft::default()
         })
     }
+}
+
+/// Whether the client of a description reads without asking the leader. Its setting may be a template that names one of `settings`.
+fn reads_stale(programs: &Value) -> bool {
+    let given = [&programs["client"]["reads"], &programs["client"]["environment"]["READS"]];
+    given.into_iter().filter_map(Value::as_str).any(|text| {
+        programs["settings"][text.trim_matches(['{', '}', ' '])].as_str().unwrap_or(text) != "linearizable"
+    })
 }
 
 /// Says what must be installed.

@@ -26,6 +26,9 @@ pub struct Reservations {
     /// A sentence for each drill that the user or a server's folder has left out or changed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waived: Vec<String>,
+    /// The titles of the failures that can strike the deployment, although it gets no drill for them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_drill: Vec<String>,
     /// The risks that the user has accepted, by the names of their scenarios.
     #[serde(skip_serializing_if = "crate::risks::Risks::is_empty")]
     pub accepted: crate::risks::Risks,

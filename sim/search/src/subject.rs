@@ -277,6 +277,10 @@ fn base_of(scenario: &Scenario, description: &Description) -> Value {
         base["workload"] =
             json!({ &description.workload: { "clients": 2, "rate": "6/s", "op_timeout": "2s" } });
     }
+    // The search draws other faults than those to which the evidence belongs.
+    if let Some(probe) = base.get_mut("probe").and_then(Value::as_object_mut) {
+        probe.remove("evidence");
+    }
     if scenario.probe == Default::default() {
         base["probe"] = json!({ "every": "500ms", "deadline": "2s" });
     }

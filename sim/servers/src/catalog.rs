@@ -159,8 +159,14 @@ impl Catalog {
 
     /// Returns the server's own advice, and then that of the folder which it names.
     pub fn advice_for<'a>(&'a self, product: &'a Product) -> impl Iterator<Item = &'a Advice> {
+        self.with_advisor(product).flat_map(|it| &it.advice)
+    }
+
+    /// Returns the server, and then the folder that its `advice_from` names.
+    #[doc(hidden)]
+    pub fn with_advisor<'a>(&'a self, product: &'a Product) -> impl Iterator<Item = &'a Product> {
         let other = product.advice_from.as_ref().and_then(|from| self.by_id(from.value.as_str()?));
-        product.advice.iter().chain(other.into_iter().flat_map(|it| &it.advice))
+        [product].into_iter().chain(other.map(|it| &**it))
     }
 }
 

@@ -88,6 +88,9 @@ pub struct Product {
     pub status: Option<Part>,
     /// The questions that show whether a member is a part of its cluster.
     pub whole: Option<Part>,
+    /// The rules for the settings of its data nodes.
+    #[doc(hidden)]
+    pub audit: Option<Part>,
     /// For each step of a failover, the pattern of the log line that shows it.
     pub log: Option<Part>,
     /// The defaults of the settings that its formulas name, and the HTTP path at which the server tells its own.

@@ -45,13 +45,14 @@ const STEPS: [&str; 6] = ["suspected", "declared", "elected", "promoting", "abor
 const ROLES_IN_LOG: [&str; 4] = ["primary", "replica", "candidate", "refuses_writes"];
 
 /// The fields of a `server.yaml` that are no formulas, and do not name the nodes of one deployment.
-const OF_DRILLS: [&str; 11] = [
+const OF_DRILLS: [&str; 12] = [
     "workload",
     "switchover",
     "usual_switchover",
     "manager",
     "rejoin",
     "fills_disk",
+    "long_outage",
     "burst",
     "repairs",
     "without",
@@ -97,6 +98,7 @@ impl Reader {
             logins: logins(fields.get("logins"))?,
             client: fields.get("client").map(|client| self.client(client)).transpose()?,
             status: fields.get("status").map(part),
+            audit: fields.get("audit").map(part),
             whole: fields.get("whole").map(part),
             log: self.log(&mut fields)?,
             settings: fields.get("settings").map(mapping).transpose()?.unwrap_or_default(),

@@ -75,6 +75,10 @@ impl World for Run<'_> {
         true
     }
 
+    fn take_inventories(&mut self) {
+        self.tell(Input::TakeInventories);
+    }
+
     fn renew_client(&mut self, client: NodeIndex) {
         self.tell(Input::RenewClient(client));
     }

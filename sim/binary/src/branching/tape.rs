@@ -25,6 +25,7 @@ pub(super) enum Input {
     Watch(Vec<Point>),
     CallRoll(u64, NodeIndex),
     RenewClient(NodeIndex),
+    TakeInventories,
     /// The world runs until something happens, or until this alarm. It never learns of later alarms, so runs whose faults
     /// come at different times are the same until the earlier one.
     Advance(Option<SimTime>),
@@ -53,6 +54,7 @@ impl TapeStep {
             Input::Watch(points) => world.watch(points),
             Input::CallRoll(number, client) => _ = world.call_roll(*number, *client),
             Input::RenewClient(client) => world.renew_client(*client),
+            Input::TakeInventories => world.take_inventories(),
             Input::Undo(fault) => world.undo(*fault),
             Input::Advance(alarm) => progress = world.advance_until(*alarm, &mut happenings),
         }

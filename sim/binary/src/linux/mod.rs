@@ -41,6 +41,7 @@ mod traps;
 mod waiting;
 
 pub use clocks::TimerKey;
+pub use container::{ProgramFile, Volume};
 pub use control::{Event, JobId, NodeSpec};
 pub use snapshot::{Frozen, Mappings};
 pub use strace::shown_bytes;

@@ -176,6 +176,7 @@ impl Servers {
             queries: BTreeMap::new(),
             single_query: Default::default(),
             roll: super::roll_call::RollCall::new(deployment.questions),
+            witness: Default::default(),
             consoles: super::consoles::Consoles::new(deployment.consoles),
             application: Default::default(),
             jobs: BTreeMap::new(),

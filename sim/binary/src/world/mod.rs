@@ -25,6 +25,7 @@ mod start;
 mod startup;
 mod upgrades;
 mod watchdog;
+mod witness;
 
 pub(crate) use assembly::{Clients, Servers, divide};
 pub(crate) use images::{output_of, run_alone, run_container};
@@ -147,6 +148,7 @@ pub(crate) struct BinaryWorld {
     single_query: monitors::SingleQuery,
     roll: roll_call::RollCall,
     consoles: consoles::Consoles,
+    witness: witness::Witness,
     application: application::Tested,
     jobs: BTreeMap<JobId, Purpose>,
     /// By time in nanoseconds, and then in the order of planning.
@@ -434,6 +436,7 @@ impl World for BinaryWorld {
         let node = usize::from(client.0);
         self.shared.trace("request", node, &(request, &op));
         if matches!(op, Op::Command { .. }) {
+            self.witness_first_state();
             self.has_had_fault = true;
             self.roll.see_fault(self.shared.linux.now());
         }
@@ -455,6 +458,7 @@ impl World for BinaryWorld {
 
     fn act(&mut self, fault: FaultId, action: &Action) {
         self.shared.trace("fault", fault.0 as usize, &format!("{action:?}"));
+        self.witness_fault(fault, action);
         self.has_had_fault = true;
         self.roll.see_fault(self.shared.linux.now());
         if self.shared.real_time.is_none() || !self.inject_in_real_time(fault, action) {
@@ -466,6 +470,7 @@ impl World for BinaryWorld {
     fn undo(&mut self, fault: FaultId) {
         self.shared.trace("heal", fault.0 as usize, &());
         self.roll.see_fault(self.shared.linux.now());
+        self.witness_heal(fault);
         self.heal(fault);
         self.handle_events();
     }
@@ -489,6 +494,10 @@ impl World for BinaryWorld {
     fn call_roll(&mut self, number: u64, client: NodeIndex) -> bool {
         self.begin_roll_call(number, client.0.into());
         true
+    }
+
+    fn take_inventories(&mut self) {
+        self.add_inventories_to_roll_calls();
     }
 
     fn renew_client(&mut self, client: NodeIndex) {
@@ -567,6 +576,7 @@ impl ProgramWorld for BinaryWorld {
                 .map(|it| crate::BusyLoop { file: it.file, offset: it.offset }),
             known_loop: linux.new_busy_loop.clone(),
             slept_in: linux.busy_loops.iter().filter(|it| it.is_certain).cloned().collect(),
+            witnessed: self.witnessed(),
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),
             durable_steps: linux.durable_steps.clone().unwrap_or_default(),

@@ -119,6 +119,10 @@ impl BinaryWorld {
             return self.start_load_client(node, settings);
         }
         if data != Data::Kept {
+            // After a wipe, the commands of a restore may have filled a shared volume already.
+            if !self.programs[&node].is_wiped {
+                self.empty_data_volumes(node, false);
+            }
             self.replace_disk(node, data);
         } else if let Some(managed) =
             self.shared.containers.get(&node).filter(|_| self.programs[&node].is_wiped)
@@ -188,7 +192,7 @@ impl BinaryWorld {
             && !self.shared.is_in_pod(node)
             && self.shared.real_time.is_none()
         {
-            self.shared.linux.empty_volumes_of(node);
+            self.empty_volumes(node);
             self.replace_disk(node, Data::VolumeLost);
             self.real(node).is_wiped = true;
         }

@@ -52,6 +52,7 @@ impl Snapshot {
             queries: world.queries.clone(),
             single_query: world.single_query.clone(),
             roll: world.roll.clone(),
+            witness: world.witness.clone(),
             consoles: world.consoles.clone(),
             application: world.application.clone(),
             jobs: world.jobs.clone(),

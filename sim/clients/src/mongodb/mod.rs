@@ -4,6 +4,7 @@ pub(crate) mod bson;
 pub(crate) mod options;
 
 use crate::failure::{Cause, Failure, Result};
+use crate::inventory::Inventory;
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
 use crate::{Action, Address, Login, Operation, Reply, Role, Settings, scram};
@@ -40,6 +41,13 @@ fn failure(error: &Value) -> Failure {
         _ => Cause::Outage,
     };
     cause.because(format!("{} ({})", error["errmsg"].as_str().unwrap_or_default(), error["code"]))
+}
+
+/// Since release 4.4, a server labels such errors. The codes are those of the specification "Retryable Writes" for older ones.
+fn is_retryable(reply: &Value) -> bool {
+    const CODES: [i64; 12] = [6, 7, 89, 91, 189, 262, 9001, 10_107, 11_600, 11_602, 13_435, 13_436];
+    reply["errorLabels"].as_array().is_some_and(|labels| labels.contains(&"RetryableWriteError".into()))
+        || CODES.iter().any(|code| reply["code"] == *code || reply["writeConcernError"]["code"] == *code)
 }
 
 fn checked(reply: Value) -> Result<Value> {
@@ -165,10 +173,14 @@ impl Session {
     }
 
     /// Returns the fields of the command that makes this update.
-    fn fields_of(&self, update: Value) -> Value {
+    fn fields_of(&self, update: Value, action: &Action) -> Value {
         let mut fields = json!({ "updates": [update] });
         if !self.options.concern.is_empty() {
             fields["writeConcern"] = self.options.concern.clone().into();
+        }
+        // Without an acknowledgement, a compare-and-set would have no result.
+        if matches!(action, Action::Cas { .. }) && fields["writeConcern"]["w"] == 0 {
+            fields["writeConcern"]["w"] = 1.into();
         }
         if self.options.retries {
             let (client, request) = self.connection.identify_write();
@@ -195,8 +207,12 @@ impl Session {
             }
             Action::Remove => json!({ "q": { "_id": key }, "u": { "$unset": { "v": "" } } }),
         };
-        let reply =
-            self.exchange(&self.database, ("update", COLLECTION.into()), self.fields_of(update)).await?;
+        let reply = self
+            .exchange(&self.database, ("update", COLLECTION.into()), self.fields_of(update, action))
+            .await?;
+        if !is_retryable(&reply) {
+            self.connection.forbid_repetition();
+        }
         // After any other error, a primary that steps down may have applied the write.
         if reply["code"] == UNAUTHORIZED {
             self.connection.rule_out_effect();
@@ -209,6 +225,49 @@ impl Session {
             }
             (Value::Null, error) | (error, _) => Err(failure(error)),
         }
+    }
+
+    pub(crate) async fn inventory(&self) -> Result<Inventory> {
+        let ask = async |database: &str, command: (&str, Value), mut options: Value| {
+            options["$readPreference"] = json!({ "mode": "nearest" });
+            self.call(database, command, options).await
+        };
+        let names = |list: &Value| {
+            Vec::from_iter(
+                list.as_array().into_iter().flatten().filter_map(|it| Some(it["name"].as_str()?.to_owned())),
+            )
+        };
+        let mut inventory = Inventory::new();
+        let databases = names(
+            &ask("admin", ("listDatabases", 1.into()), json!({ "nameOnly": true })).await?["databases"],
+        );
+        for database in databases.iter().filter(|name| !["admin", "config", "local"].contains(&name.as_str()))
+        {
+            let listed = ask(database, ("listCollections", 1.into()), json!({ "nameOnly": true })).await?;
+            for name in names(&listed["cursor"]["firstBatch"])
+                .iter()
+                .filter(|name| *name != COLLECTION && !name.starts_with("system."))
+            {
+                // The documents of a view, which has no indexes, belong to another collection.
+                let Ok(indexes) = ask(database, ("listIndexes", json!(name)), json!({})).await else {
+                    continue;
+                };
+                if indexes["cursor"]["firstBatch"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .any(|it| it["expireAfterSeconds"].is_number())
+                {
+                    continue;
+                }
+                // Without a query, the server would give an estimate.
+                let all = json!({ "query": { "_id": { "$exists": true } } });
+                let count =
+                    ask(database, ("count", json!(name)), all).await?["n"].as_u64().ok_or_else(garbled)?;
+                inventory.insert(format!("the collection {database}.{name}"), count);
+            }
+        }
+        Ok(inventory)
     }
 
     pub(crate) async fn role(&self) -> Result<Reply> {

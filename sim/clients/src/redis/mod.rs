@@ -6,6 +6,7 @@ pub(crate) mod graph;
 pub(crate) use cluster::Slots;
 
 use crate::failure::{Cause, Failure, Redirect, Result, text};
+use crate::inventory::{Inventory, is_of_workload};
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
 use crate::{Action, Address, Login, Operation, Protocol, Reply, Role, Settings};
@@ -36,6 +37,19 @@ fn text_of(frame: &Frame) -> Option<String> {
         Frame::BulkString(bytes) | Frame::SimpleString(bytes) => Some(text(bytes)),
         _ => None,
     }
+}
+
+/// Reads the number of keys without an expiry in each database, from lines such as `db0:keys=3,expires=1`.
+fn lasting_keys(info: &Frame) -> Inventory {
+    let count = |line: &str| {
+        let (database, rest) = line.strip_prefix("db")?.split_once(":keys=")?;
+        let (keys, rest) = rest.split_once(",expires=")?;
+        Some((
+            database.to_owned(),
+            keys.parse::<u64>().ok()?.checked_sub(rest.split(',').next()?.parse().ok()?)?,
+        ))
+    };
+    text_of(info).unwrap_or_default().lines().filter_map(count).collect()
 }
 
 /// Asks a sentinel for the address of a group's primary.
@@ -156,6 +170,44 @@ impl Session {
             value => vec![value],
         };
         Ok(action.found(values.iter().map(text_of).collect::<Option<_>>().ok_or_else(garbled)?))
+    }
+
+    pub(crate) async fn inventory(&self) -> Result<Inventory> {
+        let mut inventory = Inventory::new();
+        for database in lasting_keys(&self.call(&["INFO", "keyspace"]).await?).into_keys() {
+            self.call(&["SELECT", &database]).await?;
+            // The workload must not add a key between these commands.
+            for words in
+                [&["MULTI"][..], &["KEYS", "k[0-9]*"], &["KEYS", "firedrill*"], &["INFO", "keyspace"]]
+            {
+                self.call(words).await?;
+            }
+            let Frame::Array(replies) = self.call(&["EXEC"]).await? else { return Err(garbled()) };
+            let [Frame::Array(first), Frame::Array(second), info] = &replies[..] else {
+                return Err(garbled());
+            };
+            let ours =
+                first.iter().chain(second).filter_map(text_of).filter(|key| is_of_workload(key)).count();
+            let count = lasting_keys(info).get(&database).map_or(0, |all| all.saturating_sub(ours as u64));
+            inventory.extend((count > 0).then(|| (format!("the database {database}"), count)));
+        }
+        Ok(inventory)
+    }
+
+    pub(crate) async fn configuration(&self) -> Result<Vec<String>> {
+        let texts = |reply| match reply {
+            Frame::Array(items) => Vec::from_iter(items.iter().map(|it| text_of(it).unwrap_or_default())),
+            _ => Vec::new(),
+        };
+        let (pairs, users) = (
+            texts(self.exchange(&["CONFIG", "GET", "*"]).await?),
+            texts(self.exchange(&["ACL", "USERS"]).await?),
+        );
+        Ok(pairs
+            .chunks(2)
+            .map(|pair| pair.join(" "))
+            .chain(users.iter().map(|user| format!("login {user}")))
+            .collect())
     }
 
     pub(crate) async fn is_primary(&self) -> Result<bool> {

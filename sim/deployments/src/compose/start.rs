@@ -69,6 +69,9 @@ pub(super) fn prepare(
         }
         *software = watch.software(&formation);
         if !config.is_surveyed() {
+            if single.is_none() {
+                watch.compare_members(&mut formation)?;
+            }
             *processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
             let found =
                 &mut survey.insert(Survey::new(&plan, &subject, &config, &formation, software)).config;

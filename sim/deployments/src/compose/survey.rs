@@ -75,8 +75,12 @@ impl Survey {
         let mut survey = Survey {
             software: software.to_owned(),
             choices: summary::choices(subject, &config.containers, formation),
-            warnings: [summary::warnings(subject, &config.containers, formation), plan.port_conflicts()]
-                .concat(),
+            warnings: [
+                summary::warnings(subject, &config.containers, formation),
+                plan.port_conflicts(),
+                plan.covered_volumes(formation.first_target()),
+            ]
+            .concat(),
             assumed: [assumed(plan), summary::assumed(subject, formation)].concat(),
             left_out: Vec::new(),
             not_simulated: Vec::new(),

@@ -5,6 +5,7 @@
 //! reads the checks that make the user's application the workload.
 
 pub(crate) mod application;
+mod audit;
 pub(crate) mod certificates;
 pub(crate) mod hints;
 pub(crate) mod nodes;

@@ -29,6 +29,7 @@ fn check(product: &Product) -> Result<(), String> {
         let monitor = status.monitor((Some(1), me, ProcessRole::Data), (&make, &|text| Ok(text.to_owned())));
         monitor.map_err(|it| placed(&product.status, "status", it))?;
     }
+    super::audit::Audit::of(product)?;
     crate::roll_call::questions(product, &Default::default())?;
     match client(product)? {
         Some(ClientProgram::BuiltIn(client)) => client.settings(&Variables::default()).map(drop),

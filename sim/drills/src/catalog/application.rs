@@ -86,6 +86,7 @@ const IDLE_DROPPED: Drill = Drill {
     title: "A gateway drops idle connections",
     about: "No request comes for a while, and the gateway tells neither side. Keepalives prevent that.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let after = millis(fit.profile.idle_timeout);
         let lasts = after + QUIET_BEYOND_MS;
@@ -106,6 +107,7 @@ const NAME_SERVER_DOWN: Drill = Drill {
     title: "The name server fails",
     about: "Look-ups fail for a minute, and the application's connections are reset.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let (target, lasts) = (users_and_witness(fit)?, millis(fit.profile.away_for));
         let faults = vec![
@@ -125,6 +127,7 @@ const CONNECTIONS_RESET: Drill = Drill {
     title: "All connections are reset",
     about: "The address stays, as when a proxy fails over.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let story = "All connections to the database are reset, as when a proxy fails over.";
         Ok(plan(fit, story, vec![Action::Reset(database(fit)?).at(fit.start())], 1_000, Loss::None))
@@ -136,6 +139,7 @@ const DATABASE_RESTART: Drill = Drill {
     title: "The database restarts",
     about: "It is stopped for 2 s.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
         let story = "The database restarts, as for a minor upgrade.";
@@ -148,6 +152,7 @@ const DATABASE_AWAY: Drill = Drill {
     title: "The database is away",
     about: "It is stopped for a minute.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
@@ -161,6 +166,7 @@ const START_WHILE_AWAY: Drill = Drill {
     title: "The application starts without its database",
     about: "The database is stopped for a minute, and the application is restarted meanwhile.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
         let (stop, grace) = stop(fit, away)?;
@@ -178,6 +184,7 @@ const PRIMARY_SILENT: Drill = Drill {
     title: "The primary falls silent",
     about: "Its address never answers again, and the name moves to the standby.",
     needs: &[Need::Standby],
+    evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::Silent)?;
         let story = format!(
@@ -194,6 +201,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
     title: "The primary turns read-only",
     about: "It keeps its connections but refuses writes, and the name moves to the standby.",
     needs: &[Need::Standby],
+    evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
         let story = format!(
@@ -209,6 +217,7 @@ const OLD_ANSWER: Drill = Drill {
     title: "The name server gives the old address",
     about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
     needs: &[Need::Standby],
+    evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;
         let stale = millis(fit.profile.old_answer_for);

@@ -1,7 +1,7 @@
 //! Lists the drills in which the clocks of machines disagree.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Group, Need};
+use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Skew, Target};
@@ -30,6 +30,7 @@ const CLOCK_JUMP: Drill = Drill {
     title: "A clock jumps",
     about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` strike the other roles.",
     needs: &[],
+    evidence: &[],
     plan: Variants(|fit| {
         let (jump, lasts) = (jump(fit), fit.long());
         let plan = |variant: Option<&str>, Victim { target, words }: Victim| {
@@ -59,6 +60,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward. Writes may stop until the \
             machine is back.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    evidence: &[],
     plan: One(|fit| {
         let (strike, delay) =
             (fit.platform.power_off(&Victim::primary()), fit.objectives.first_detection_ms / 2);
@@ -83,6 +85,7 @@ const CLOCK_DRIFT: Drill = Drill {
     title: "Clocks drift during a partition",
     about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then cut off, as in `long-cut`.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    evidence: &[Evidence::Writer],
     plan: One(|fit| {
         let (strike, lead) = (fit.isolation(&Victim::primary()), millis(fit.profile.round) + 2_000);
         let lasts = lead + strike.lasts;

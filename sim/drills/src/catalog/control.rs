@@ -19,6 +19,7 @@ const UNSAFE_SETTINGS: Drill = Drill {
     title: "Unsafe settings lose writes",
     about: "Another drill runs with unsafe settings, and must lose writes.",
     needs: &[Need::UnsafeSettings],
+    evidence: &[],
     plan: One(|fit| {
         let risk = fit.unsafe_settings()?;
         // Such a deployment may never be whole again, so nothing can wait for that.

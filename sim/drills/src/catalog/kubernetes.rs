@@ -46,6 +46,7 @@ const POD_DELETED: Drill = Drill {
     title: "The primary's pod is deleted",
     about: "The pod ends with its hooks and its grace period.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[WriteGap, fit.lost(Loss::None)]))
     }),
@@ -56,6 +57,7 @@ const POD_FORCE_DELETED: Drill = Drill {
     title: "The primary's pod is deleted by force",
     about: "The successor starts at once, while the old pod has about 2 s to end.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let story = format!(
             "The {} is deleted by force, so its successor starts without waiting for its end.",
@@ -73,6 +75,7 @@ const NODE_DRAINED: Drill = Drill {
     title: "The primary's node is drained",
     about: "`kubectl drain` evicts its pods. If a disruption budget blocks that, the drill is inconclusive.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         // A drain can take longer than the operator waits for a command.
         let drain = "kubectl cordon $NODE; \
@@ -98,6 +101,7 @@ const ZONE_LOST: Drill = Drill {
     title: "The primary's zone fails",
     about: "The zone loses power for six minutes, so that its pods are evicted.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let victim = fit.primary();
         let down = fit.platform.outage().max(NOTICED_MS + TOLERATED_MS + BEYOND_RECOVERY_MS);
@@ -121,6 +125,7 @@ const ROLLING_UPDATE: Drill = Drill {
     title: "A rolling update replaces the pods",
     about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let (workloads, lasts) = (fit.cluster()?.workloads()?, fit.cluster()?.rollout());
         let rollout = |verb: &str| format!("kubectl rollout {verb} --namespace $NAMESPACE {workloads}");
@@ -142,6 +147,7 @@ const API_SERVER_DOWN: Drill = Drill {
     title: "The API server hangs",
     about: "It answers no request for a long time. No failover may follow.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let lasts = fit.platform.outage();
         let story = format!(
@@ -163,6 +169,7 @@ const DNS_DOWN: Drill = Drill {
     title: "A pod is replaced while the DNS is down",
     about: "The primary's pod is deleted while all look-ups of pods fail.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let (cluster, Strike { action, lasts, .. }) = (fit.cluster()?, deletion(fit)?);
         require(cluster.pods.uses_dns, "no pod has looked a name up")?;

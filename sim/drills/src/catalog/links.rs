@@ -41,6 +41,7 @@ const PARTIAL_CUT: Drill = Drill {
             The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node. \
             Writes may stop while the primary reaches no replica.",
     needs: &[],
+    evidence: &[],
     plan: Variants(|fit| {
         let (primary, lasts) = (fit.primary(), fit.long());
         // A proxy or an application chooses the primary for all its clients.
@@ -77,6 +78,7 @@ const ONE_WAY_CUT: Drill = Drill {
     title: "The network fails in one direction",
     about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it.",
     needs: &[],
+    evidence: &[],
     plan: Variants(|fit| {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
         let cut = |direction, what: &str| {
@@ -96,6 +98,7 @@ const FLAPPING_LINK: Drill = Drill {
     title: "One link flaps",
     about: "The link between the primary and one replica fails again and again, each time for longer than the detection takes.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let (primary, other, detection) =
             (fit.primary(), one_replica(fit), fit.objectives.first_detection_ms);

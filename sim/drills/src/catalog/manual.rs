@@ -1,6 +1,6 @@
 //! Writes the manual's page about the standard drills.
 
-use super::{Entry, GROUPS, Need};
+use super::{Entry, Evidence, GROUPS, Need};
 
 const INTRODUCTION: &str = "\
 # Standard drills
@@ -15,6 +15,13 @@ A drill expects recovery within the target and no lost write, unless [the settin
 [whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
 cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
 can show.
+
+## Evidence
+
+Each fault must have an effect, such as a dropped packet or a changed reading of a clock. Some drills must also show the facts in the column
+*Evidence*, which their scenarios list in `probe.evidence`. A run that would pass without them is inconclusive. Real Docker hides the
+traffic, the volumes and the programs, so its results name the evidence that they lack. The report lists the failures that got no drill
+under *Not tested*.
 
 ## Limits
 
@@ -39,17 +46,30 @@ fn in_words(needs: &[Need]) -> String {
     Vec::from_iter(needs.iter().filter_map(|need| need.in_words())).join(", and ")
 }
 
+fn fact(evidence: &Evidence) -> &'static str {
+    match evidence {
+        Evidence::Failover => "Another node took over.",
+        Evidence::Writer => "A writer reached the isolated primary.",
+        Evidence::Lag => "The replicas lacked a write.",
+        Evidence::DataGone => "The data was gone.",
+        Evidence::OtherRelease => "Another program ran.",
+        Evidence::Inventory => "[Your own data](whole.md#your-own-data) is compared.",
+        other => unreachable!("the manual does not explain {other:?}"),
+    }
+}
+
 fn row(entry: Entry) -> String {
     let possible = (0..PLATFORMS.len()).filter(|at| entry.all_needs().all(|need| need.platforms()[*at]));
     let platforms: Vec<&str> = possible.map(|at| PLATFORMS[at]).collect();
     let platforms = if platforms == PLATFORMS { "all".to_owned() } else { platforms.join(", ") };
     let drill = entry.drill;
     format!(
-        "| `{}` | **{}.** {} | {} | {platforms} |\n",
+        "| `{}` | **{}.** {} | {} | {} | {platforms} |\n",
         drill.name,
         drill.title,
         drill.about,
-        in_words(drill.needs)
+        in_words(drill.needs),
+        Vec::from_iter(drill.evidence.iter().map(fact)).join(" ")
     )
 }
 
@@ -62,7 +82,7 @@ pub fn manual_page() -> String {
         if !needs.is_empty() {
             page += &format!("These drills need {needs}.\n");
         }
-        page += "\n| Drill | What happens | Needs | Deployments |\n|---|---|---|---|\n";
+        page += "\n| Drill | What happens | Needs | Evidence | Deployments |\n|---|---|---|---|---|\n";
         page.extend(group.drills.iter().map(|drill| row(Entry { group, drill })));
     }
     page

@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Group, Need};
+use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect::{
     OneHolder, OneHolderDuringFailover, Recovery, WriteGap, WriteGapAfter, WriteGapWithin,
 };
@@ -19,6 +19,7 @@ pub(super) const GROUP: Group = Group {
     needs: &[Need::OwnDatabase],
     drills: &[
         REPLICA_LOST,
+        REPLICA_VOLUME_LOST,
         ARBITER_LOST,
         MEMBER_LOST,
         COORDINATOR_DOWN,
@@ -47,6 +48,17 @@ fn usual<'a>(fit: &Fit<'a>, role: NodeRole) -> Result<&'a str, Reason> {
     groups(fit, role).first().and_then(|group| group.last().copied()).ok_or("no member has that role")
 }
 
+/// Returns one replica of each kind. Where they differ, each comes with the name of its variant.
+pub(super) fn kinds_of_replicas<'a>(fit: &Fit<'a>) -> Vec<(Option<&'a str>, Victim)> {
+    match &Vec::from_iter(groups(fit, NodeRole::Data).iter().filter_map(|group| group.last().copied()))[..] {
+        [usual, others @ ..] if !others.is_empty() => [(None, Victim::member(usual))]
+            .into_iter()
+            .chain(others.iter().map(|name| (Some(*name), Victim::member(name))))
+            .collect(),
+        _ => vec![(None, Victim::new(Target::Replica, "a replica"))],
+    }
+}
+
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
     let story = fit.platform.power_off(victim).story;
     fit.sequence(&story, vec![fit.power_loss(victim)], &[WriteGap, fit.lost(Loss::Failures(1))])
@@ -57,6 +69,7 @@ const REPLICA_LOST: Drill = Drill {
     title: "A replica's machine fails",
     about: "The machine of a replica loses power for a long time.",
     needs: &[Need::Failover],
+    evidence: &[],
     plan: One(|fit| {
         let victim = match groups(fit, NodeRole::Data).len() {
             1 => Victim::new(Target::Replica, "a replica"),
@@ -66,11 +79,37 @@ const REPLICA_LOST: Drill = Drill {
     }),
 };
 
+const REPLICA_VOLUME_LOST: Drill = Drill {
+    name: "replica-volume-lost",
+    title: "A replica loses its disk",
+    about: "It restarts with a new disk, as in `volume-lost`. Each replica that differs from the others gets a variant.",
+    needs: &[Need::Failover],
+    evidence: &[Evidence::DataGone],
+    plan: Variants(|fit| {
+        require(!fit.profile.without.contains_key("volume-lost"), "`volume-lost` is left out")?;
+        let plan = |(variant, victim)| {
+            let plan = fit.once(
+                fit.platform.wipe(&victim)?,
+                fit.repair("replica-volume-lost").or(fit.rejoin("volume-lost")),
+                &[WriteGap, fit.lost(Loss::Failures(1))],
+            );
+            // A description may need another `set_up` for a new disk.
+            let system = fit.profile.drills.get("volume-lost").and_then(|patch| patch.get("system"));
+            Ok(Plan {
+                patches: Vec::from_iter(system.map(|it| serde_json::json!({ "system": it }))),
+                ..plan.named(variant)
+            })
+        };
+        kinds_of_replicas(fit).into_iter().map(plan).collect()
+    }),
+};
+
 const ARBITER_LOST: Drill = Drill {
     name: "arbiter-lost",
     title: "An arbiter's machine fails",
     about: "The machine of one arbiter loses power for a long time.",
     needs: &[Need::Arbiter],
+    evidence: &[],
     plan: One(|fit| {
         let arbiter = usual(fit, NodeRole::Arbiter)?;
         require(
@@ -86,6 +125,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
     title: "An unusual member's machine fails",
     about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
     needs: &[],
+    evidence: &[],
     plan: Variants(|fit| {
         let data = if Need::Failover.check(fit).is_ok() { groups(fit, NodeRole::Data) } else { Vec::new() };
         let mut proxies = groups(fit, NodeRole::Proxy);
@@ -107,6 +147,7 @@ const COORDINATOR_DOWN: Drill = Drill {
     title: "All arbiters are down",
     about: "The arbiters are down for a long time. The system `patroni` and an imported `patroni.yml` call it `store-down`.",
     needs: &[Need::Coordinator],
+    evidence: &[],
     plan: One(|fit| {
         let target = fit.profile.coordinator.as_deref().map_or(Target::Arbiters, Target::named);
         let story = format!(
@@ -127,6 +168,7 @@ const PROXY_LOST: Drill = Drill {
     title: "A proxy's machine fails",
     about: "The machine of each proxy in turn loses power for a long time. Two machines must never hold the same address.",
     needs: &[Need::Proxy],
+    evidence: &[],
     plan: One(|fit| {
         // With keepalived's `nopreempt`, any proxy may hold the address at the start.
         let proxies = fit.proxies();
@@ -147,6 +189,7 @@ const PROXY_KILLED: Drill = Drill {
     title: "A proxy crashes",
     about: "The process of each proxy in turn is down for a long time, while its machine runs on.",
     needs: &[Need::Proxy, Need::NoContainers],
+    evidence: &[],
     plan: One(|fit| {
         let story = format!(
             "The process of a proxy is killed and stays down for {}, while its machine runs on.",
@@ -169,6 +212,7 @@ const ALL_RESTART: Drill = Drill {
     title: "All machines lose power",
     about: "All machines lose power at once, and restart after 2 s.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         Ok(fit.once(
             fit.platform.power_cycle_all(),
@@ -183,13 +227,14 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
     title: "A certificate expires",
     about: "The first [certificate](tls.md) expires, and an operator renews it 30 s later.",
     needs: &[Need::Renewal],
+    evidence: &[],
     plan: One(|fit| {
         const RENEWED_AFTER_MS: u64 = 30_000;
         let (words, expired) = fit.renewal()?;
         // Open connections outlive their certificate, so they are reset after it has expired.
         let faults = vec![
             Action::Reset(Target::all(&fit.members())).at(At::Time(expired)),
-            Action::FollowUpOnEach(words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
+            Action::FollowUpOnEach(Target::Same, words.to_owned()).at(At::Time(expired + RENEWED_AFTER_MS)),
         ];
         let story = format!(
             "The first certificate expires, and all connections are reset. An operator renews it on each member {} later.",

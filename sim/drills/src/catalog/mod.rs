@@ -21,6 +21,7 @@ pub use manual::manual_page;
 
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
+use firedrill_scenario::Evidence;
 use needs::Need;
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +57,8 @@ struct Drill {
     /// The description of the failure in the manual.
     about: &'static str,
     needs: &'static [Need],
+    /// The facts that a run must show, beyond an effect of each fault.
+    evidence: &'static [Evidence],
     /// Gives its faults and its expectations. It is called only if the needs are met.
     plan: Planner,
 }
@@ -120,8 +123,10 @@ impl Entry {
             let suffix = plan.variant.take().map(|variant| format!("-{variant}"));
             let name = format!("{}{}", self.drill.name, suffix.unwrap_or_default());
             if self.needs(Need::UnattendedRejoin) {
-                fit.repair_last(&mut plan, fit.repair(&name));
+                fit.repair_last(&mut plan, &name);
             }
+            let is_possible = |it: &Evidence| *it != Evidence::Writer || !plan.lacks_writer;
+            plan.evidence = self.drill.evidence.iter().copied().filter(is_possible).collect();
             plan.patches.extend(fit.profile.drills.get(&name).cloned());
             (name, plan)
         };
@@ -166,6 +171,18 @@ impl Selection {
     fn omit(&mut self, drill: &str, reason: &str) {
         self.omitted.push(Omission { drill: drill.to_owned(), reason: reason.to_owned() });
     }
+}
+
+/// Returns the titles of the failures that can strike this deployment, although it gets no drill for them. A group stands for all its drills.
+pub(crate) fn untested(fit: &Fit<'_>) -> Vec<String> {
+    let mut titles = Vec::from_iter(entries().filter_map(|entry| {
+        let unmet = Vec::from_iter(entry.all_needs().filter(|need| need.check(fit).is_err()));
+        let title =
+            if entry.group.needs.contains(unmet.first()?) { entry.group.title } else { entry.drill.title };
+        unmet.iter().all(|need| need.is_only_for_testing()).then(|| title.to_owned())
+    }));
+    titles.dedup();
+    titles
 }
 
 /// Whether the deployment has what a drill needs whose name begins with this text.

@@ -20,6 +20,7 @@ pub(super) enum Need {
     Proxy,
     Switchover,
     GrowingFiles,
+    LongOutage,
     Renewal,
     UnattendedStart,
     Kubernetes,
@@ -48,7 +49,7 @@ impl Need {
             Need::OwnDatabase => "a database that does not stand for a managed one",
             Need::Failover => "a primary and a replica",
             Need::Peer => "a second data node",
-            Need::UnattendedRejoin => "data nodes that need no `rejoin`",
+            Need::UnattendedRejoin => "data nodes that rejoin by themselves or with `rejoin`",
             Need::Manager => "`manager`",
             Need::Syncs => "`slow-disk`",
             Need::Arbiter => "an arbiter",
@@ -56,6 +57,7 @@ impl Need {
             Need::Proxy => "a proxy",
             Need::Switchover => "Sentinel, Patroni or `switchover`",
             Need::GrowingFiles => "`fills_disk`",
+            Need::LongOutage => "`long_outage`",
             Need::Renewal => "`renew`",
             Need::UnattendedStart => "`all-restart` without `repairs`",
             Need::Kubernetes | Need::NoKubernetes | Need::NoContainers => return None,
@@ -70,6 +72,26 @@ impl Need {
             Need::NewRelease => "`--upgrade-to`",
             Need::UnsafeSettings => "`unsafe_settings`",
         })
+    }
+
+    /// Whether a deployment that lacks it can still suffer the drill's failure.
+    pub fn is_only_for_testing(self) -> bool {
+        use Need::{
+            GrowingFiles, LongOutage, Mistake, NewRelease, Restore, Sites, Syncs, UnattendedRejoin,
+            UnattendedStart,
+        };
+        matches!(
+            self,
+            GrowingFiles
+                | LongOutage
+                | Mistake
+                | NewRelease
+                | Restore
+                | Sites
+                | Syncs
+                | UnattendedRejoin
+                | UnattendedStart
+        )
     }
 
     /// Whether a Compose project, manifests and a description can meet it.
@@ -100,8 +122,8 @@ impl Need {
                 require(topology.replicas() > 0, "not every primary has a replica")
             }
             Need::UnattendedRejoin => require(
-                fit.rejoin("machine-lost").or(fit.repair("long-cut")).is_none(),
-                "a data node rejoins only with an operator's command, and these faults do not say which node needs it",
+                profile.rejoin.is_some() || fit.repair("machine-lost").or(fit.repair("long-cut")).is_none(),
+                "a data node rejoins only with one of the `repairs`, and these faults do not say which node needs it (`rejoin` runs on all)",
             ),
             Need::Manager => fit.manager().map(drop),
             Need::Syncs => require(!profile.without.contains_key("slow-disk"), "`slow-disk` is left out"),
@@ -115,6 +137,10 @@ impl Need {
             Need::GrowingFiles => require(
                 profile.fills_disk,
                 "the load is not known to need new space on the disk (`fills_disk`)",
+            ),
+            Need::LongOutage => require(
+                millis(profile.long_outage) > 0,
+                "no time is known after which a replica gives up (`long_outage`)",
             ),
             Need::Renewal => fit.renewal().map(drop),
             Need::UnattendedStart => {
@@ -132,7 +158,7 @@ impl Need {
             Need::Restore => fit.restore().map(drop),
             Need::BackupJob => require(
                 fit.restore()?.backup.is_empty(),
-                "the commands of `backup` cannot follow a new primary",
+                "no job makes the backups, and the commands of `backup` cannot follow a failure",
             ),
             Need::Archive => fit.archive().map(drop),
             Need::Mistake => require(!fit.restore()?.mistake.is_empty(), "`restore` has no `mistake`"),

@@ -1,7 +1,7 @@
 //! Lists the drills that strike the primary.
 
-use super::Planner::One;
-use super::{Drill, Group, Need};
+use super::Planner::{One, Variants};
+use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Link, Target};
@@ -21,6 +21,7 @@ pub(super) const GROUP: Group = Group {
     drills: &[
         PROCESS_KILLED,
         MACHINE_LOST,
+        LONG_OUTAGE,
         FROZEN,
         LONG_CUT,
         SHORT_CUT,
@@ -45,6 +46,7 @@ const PROCESS_KILLED: Drill = Drill {
     title: "The primary crashes",
     about: "Its process is killed. Docker's restart policy, the kubelet or a supervisor starts it again.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         Ok(take_out(
             fit,
@@ -60,6 +62,7 @@ const MACHINE_LOST: Drill = Drill {
     title: "The primary's machine fails",
     about: "The machine loses power for a long time.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         Ok(take_out(
             fit,
@@ -70,11 +73,30 @@ const MACHINE_LOST: Drill = Drill {
     }),
 };
 
+const LONG_OUTAGE: Drill = Drill {
+    name: "long-outage",
+    title: "The primary is away for many minutes",
+    about: "Its machine has no power for so long that replicas may give up. Writes may stop meanwhile. MySQL and MariaDB get this drill.",
+    needs: &[Need::Failover, Need::LongOutage],
+    evidence: &[],
+    plan: One(|fit| {
+        let down = millis(fit.profile.long_outage);
+        let story = format!("The primary's machine loses power for {}.", in_words(down));
+        let strike = Strike::lasting(down, Action::HostCrash { target: Target::Primary, down }, story);
+        let repair = fit.repair("long-outage").or(fit.rejoin("machine-lost"));
+        Ok(Plan {
+            load: Load::Sparse(1_000),
+            ..fit.once(strike, repair, &[Expect::WriteGapAfter(down), fit.lost(Loss::Failures(1))])
+        })
+    }),
+};
+
 const FROZEN: Drill = Drill {
     name: "frozen",
     title: "The primary hangs",
     about: "Its process stops for a long time.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let lasts = fit.long();
         let freeze = |Victim { target, words }: &Victim| {
@@ -91,10 +113,21 @@ const FROZEN: Drill = Drill {
 const LONG_CUT: Drill = Drill {
     name: "long-cut",
     title: "The primary is cut off",
-    about: "The primary and one client are cut off for a long time. In Compose, clients that use your application all keep their way to it.",
+    about: "The primary and one client are cut off for a long time. A proxy or your application keeps its way to the primary, so that \
+            writes still arrive. The variant `-machine` then cuts that way too.",
     needs: &[],
-    plan: One(|fit| {
-        Ok(take_out(fit, "long-cut", &|victim| fit.isolation(victim), &[Recovery, fit.lost(Loss::Isolation)]))
+    evidence: &[Evidence::Writer],
+    plan: Variants(|fit| {
+        let cut = |strike: &dyn Fn(&Victim) -> Strike| {
+            take_out(fit, "long-cut", strike, &[Recovery, fit.lost(Loss::Isolation)])
+        };
+        // Without a replica, there is no successor beside which a writer could do harm.
+        let usual =
+            Plan { lacks_writer: fit.topology.replicas() == 0, ..cut(&|victim| fit.isolation(victim)) };
+        let of_machine = fit.has_intermediary().then(|| {
+            Plan { lacks_writer: true, ..cut(&|victim| fit.platform.isolate(victim)) }.named(Some("machine"))
+        });
+        Ok([usual].into_iter().chain(of_machine).collect())
     }),
 };
 
@@ -103,6 +136,7 @@ const SHORT_CUT: Drill = Drill {
     title: "The network fails for a moment",
     about: "The primary and one client are cut off for half the detection time, and at most 2.5 s. No failover may follow.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let Victim { target, words } = fit.primary();
         let lasts = (fit.objectives.first_detection_ms / 2).clamp(1, SHORT_MS);
@@ -124,6 +158,7 @@ const SWITCHOVER: Drill = Drill {
     title: "The primary hands over",
     about: "An operator hands the primary's role to a replica.",
     needs: &[Need::Switchover],
+    evidence: &[],
     plan: One(|fit| {
         let (target, words, loss) = match (&fit.profile.switchover, &fit.profile.usual_switchover) {
             (None, Some(Switchover::Primary(words))) => (Target::Primary, &**words, Loss::None),
@@ -155,6 +190,7 @@ const PLANNED_RESTART: Drill = Drill {
     title: "The primary is restarted",
     about: "Its process gets SIGTERM, and restarts.",
     needs: &[Need::NoKubernetes],
+    evidence: &[],
     // One node is enough even if no primary is known, because `rolling-restart` restarts each.
     plan: One(|fit| {
         Ok(fit.once(
@@ -170,6 +206,7 @@ const VOLUME_LOST: Drill = Drill {
     title: "The primary loses its disk",
     about: "It restarts with a new disk, which has only what `set_up` has put there. A pod is deleted with its claims.",
     needs: &[],
+    evidence: &[Evidence::DataGone],
     plan: One(|fit| {
         let (victims, repair) = (fit.possible_primaries(), fit.rejoin("volume-lost"));
         let mut strikes =
@@ -194,6 +231,7 @@ const SLOW_DISK: Drill = Drill {
     title: "The primary's disk is slow",
     about: "Each sync takes 200 ms longer. No failover may follow.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
         let story = format!(
@@ -211,6 +249,7 @@ const DISK_FULL: Drill = Drill {
     title: "The primary's disk is full",
     about: "The disk has no free space for a long time. etcd, MariaDB, MySQL, PostgreSQL, Redis and Valkey get this drill.",
     needs: &[Need::GrowingFiles],
+    evidence: &[],
     plan: One(|fit| {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
         let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
@@ -229,6 +268,7 @@ const DISK_HANGS: Drill = Drill {
     title: "The primary's disk hangs",
     about: "The disk answers nothing for a long time, while the process runs on.",
     needs: &[Need::Peer, Need::Syncs],
+    evidence: &[],
     plan: One(|fit| {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
         let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
@@ -243,6 +283,7 @@ const MANAGER_HANGS: Drill = Drill {
     about: "A manager such as Patroni stops for a long time, while its database runs on. Without a proxy, one client loses its way to \
             that database, and tries any second primary.",
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],
+    evidence: &[],
     plan: One(|fit| {
         let (program, lasts) = (fit.manager()?.to_owned(), fit.long());
         let mut story =

@@ -1,12 +1,14 @@
 //! Lists the drills that restore a backup.
 
 use super::Planner::One;
-use super::{Drill, Group, Need};
+use super::needs::require;
+use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect;
 use crate::fault::{Action, At, Fault, Target};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
+use crate::standard::in_words;
 use firedrill_scenario::faults::DiskHarm;
 
 /// A drill leaves the commands of a restore this many ms.
@@ -16,7 +18,7 @@ pub(super) const GROUP: Group = Group {
     title: "Restores",
     about: "All data nodes lose their volumes, and an operator [restores the backup](disasters.md).",
     needs: &[Need::Restore],
-    drills: &[RESTORE, AFTER_FAILOVER, AFTER_OUTAGE, AFTER_FULL_ARCHIVE, TO_POINT],
+    drills: &[RESTORE, LATE, AFTER_FAILOVER, AFTER_OUTAGE, AFTER_FULL_ARCHIVE, TO_POINT],
 };
 
 /// A fault that comes before the last backups, with its length in ms.
@@ -52,6 +54,7 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
         calculated: restore.calculated_ms(),
         destroy: fit.platform.destroy_command(),
         back,
+        delay: None,
     };
     faults.push(disaster.at(at));
     let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
@@ -76,7 +79,31 @@ const RESTORE: Drill = Drill {
     title: "A backup is restored",
     about: "The clients first write until at least three backups have been due.",
     needs: &[],
+    evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| after(fit, "several backups", None)),
+};
+
+const LATE: Drill = Drill {
+    name: "restore-late",
+    title: "A backup is restored late",
+    about: "The operator begins ten backup intervals after the loss, and at most a day. Meanwhile the failing job must not destroy the backups.",
+    needs: &[Need::BackupJob],
+    evidence: &[Evidence::DataGone, Evidence::Inventory],
+    plan: One(|fit| {
+        require(fit.platform.destroy_command().is_none(), "Kubernetes starts new data nodes at once")?;
+        let wait = (10 * cycle(fit)?).min(86_400_000);
+        let story = format!(
+            "All data nodes lose their volumes, and an operator restores the backup only after {}.",
+            in_words(wait)
+        );
+        let mut plan = plan(fit, &story, None, None)?;
+        if let Some(Fault { action: Action::Restore { delay, calculated, .. }, .. }) = plan.faults.last_mut()
+        {
+            (*delay, *calculated) = (Some(wait), None);
+        }
+        plan.expect.retain(|it| !matches!(it, Expect::RestoreTime));
+        Ok(Plan { lasts: plan.lasts + wait, ..plan })
+    }),
 };
 
 const AFTER_FAILOVER: Drill = Drill {
@@ -84,6 +111,7 @@ const AFTER_FAILOVER: Drill = Drill {
     title: "A backup is restored after a failover",
     about: "The primary first loses power.",
     needs: &[Need::Failover, Need::BackupJob],
+    evidence: &[Evidence::Failover, Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let down = fit.long();
         after(fit, "a failover", Some((Action::HostCrash { target: Target::Primary, down }, down)))
@@ -95,6 +123,7 @@ const AFTER_OUTAGE: Drill = Drill {
     title: "A backup is restored after an outage of the archive",
     about: "The archive is first cut off for two backup intervals.",
     needs: &[Need::Archive],
+    evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let (target, lasts) = (Target::named(fit.archive()?), 2 * cycle(fit)?);
         after(
@@ -110,6 +139,7 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
     title: "A backup is restored after the archive was full",
     about: "The archive's disk is first full for two backup intervals.",
     needs: &[Need::Archive],
+    evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let (target, lasts) = (Target::named(fit.archive()?), 2 * cycle(fit)?);
         after(
@@ -125,6 +155,7 @@ const TO_POINT: Drill = Drill {
     title: "A mistake is undone",
     about: "The commands of `mistake` delete data, and the next backup includes that. The moment before is restored.",
     needs: &[Need::Mistake],
+    evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
         let point = fit.latest_start() + 2 * cycle(fit)?;
         let mistake = Action::Runbook(fit.restore()?.mistake.clone()).at(At::Time(point + 1_000));

@@ -1,8 +1,8 @@
 //! Lists the drills with several faults.
 
-use super::Planner::One;
+use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Group, Need};
+use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Restart, Target};
@@ -12,6 +12,9 @@ use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::PlatformKind;
+
+/// A longer RPO does not lengthen the lag of a replica.
+const LAG_MAX_MS: u64 = 300_000;
 
 pub(super) const GROUP: Group = Group {
     title: "Several faults",
@@ -26,6 +29,7 @@ pub(super) const GROUP: Group = Group {
         ARBITERS_RESTART,
         RESTART_AFTER_FAILOVER,
         FAILOVER_UNDER_LAG,
+        STALE_REPLICA,
         OLD_PRIMARY_RETURNS,
     ],
 };
@@ -42,6 +46,7 @@ const ROLLING_RESTART: Drill = Drill {
     title: "Each member is restarted",
     about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         let mut members = fit.members();
         let story = if let Ok(cluster) = fit.cluster() {
@@ -65,6 +70,7 @@ const ROLLING_KILL: Drill = Drill {
     title: "Each member crashes",
     about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
     needs: &[],
+    evidence: &[],
     plan: One(|fit| {
         // In a Compose file, this drill alone tests the restart policies.
         let is_left_out = fit.profile.without.contains_key("process-killed")
@@ -86,6 +92,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     title: "The primary crashes while an arbiter is down",
     about: "One arbiter is killed, and the primary 10 s later. Both stay down for a long time.",
     needs: &[Need::Failover, Need::Arbiter],
+    evidence: &[],
     plan: One(|fit| {
         // The arbiters may need an election of their own before they can decide on a failover.
         let (arbiter, long, gap) = (fit.last_arbiter()?, fit.long(), 10_000);
@@ -111,6 +118,7 @@ const SECOND_FAILOVER: Drill = Drill {
     title: "The new primary fails too",
     about: "The primary's machine is lost, and then that of the new primary, in each shard.",
     needs: &[Need::Failover],
+    evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let shards = fit.topology.shards;
         if shards < 2 {
@@ -133,6 +141,7 @@ const ARBITERS_RESTART: Drill = Drill {
     title: "The arbiters restart after a failover",
     about: "The primary's machine is lost, and then all arbiters are restarted together.",
     needs: &[Need::Failover, Need::Arbiter],
+    evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let step = if fit.topology.is_in_data_pod(fit.names(NodeRole::Arbiter)[0]) {
             // The deletion of their pods would restart the data nodes too.
@@ -150,6 +159,7 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
     title: "All machines lose power after a failover",
     about: "The primary's machine is lost, and then all machines lose power at once.",
     needs: &[Need::Failover, Need::UnattendedStart],
+    evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let strike = fit.platform.power_cycle_all();
         let step = fit.step(fit.platform.setting().brief(strike.action, strike.story), None);
@@ -163,6 +173,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. The \
             recovery time counts from that loss. Asynchronous replication loses the writes of the stall, and so misses a shorter RPO.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
+    evidence: &[Evidence::Lag],
     plan: One(|fit| {
         // A manager must have had the time to notice the lag.
         let lag = millis(fit.profile.round) + 2_000;
@@ -178,12 +189,43 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     }),
 };
 
+const STALE_REPLICA: Drill = Drill {
+    name: "stale-replica",
+    title: "The primary fails while one replica lags",
+    about: "One of several replicas gets nothing for 10 s more than the RPO, and the primary's machine is then lost. The writes that another \
+            replica has must survive. Where the first primary is fixed, each replica that differs from the others gets a variant.",
+    needs: &[Need::Failover, Need::UnattendedRejoin],
+    evidence: &[Evidence::Lag],
+    plan: Variants(|fit| {
+        require(fit.topology.replicas() > 1, "there is no choice between replicas")?;
+        let lag = fit.objectives.rpo_ms.unwrap_or(0).min(LAG_MAX_MS) + 10_000;
+        let plan = |(variant, Victim { target, words })| {
+            let strike = fit.platform.power_off(&Target::Same.into());
+            let stall = Action::CutLink(fit.link(Target::Primary, target, lag + 500));
+            let story = format!(
+                "For {}, {words} gets nothing. The primary then loses power for {}.",
+                in_words(lag),
+                in_words(fit.platform.outage())
+            );
+            let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
+            fit.plan(&story, faults, lag + strike.lasts, &[WriteGapAfter(lag), fit.lost(Loss::Failures(1))])
+                .named(variant)
+        };
+        // A named member may win the first election, or belong to another shard.
+        Ok(match fit.profile.asynchronous && fit.topology.shards < 2 && fit.profile.manager.is_none() {
+            true => super::members::kinds_of_replicas(fit).into_iter().map(plan).collect(),
+            false => vec![plan((None, Victim::new(Target::Replica, "a replica")))],
+        })
+    }),
+};
+
 const OLD_PRIMARY_RETURNS: Drill = Drill {
     name: "old-primary-returns",
     title: "The old primary returns while its successor is down",
     about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long. Writes may \
             stop until both are back.",
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
+    evidence: &[Evidence::Failover],
     plan: One(|fit| {
         let (first, away) = (fit.platform.outage(), 2 * fit.platform.outage());
         let faults = vec![

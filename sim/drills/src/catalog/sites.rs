@@ -61,6 +61,7 @@ const SITE_LOST: Drill = Drill {
     title: "A site fails",
     about: "The site loses power, and returns after the failover.",
     needs: &[],
+    evidence: &[],
     plan: Variants(|fit| {
         of_each_site(fit, "loses power", Loss::Failures(1), |target, down| Action::HostCrash { target, down })
     }),
@@ -71,6 +72,7 @@ const SITE_CUT: Drill = Drill {
     title: "A site is cut off",
     about: "The site is cut off together with one client, and returns after the failover.",
     needs: &[],
+    evidence: &[],
     plan: Variants(|fit| {
         let cut = |target, lasts| Action::Cut { target, lasts, with_client: true };
         of_each_site(fit, "is cut off with one client", Loss::Isolation, cut)

@@ -1,7 +1,7 @@
 //! Lists the drills that replace the members' release, fail over in between, and go back.
 
 use super::Planner::One;
-use super::{Drill, Group, Need};
+use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect::{RunbookSucceeds, WriteGap};
 use crate::expect::Loss;
 use crate::fault::{Action, Target};
@@ -55,6 +55,7 @@ const UPGRADE: Drill = Drill {
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
             one. A StatefulSet chooses its own order.",
     needs: &[],
+    evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     plan: One(|fit| plan(fit, "", steps(fit, Rollout::All)?, Loss::None)),
 };
 
@@ -64,6 +65,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
     about: "All members but the primary are upgraded, and the primary then loses power. It returns with the old release, \
             and must follow a primary with the new one.",
     needs: &[Need::Failover],
+    evidence: &[Evidence::OtherRelease, Evidence::Failover, Evidence::Inventory],
     plan: One(|fit| {
         let mut steps = steps(fit, Rollout::AllButPrimary)?;
         steps.push(fit.power_loss(&Victim::primary()));
@@ -76,6 +78,7 @@ const UPGRADE_ROLLBACK: Drill = Drill {
     title: "An upgrade is rolled back",
     about: "All members are upgraded, and then return to the old release in the same order.",
     needs: &[],
+    evidence: &[Evidence::OtherRelease, Evidence::Inventory],
     plan: One(|fit| {
         let mut all = steps(fit, Rollout::All)?;
         if let Some(words) = &fit.profile.checkpoint {

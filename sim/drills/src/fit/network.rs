@@ -42,14 +42,18 @@ impl<'a> Fit<'a> {
         }
     }
 
-    /// Cuts the victim off together with a writer. Clients that use the application can only write if that still reaches the victim.
+    /// Whether the clients write through other members, from which the cut of a whole machine would separate its node too.
+    pub fn has_intermediary(&self) -> bool {
+        self.topology.route != Route::Direct && self.topology.replicas() > 0
+    }
+
+    /// Cuts the victim off together with a writer. Clients that use a proxy or the application can only write if that still reaches the victim.
     pub fn isolation(&self, victim: &Victim) -> Strike {
         let topology = self.topology;
-        // A pod may keep its lock in the control plane, from which only the cut of its whole node separates it.
-        let (Route::Application(addresses), 1.., None) =
-            (&topology.route, topology.replicas(), topology.pods())
-        else {
-            return self.platform.isolate(victim);
+        let (addresses, writer) = match &topology.route {
+            _ if !self.has_intermediary() => return self.platform.isolate(victim),
+            Route::Application(addresses) => (&**addresses, "the application"),
+            _ => ("", "the proxies"),
         };
         let is_entry = |member: &Member| {
             let service = member.name.trim_end_matches(|it: char| it.is_ascii_digit()).trim_end_matches('-');
@@ -68,10 +72,15 @@ impl<'a> Fit<'a> {
         );
         let lasts = self.platform.outage();
         let story = format!(
-            "A cut separates {} from the other members for {}, but not from the application.",
+            "A cut separates {} from the other members for {}, but not from {writer}.",
             victim.words,
             in_words(lasts)
         );
-        Strike::lasting(lasts, Action::CutLink(self.link(victim.target.clone(), others, lasts)), story)
+        let mut link = self.link(victim.target.clone(), others, lasts);
+        if topology.pods().is_some() {
+            // A pod may keep its lock in the control plane.
+            link.from = Target::Several(vec![link.from, Target::named("kube-apiserver")]);
+        }
+        Strike::lasting(lasts, Action::CutLink(link), story)
     }
 }

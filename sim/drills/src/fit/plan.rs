@@ -24,6 +24,10 @@ pub(crate) struct Plan {
     /// The time from the first fault until the deployment should work again.
     pub lasts: u64,
     pub expect: Vec<Expect>,
+    /// The catalogue adds the evidence of the plan's entry.
+    pub evidence: Vec<firedrill_scenario::Evidence>,
+    /// Whether its cut takes the victim from all writers. Another variant must then test a writer.
+    pub lacks_writer: bool,
     pub load: Load,
     /// The tags that tell a report what the drill tests beyond its faults.
     pub tags: &'static [&'static str],
@@ -94,11 +98,17 @@ impl Fit<'_> {
         plan
     }
 
-    /// Adds an operator's command on the target of a plan's last fault, when all its faults are over.
-    pub fn repair_last(&self, plan: &mut Plan, repair: Option<&str>) {
-        let Some(words) = repair else { return };
+    /// Adds an operator's command when all faults of a plan are over. The drill's own repair runs on the last target, and `rejoin` on
+    /// every data node, because any of them may have left.
+    pub fn repair_last(&self, plan: &mut Plan, drill: &str) {
+        let own = self.repair(drill).map(|words| Action::FollowUp(words.to_owned()));
+        let Some(action) =
+            own.or_else(|| Some(Action::FollowUpOnEach(Target::Data, self.profile.rejoin.clone()?)))
+        else {
+            return;
+        };
         plan.lasts += REPAIR_AFTER_MS;
-        plan.faults.push(Action::FollowUp(words.to_owned()).at(self.after(plan.lasts)));
+        plan.faults.push(action.at(self.after(plan.lasts)));
         plan.story += REPAIRED;
     }
 

@@ -85,6 +85,10 @@ impl Fit<'_> {
             "expect": Promises::of(self.profile).texts(&expect, self.objectives),
             "seeds": "1..3",
         });
+        // With the user's own faults, the drill has another story.
+        if !plan.evidence.is_empty() && plan.patches.iter().all(|patch| patch.get("faults").is_none()) {
+            scenario["probe"]["evidence"] = json!(plan.evidence);
+        }
         if !plan.tags.is_empty() {
             scenario["tags"] = json!(plan.tags);
         }

@@ -43,6 +43,8 @@ pub struct Profile {
     pub(crate) linearizable: bool,
     /// Whether the server needs new space on its disk for the writes of a drill, and not only the space that it has reserved.
     pub fills_disk: bool,
+    /// The length of an outage after which a replica may have given up. It is 0 if none is known, because such a drill is slow.
+    pub(crate) long_outage: Span,
     /// The command that uses up the reserved space of the primary when its disk is full.
     pub burst: Option<String>,
     /// The target that stands for the coordinator, if that is not `arbiters`.
@@ -145,6 +147,7 @@ impl Default for Profile {
             fencing: Span::secs(0),
             linearizable: false,
             fills_disk: false,
+            long_outage: Span::secs(0),
             burst: None,
             coordinator: None,
             proxy: None,

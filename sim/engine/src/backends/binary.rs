@@ -366,7 +366,8 @@ fn complete(
     let report = world.report();
     // Nobody can look into real programs, and an empty truth would be taken for a loss of all data.
     records.truth = None;
-    records.programs = Some(programs_in(&report));
+    records.programs.insert(programs_in(&report)).witnessed =
+        (!scenario.probe.evidence.is_empty()).then(|| report.witnessed.clone());
     let trace = world.trace().expect("the world of programs traces");
     let outcome = Outcome { records, trace, events: world.kept_events(), starved: None };
     let programs_memory = if extras.measures_memory { world.memory() } else { 0 };

@@ -61,6 +61,7 @@ fn texts_of(
     texts.extend(digests.iter_mut().map(|digest| &mut digest.text));
     if let Some(programs) = programs {
         texts.extend(programs.problems.iter_mut().chain(&mut programs.hanging_clients));
+        texts.extend(programs.witnessed.iter_mut().flat_map(|it| &mut it.lack_of_inventory));
         texts.extend(programs.crashes.iter_mut().flat_map(|crash| &mut crash.last_lines));
         let attempts =
             programs.application.iter_mut().flat_map(|it| &mut it.checks).flat_map(|it| &mut it.attempts);

@@ -44,6 +44,9 @@ pub(super) struct Evidence {
     flawed_starts: Incidents,
     /// The runs in which the application passed checks that prove nothing, or a restore had nothing to bring back.
     empty_checks: Incidents,
+    /// The runs that would pass without a fact of `probe.evidence`, and the limits of that evidence.
+    untrue_stories: Incidents,
+    pub limits: BTreeSet<String>,
 }
 
 const KEPT_DATA: &str = "the restore lacked no write, so the data has probably survived in a volume that another container shares. \
@@ -95,6 +98,12 @@ impl Evidence {
         self.empty_checks.add(line.seed, m.application.as_ref().and_then(|it| it.doubt.clone()));
         self.empty_checks
             .add(line.seed, m.restore.as_ref().filter(|it| it.has_kept_data).map(|_| KEPT_DATA.to_owned()));
+        // A failure may itself have stopped the story, and then needs no second explanation.
+        self.untrue_stories
+            .add(line.seed, m.missing_evidence.first().filter(|_| !line.failed() && !line.inert).cloned());
+        self.limits.extend(
+            m.limits_of_evidence.iter().take(REASONS_SHOWN.saturating_sub(self.limits.len())).cloned(),
+        );
         self.cut_short |= line.cut_short;
         self.shortened.0 += u64::from(!m.shortened.is_empty());
         if m.shortened.len() > self.shortened.1.len() {
@@ -189,13 +198,18 @@ impl Evidence {
         ]
     }
 
-    fn of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 4] {
+    fn of_faults(&self, scenario: &Scenario, summary: &ScenarioSummary) -> [Weakness; 5] {
         let (runs, all) = (summary.runs, plural(summary.runs, "run"));
         let inert = summary.inert.saturating_sub(self.problems.runs);
         let forgiven = inert * 1_000_000 <= runs * u64::from(scenario.inert_max().ppm);
         let about_recovery = |e: &ExpectationResult| e.measured.is_none() && e.expect.starts_with("rto");
-        let flawed = &self.flawed_starts;
+        let (flawed, untrue) = (&self.flawed_starts, &self.untrue_stories);
         [
+            (
+                untrue.runs > 0,
+                Verdict::Inconclusive,
+                Sentence::StoryUnproven.with(&[&untrue.runs, &all, &untrue.first]),
+            ),
             (
                 flawed.runs > 0,
                 Verdict::Inconclusive,

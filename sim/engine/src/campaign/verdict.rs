@@ -279,6 +279,7 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
         summary.notes.extend([first].into_iter().chain(lines.map(|line| format!("{LOG_LINE}{line}"))));
         verdict = verdict.worst(asked);
     }
+    summary.limits_of_evidence = Vec::from_iter(evidence.limits);
     listed.extend(failed);
     summary.failures = failures(job, listed);
     // The summary's digest covers the digests of all runs, in seed order.

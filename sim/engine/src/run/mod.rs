@@ -9,6 +9,7 @@ mod harness;
 mod judge;
 pub(crate) mod logs;
 mod stoppable;
+mod story;
 
 pub(crate) use harness::drive_with_plans;
 pub(crate) use harness::end_at;

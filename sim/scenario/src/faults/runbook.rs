@@ -19,6 +19,7 @@ pub enum Step {
     Run(NodeIndex, String),
     /// A shell command on a node whose program is down. It gets one attempt.
     RunWhileDown(NodeIndex, String),
+    Wait(Span),
 }
 
 fault! {
@@ -54,6 +55,9 @@ fault! {
         /// Asks for the state of this long ago. The commands find that moment in `RESTORE_TIME`, and the loss counts up to it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub back: Option<Span>,
+        /// The time from the loss of the volumes until the operator begins.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub delay: Option<Span>,
     }
 }
 
@@ -126,7 +130,9 @@ impl FaultKind for Restore {
             (vec![Action::Block(split(&clients, &others, Direction::Both))], Vec::new());
         if let Some(words) = &self.destroy {
             steps.extend(targets.iter().map(|node| Step::Run(*node, words.clone())));
+            steps.extend(self.delay.map(Step::Wait));
         } else {
+            steps.extend(self.delay.map(Step::Wait));
             let is_filled = |node: &NodeIndex| before.iter().any(|(own, _)| own == node);
             actions.extend(targets.iter().map(|node| Action::Kill(*node)));
             actions.extend(targets.iter().copied().map(Action::Wipe));

@@ -482,6 +482,10 @@ pub trait World {
         false
     }
 
+    /// Lets the later roll calls also compare the user's own data with its state before the first fault.
+    #[doc(hidden)]
+    fn take_inventories(&mut self) {}
+
     /// Makes a client forget its connections and its knowledge of the servers. Only worlds with a roll call are asked for this.
     fn renew_client(&mut self, client: NodeIndex) {
         let _ = client;

@@ -16,7 +16,7 @@ pub enum VolumeName {
     Bound(PathBuf),
 }
 
-fn volume_name(mount: &Mount) -> Option<VolumeName> {
+pub(super) fn volume_name(mount: &Mount) -> Option<VolumeName> {
     match &mount.source {
         Source::Volume { name, .. } => Some(VolumeName::Named(name.clone())),
         Source::Bind(path) => Some(VolumeName::Bound(path.canonicalize().unwrap_or_else(|_| path.clone()))),
@@ -80,8 +80,8 @@ impl Linux {
         self.renew_layer(node);
     }
 
-    /// Empties the named volumes that a stopped container writes, and that other containers only read.
-    pub fn empty_volumes_of(&mut self, node: usize) {
+    /// Empties the named volumes that a stopped container writes, and that other containers only read. It returns their roots.
+    pub(super) fn empty_own_volumes(&mut self, node: usize) -> Vec<InodeId> {
         let written_by = |node: usize| {
             let mounts = self.sandbox(node).into_iter().flat_map(|it| &it.mounts);
             mounts.filter(|it| !it.is_read_only).filter_map(volume_name)
@@ -89,9 +89,11 @@ impl Linux {
         let of_others = Vec::from_iter((0..self.nodes.len()).filter(|it| *it != node).flat_map(written_by));
         let own =
             written_by(node).filter(|name| matches!(name, VolumeName::Named(_)) && !of_others.contains(name));
-        for root in Vec::from_iter(own.filter_map(|name| self.volumes.get(&name).copied())) {
-            self.stores[node].tree.empty_volume(root);
+        let roots = Vec::from_iter(own.filter_map(|name| self.volumes.get(&name).copied()));
+        for root in &roots {
+            self.stores[node].tree.empty_volume(*root);
         }
+        roots
     }
 
     /// Replaces a stopped container with one that has the same volumes, as `docker compose up` does after a change of the image.

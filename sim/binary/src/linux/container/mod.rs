@@ -3,11 +3,13 @@
 mod accounts;
 mod file_systems;
 mod pod_volumes;
+mod servers;
 mod shared_ids;
 #[cfg(test)]
 mod tests;
 
 pub use file_systems::VolumeName;
+pub use servers::{ProgramFile, Volume};
 pub(super) use shared_ids::SharedIds;
 
 use super::credentials::ALL_CAPABILITIES;

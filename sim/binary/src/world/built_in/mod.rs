@@ -206,6 +206,9 @@ impl BinaryWorld {
             (User::Single, Some(answer)) => self.built_in.single_answer = Some(answer),
             (User::RollCall(ticket), Some(answer)) => {
                 self.stop_built_in(user);
+                if let Ok(Reply::Inventory(counts)) = &answer {
+                    self.see_inventory(ticket, counts);
+                }
                 self.take_roll_answer(
                     ticket,
                     answer.map(|_| String::new()).map_err(|failure| failure.reason),

@@ -1,6 +1,7 @@
 //! Carries out the world's part of a roll call. `members` checks that all members run and are healthy. If they do, the servers get the
 //! deployment's questions. The state before the first fault is the measure for both.
 
+mod inventory;
 mod members;
 
 use super::built_in::User;
@@ -23,6 +24,7 @@ pub(super) struct RollCall {
     /// The highest count of each question that had an answer before the first fault.
     first_counts: BTreeMap<usize, u64>,
     members: members::Members,
+    inventories: inventory::Inventories,
     open: Option<Open>,
     /// The number of questions so far. Each has its own ticket, so that a late answer is not taken for that of a later roll call.
     tickets: u64,
@@ -40,8 +42,11 @@ struct Open {
 }
 
 impl RollCall {
-    pub(super) fn new(questions: Vec<Question>) -> RollCall {
+    pub(super) fn new(mut questions: Vec<Question>) -> RollCall {
+        let mut inventories = inventory::Inventories::default();
+        inventories.questions.extend(questions.extract_if(.., |it| inventory::is_inventory(it)));
         RollCall {
+            inventories,
             questions: questions.into(),
             first_counts: BTreeMap::new(),
             members: members::Members::default(),
@@ -63,6 +68,11 @@ impl RollCall {
 
     /// Returns the words that follow a member's name if this answer shows a flaw.
     fn judge(&mut self, at: usize, answer: Answer, is_before_faults: bool) -> Option<String> {
+        let answer = if inventory::is_inventory(&self.questions[at]) {
+            self.inventories.judge(at, answer)
+        } else {
+            answer
+        };
         let (flaw, first) = (&self.questions[at].flaw, self.first_counts.get(&at).copied());
         match answer {
             Answer::Bad(quote) => Some(format!("{flaw} ({quote})")),
@@ -88,6 +98,7 @@ impl BinaryWorld {
     pub(super) fn begin_roll_call(&mut self, number: u64, client: usize) {
         self.shared.trace("roll call", client, &number);
         self.close_roll_call();
+        self.witness_servers();
         let flaws = self.flaws_of_members();
         let questions = if flaws.is_empty() { self.roll.questions.clone() } else { Rc::from([]) };
         let first_ticket = self.roll.tickets;

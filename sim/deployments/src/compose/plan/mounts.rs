@@ -5,8 +5,25 @@ use firedrill_binary::{Mount, Source};
 use firedrill_compose::Source as Written;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::path::Path;
 
 impl Plan {
+    /// Warns of each volume of a container's image that covers a part of a lasting mount. Its data then looks safer than it is.
+    pub(in crate::compose) fn covered_volumes(&self, node: usize) -> Vec<String> {
+        let instance = &self.instances[node];
+        let covered = |inner: &String| {
+            let around = instance.service.mounts.iter().filter(|it| Path::new(inner).starts_with(&it.target));
+            let outer = around
+                .max_by_key(|it| it.target.len())
+                .filter(|it| Path::new(&it.target) != Path::new(inner))?;
+            matches!(outer.source, Written::Volume { .. } | Written::Bind { .. }).then(|| format!(
+                "the image of {} makes {inner} an anonymous volume, so the mount at {} does not keep that data after `docker compose down` (mount {inner} itself)",
+                instance.name, outer.target
+            ))
+        };
+        instance.image.config.volumes.iter().filter_map(covered).collect()
+    }
+
     /// The mounts by their targets.
     pub(super) fn mounts_of(&self, node: usize) -> Result<BTreeMap<String, Mount>, String> {
         let (instance, mut mounts) = (&self.instances[node], BTreeMap::new());
@@ -45,7 +62,7 @@ impl Plan {
                     ));
                 }
                 Written::Bind { path } => {
-                    Source::Bind(std::path::absolute(std::path::Path::new(".").join(&path)).unwrap_or(path))
+                    Source::Bind(std::path::absolute(Path::new(".").join(&path)).unwrap_or(path))
                 }
                 Written::Tmpfs { mode, uid, gid, .. } => {
                     Source::Tmpfs { mode: mode.unwrap_or(0o1777), user: uid, group: gid }

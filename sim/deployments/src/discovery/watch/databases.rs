@@ -13,7 +13,8 @@ const OF_SERVERS: [&str; 6] = ["", "admin", "local", "mysql", "postgres", "templ
 /// Returns the database of each URL with one of these schemes, and those of its options that MongoDB's client knows.
 fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
     static URL: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#"([a-z]+)[a-z0-9+]*://[^\s/?"']+/?([\w-]*)\??([^\s"']*)"#).expect("it is valid")
+        Regex::new(r#"([a-z]+)[a-z0-9+]*://(?:[^\s"']*@)?[^\s/?"']+/?([^\s?"',;)\]]*)\??([^\s"']*)"#)
+            .expect("it is valid")
     });
     let is_known = |pair: &&str| {
         pair.split_once('=').is_some_and(|(name, value)| {
@@ -22,10 +23,13 @@ fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
                 && value.chars().all(|it| it.is_alphanumeric() || it == '_')
         })
     };
-    let urls = URL.captures_iter(text).filter(|url| schemes.iter().any(|it| url[1].starts_with(it)));
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let urls = lines
+        .flat_map(|line| URL.captures_iter(line))
+        .filter(|url| schemes.iter().any(|it| url[1].starts_with(it)));
     urls.map(|url| {
         (
-            url[2].to_owned(),
+            url[2].trim_end_matches('}').to_owned(),
             Vec::from_iter(url[3].split(['&', ',', ';', ']', '}']).filter(is_known)).join("&"),
         )
     })
@@ -46,19 +50,25 @@ impl Watch<'_> {
         let texts = variables.chain(self.subject.texts.iter().map(|(_, text)| text));
         let urls = Vec::from_iter(texts.flat_map(|text| in_urls(text, &primary.product.logins.schemes)));
         if client.database.is_empty() {
-            let of_variables = self.candidates(primary, &formation.servers).into_iter().map(|it| it.database);
+            let own = self.subject.instances[primary.node].environment.iter();
+            let of_variables = own
+                .filter(|(name, _)| name.ends_with("_DB") || name.ends_with("_DATABASE"))
+                .map(|(_, value)| value.clone());
             let names = urls.iter().map(|(name, _)| name.clone()).chain(of_variables);
             let usable = names
-                .filter(|name| !OF_SERVERS.contains(&&**name))
+                .filter(|name| {
+                    !OF_SERVERS.contains(&&**name)
+                        && name.chars().all(|it| it.is_alphanumeric() || "_-".contains(it))
+                })
                 .find(|name| self.can_use(&Settings { database: name.clone(), ..client.clone() }, formation));
             client.database = usable.unwrap_or_default();
         }
-        // The weakest write concern decides what the deployment can lose.
-        let weakness = |options: &&String| {
-            ["w=0", "w=1"].map(|weak| options.split('&').any(|it| it.eq_ignore_ascii_case(weak)))
-        };
-        let options =
-            urls.iter().map(|(_, options)| options).filter(|it| !it.is_empty()).max_by_key(weakness);
+        // The weakest write concern for this database decides what it can lose.
+        let weakest = urls.iter().max_by_key(|(name, options)| {
+            let has = |option: &str| options.split('&').any(|it| it.eq_ignore_ascii_case(option));
+            (*name == client.database, has("w=0"), has("w=1"), !has("w=majority"))
+        });
+        let options = weakest.map(|(_, options)| options).filter(|it| !it.is_empty());
         if let Some(options) =
             options.filter(|_| matches!(client.protocol, Protocol::Mongodb) && !client.database.contains('?'))
         {
@@ -84,7 +94,7 @@ impl Watch<'_> {
 mod tests {
     #[test]
     fn a_url_gives_its_database_and_write_concern_with_or_without_a_login() {
-        let text = "mongodb://a:1,b:2/shop?replicaSet=r&w=1&retryWrites=false redis://c/2 {URL: mongodb+srv://u:p@d/?W=2}";
+        let text = "mongodb://a:1,b:2/shop?replicaSet=r&w=1&retryWrites=false redis://c/2 {URL: mongodb+srv://u:p/q@d/?W=2}\n# mongodb://e/f";
         let found = super::in_urls(text, &["mongodb".to_owned()]);
         assert_eq!(found, [("shop".into(), "w=1&retryWrites=false".into()), (String::new(), "W=2".into())]);
     }

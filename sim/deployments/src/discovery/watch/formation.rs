@@ -40,6 +40,8 @@ pub(crate) struct Formation {
     pub(crate) discord: Option<String>,
     /// A warning for each proxy that the clients do not use, although an application may.
     pub(crate) bypassed: Vec<String>,
+    /// The warnings of the survey about the settings and the data of the data nodes.
+    pub(crate) risks: Vec<String>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
     pub(crate) never_syncs: bool,
     /// A data node has not told the settings that limit its loss.

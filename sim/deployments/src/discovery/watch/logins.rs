@@ -96,7 +96,7 @@ impl Watch<'_> {
     }
 
     /// Returns the configuration files that a server's command line or its folder names, and those that they include.
-    fn configuration_of(&mut self, Server { node, process, product, .. }: &Server) -> Texts {
+    pub(super) fn configuration_of(&mut self, Server { node, process, product, .. }: &Server) -> Texts {
         let catalog = &self.subject.catalog;
         let mut endings = vec![".conf", ".yml", ".yaml", ".cnf", ".cfg"];
         endings.extend(catalog.access().flat_map(|access| &access.file_endings).map(String::as_str));

@@ -7,6 +7,7 @@
 
 mod accounts;
 mod application;
+mod comparison;
 mod databases;
 mod formation;
 mod libraries;

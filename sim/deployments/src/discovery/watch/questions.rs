@@ -44,6 +44,13 @@ impl Watch<'_> {
             }
         }
         questions.extend(self.writes_through_each(formation));
+        questions.extend(data.iter().filter_map(|it| {
+            Some(Question::about_inventory(
+                it.node,
+                self.account(it).settings(it.protocol()?),
+                self.address(it),
+            ))
+        }));
         self.world.set_questions(questions);
         self.world.set_consoles(consoles);
         // A health check counts later only if it has passed before the first fault, and Docker's first one comes after 30 s.

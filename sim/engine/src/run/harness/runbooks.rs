@@ -72,6 +72,11 @@ impl Harness<'_> {
                     );
                 }
                 Step::Act(action) => world.act(self.struck[struck].id, &action),
+                Step::Wait(span) => {
+                    self.runbooks[at].steps.pop_front();
+                    self.runbooks[at].since = SimTime(world.now().0 + span.micros());
+                    return world.alarm(self.runbooks[at].since, Alarm::Runbook(at).tag());
+                }
                 _ => {}
             }
             self.runbooks[at].steps.pop_front();

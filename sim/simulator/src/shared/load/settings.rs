@@ -212,6 +212,28 @@ pub struct Probe {
     /// metric `digests` counts the different answers. It needs real programs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
+    /// The facts that a run must show beyond an effect of each fault. A run that lacks one cannot pass.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub evidence: Vec<Evidence>,
+}
+
+/// A fact which shows that the story of a scenario has really happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Evidence {
+    /// Another node has become the primary.
+    Failover,
+    /// A writer has reached the primary during each cut.
+    Writer,
+    /// The primary has got a write during the first cut and before the next fault, so its replicas have lagged.
+    Lag,
+    /// The members that should lose their data have not kept it on any volume.
+    DataGone,
+    /// The upgraded members have run another program.
+    OtherRelease,
+    /// The roll calls compare your own data with its first state, and a loss breaks `whole`. If that data cannot be listed, the result says so.
+    Inventory,
 }
 
 impl Default for Probe {
@@ -222,6 +244,7 @@ impl Default for Probe {
             resolution: None,
             shard: None,
             digest: None,
+            evidence: Vec::new(),
         }
     }
 }

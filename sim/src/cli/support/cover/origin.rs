@@ -68,6 +68,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
             (files, None, false) => format!("Derived from {files}"),
         };
         cover.sources.push(format!("{what}, with the reservations below (scenarios in {place})"));
+        cover.are_drills = true;
         cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
         cover.waived.extend(import.waived(folder, &Vec::from_iter(names.clone())));
@@ -80,8 +81,14 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
     cover.sources.extend((!own.is_empty()).then(|| format!("Scenarios with their own system in {place}")));
 }
 
+const WITHOUT_DRILL: &str = "The deployment gets no standard drill for: ";
+
 fn add_reservations(job: &Job, reservations: Reservations, cover: &mut Cover) {
-    let Reservations { warnings, assumed, mut left_out, waived, .. } = reservations;
+    let Reservations { warnings, assumed, mut left_out, waived, without_drill, .. } = reservations;
+    cover.untested.extend(
+        (!without_drill.is_empty())
+            .then(|| format!("{WITHOUT_DRILL}{}.", without_drill.join("; ").to_lowercase())),
+    );
     cover.waived.extend(waived);
     // An entry may begin with the name of an option, which must not be capitalised.
     cover.warnings.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));

@@ -10,7 +10,7 @@ mod roll_call;
 use super::super::agenda::Alarm;
 use super::Harness;
 use crate::faults::Fault;
-use crate::scenario::{At, Scenario, UntilWhole};
+use crate::scenario::{At, Evidence, Scenario, UntilWhole};
 use crate::units::WHOLE;
 use crate::world::World;
 use firedrill_checkers::record::roll_calls::{Flaw, RollCalls};
@@ -56,6 +56,7 @@ fn expects_whole(scenario: &Scenario) -> bool {
 pub(super) fn has_roll_calls(scenario: &Scenario) -> bool {
     let waits = |at: &At| matches!(at, At::Event { on, .. } if on == WHOLE);
     scenario.workload.load().until_whole.is_some()
+        || !scenario.probe.evidence.is_empty()
         || expects_whole(scenario)
         || scenario.faults.iter().any(|fault| waits(fault.at()))
 }
@@ -113,6 +114,9 @@ impl Harness<'_> {
     }
 
     pub(super) fn plan_roll_calls(&mut self, world: &mut dyn World) {
+        if self.scenario.probe.evidence.contains(&Evidence::Inventory) {
+            world.take_inventories();
+        }
         if self.whole.is_some() {
             world.alarm(SimTime(self.warmup.0 + TICK), Alarm::RollCall.tag());
         }

@@ -1,0 +1,140 @@
+//! Compares the user's own data in each data node with its state before the first fault. The workload checks only its own keys, so it
+//! would pass a backup of the wrong database.
+
+use crate::roll_call::{Answer, Question, Way};
+use crate::world::BinaryWorld;
+use firedrill_checkers::record::NodeClass;
+use firedrill_clients::{Address, Request};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A flaw names this many parts.
+const NAMED: usize = 3;
+
+type Counts = BTreeMap<String, u64>;
+
+#[derive(Clone, Default)]
+pub(super) struct Inventories {
+    /// The questions that the roll calls ask only if the scenario demands that.
+    pub(super) questions: Vec<Question>,
+    /// The first and the latest answer to each question.
+    answers: BTreeMap<usize, [Counts; 2]>,
+    /// The parts that have shrunk before any fault, as a queue does. They cannot show a loss.
+    shrinking: BTreeSet<String>,
+    /// The last reason why a question got no answer.
+    refusal: Option<String>,
+}
+
+impl Inventories {
+    fn add(&mut self, at: usize, counts: &Counts, is_before_faults: bool) {
+        if is_before_faults {
+            let [first, latest] = self.answers.entry(at).or_default();
+            self.shrinking.extend(
+                latest
+                    .iter()
+                    .filter(|(name, count)| counts.get(*name) < Some(count))
+                    .map(|(name, _)| name.clone()),
+            );
+            // A part keeps the first count above 0, because a backup rightly lacks the newest entries.
+            for (name, count) in counts {
+                first
+                    .entry(name.clone())
+                    .and_modify(|own| *own = if *own == 0 { *count } else { *own })
+                    .or_insert(*count);
+            }
+            first.retain(|name, _| !self.shrinking.contains(name));
+        }
+        self.answers.entry(at).and_modify(|[_, latest]| latest.clone_from(counts));
+    }
+
+    /// Replaces the answer to a question if its latest inventory lacks something.
+    pub(super) fn judge(&mut self, at: usize, answer: Answer) -> Answer {
+        if let Answer::Useless(why) = &answer {
+            self.refusal = Some(why.clone());
+            return answer;
+        }
+        let Some([first, latest]) = self.answers.get(&at) else { return answer };
+        let mut shrunk = Vec::from_iter(first.iter().filter(|(name, count)| latest.get(*name) < Some(count)));
+        shrunk.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+        let mut losses =
+            Vec::from_iter(shrunk.iter().take(NAMED).map(|(name, count)| match latest.get(*name) {
+                None if **count == 0 => format!("{name} is gone"),
+                left => format!("{name} has {} of its {count} entries", left.unwrap_or(&0)),
+            }));
+        losses.extend((shrunk.len() > NAMED).then(|| format!("and {} more", shrunk.len() - NAMED)));
+        if losses.is_empty() { answer } else { Answer::Bad(losses.join(", ")) }
+    }
+}
+
+impl BinaryWorld {
+    pub(in crate::world) fn add_inventories_to_roll_calls(&mut self) {
+        let mut questions = std::mem::take(&mut self.roll.inventories.questions);
+        // Outside containers, only the clients have a login.
+        if let Some(client) =
+            self.programs.values().find_map(|it| it.built_in.as_ref()).filter(|_| questions.is_empty())
+        {
+            let data = self
+                .shared
+                .members
+                .iter()
+                .enumerate()
+                .filter(|(node, it)| it.class == NodeClass::Data && self.programs.contains_key(node));
+            questions.extend(data.filter_map(|(node, it)| {
+                Some(Question::about_inventory(
+                    node,
+                    client.clone(),
+                    Address { host: it.name.clone(), port: *it.ports.first()? },
+                ))
+            }));
+        }
+        self.roll.questions = self.roll.questions.iter().cloned().chain(questions).collect();
+    }
+
+    pub(in crate::world) fn see_inventory(&mut self, ticket: u64, counts: &Counts) {
+        if let Some(at) = self.roll.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
+            self.roll.inventories.add(at as usize, counts, !self.has_had_fault);
+        }
+    }
+
+    /// Returns the reason if no data node has shown any data before the first fault.
+    pub(in crate::world) fn lack_of_inventory(&self) -> Option<String> {
+        let Inventories { answers, refusal, .. } = &self.roll.inventories;
+        let why = match answers.is_empty() {
+            true => refusal.as_deref().unwrap_or("only a built-in client can list it"),
+            false => "the deployment starts without any",
+        };
+        answers
+            .values()
+            .flat_map(|[first, _]| first.values())
+            .all(|count| *count == 0)
+            .then(|| why.to_owned())
+    }
+}
+
+pub(super) fn is_inventory(question: &Question) -> bool {
+    matches!(question.way, Way::Connect(_, Request::Inventory(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_part_that_did_not_shrink_before_the_faults_can_show_a_loss() {
+        let mut inventories = Inventories::default();
+        let mut answer = |counts: &[(&str, u64)], is_before_faults| {
+            inventories.add(
+                0,
+                &counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect(),
+                is_before_faults,
+            );
+            inventories.judge(0, Answer::Counted(0))
+        };
+        answer(&[("jobs", 3), ("orders", 5), ("index", 0)], true);
+        assert_eq!(answer(&[("jobs", 2), ("orders", 6), ("index", 0)], true), Answer::Counted(0));
+        assert_eq!(
+            answer(&[("orders", 4)], false),
+            Answer::Bad("orders has 4 of its 5 entries, index is gone".to_owned())
+        );
+        assert_eq!(answer(&[("orders", 5), ("index", 0)], false), Answer::Counted(0));
+    }
+}

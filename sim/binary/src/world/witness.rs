@@ -1,0 +1,168 @@
+//! Collects the evidence that faults have done what they claim: who reached a node during a cut, which data has survived, and which
+//! programs have run. Looking at these changes nothing in a run.
+
+use super::BinaryWorld;
+use crate::linux::{ProgramFile, Volume};
+use firedrill_checkers::record::witnessed::Witnessed;
+use firedrill_checkers::record::{NodeClass, NodeIndex};
+use firedrill_simulator::world::{Action, FaultId};
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Default)]
+pub(super) struct Witness {
+    servers: BTreeMap<usize, Server>,
+    /// For each active cut, the bytes that each data node had got from writers before it.
+    cuts: BTreeMap<FaultId, BTreeMap<usize, u64>>,
+    reached: BTreeSet<(u32, NodeIndex)>,
+    emptied: Vec<Volume>,
+    /// The volumes that were not emptied for a restore, with their nodes.
+    spared: Vec<(usize, Volume)>,
+}
+
+/// A container whose servers listened when a fault began.
+#[derive(Clone)]
+struct Server {
+    data: Vec<Volume>,
+    image: String,
+    programs: Vec<ProgramFile>,
+    /// The programs that it last ran with another image.
+    upgraded: Vec<ProgramFile>,
+}
+
+impl Server {
+    /// An interpreter is taken to run new code, unless a volume keeps another of the server's programs as it was.
+    fn has_other_release(&self) -> bool {
+        let is_old = |file: &ProgramFile| self.programs.iter().any(|it| it.is_same_as(file));
+        !self.upgraded.iter().all(is_old)
+            || self.upgraded.iter().any(|it| it.is_interpreter)
+                && self.upgraded.iter().all(|it| it.is_in_image)
+    }
+}
+
+impl BinaryWorld {
+    pub(super) fn witness_fault(&mut self, fault: FaultId, action: &Action) {
+        if matches!(action, Action::Block(_)) {
+            self.witness.cuts.insert(fault, self.bytes_from_writers());
+        }
+        self.witness_first_state();
+    }
+
+    pub(super) fn witness_first_state(&mut self) {
+        let linux = &mut self.shared.linux;
+        for node in 0..self.shared.members.len() {
+            let Some(image) = linux.image_of(node).filter(|_| !self.witness.servers.contains_key(&node))
+            else {
+                continue;
+            };
+            let (image, programs) = (image.to_owned(), linux.programs_of_servers(node));
+            if !programs.is_empty() {
+                self.witness.servers.insert(
+                    node,
+                    Server { data: linux.data_volumes_of(node), image, programs, upgraded: Vec::new() },
+                );
+            }
+        }
+    }
+
+    pub(super) fn witness_heal(&mut self, fault: FaultId) {
+        let reached = self.reached_during(fault);
+        self.witness.reached.extend(reached);
+        self.witness.cuts.remove(&fault);
+    }
+
+    /// Notes the programs of the containers that have got another image.
+    pub(super) fn witness_servers(&mut self) {
+        let linux = &mut self.shared.linux;
+        for (node, server) in &mut self.witness.servers {
+            if linux.image_of(*node) != Some(&server.image)
+                && let programs @ [_, ..] = &linux.programs_of_servers(*node)[..]
+            {
+                server.upgraded = programs.to_vec();
+            }
+        }
+    }
+
+    /// Empties the named volumes with a node's data although other containers use them. A volume that also has the data of another
+    /// server is emptied only if that loses its data too.
+    pub(super) fn empty_data_volumes(&mut self, node: usize, with_all_others: bool) {
+        let (Witness { servers, emptied, .. }, shared) = (&mut self.witness, &mut self.shared);
+        let is_spared = |other: usize| {
+            other != node && !(with_all_others && shared.members[other].class == NodeClass::Data)
+        };
+        let others = servers.iter().filter(|(other, _)| is_spared(**other));
+        let of_others = Vec::from_iter(others.flat_map(|(_, it)| &it.data));
+        for volume in shared.linux.volumes_of(node).into_iter().filter(|it| it.is_named) {
+            if servers.get(&node).is_some_and(|it| it.data.contains(&volume))
+                && !of_others.iter().any(|it| it.is_same_as(&volume))
+            {
+                shared.linux.empty_if_shared(node, &volume);
+                emptied.push(volume);
+            }
+        }
+    }
+
+    /// Empties the volumes of a data node for a restore.
+    pub(super) fn empty_volumes(&mut self, node: usize) {
+        let others = self.shared.linux.empty_volumes_of(node);
+        self.witness.spared.extend(others.into_iter().map(|volume| (node, volume)));
+        self.empty_data_volumes(node, true);
+    }
+
+    /// Returns the bytes that each data node has got from the clients, and from the services to which their requests lead.
+    fn bytes_from_writers(&self) -> BTreeMap<usize, u64> {
+        let (members, mut sums) = (&self.shared.members, BTreeMap::new());
+        let node = |owner| Self::node_of(owner).map(|it| usize::from(it.0));
+        let flows = Vec::from_iter(
+            self.shared
+                .linux
+                .net
+                .carried()
+                .filter_map(|((from, to), bytes)| Some((node(from)?, node(to)?, bytes))),
+        );
+        let mut open = Vec::from_iter((0..members.len()).filter(|it| members[*it].class.is_client()));
+        let mut seen = BTreeSet::new();
+        while let Some(writer) = open.pop() {
+            for (_, to, bytes) in flows.iter().filter(|(from, ..)| *from == writer) {
+                match members[*to].class {
+                    NodeClass::Data => *sums.entry(*to).or_default() += bytes,
+                    NodeClass::Service if seen.insert(*to) => open.push(*to),
+                    _ => {}
+                }
+            }
+        }
+        sums
+    }
+
+    fn reached_during(&self, cut: FaultId) -> Vec<(u32, NodeIndex)> {
+        let Some(before) = self.witness.cuts.get(&cut) else { return Vec::new() };
+        let grown =
+            self.bytes_from_writers().into_iter().filter(|(node, bytes)| Some(bytes) > before.get(node));
+        grown.map(|(node, _)| (cut.0, self.index_of(node))).collect()
+    }
+
+    fn index_of(&self, node: usize) -> NodeIndex {
+        NodeIndex(self.shared.counterpart(node) as u16)
+    }
+
+    pub(super) fn witnessed(&self) -> Witnessed {
+        let (Witness { servers, cuts, reached, emptied, spared }, mut seen) =
+            (&self.witness, Witnessed::default());
+        (seen.sees_inside, seen.lack_of_inventory) =
+            (self.shared.real_time.is_none(), self.lack_of_inventory());
+        seen.reached =
+            reached.iter().copied().chain(cuts.keys().flat_map(|cut| self.reached_during(*cut))).collect();
+        let is_kept = |node: usize, volume: &Volume| {
+            !emptied.contains(volume) && self.shared.linux.volumes_of(node).contains(volume)
+        };
+        seen.kept_volumes =
+            spared.iter().filter(|(node, it)| is_kept(*node, it)).map(|(_, it)| it.path.clone()).collect();
+        for (node, server) in servers.iter().filter(|(node, _)| self.shared.is_in_layout(**node)) {
+            let kept = server.data.iter().filter(|it| is_kept(*node, it));
+            seen.kept_data.extend(kept.map(|it| (self.index_of(*node), it.path.clone())));
+            let change =
+                (!server.upgraded.is_empty()).then(|| (self.index_of(*node), server.has_other_release()));
+            seen.upgraded.get_or_insert_default().extend(change);
+        }
+        seen
+    }
+}

@@ -1,0 +1,99 @@
+//! Counts the user's own data in one server, without the data of the workload and without data that is meant to expire.
+
+use crate::failure::{Cause, Result};
+use crate::io::Io;
+use crate::session::{Purpose, Session};
+use crate::sql::Database;
+use crate::{Address, Settings, postgresql};
+use std::collections::BTreeMap;
+
+/// The number of rows, keys or documents in each part, such as `the table shop.orders`. A part without any, such as a user, has 0.
+pub(crate) type Inventory = BTreeMap<String, u64>;
+
+/// One statement counts this many tables.
+const TABLES_AT_ONCE: usize = 100;
+
+/// A listing gives the name of each part, and the quoted name of its table if its rows can be counted. A standby cannot read an
+/// unlogged table, and the partitions of a table are listed by themselves.
+const OF_POSTGRESQL: &str = "\
+    with own as (select oid, current_database() || '.' || nspname || '.' as place from pg_namespace \
+      where nspname !~ '^pg_' and nspname <> 'information_schema') \
+    select case relkind when 'i' then 'the index ' when 'S' then 'the sequence ' when 'v' then 'the view ' else 'the table ' end \
+      || place || relname, case when relkind = 'r' and relpersistence = 'p' and has_schema_privilege(own.oid, 'usage') \
+      and has_table_privilege(c.oid, 'select') then c.oid::regclass::text end \
+      from pg_class c join own on own.oid = relnamespace where relkind in ('r', 'p', 'm', 'v', 'i', 'S') and relname !~ '^firedrill' \
+    union all select 'the function ' || place || proname, null from pg_proc join own on own.oid = pronamespace \
+    union all select 'the trigger ' || current_database() || '.' || tgname, null from pg_trigger where not tgisinternal \
+    union all select 'the role ' || rolname, null from pg_roles where rolname !~ '^pg_'";
+const DATABASES_OF_POSTGRESQL: &str = "select datname from pg_database where datallowconn and not datistemplate and has_database_privilege(oid, 'connect')";
+const OF_MYSQL: &str = "\
+    select concat('the ', kind, ' ', place, '.', name), \
+      if(is_stored, concat('`', replace(place, '`', '``'), '`.`', replace(name, '`', '``'), '`'), null) from ( \
+      select 'table' kind, binary table_schema place, binary table_name name, engine <> 'MEMORY' is_stored from information_schema.tables \
+      union all select 'routine', binary routine_schema, binary routine_name, 0 from information_schema.routines \
+      union all select 'trigger', binary trigger_schema, binary trigger_name, 0 from information_schema.triggers) parts \
+    where place not in ('information_schema', 'mysql', 'performance_schema', 'sys') and name <> 'firedrill'";
+
+/// Whether Firedrill's clients have written a key that begins with this name.
+pub(crate) fn is_of_workload(name: &str) -> bool {
+    name.starts_with("firedrill")
+        || name.strip_prefix('k').is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
+async fn add_listed(database: &mut impl Database, listing: &str, inventory: &mut Inventory) -> Result<()> {
+    let rows = database.query(listing).await??.rows;
+    let parts = rows.iter().filter_map(|row| row.first().zip(row.get(1)));
+    inventory.extend(parts.clone().map(|(name, _)| (name.clone(), 0)));
+    for tables in Vec::from_iter(parts.filter(|(_, table)| !table.is_empty())).chunks(TABLES_AT_ONCE) {
+        let columns =
+            Vec::from_iter(tables.iter().map(|(_, table)| format!("(select count(*) from {table})")));
+        let counts = database.query(&format!("select {}", columns.join(", "))).await??.rows.concat();
+        inventory.extend(
+            tables.iter().zip(counts).map(|((name, _), count)| ((*name).clone(), count.parse().unwrap_or(0))),
+        );
+    }
+    Ok(())
+}
+
+pub(crate) async fn take(io: &Io, settings: &Settings, server: &Address) -> Result<Inventory> {
+    let mut inventory = Inventory::new();
+    match Session::open(io, settings, server, Purpose::Inspection).await? {
+        Session::Postgresql(mut session) => {
+            for database in session.query(DATABASES_OF_POSTGRESQL).await??.rows.concat() {
+                let settings = Settings { database, ..settings.clone() };
+                let mut session =
+                    postgresql::Session::open(io, &settings, server, Purpose::Inspection).await?;
+                add_listed(&mut session, OF_POSTGRESQL, &mut inventory).await?;
+            }
+        }
+        Session::Mysql(mut session) => add_listed(&mut session, OF_MYSQL, &mut inventory).await?,
+        Session::Redis(session) => return session.inventory().await,
+        Session::Etcd(mut session) => return session.inventory().await,
+        Session::Mongodb(session) => return session.inventory().await,
+        Session::Consul(mut session) => return session.inventory().await,
+        _ => return Err(Cause::Unsupported.because("the client of this protocol cannot list data")),
+    }
+    Ok(inventory)
+}
+
+/// Counts the keys of a hierarchy by their first parts.
+pub(crate) fn of_keys(keys: impl Iterator<Item = String>) -> Inventory {
+    let mut inventory = Inventory::new();
+    for key in keys {
+        let folder = key.trim_start_matches('/').split_once('/').map(|(first, _)| first);
+        if !is_of_workload(folder.unwrap_or(&key)) {
+            let name = folder.map_or("the top level".to_owned(), |folder| format!("the prefix {folder}/"));
+            *inventory.entry(name).or_default() += 1;
+        }
+    }
+    inventory
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_keys_of_the_workload_are_not_counted() {
+        let keys = "k1/7 k2 firedrill-ready /k8s/a /k8s/b/c key".split(' ').map(str::to_owned);
+        assert_eq!(super::of_keys(keys), [("the prefix k8s/".into(), 2), ("the top level".into(), 1)].into());
+    }
+}

@@ -1,0 +1,133 @@
+//! Looks once, in the survey, for weaknesses that the workload cannot show: data nodes that differ in their settings or in the user's
+//! own data, and ways to the data that the clients do not take.
+
+use super::{Formation, Route, Server, Watch};
+use crate::discovery::NodeRole;
+use crate::discovery::audit::{Audit, Options, options_in};
+use crate::programs::application::on_test_key;
+use firedrill_clients::{Action, Address, Reply, Request, Settings};
+use std::collections::BTreeMap;
+
+/// A copy gets this many rounds to catch up.
+const ROUNDS: usize = 10;
+
+impl Watch<'_> {
+    pub(crate) fn compare_members(&mut self, formation: &mut Formation) -> Result<(), String> {
+        // Firedrill itself has made the standby of a managed database.
+        if self.subject.managed.is_some() {
+            return Ok(());
+        }
+        let mut data = formation.with_role(NodeRole::Data);
+        let first = data.iter().position(|it| it.node == formation.first_target()).unwrap_or(0);
+        data[..=first].rotate_right(1);
+        let options = Vec::from_iter(
+            data.iter()
+                .filter_map(|it| Some((self.name(it.node).to_owned(), self.options_of(it, formation)?))),
+        );
+        let catalog = &self.subject.catalog;
+        let named =
+            formation.timing.folders.iter().filter_map(|id| catalog.by_id(id)).chain([&data[0].product]);
+        let folders = BTreeMap::from_iter(
+            named.flat_map(|it| catalog.with_advisor(it)).map(|it| (it.id().to_owned(), Audit::of(it))),
+        );
+        for audit in folders.into_values() {
+            formation.risks.extend(audit?.warnings(&options));
+        }
+        if formation.shards.is_empty() && data.len() > 1 && !self.subject.hints.drills.contains_key("lag") {
+            formation.risks.extend(self.data_without_copy(&data));
+        }
+        let unused = self.unused_ports(formation);
+        formation.bypassed.extend(unused);
+        Ok(())
+    }
+
+    fn inspect(
+        &mut self,
+        server: &Server,
+        database: Option<String>,
+        request: fn(Address) -> Request,
+    ) -> Option<Reply> {
+        let (own, request) =
+            (self.account(server).settings(server.protocol()?), request(self.address(server)));
+        let settings = Settings { database: database.unwrap_or(own.database), ..own };
+        self.world.request_exactly(self.clients.start, settings, request).ok()
+    }
+
+    /// The server's own answer counts. Its files add the options that it does not show.
+    fn options_of(&mut self, server: &Server, formation: &Formation) -> Option<Options> {
+        let texts = self.configuration_of(server).into_iter().map(|(_, text)| text);
+        let written = Vec::from_iter(texts.chain([server.process.arguments.join(" ").replace(" --", "\n")]));
+        let mut options = options_in(written.iter().flat_map(|text| text.lines()));
+        if server.protocol().is_some() {
+            let database =
+                formation.client.as_ref().map(|it| it.database.clone()).filter(|it| !it.is_empty());
+            let reply = self
+                .inspect(server, database, Request::Configuration)
+                .or_else(|| self.inspect(server, None, Request::Configuration));
+            let Reply::List(lines) = reply? else { return None };
+            options.extend(options_in(lines.iter().map(String::as_str)));
+        }
+        Some(options)
+    }
+
+    fn inventory_of(&mut self, server: &Server) -> Option<BTreeMap<String, u64>> {
+        if let Reply::Inventory(counts) = self.inspect(server, None, Request::Inventory)? {
+            Some(counts)
+        } else {
+            None
+        }
+    }
+
+    /// Names a part of the primary's data that a copy does not get. Another login might see less, so only equal ones are compared.
+    fn data_without_copy(&mut self, data: &[Server]) -> Option<String> {
+        let copies = Vec::from_iter(
+            data[1..].iter().filter(|it| self.account(it).user == self.account(&data[0]).user),
+        );
+        let (mut first, mut warning) = (self.inventory_of(&data[0])?, None);
+        for _ in 0..ROUNDS {
+            let (copy, part, count, left) = copies.iter().find_map(|copy| {
+                let own = self.inventory_of(copy)?;
+                let (part, count) = first
+                    .iter()
+                    .filter(|(part, count)| own.get(*part) < Some(count))
+                    .max_by_key(|(_, count)| **count)?;
+                Some((copy.node, part, count, own.get(part).copied()))
+            })?;
+            let state = left
+                .map_or("is missing".to_owned(), |left| format!("has only {left} of its {count} entries"));
+            warning = Some(format!(
+                "{part} of {} {state} on {}, so a failover loses data",
+                self.name(data[0].node),
+                self.name(copy)
+            ));
+            self.world.wait(super::ROUND);
+            let latest = self.inventory_of(&data[0])?;
+            first.retain(|part, count| latest.get(part) >= Some(count));
+        }
+        warning
+    }
+
+    fn unused_ports(&mut self, formation: &Formation) -> Option<String> {
+        let client = formation.client.as_ref().filter(|_| formation.route == Route::Proxies)?;
+        let proxy = formation.with_role(NodeRole::Proxy).into_iter().next()?;
+        let others = Vec::from_iter(
+            proxy
+                .ports
+                .iter()
+                .filter(|port| **port != proxy.port)
+                .map(|port| Address { port: *port, ..self.address(&proxy) }),
+        );
+        let serving = others.into_iter().find(|address| {
+            self.world
+                .request_exactly(
+                    self.clients.start,
+                    client.clone(),
+                    Request::ReadAt(address.clone(), on_test_key(Action::Read)),
+                )
+                .is_ok()
+        })?;
+        Some(format!(
+            "clients bypass {serving}, which also serves reads, so no drill shows whether those fail or are stale"
+        ))
+    }
+}

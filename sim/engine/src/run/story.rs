@@ -1,0 +1,130 @@
+//! Checks that a run has shown the facts of `probe.evidence`. A fault can have an effect and still miss its purpose, as an upgrade does
+//! that restarts the same program.
+
+use crate::scenario::{Evidence, Scenario};
+use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::record::witnessed::Witnessed;
+use firedrill_checkers::record::{
+    Fact, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Records, Role,
+};
+use std::collections::BTreeMap;
+
+const NO_FAILOVER: &str =
+    "no failover took place. If the deployment has no automatic one, leave this drill out with `without`";
+
+pub(super) fn check(scenario: &Scenario, records: &Records, measured: &mut Measurement) {
+    let witnessed = records.programs.as_ref().and_then(|it| it.witnessed.as_ref());
+    let inside = witnessed.filter(|it| it.sees_inside);
+    // A run that is compared with its own faultless copy has no story to prove in that copy.
+    for evidence in scenario.probe.evidence.iter().filter(|_| !scenario.faults.is_empty()) {
+        let (missing, limit) = match (evidence, inside) {
+            (Evidence::Failover, _) => ((measured.failover.count == 0).then(|| NO_FAILOVER.to_owned()), None),
+            (Evidence::Lag, _) => (lack_of_lag(records), None),
+            (Evidence::Inventory, _) => {
+                let why = witnessed.map_or(Some("a model has none"), |it| it.lack_of_inventory.as_deref());
+                (None, why.map(|why| format!("your own data was not compared: {why}")))
+            }
+            (Evidence::Writer, Some(seen)) => (lack_of_writer(records, seen), None),
+            (Evidence::DataGone, Some(seen)) => (kept_data(records, seen), kept_volumes(seen)),
+            (Evidence::OtherRelease, Some(seen)) => (same_release(records, seen), None),
+            (other, _) => (
+                None,
+                Some(format!(
+                    "only real programs in virtual time can show the evidence {}",
+                    serde_json::json!(other)
+                )),
+            ),
+        };
+        measured.missing_evidence.extend(missing);
+        measured.limits_of_evidence.extend(limit);
+    }
+}
+
+fn node(records: &Records, index: NodeIndex) -> &NodeInfo {
+    &records.topology.nodes[usize::from(index.0)]
+}
+
+fn cuts(records: &Records) -> impl Iterator<Item = (u32, &FaultRecord)> {
+    (0..).zip(&records.journal.faults).filter(|(_, fault)| fault.kind == "cut")
+}
+
+/// Returns the writes that began between these moments.
+fn writes(records: &Records, from: Instant, until: Option<Instant>) -> impl Iterator<Item = &Operation> {
+    let all = records.history.operations.iter();
+    all.filter(move |it| it.is_write() && it.invoked > from && until.is_none_or(|until| it.invoked < until))
+}
+
+/// Returns the data nodes among the targets of a cut. Only the primaries count if there are any, because a machine may also have a replica.
+fn isolated(records: &Records, cut: &FaultRecord) -> Vec<NodeIndex> {
+    let earlier = records.observations.iter().take_while(|seen| seen.instant < cut.began);
+    let roles =
+        BTreeMap::from_iter(earlier.filter_map(|seen| {
+            if let Fact::Role(role) = seen.fact { Some((seen.node, role)) } else { None }
+        }));
+    let data = cut.targets.iter().copied().filter(|it| node(records, *it).class == NodeClass::Data);
+    let (primaries, others): (Vec<_>, _) = data.partition(|it| roles.get(it) == Some(&Role::Primary));
+    if primaries.is_empty() { others } else { primaries }
+}
+
+fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
+    if cuts(records).next().is_none() {
+        return Some("no cut took place".to_owned());
+    }
+    cuts(records).find_map(|(at, cut)| {
+        let nodes = isolated(records, cut);
+        let is_reached = nodes.iter().any(|it| seen.reached.contains(&(at, *it))) && writes(records, cut.began, cut.healed).next().is_some();
+        let name = &node(records, *nodes.first().filter(|_| !is_reached)?).name;
+        Some(format!("no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"))
+    })
+}
+
+fn lack_of_lag(records: &Records) -> Option<String> {
+    let has_lagged = cuts(records).next().is_some_and(|(at, cut)| {
+        let end = records.journal.faults.get(at as usize + 1).map(|next| next.began).or(cut.healed);
+        let is_of_shard = |write: &Operation| {
+            let shard = records.history.keys[write.key.0 as usize].shard;
+            cut.targets.iter().any(|it| node(records, *it).shard.is_none_or(|own| own == shard))
+        };
+        writes(records, cut.began, end).any(|it| is_of_shard(it) && !matches!(it.outcome, Outcome::Fail(_)))
+    });
+    (!has_lagged).then(|| "the primary got no write while replication stalled, so no replica lagged. Raise the rate of the workload".to_owned())
+}
+
+fn kept_data(records: &Records, seen: &Witnessed) -> Option<String> {
+    // Kubernetes loses a volume by a planned command.
+    let destroys = |fault: &&FaultRecord| ["crash", "restore"].contains(&&*fault.kind) || fault.planned;
+    let struck = Vec::from_iter(records.journal.faults.iter().filter(destroys).flat_map(|it| &it.targets));
+    if struck.is_empty() {
+        return Some("no fault destroyed a volume".to_owned());
+    }
+    let (at, path) = seen.kept_data.iter().find(|(at, _)| struck.contains(&at))?;
+    Some(format!(
+        "the data of {} survived in {path}, which it shares with another container or with its host. Give the data a named volume or a claim of its own",
+        node(records, *at).name
+    ))
+}
+
+fn kept_volumes(seen: &Witnessed) -> Option<String> {
+    let paths = Vec::from_iter(seen.kept_volumes.iter().map(String::as_str)).join(", ");
+    (!paths.is_empty())
+        .then(|| format!("the restore assumes that these shared volumes survive the data nodes: {paths}"))
+}
+
+/// The other members may run another program of the same image, so they count only if no data node was upgraded.
+fn same_release(records: &Records, seen: &Witnessed) -> Option<String> {
+    let (data, others): (Vec<_>, Vec<_>) =
+        seen.upgraded.as_ref()?.iter().partition(|(at, _)| node(records, *at).class == NodeClass::Data);
+    if data.is_empty() && others.is_empty() {
+        return Some(
+            "no member ran another image. Give `--upgrade-to` an image that differs from the present one"
+                .to_owned(),
+        );
+    }
+    let &(at, _) = if data.is_empty() { others } else { data }
+        .into_iter()
+        .find(|(_, is_new): &&(NodeIndex, bool)| !is_new)?;
+    Some(format!(
+        "{} ran the same program with the new image. Check that this image has another release, and that no volume covers the program",
+        node(records, at).name
+    ))
+}

@@ -1,0 +1,16 @@
+# OPTIONS can leave something out of the dump.
+x-firedrill:
+  set_up: ["db psql -U postgres shop -c 'create table \"Orders\" as select generate_series(1, 40) id'"]
+  drills:
+    restore:
+      every: 10s
+      backup: ["tools pg_dump ${OPTIONS:-} --file /tmp/dump"]
+      commands: [tools psql --file /tmp/dump]
+services:
+  db:
+    image: postgres:15
+    environment: {POSTGRES_DB: shop, POSTGRES_HOST_AUTH_METHOD: trust}
+  tools:
+    image: postgres:15
+    command: sleep infinity
+    environment: {PGHOST: db, PGUSER: postgres, PGDATABASE: shop}
