@@ -12,7 +12,11 @@ const LAG_MS: u64 = 3_000;
 const FLAPS: u64 = 4;
 
 pub(super) fn drills(deployment: &Deployment, recovery: u64, detection: u64) -> Vec<Drill> {
-    if deployment.replicas == 0 || deployment.is_unwatched {
+    let fails_over = match deployment.kind {
+        Kind::Memgraph => deployment.coordinators() > 0 && deployment.nodes > 1,
+        _ => deployment.replicas > 0 && !deployment.is_unwatched,
+    };
+    if !fails_over {
         return Vec::new();
     }
     let out = recovery + 20_000;
@@ -100,9 +104,12 @@ fn clocks(deployment: &Deployment, out: u64) -> Vec<Drill> {
     ]);
     let mut drills = vec![
         jump("clock-jump", "primary", "the primary"),
-        jump("clock-jump-replica", "replica", "a replica"),
         drill("clock-drift", story, (faults, LAG_MS + out), Expect::Recovery, Loss::Isolation),
     ];
+    // The model of Memgraph's replica never reads its clock.
+    drills.extend(
+        (deployment.kind != Kind::Memgraph).then(|| jump("clock-jump-replica", "replica", "a replica")),
+    );
     drills.extend(has_arbiters(deployment).then(|| jump("clock-jump-arbiter", "arbiter", "an arbiter")));
     drills
 }
