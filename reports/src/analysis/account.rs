@@ -302,7 +302,10 @@ impl<'a> Account<'a> {
     pub fn without_objectives(&self) -> Option<String> {
         let (mut recovery, mut loss) = (false, false);
         for row in self.rows() {
-            (recovery, loss) = (recovery || row.recovery.is_default, loss || row.loss.is_default);
+            // Without a size, no RTO applies to a restore, whether or not one was given.
+            let is_restore = self.campaign.scenarios[row.index].summary.restore.is_some();
+            (recovery, loss) =
+                (recovery || row.recovery.is_default && !is_restore, loss || row.loss.is_default);
         }
         let (objectives, figures) = match (recovery, loss) {
             (true, true) => ("No RTO or RPO", "recovery time and data loss are"),
