@@ -75,7 +75,7 @@ fn a_write_is_repeated_once_and_stays_in_doubt_if_the_repetition_is_refused() {
             "isMaster",
             json!({ "ok": 1, "ismaster": true, "setName": "a", "logicalSessionTimeoutMinutes": 30 }),
         );
-        vec![accept("a:1"), hello.clone(), hello, reply("txnNumber\0\x01\0\0\0\0\0\0\0", fields)]
+        vec![accept("a:1"), hello.clone(), hello, reply(r"txnNumber\x00\x01\x00", fields)]
     };
     let stepped_down = || json!({ "ok": 0, "code": 189 });
     let then = |fields| {
@@ -94,7 +94,7 @@ fn a_write_is_repeated_once_and_stays_in_doubt_if_the_repetition_is_refused() {
 fn the_database_gives_the_write_concern() {
     let with =
         |database: &str| Settings { database: database.to_owned(), ..settings(Protocol::Mongodb, &["a:1"]) };
-    let script = [accept("a:1"), hello(), hello(), reply("\x10w\0\x01", json!({ "ok": 1, "n": 1 }))];
+    let script = [accept("a:1"), hello(), hello(), reply(r"\x10w\x00\x01", json!({ "ok": 1, "n": 1 }))];
     assert_eq!(end(&with("shop?W=1"), write(), &script), End::Ok(Reply::Done));
     assert_eq!(end(&with("shop?wait=1"), write(), &script[..1]).refusal(), Some(Cause::Mistake));
 }

@@ -19,7 +19,7 @@ pub(super) fn check(scenario: &Scenario, records: &Records, measured: &mut Measu
     for evidence in scenario.probe.evidence.iter().filter(|_| !scenario.faults.is_empty()) {
         let (missing, limit) = match (evidence, inside) {
             (Evidence::Failover, _) => ((measured.failover.count == 0).then(|| NO_FAILOVER.to_owned()), None),
-            (Evidence::Lag, _) => (lack_of_lag(records), None),
+            (Evidence::Lag, _) => (lack_of_lag(records).or_else(|| lack_of_writer(records, inside?)), None),
             (Evidence::Inventory, _) => {
                 let why = witnessed.map_or(Some("a model has none"), |it| it.lack_of_inventory.as_deref());
                 (None, why.map(|why| format!("your own data was not compared: {why}")))
