@@ -83,7 +83,7 @@ fn mutated(text: &str, random: &mut Random) -> String {
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn no_mutation_of_a_sample_makes_the_importer_panic() {
     let rounds: u64 =
-        std::env::var("FIREDRILL_FUZZ_ROUNDS").map_or(20, |text| text.parse().expect("it is a number"));
+        std::env::var("FIREDRILL_FUZZ_ROUNDS").map_or(40, |text| text.parse().expect("it is a number"));
     let (mut accepted, mut panicked) = (0, Vec::new());
     for sample in &SAMPLES {
         let (project, files) = (sample.project(), sample.files());
