@@ -15,10 +15,10 @@ from datetime import datetime
 from pathlib import Path
 
 NODE = Path(__file__).with_name("cluster-node")
-# Each line has its time in seconds, and its text from the word `probe` or `seen` on.
 # A line can arrive this many seconds before the line of its cause.
 OVERTAKES = 0.25
 
+# Each line has its time in seconds, and its text from the word `probe` or `seen` on.
 Lines = list[tuple[float, str]]
 
 
@@ -67,6 +67,9 @@ def sequences(lines: Lines, passing: list[str]) -> dict[str, list[str]]:
 
 def span(lines: Lines, patterns: list[str]) -> float | None:
     """Finds lines that match the patterns one after the other, and returns the time between the last two."""
+    if patterns[0].startswith("last "):
+        patterns = [patterns[0].removeprefix("last "), *patterns[1:]]
+        lines = lines[max((at for at, (_, line) in enumerate(lines) if re.match(patterns[0], line)), default=0) :]
     rest = iter(lines)
     times = [next((at for at, line in rest if re.match(pattern, line)), None) for pattern in patterns]
     # A pod's own lines and the states that the watcher sees take different ways, so one can overtake the other.
