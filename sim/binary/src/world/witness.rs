@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Default)]
 pub(super) struct Witness {
+    /// The keys are the indices of the harness, which stay the same when a pod's successor runs in another slot.
     servers: BTreeMap<usize, Server>,
     /// For each active cut, the bytes that each data node had got from writers before it.
     cuts: BTreeMap<FaultId, BTreeMap<usize, u64>>,
@@ -48,16 +49,17 @@ impl BinaryWorld {
     }
 
     pub(super) fn witness_first_state(&mut self) {
-        let linux = &mut self.shared.linux;
         for node in 0..self.shared.members.len() {
-            let Some(image) = linux.image_of(node).filter(|_| !self.witness.servers.contains_key(&node))
-            else {
+            let member = self.shared.counterpart(node);
+            let is_new = self.shared.main_of(node).is_none() && !self.witness.servers.contains_key(&member);
+            let linux = &mut self.shared.linux;
+            let Some(image) = linux.image_of(node).filter(|_| is_new) else {
                 continue;
             };
             let (image, programs) = (image.to_owned(), linux.programs_of_servers(node));
             if !programs.is_empty() {
                 self.witness.servers.insert(
-                    node,
+                    member,
                     Server { data: linux.data_volumes_of(node), image, programs, upgraded: Vec::new() },
                 );
             }
@@ -72,10 +74,11 @@ impl BinaryWorld {
 
     /// Notes the programs of the containers that have got another image.
     pub(super) fn witness_servers(&mut self) {
-        let linux = &mut self.shared.linux;
-        for (node, server) in &mut self.witness.servers {
-            if linux.image_of(*node) != Some(&server.image)
-                && let programs @ [_, ..] = &linux.programs_of_servers(*node)[..]
+        for (member, server) in &mut self.witness.servers {
+            let node = self.shared.counterpart(*member);
+            let linux = &mut self.shared.linux;
+            if linux.image_of(node) != Some(&server.image)
+                && let programs @ [_, ..] = &linux.programs_of_servers(node)[..]
             {
                 server.upgraded = programs.to_vec();
             }
@@ -89,10 +92,10 @@ impl BinaryWorld {
         let is_spared = |other: usize| {
             other != node && !(with_all_others && shared.members[other].class == NodeClass::Data)
         };
-        let others = servers.iter().filter(|(other, _)| is_spared(**other));
+        let others = servers.iter().filter(|(other, _)| is_spared(shared.counterpart(**other)));
         let of_others = Vec::from_iter(others.flat_map(|(_, it)| &it.data));
         for volume in shared.linux.volumes_of(node).into_iter().filter(|it| it.is_named) {
-            if servers.get(&node).is_some_and(|it| it.data.contains(&volume))
+            if servers.get(&shared.counterpart(node)).is_some_and(|it| it.data.contains(&volume))
                 && !of_others.iter().any(|it| it.is_same_as(&volume))
             {
                 shared.linux.empty_if_shared(node, &volume);
@@ -156,11 +159,12 @@ impl BinaryWorld {
         };
         seen.kept_volumes =
             spared.iter().filter(|(node, it)| is_kept(*node, it)).map(|(_, it)| it.path.clone()).collect();
-        for (node, server) in servers.iter().filter(|(node, _)| self.shared.is_in_layout(**node)) {
-            let kept = server.data.iter().filter(|it| is_kept(*node, it));
-            seen.kept_data.extend(kept.map(|it| (self.index_of(*node), it.path.clone())));
+        for (member, server) in servers.iter().filter(|(member, _)| self.shared.is_in_layout(**member)) {
+            let node = self.shared.counterpart(*member);
+            let kept = server.data.iter().filter(|it| is_kept(node, it));
+            seen.kept_data.extend(kept.map(|it| (self.index_of(node), it.path.clone())));
             let change =
-                (!server.upgraded.is_empty()).then(|| (self.index_of(*node), server.has_other_release()));
+                (!server.upgraded.is_empty()).then(|| (self.index_of(node), server.has_other_release()));
             seen.upgraded.get_or_insert_default().extend(change);
         }
         seen
