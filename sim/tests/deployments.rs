@@ -52,9 +52,9 @@ fn exit(folder: &Path, scenario: &str) -> Option<i32> {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_deployment_under_sentinel_becomes_fifteen_scenarios_that_run() {
+fn a_deployment_under_sentinel_becomes_scenarios_that_run() {
     let (folder, said) = made("sentinel", &[SENTINEL, DATA]);
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(16), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(28), "{said}");
     assert_eq!(said["cannot"], Value::Array(Vec::new()), "{said}");
     assert!(program(&["validate"]).arg(&folder).status().expect("the program is built").success());
     assert_eq!((exit(&folder, "machine-lost.json"), exit(&folder, "short-stall.json")), (Some(0), Some(0)));
@@ -62,6 +62,15 @@ fn a_deployment_under_sentinel_becomes_fifteen_scenarios_that_run() {
         (exit(&folder, "second-failover.json"), exit(&folder, "arbiters-restart.json")),
         (Some(0), Some(0))
     );
+}
+
+#[test]
+fn a_model_survives_a_cut_under_clock_drift_only_with_fencing() {
+    let exits = [("fenced", DATA), ("unfenced", "appendonly yes\n")].map(|(name, data)| {
+        let (folder, _) = made(name, &[SENTINEL, data]);
+        exit(&folder, "clock-drift.json")
+    });
+    assert_eq!(exits, [Some(0), Some(1)]);
 }
 
 #[test]
@@ -92,9 +101,9 @@ fn scenarios_of_two_deployments_run_together_if_their_names_begin_differently() 
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn a_cluster_becomes_twelve_scenarios_that_run() {
+fn a_cluster_becomes_scenarios_that_run() {
     let (folder, said) = made("cluster", &[CLUSTER]);
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(13), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(22), "{said}");
     assert!(program(&["validate"]).arg(&folder).status().expect("the program is built").success());
     assert_eq!((exit(&folder, "machine-lost.json"), exit(&folder, "slow-disk.json")), (Some(0), Some(0)));
 }
@@ -213,7 +222,7 @@ fn values_of_an_older_chart_count_under_their_old_names() {
 fn a_pod_without_a_volume_that_is_back_in_time_empties_all() {
     let values = "sentinel: {enabled: true}\nreplica: {persistence: {enabled: false}}\n";
     let (folder, said) = made("pod-lost", &[values]);
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(16), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(27), "{said}");
     assert_eq!((exit(&folder, "pod-lost.json"), exit(&folder, "machine-lost.json")), (Some(1), Some(0)));
 }
 
@@ -317,7 +326,7 @@ fn one_chart_has_single_servers_replication_and_clusters() {
 fn an_upgrade_of_redis_ha_interrupts_clients_without_losing_writes() {
     let (folder, said) = made("upgrade-of-redis-ha", &["hardAntiAffinity: true\n"]);
     assert!(said["assumed"].to_string().contains("the preStop hook moves no role"), "{said}");
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(15), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(25), "{said}");
     let upgrade = std::fs::read_to_string(folder.join("rolling-upgrade.json")).expect("it was written");
     assert!(upgrade.contains("data-1+sentinel-1") && !upgrade.contains("sentinel failover"), "{upgrade}");
     assert_eq!((exit(&folder, "rolling-upgrade.json"), exit(&folder, "slow-disk.json")), (Some(3), Some(0)));
@@ -445,7 +454,7 @@ fn a_chart_of_memgraph_gives_its_flags_to_the_scenarios() {
     assert_eq!(said["summary"], "Memgraph 3.13 with 2 data instances and 3 coordinators, down after 5 s");
     assert!(said["used"].to_string().contains("--storage-wal-file-flush-every-n-tx=8"), "{said}");
     assert_eq!(said["not_understood"][0]["name"], "--flag-of-tomorrow");
-    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(12), "{said}");
+    assert_eq!(said["wrote"].as_array().map(Vec::len), Some(20), "{said}");
     assert!(program(&["validate"]).arg(&folder).status().expect("the program is built").success());
 }
 

@@ -58,10 +58,18 @@ fn objectives_replace_every_assumed_target() {
         "rpo.span_max <= 1500ms",
         "split_brain.divergent_writes == 0",
         "failovers == 0",
+        "failovers >= 1",
         "converged",
         "whole",
     ];
     for name in &report["wrote"].as_array().expect("a list")[1..] {
+        // The recovery counts from the end of an outage that the drill itself causes.
+        let mut allowed = allowed;
+        allowed[1] = match name.as_str() {
+            Some("failover-under-lag.json") => "write_gap.max <= 93s",
+            Some("old-primary-returns.json") => "write_gap.max <= 310s",
+            _ => allowed[1],
+        };
         let expect = project.output(name.as_str().expect("a name"))["expect"].clone();
         assert!(
             expect.as_array().expect("a list").iter().all(|text| allowed.iter().any(|known| text == known)),

@@ -3,6 +3,7 @@
 mod disks;
 mod kubernetes;
 mod members;
+mod partial;
 
 use crate::translation::deployment::pods::{NEW_POD_MS, Pods};
 use crate::translation::deployment::{Deployment, Experiment, Kind};
@@ -97,7 +98,9 @@ impl Drill {
 
     /// How long clients may go on writing to a server that is MAIN no more, in s. It must be replaced while it keeps their connections.
     fn stale_s(&self, deployment: &Deployment) -> u64 {
-        let keeps_running = ["pause", "cut"].iter().any(|kind| self.faults[0].get(kind).is_some());
+        let last = self.faults.as_array().and_then(|faults| faults.last()).unwrap_or(&Value::Null);
+        let keeps_running =
+            ["pause", "cut"].iter().any(|kind| self.faults[0].get(kind).or(last.get(kind)).is_some());
         let is_replaced = keeps_running && self.lasts_ms > deployment.detection_ms;
         if deployment.coordinators() > 0 && is_replaced { ROUTING_TABLE_S } else { 0 }
     }
@@ -226,6 +229,7 @@ fn drills(deployment: &Deployment, recovery: u64, detection: u64) -> Vec<Drill> 
     drills.extend(lone_primary_lost(recovery, deployment));
     drills.extend(members::drills(deployment, recovery));
     drills.extend(moments(detection));
+    drills.extend(partial::drills(deployment, recovery, detection));
     drills.extend(disks::drill_for(deployment, recovery));
     let restart = match deployment.pods {
         Some(pods) => kubernetes::eviction(deployment, pods, recovery),
