@@ -52,6 +52,9 @@ settings! {
         /// Whether a run may begin although the cluster is incomplete, for example because a replica does not replicate.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         starts_degraded: bool = false,
+        /// Whether the clients use the application's database and write concern.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        follows_application: bool = false,
         /// The time at which the clocks begin, as in `2027-03-01T12:00:00Z`. By default that is the first moment of 2026.
         #[serde(skip_serializing_if = "Option::is_none")]
         date: Option<String> = None,

@@ -30,6 +30,7 @@ fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
         catalog: plan.catalog.clone(),
         hints_place: plan.project.hints_place.to_string(),
         shards: config.shards.clone(),
+        follows_application: config.follows_application,
         starts_degraded: config.starts_degraded,
         application: config.tested_application.clone(),
         managed: config.managed.clone(),

@@ -67,6 +67,7 @@ impl Survey {
             tested_application: formation.application.clone(),
             shell: plan.shell(),
             date: subject.date.map(crate::discovery::certificates::date_in_words),
+            follows_application: formation.follows_application,
             starts_degraded: !formation.flaws.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),

@@ -40,6 +40,7 @@ pub(crate) struct Subject {
     pub(crate) hints_place: String,
     pub(crate) shards: Shards,
     pub(crate) starts_degraded: bool,
+    pub(crate) follows_application: bool,
     /// A StatefulSet starts all its pods at once.
     pub(crate) has_parallel_pods: bool,
     /// The small text files of the deployment, and the certificates in them.

@@ -65,6 +65,9 @@ settings! {
         /// Whether a run may begin although the cluster is incomplete, for example because a pod is not ready.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         starts_degraded: bool = false,
+        /// Whether the clients use the application's database and write concern.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        follows_application: bool = false,
         /// The fields that the first start has reported as not simulated. Any further one makes a run inconclusive.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         omissions: Vec<String> = Vec::new(),

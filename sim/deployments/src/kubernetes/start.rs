@@ -48,6 +48,7 @@ pub(super) fn prepare(
         catalog: manifests.catalog.clone(),
         hints_place: manifests.hints.place.to_string(),
         shards: config.shards.clone(),
+        follows_application: config.follows_application,
         starts_degraded: config.starts_degraded,
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
         is_in_pods: true,

@@ -121,6 +121,7 @@ impl Survey {
             logs_votes: formation.logs_votes,
             application: summary::application(formation),
             tested_application: formation.application.clone(),
+            follows_application: formation.follows_application,
             starts_degraded: !formation.flaws.is_empty(),
             omissions: cluster.omissions().iter().cloned().collect(),
             ..before.clone()

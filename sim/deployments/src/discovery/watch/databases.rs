@@ -38,6 +38,10 @@ fn in_urls(text: &str, schemes: &[String]) -> Vec<(String, String)> {
 
 impl Watch<'_> {
     pub(super) fn prefer_application_database(&mut self, primary: &Server, formation: &mut Formation) {
+        // The commands in stored drills may name the database that the clients used at their survey.
+        if self.subject.is_surveyed() && !self.subject.follows_application {
+            return;
+        }
         let has_names =
             |it: &Settings| matches!(it.protocol, Protocol::Postgresql | Protocol::Mysql | Protocol::Mongodb);
         // The clients only tell when a managed database is back.
@@ -77,6 +81,8 @@ impl Watch<'_> {
         if let Some(login) = formation.login.as_mut().filter(|_| !client.database.is_empty()) {
             *login += &format!(", and use the database `{}`", client.database);
         }
+        formation.follows_application =
+            formation.client.as_ref().is_some_and(|it| it.database != client.database);
         formation.client = Some(client);
     }
 

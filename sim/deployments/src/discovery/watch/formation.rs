@@ -33,6 +33,8 @@ pub(crate) struct Formation {
     /// The built-in client, and its login in words.
     pub(crate) client: Option<Settings>,
     pub(crate) login: Option<String>,
+    /// The client has taken its database or write concern from the application.
+    pub(crate) follows_application: bool,
     pub(crate) timing: Timing,
     /// The ways in which the cluster is incomplete, each with the node that shows it.
     pub(crate) flaws: Vec<(usize, String)>,
