@@ -63,9 +63,11 @@ impl ScenarioSummary {
         }
     }
 
-    /// Returns a text that is equal for the drills of real programs that have the same cause.
-    pub(crate) fn identity_of_cause(&self) -> Option<String> {
-        Some(format!("{} {}", self.programs.as_ref()?.software, self.cause.as_ref()?.identity()?))
+    /// Returns a text that is equal for the drills that have the same cause. Other scenarios of a model may each have their own settings.
+    pub(crate) fn identity_of_cause(&self, campaign: &Campaign) -> Option<String> {
+        let of_model = campaign.cover.are_drills.then_some(&self.system);
+        let software = self.programs.as_ref().map(|it| &it.software).or(of_model)?;
+        Some(format!("{software} {}", self.cause.as_ref()?.identity()?))
     }
 
     /// Returns the trouble that its cause does not state already.
@@ -409,7 +411,7 @@ impl<'a> Account<'a> {
         failed.sort_by_key(|(_, s)| {
             (s.is_accepted(), std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|it| *it == s.verdict)))
         });
-        grouped(failed.into_iter().map(|(index, s)| (index, s, s.why(), s.identity_of_cause())))
+        grouped(failed.into_iter().map(|(index, s)| (index, s, s.why(), s.identity_of_cause(self.campaign))))
     }
 
     /// Returns the trouble that no cause states, also that of the scenarios which passed.

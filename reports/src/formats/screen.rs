@@ -65,7 +65,7 @@ impl Screen {
                 self.describe(&campaign.scenarios[row.index], &row, out)?;
             }
         } else {
-            self.failures(&begun, out)?;
+            self.failures(campaign, &begun, out)?;
             let table = if lists_each { by_scenario(&begun) } else { by_system(&begun) };
             write!(out, "{}", table.text(self.width, self.style))?;
             self.shortened(&begun, out)?;
@@ -150,11 +150,19 @@ impl Screen {
     }
 
     /// The scenarios that did not pass, the worst first.
-    fn failures(&self, begun: &[&ScenarioResult], out: &mut dyn io::Write) -> io::Result<()> {
+    fn failures(
+        &self,
+        campaign: &Campaign,
+        begun: &[&ScenarioResult],
+        out: &mut dyn io::Write,
+    ) -> io::Result<()> {
         let mut bad: Vec<(&ScenarioSummary, Vec<&str>)> = Vec::new();
         for s in worst_first(begun.iter().copied()) {
-            let cause = s.identity_of_cause();
-            match bad.iter_mut().find(|(first, _)| cause.is_some() && first.identity_of_cause() == cause) {
+            let cause = s.identity_of_cause(campaign);
+            match bad
+                .iter_mut()
+                .find(|(first, _)| cause.is_some() && first.identity_of_cause(campaign) == cause)
+            {
                 Some((_, others)) => others.push(&s.name),
                 None => bad.push((s, Vec::new())),
             }
