@@ -4,24 +4,35 @@ use crate::failure::{Cause, Result};
 use crate::io::Io;
 use crate::session::{Purpose, Session};
 use crate::sql::Database;
-use crate::{Address, Settings, postgresql};
+use crate::{Address, Reply, Settings, postgresql};
 use std::collections::BTreeMap;
 
 /// The number of rows, keys or documents in each part, such as `the table shop.orders`. A part without any, such as a user, has 0.
 pub(crate) type Inventory = BTreeMap<String, u64>;
 
+/// A checksum of the rows of each table, whatever their order.
+pub(crate) type Checksums = BTreeMap<String, String>;
+
 /// One statement counts this many tables.
 const TABLES_AT_ONCE: usize = 100;
 
-/// A listing gives the name of each part, and the quoted name of its table if its rows can be counted. A standby cannot read an
-/// unlogged table, and the partitions of a table are listed by themselves.
+/// A listing gives the name of each part, and what follows `from` if its rows can be counted. A standby cannot read an unlogged table, and
+/// the partitions of a table are listed by themselves. The range of a sequence has the rows whose numbers it will not give again.
 const OF_POSTGRESQL: &str = "\
     with own as (select oid, current_database() || '.' || nspname || '.' as place from pg_namespace \
       where nspname !~ '^pg_' and nspname <> 'information_schema') \
     select case relkind when 'i' then 'the index ' when 'S' then 'the sequence ' when 'v' then 'the view ' else 'the table ' end \
       || place || relname, case when relkind = 'r' and relpersistence = 'p' and has_schema_privilege(own.oid, 'usage') \
-      and has_table_privilege(c.oid, 'select') then c.oid::regclass::text end \
+      and has_table_privilege(c.oid, 'select') then c.oid::regclass::text || ' counted' end \
       from pg_class c join own on own.oid = relnamespace where relkind in ('r', 'p', 'm', 'v', 'i', 'S') and relname !~ '^firedrill' \
+    union all select 'the range of the sequence ' || place || s.relname, \
+      case when has_schema_privilege(own.oid, 'usage') and has_table_privilege(s.oid, 'select') \
+      and has_table_privilege(attrelid, 'select') then format('(select from %s where %I <= (select last_value from %s)) counted', \
+      attrelid::regclass, attname, s.oid::regclass) end \
+      from pg_class s join own on own.oid = s.relnamespace \
+      join pg_depend on classid = s.tableoid and objid = s.oid and refclassid = s.tableoid and deptype in ('a', 'i') \
+      join pg_attribute on attrelid = refobjid and attnum = refobjsubid join pg_class t on t.oid = attrelid \
+      where s.relkind = 'S' and t.relpersistence = 'p' and atttypid::regtype::text in ('smallint', 'integer', 'bigint') \
     union all select 'the function ' || place || proname, null from pg_proc join own on own.oid = pronamespace \
     union all select 'the trigger ' || current_database() || '.' || tgname, null from pg_trigger where not tgisinternal \
     union all select 'the role ' || rolname, null from pg_roles where rolname !~ '^pg_'";
@@ -33,6 +44,11 @@ const OF_MYSQL: &str = "\
       union all select 'routine', binary routine_schema, binary routine_name, 0 from information_schema.routines \
       union all select 'trigger', binary trigger_schema, binary trigger_name, 0 from information_schema.triggers) parts \
     where place not in ('information_schema', 'mysql', 'performance_schema', 'sys') and name <> 'firedrill'";
+/// MySQL has no expression for a whole row, so its checksum needs the names of the columns. Every dump rounds a `float`.
+const COLUMNS_OF_MYSQL: &str = "\
+    select concat('the table ', table_schema, '.', table_name), concat('crc32(`', replace(column_name, '`', '``'), '`)') \
+    from information_schema.columns where table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys') \
+    and data_type <> 'float' order by ordinal_position";
 
 /// Whether Firedrill's clients have written a key that begins with this name.
 pub(crate) fn is_of_workload(name: &str) -> bool {
@@ -40,40 +56,61 @@ pub(crate) fn is_of_workload(name: &str) -> bool {
         || name.strip_prefix('k').is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
-async fn add_listed(database: &mut impl Database, listing: &str, inventory: &mut Inventory) -> Result<()> {
+/// `hash_of_row` returns an expression for the part with the given name.
+async fn add_listed(
+    database: &mut impl Database,
+    listing: &str,
+    hash_of_row: impl Fn(&str) -> String,
+    (inventory, checksums): &mut (Inventory, Checksums),
+) -> Result<()> {
     let rows = database.query(listing).await??.rows;
     let parts = rows.iter().filter_map(|row| row.first().zip(row.get(1)));
     inventory.extend(parts.clone().map(|(name, _)| (name.clone(), 0)));
     for tables in Vec::from_iter(parts.filter(|(_, table)| !table.is_empty())).chunks(TABLES_AT_ONCE) {
-        let columns =
-            Vec::from_iter(tables.iter().map(|(_, table)| format!("(select count(*) from {table})")));
-        let counts = database.query(&format!("select {}", columns.join(", "))).await??.rows.concat();
-        inventory.extend(
-            tables.iter().zip(counts).map(|((name, _), count)| ((*name).clone(), count.parse().unwrap_or(0))),
-        );
+        let columns = Vec::from_iter(tables.iter().map(|(name, table)| {
+            format!("(select concat_ws(' ', count(*), sum({})) from {table})", hash_of_row(name))
+        }));
+        let answers = database.query(&format!("select {}", columns.join(", "))).await??.rows.concat();
+        for ((name, _), answer) in tables.iter().zip(answers) {
+            let (count, checksum) = answer.split_once(' ').unwrap_or((&answer, ""));
+            inventory.insert((*name).clone(), count.parse().unwrap_or(0));
+            checksums.insert((*name).clone(), checksum.to_owned());
+        }
     }
     Ok(())
 }
 
-pub(crate) async fn take(io: &Io, settings: &Settings, server: &Address) -> Result<Inventory> {
-    let mut inventory = Inventory::new();
+pub(crate) async fn take(io: &Io, settings: &Settings, server: &Address) -> Result<Reply> {
+    let mut found = (Inventory::new(), Checksums::new());
     match Session::open(io, settings, server, Purpose::Inspection).await? {
         Session::Postgresql(mut session) => {
             for database in session.query(DATABASES_OF_POSTGRESQL).await??.rows.concat() {
                 let settings = Settings { database, ..settings.clone() };
                 let mut session =
                     postgresql::Session::open(io, &settings, server, Purpose::Inspection).await?;
-                add_listed(&mut session, OF_POSTGRESQL, &mut inventory).await?;
+                let hash_of_row = |_: &str| "hashtext((counted.*)::text)".to_owned();
+                add_listed(&mut session, OF_POSTGRESQL, hash_of_row, &mut found).await?;
             }
         }
-        Session::Mysql(mut session) => add_listed(&mut session, OF_MYSQL, &mut inventory).await?,
-        Session::Redis(session) => return session.inventory().await,
-        Session::Etcd(mut session) => return session.inventory().await,
-        Session::Mongodb(session) => return session.inventory().await,
-        Session::Consul(mut session) => return session.inventory().await,
+        Session::Mysql(mut session) => {
+            let mut columns = BTreeMap::<String, String>::new();
+            for row in session.query(COLUMNS_OF_MYSQL).await??.rows {
+                if let Ok([table, hash]) = <[String; 2]>::try_from(row) {
+                    *columns.entry(table).or_default() += &format!(", {hash}");
+                }
+            }
+            let hash_of_row = |name: &str| {
+                format!("crc32(concat_ws(' ', 0{}))", columns.get(name).map_or("", String::as_str))
+            };
+            add_listed(&mut session, OF_MYSQL, hash_of_row, &mut found).await?;
+        }
+        Session::Redis(session) => found.0 = session.inventory().await?,
+        Session::Etcd(mut session) => found.0 = session.inventory().await?,
+        Session::Mongodb(session) => found.0 = session.inventory().await?,
+        Session::Consul(mut session) => found.0 = session.inventory().await?,
         _ => return Err(Cause::Unsupported.because("the client of this protocol cannot list data")),
     }
-    Ok(inventory)
+    Ok(Reply::Inventory(found.0, found.1))
 }
 
 /// Counts the keys of a hierarchy by their first parts.

@@ -81,9 +81,9 @@ pub enum Reply {
     List(Vec<String>),
     /// The server's role, and its term if the protocol has terms.
     Role(Role, Option<u64>),
-    /// The number of entries in each part of the data, such as `the table shop.orders`.
+    /// The number of entries in each part of the data, such as `the table shop.orders`, and the checksum of each table.
     #[doc(hidden)]
-    Inventory(std::collections::BTreeMap<String, u64>),
+    Inventory(std::collections::BTreeMap<String, u64>, std::collections::BTreeMap<String, String>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -47,9 +47,7 @@ impl Router {
             Request::Perform(operation) => self.perform(operation, None).await,
             Request::ReadAt(server, operation) => self.perform(operation, Some(server)).await,
             Request::Role(server) => self.role(server).await,
-            Request::Inventory(server) => {
-                crate::inventory::take(&self.io, &self.settings, server).await.map(Reply::Inventory)
-            }
+            Request::Inventory(server) => crate::inventory::take(&self.io, &self.settings, server).await,
             Request::Configuration(server) => {
                 crate::configuration::read(&self.io, &self.settings, server).await.map(Reply::List)
             }

@@ -193,6 +193,7 @@ impl BinaryWorld {
             && self.shared.real_time.is_none()
         {
             self.empty_volumes(node);
+            self.expect_restored_contents();
             self.replace_disk(node, Data::VolumeLost);
             self.real(node).is_wiped = true;
         }

@@ -1,6 +1,6 @@
 # OPTIONS can leave something out of the dump.
 x-firedrill:
-  set_up: ["db mariadb -uapp -psecond-secret shop -e 'create table orders select seq from seq_1_to_40'"]
+  set_up: ["db mariadb -uapp -psecond-secret shop -e 'create table orders select seq, _utf8mb4 0xf09f918d sign from seq_1_to_40'"]
   drills:
     restore:
       every: 10s

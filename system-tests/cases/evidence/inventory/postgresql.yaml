@@ -1,6 +1,6 @@
 # OPTIONS can leave something out of the dump.
 x-firedrill:
-  set_up: ["db psql -U postgres shop -c 'create table \"Orders\" as select generate_series(1, 40) id'"]
+  set_up: ["db psql -U postgres shop -c 'create table \"Orders\" (id serial, amount int); insert into \"Orders\" (amount) select generate_series(1, 40)'"]
   drills:
     restore:
       every: 10s

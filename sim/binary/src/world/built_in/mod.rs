@@ -206,8 +206,8 @@ impl BinaryWorld {
             (User::Single, Some(answer)) => self.built_in.single_answer = Some(answer),
             (User::RollCall(ticket), Some(answer)) => {
                 self.stop_built_in(user);
-                if let Ok(Reply::Inventory(counts)) = &answer {
-                    self.see_inventory(ticket, counts);
+                if let Ok(Reply::Inventory(counts, checksums)) = &answer {
+                    self.see_inventory(ticket, counts, checksums);
                 }
                 self.take_roll_answer(
                     ticket,

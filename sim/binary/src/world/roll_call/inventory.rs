@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const NAMED: usize = 3;
 
 type Counts = BTreeMap<String, u64>;
+type Checksums = BTreeMap<String, String>;
 
 #[derive(Clone, Default)]
 pub(super) struct Inventories {
@@ -20,6 +21,11 @@ pub(super) struct Inventories {
     answers: BTreeMap<usize, [Counts; 2]>,
     /// The parts that have shrunk before any fault, as a queue does. They cannot show a loss.
     shrinking: BTreeSet<String>,
+    /// The latest checksums in each answer before the volumes were emptied for a restore, and after that.
+    checksums: BTreeMap<usize, [Checksums; 2]>,
+    is_restored: bool,
+    /// The tables whose rows have changed without a restore.
+    changing: BTreeSet<String>,
     /// The last reason why a question got no answer.
     refusal: Option<String>,
 }
@@ -46,6 +52,23 @@ impl Inventories {
         self.answers.entry(at).and_modify(|[_, latest]| latest.clone_from(counts));
     }
 
+    fn add_checksums(&mut self, at: usize, checksums: &Checksums) {
+        let latest = &mut self.checksums.entry(at).or_default()[usize::from(self.is_restored)];
+        let changed = latest.iter().filter(|(name, sum)| checksums.get(*name).is_some_and(|it| it != *sum));
+        self.changing.extend(changed.map(|(name, _)| name.clone()));
+        // A restore may still be filling a table, which is no sign of a writer.
+        let counts = self.answers.get(&at).filter(|_| self.is_restored);
+        latest.clone_from(checksums);
+        latest.retain(|name, _| counts.is_none_or(|[first, now]| first.get(name) == now.get(name)));
+    }
+
+    /// Returns a table that no writer changes, and whose rows differ after the restore although their number is the same.
+    fn altered(&self, at: usize) -> Option<&String> {
+        let [before, after] = self.checksums.get(&at)?;
+        let differs = |name: &&String| before.get(*name).is_some_and(|sum| *sum != after[*name]);
+        after.keys().filter(differs).find(|name| !self.changing.contains(*name))
+    }
+
     /// Replaces the answer to a question if its latest inventory lacks something.
     pub(super) fn judge(&mut self, at: usize, answer: Answer) -> Answer {
         if let Answer::Useless(why) = &answer {
@@ -61,6 +84,9 @@ impl Inventories {
                 left => format!("{name} has {} of its {count} entries", left.unwrap_or(&0)),
             }));
         losses.extend((shrunk.len() > NAMED).then(|| format!("and {} more", shrunk.len() - NAMED)));
+        losses.extend(
+            self.altered(at).map(|name| format!("{name} has other contents than before the restore")),
+        );
         if losses.is_empty() { answer } else { Answer::Bad(losses.join(", ")) }
     }
 }
@@ -89,10 +115,15 @@ impl BinaryWorld {
         self.roll.questions = self.roll.questions.iter().cloned().chain(questions).collect();
     }
 
-    pub(in crate::world) fn see_inventory(&mut self, ticket: u64, counts: &Counts) {
+    pub(in crate::world) fn see_inventory(&mut self, ticket: u64, counts: &Counts, checksums: &Checksums) {
         if let Some(at) = self.roll.open.as_ref().and_then(|open| ticket.checked_sub(open.first_ticket)) {
             self.roll.inventories.add(at as usize, counts, !self.has_had_fault);
+            self.roll.inventories.add_checksums(at as usize, checksums);
         }
+    }
+
+    pub(in crate::world) fn expect_restored_contents(&mut self) {
+        self.roll.inventories.is_restored = true;
     }
 
     /// Returns the reason if no data node has shown any data before the first fault.
@@ -117,6 +148,24 @@ pub(super) fn is_inventory(question: &Question) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_restore_has_altered_a_table_only_if_no_writer_changes_it() {
+        let is_altered = |before: [&str; 2], after: [(u64, &str); 2]| {
+            let mut inventories = Inventories::default();
+            for (turn, (count, sum)) in before.map(|sum| (5, sum)).into_iter().chain(after).enumerate() {
+                inventories.is_restored = turn >= before.len();
+                inventories.add(0, &[("orders".to_owned(), count)].into(), turn < before.len());
+                inventories.add_checksums(0, &[("orders".to_owned(), sum.to_owned())].into());
+            }
+            inventories.altered(0).is_some()
+        };
+        assert!(is_altered(["a", "a"], [(2, "c"), (5, "b")]));
+        assert!(!is_altered(["a", "a"], [(2, "c"), (5, "a")]));
+        assert!(!is_altered(["a", "b"], [(5, "a"), (5, "a")]));
+        assert!(!is_altered(["a", "a"], [(5, "b"), (5, "c")]));
+        assert!(!is_altered(["a", "a"], [(6, "b"), (6, "b")]));
+    }
 
     #[test]
     fn only_a_part_that_did_not_shrink_before_the_faults_can_show_a_loss() {

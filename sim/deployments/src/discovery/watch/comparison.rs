@@ -71,7 +71,7 @@ impl Watch<'_> {
     }
 
     fn inventory_of(&mut self, server: &Server) -> Option<BTreeMap<String, u64>> {
-        if let Reply::Inventory(counts) = self.inspect(server, None, Request::Inventory)? {
+        if let Reply::Inventory(counts, _) = self.inspect(server, None, Request::Inventory)? {
             Some(counts)
         } else {
             None
