@@ -18,7 +18,7 @@ files:
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
 audit:
   same: [binlog_format, character_set_server, log_bin, lower_case_table_names, max_allowed_packet, max_connections, sql_mode, time_zone]
-  everywhere: [login]
+  everywhere: [enabled-event, login]
   risks:
     - {option: slave_skip_errors, is: 'all|[\d,]+', means: "a replica drops the changes that it cannot apply, and goes on with other data than its primary"}
     - {option: slave_exec_mode, is: idempotent, means: a replica hides the errors that would show that its data differs}

@@ -26,6 +26,7 @@ audit:
   everywhere: [logical-slot]
   risks:
     - {option: unlogged-table, is: ".+", means: a crash or a failover empties this table}
+    - {option: awaited-lock, is: ".+", means: "if its holder's machine fails, the others wait for `tcp_keepalives_idle`, which is two hours by default"}
     - {option: fsync, is: "off", means: a power loss can corrupt the database}
     - {option: full_page_writes, is: "off", means: a power loss can leave a torn page that recovery cannot repair}
 signs:

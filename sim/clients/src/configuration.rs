@@ -6,14 +6,17 @@ use crate::session::{Purpose, Session};
 use crate::sql::Database;
 use crate::{Address, Settings};
 
-const OF_POSTGRESQL: [&str; 3] = [
+const OF_POSTGRESQL: [&str; 4] = [
     "select name, reset_val from pg_settings",
     "select 'logical-slot', slot_name from pg_replication_slots where slot_type = 'logical' and not temporary",
     "select 'unlogged-table', relname from pg_class where relpersistence = 'u' and relkind = 'r'",
+    "select 'awaited-lock', objid from pg_locks where locktype = 'advisory' and not granted \
+     and current_setting('tcp_keepalives_idle')::int not between 1 and 600",
 ];
-const OF_MYSQL: [&str; 3] = [
+const OF_MYSQL: [&str; 4] = [
     "show global variables",
     "select 'login', user from mysql.user where host like '%\\%%'",
+    "select 'enabled-event', concat(event_schema, '.', event_name) from information_schema.events where status = 'ENABLED'",
     "select concat(engine, '-table'), concat(table_schema, '.', table_name) from information_schema.tables \
      where engine <> 'InnoDB' and table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')",
 ];
