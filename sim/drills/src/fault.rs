@@ -39,6 +39,8 @@ pub(crate) enum At {
     AfterHeal(u64),
     /// This long after the start of the fault before.
     AfterStart(u64),
+    /// The target sends something for the first time in this range.
+    FirstSend(u64, u64),
 }
 
 /// The kind of a fault, with its target and its length. The manual's page about faults explains each kind.
@@ -197,8 +199,12 @@ impl fmt::Display for Target {
 }
 
 impl At {
-    fn to_json(self) -> Value {
+    fn to_json(self, target: Option<&Target>) -> Value {
         match self {
+            At::FirstSend(from, until) => {
+                let during = At::Between(from, until).to_json(None);
+                json!({ "on": "after_send", "by": target.map(Target::to_string), "during": during })
+            }
             At::Time(time) => json!(ms(time)),
             At::Between(from, until) => json!(format!("{}..{}", ms(from), ms(until))),
             At::Whole => json!({ "on": "whole", "plus": "1s" }),
@@ -311,7 +317,7 @@ impl Action {
 impl Fault {
     pub fn to_json(&self) -> Value {
         let (kind, mut fields) = self.action.fields();
-        fields["at"] = self.at.to_json();
+        fields["at"] = self.at.to_json(self.action.target());
         fields["target"] = json!(self.action.target().map(Target::to_string));
         if let Value::Object(fields) = &mut fields {
             fields.retain(|_, value| !value.is_null());

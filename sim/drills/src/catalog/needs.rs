@@ -6,6 +6,7 @@ use crate::platform::kubernetes::Kubernetes;
 use crate::profile::disasters::{Restore, Sites};
 use crate::profile::{UnsafeSettings, Upgrade, millis};
 use firedrill_deployments::compose::{ManagedDatabase, NodeRole, TestedApplication};
+use firedrill_deployments::topology::PlatformKind;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Need {
@@ -26,6 +27,7 @@ pub(super) enum Need {
     Kubernetes,
     NoKubernetes,
     NoContainers,
+    DockerNames,
     Application,
     ManagedDatabase,
     Standby,
@@ -60,7 +62,7 @@ impl Need {
             Need::LongOutage => "`long_outage`",
             Need::Renewal => "`renew`",
             Need::UnattendedStart => "`all-restart` without `repairs`",
-            Need::Kubernetes | Need::NoKubernetes | Need::NoContainers => return None,
+            Need::Kubernetes | Need::NoKubernetes | Need::NoContainers | Need::DockerNames => return None,
             Need::Application => "`--check` or `--test`",
             Need::ManagedDatabase => "a single database",
             Need::Standby => "the standby",
@@ -101,7 +103,7 @@ impl Need {
             Need::NoKubernetes => [true, false, true],
             Need::NoContainers => [false, false, true],
             Need::Renewal => [true, true, false],
-            Need::ManagedDatabase => [true, false, false],
+            Need::ManagedDatabase | Need::DockerNames => [true, false, false],
             _ => [true; 3],
         }
     }
@@ -152,6 +154,10 @@ impl Need {
             Need::NoContainers => {
                 require(!topology.runs_containers(), "a fault cannot kill a single process of a container")
             }
+            Need::DockerNames => require(
+                matches!(topology.platform, PlatformKind::Compose),
+                "only in Compose does a member lose its name with its process",
+            ),
             Need::Application => fit.application().map(drop),
             Need::ManagedDatabase => fit.managed().map(drop),
             Need::Standby => fit.standby().map(drop),

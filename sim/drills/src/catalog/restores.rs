@@ -4,11 +4,11 @@ use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Evidence, Group, Need};
 use crate::expect::Expect;
-use crate::fault::{Action, At, Fault, Target};
+use crate::fault::{Action, At, Fault, Restart, Target};
 use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
-use crate::standard::in_words;
+use crate::standard::{RESTART_MS, in_words};
 use firedrill_scenario::faults::DiskHarm;
 
 /// A drill leaves the commands of a restore this many ms.
@@ -18,7 +18,7 @@ pub(super) const GROUP: Group = Group {
     title: "Restores",
     about: "All data nodes lose their volumes, and an operator [restores the backup](disasters.md).",
     needs: &[Need::Restore],
-    drills: &[RESTORE, LATE, AFTER_FAILOVER, AFTER_OUTAGE, AFTER_FULL_ARCHIVE, TO_POINT],
+    drills: &[RESTORE, LATE, AFTER_FAILOVER, AFTER_OUTAGE, AFTER_FULL_ARCHIVE, AFTER_CRASH, TO_POINT],
 };
 
 /// A fault that comes before the last backups, with its length in ms.
@@ -147,6 +147,22 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
             "the archive was full",
             Some((Action::Disk { target, harm: DiskHarm::Full, lasts }, lasts)),
         )
+    }),
+};
+
+const AFTER_CRASH: Drill = Drill {
+    name: "restore-after-crash",
+    title: "A backup is restored after a crash of the archive",
+    about: "The archive is first killed in the middle of a transfer, and restarts. What it leaves behind, such as a lock, must not stop the \
+            later backups.",
+    needs: &[Need::Archive, Need::BackupJob],
+    evidence: &[Evidence::DataGone, Evidence::Inventory],
+    plan: One(|fit| {
+        // Two cycles hold a transfer even if the job's own work lengthens its period.
+        let (from, lasts) = (fit.latest_start(), 2 * cycle(fit)?);
+        let crash = Action::Crash(Target::named(fit.archive()?), Restart::After(RESTART_MS));
+        let story = "After the archive has crashed in a transfer, all data nodes lose their volumes, and an operator restores the backup.";
+        plan(fit, story, Some((crash.at(At::FirstSend(from, from + lasts)), lasts)), None)
     }),
 };
 

@@ -27,6 +27,7 @@ pub(super) const GROUP: Group = Group {
         FAILOVER_WITHOUT_ARBITER,
         SECOND_FAILOVER,
         ARBITERS_RESTART,
+        PROXIES_RESTART,
         RESTART_AFTER_FAILOVER,
         FAILOVER_UNDER_LAG,
         STALE_REPLICA,
@@ -151,6 +152,25 @@ const ARBITERS_RESTART: Drill = Drill {
             fit.restart(&Target::Arbiters.into())
         };
         Ok(after_failover(fit, "all arbiters are restarted together", step, Loss::Failures(1)))
+    }),
+};
+
+const PROXIES_RESTART: Drill = Drill {
+    name: "proxies-restart",
+    title: "The proxies restart while a replica is down",
+    about: "A replica's process is killed, and stays down for a long time. All proxies are killed 2 s later, and must start although its \
+            name does not resolve.",
+    needs: &[Need::Failover, Need::Proxy, Need::DockerNames, Need::UnattendedRejoin],
+    evidence: &[],
+    plan: One(|fit| {
+        let down = fit.long() + 2 * RESTART_MS;
+        let faults = vec![
+            Action::Crash(Target::Replica, Restart::After(down)).at(fit.start()),
+            Action::Crash(Target::all(&fit.proxies()), Restart::After(RESTART_MS))
+                .at(At::AfterStart(RESTART_MS)),
+        ];
+        let story = format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
+        Ok(fit.plan(&story, faults, down, &[WriteGapAfter(RESTART_MS), fit.lost(Loss::None)]))
     }),
 };
 

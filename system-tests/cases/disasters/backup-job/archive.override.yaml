@@ -1,0 +1,4 @@
+x-firedrill:
+  drills:
+    restore: {archive: backup}
+services: {}
