@@ -29,7 +29,7 @@ whole:
     flaw: sees too few working nodes
 audit:
   risks:
-    - {option: cluster-replica-validity-factor, is: '[1-9]\d*', means: a replica that has not reached its primary since its own start never takes over. The value 0 allows that}
+    - {option: cluster-replica-validity-factor, is: '[1-9]\d*', means: "a replica that has not reached its primary since its own start never takes over, so its shard then waits for that primary or an operator. The value 0 would lose writes instead"}
 signs:
   - kind: no-cluster-file
     log: [No cluster configuration found]
