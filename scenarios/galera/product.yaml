@@ -7,8 +7,8 @@ needs_majority: true
 detection: 4s
 asynchronous: false
 long_outage: 0s
-# Galera needs no binary log, and its cache and InnoDB reserve their space.
-fills_disk: false
+fills_disk: true
 signs:
   - {kind: bootstrap-again, log: [It may not be safe to bootstrap], means: tried to found the cluster again when it restarted, explains: [redundancy, outage]}
+  - {kind: cannot-apply, log: [Failed to apply write set], means: "could not apply a write, and stays outside the cluster until it is restarted", explains: [redundancy]}
   - {kind: no-quorum, log: [Received NON-PRIMARY], means: "has no quorum, and refuses all queries", explains: [outage]}
