@@ -18,6 +18,10 @@ without:
 fills_disk: true
 whole:
   - {http: /health, lacks: '"health": ?"false".*', flaw: has no healthy cluster}
+audit:
+  scripts:
+    - {has: '\b(?:cp|tar|rsync)\b.*member/snap/db', means: "copies the file `db`, which can be torn and lacks the newest writes. Use `etcdctl snapshot save`"}
+    - {has: '\bsnapshot restore\b', unless: bump-revision, means: "restores a snapshot without `--bump-revision`, so the revision goes back and watchers miss changes"}
 signs:
   - kind: forced-new-cluster
     log: [forcing restart of member, forcing restart member]

@@ -17,15 +17,39 @@ files:
   names: "*.cnf my.ini"
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
 audit:
-  same: [binlog_format, character_set_server, log_bin, lower_case_table_names, max_allowed_packet, max_connections, sql_mode, time_zone]
+  ask:
+    settings: show global variables
+    login: select user from mysql.user where instr(host, '%')
+    enabled-event: select concat(event_schema, '.', event_name) from information_schema.events where status = 'ENABLED'
+    table: >-
+      select engine, concat(table_schema, '.', table_name) from information_schema.tables
+      where engine <> 'InnoDB' and table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')
+    # MariaDB answers the first question, and MySQL the second.
+    changed-setting: select lower(variable_name) from information_schema.system_variables where global_value_origin = 'SQL' and variable_name not rlike '^gtid|^wsrep|read_only|_now$'
+    unsaved-setting: >-
+      select variable_name from performance_schema.variables_info where variable_source = 'DYNAMIC' and variable_name not rlike '^gtid|^group_repl|read_only'
+      and variable_name not in (select variable_name from performance_schema.persisted_variables)
+    replica-setting: select 'read_only=OFF' from information_schema.processlist where state like '%has read all relay log%' and not @@read_only
+  own: >-
+    .*(?:file|dir|basename|index|port|socket|address|read-only|enabled|-pos|-state|-position)|(?:server|report|wsrep-node|ssl)-.*|hostname|log-error|relay-log|gtid-(?:executed|purged|owned|domain-id)|auto-increment-.*|wsrep-provider-options
   everywhere: [enabled-event, login]
   risks:
     - {option: slave_skip_errors, is: 'all|[\d,]+', means: "a replica drops the changes that it cannot apply, and goes on with other data than its primary"}
     - {option: slave_exec_mode, is: idempotent, means: a replica hides the errors that would show that its data differs}
     - {option: binlog_format, is: statement, means: a statement that is not deterministic gives a replica other data than its primary}
     - {option: innodb_doublewrite, is: "off", means: a power loss can leave a torn page that recovery cannot repair}
-    - {option: MEMORY-table, is: ".+", means: a restart empties this table}
-    - {option: MyISAM-table, is: ".+", means: "a crash can corrupt this table, and Galera does not replicate it by default"}
+    - {option: table, is: "MEMORY (.+)", means: a restart empties a table of the engine MEMORY}
+    - {option: table, is: "(?:MyISAM|Aria) (.+)", means: "its engine has no transactions, so a crash or a dump can leave it inconsistent, and Galera does not replicate it by default"}
+    - {option: changed-setting, is: ".+", means: "a restart undoes this `SET GLOBAL`"}
+    - {option: unsaved-setting, is: ".+", means: "a restart undoes this `SET GLOBAL`"}
+    - {option: replica-setting, is: ".+", means: "a client can write to a replica, and no other node gets that write"}
+    - {option: innodb_force_recovery, is: '[1-6]', means: the server starts with damaged data}
+    - {option: binlog_do_db, is: ".+", means: replicas and restores can miss the changes that this filter drops}
+    - {option: binlog_ignore_db, is: ".+", means: replicas and restores can miss the changes that this filter drops}
+  scripts:
+    - {has: '\b(?:mysql|mariadb-)dump\b[^\n;&|]*\|[^|]', unless: pipefail|PIPESTATUS, means: "pipes a dump without `pipefail`, so a dump that fails counts as complete"}
+    - {has: '\b(?:mysql|mariadb-)dump\b.*--(?:skip-lock-tables|skip-opt|lock-tables=(?:false|0))', unless: single-transaction, means: "dumps without a lock or a transaction, so its tables are from different moments"}
+    - {has: 'sql_(?:slave|replica)_skip_counter', means: "skips changes that a replica cannot apply, which leaves it with other data than its primary"}
 signs:
   - {kind: torn-relay-log, log: [Relay log read failure], means: "cannot read its relay log, and replicates only after `RESET REPLICA`", explains: [redundancy, outage]}
 advice:

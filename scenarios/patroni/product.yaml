@@ -43,6 +43,9 @@ whole:
   - {http: /patroni, lacks: '"pause": true', flaw: has paused its failovers}
   - {http: /cluster, counts: '"state": "(?:running|streaming)"', at_least: members, flaw: sees too few running members}
   - {http: /cluster, counts: '"role": "(?:sync|quorum)_standby"', flaw: sees too few synchronous replicas}
+audit:
+  scripts:
+    - {has: '\buse_slots: *(?:false|no|off)', unless: restore_command, means: "switches the slots off, so a replica that has been away for long cannot catch up"}
 signs:
   - {kind: store-unreachable, log: [self because DCS is not accessible], means: "could not reach the store, and gave up the primary's role", explains: [outage]}
 known_bugs:

@@ -22,13 +22,45 @@ needs_operator:
   - log: the lock file is the remnant of a previous server startup crash
     reason: a crash during PostgreSQL's start left an empty lock file, which must be deleted
 audit:
-  same: [archive_mode, max_connections, max_wal_senders, shared_preload_libraries, ssl, synchronous_commit, timezone, wal_level]
+  ask:
+    settings: select name, reset_val from pg_settings
+    pg_hba.conf: select type, database, user_name, address, netmask, auth_method from pg_hba_file_rules where database <> '{replication}'
+    logical-slot: select slot_name from pg_replication_slots where slot_type = 'logical' and not temporary
+    unused-slot: select slot_name from pg_replication_slots where not active and restart_lsn is not null and not pg_is_in_recovery() and current_setting('max_slot_wal_keep_size') = '-1'
+    unlogged-table: select relname from pg_class where relpersistence = 'u' and relkind = 'r'
+    subscription: select subname from pg_subscription
+    awaited-lock: select objid from pg_locks where locktype = 'advisory' and not granted and current_setting('tcp_keepalives_idle')::int not between 1 and 600
+    role-or-database-setting: select unnest(setconfig) from pg_db_role_setting
+    expiring-role: select rolname from pg_roles where isfinite(rolvaliduntil)
+    unarchived-file: select last_failed_wal from pg_stat_archiver where last_failed_time > coalesce(last_archived_time, '-infinity')
+    pending-setting: select name from pg_settings where pending_restart
+    invalid-setting: select coalesce(name, sourcefile) from pg_file_settings where error is not null
+  # A manager sets `synchronous_standby_names` only on the primary.
+  own: '.*(?:file|directory|directories|directory-mode)|(?:primary|recovery|shared-memory)-.*|port|listen-addresses|cluster-name|in-hot-standby|transaction-read-only|restore-command|synchronous-standby-names'
+  same: [pg_hba.conf]
   everywhere: [logical-slot]
   risks:
     - {option: unlogged-table, is: ".+", means: a crash or a failover empties this table}
     - {option: awaited-lock, is: ".+", means: "if its holder's machine fails, the others wait for `tcp_keepalives_idle`, which is two hours by default"}
     - {option: fsync, is: "off", means: a power loss can corrupt the database}
     - {option: full_page_writes, is: "off", means: a power loss can leave a torn page that recovery cannot repair}
+    - {option: unused-slot, is: ".+", means: "it keeps all WAL until the disk is full, because `max_slot_wal_keep_size` sets no limit"}
+    - {option: subscription, is: ".+", means: "logical replication copies neither sequences nor changes of the schema"}
+    - {option: role-or-database-setting, is: 'synchronous_commit=(?:off|local|false)', means: "those sessions can lose commits that the drills' clients would keep"}
+    - {option: expiring-role, is: ".+", means: "its connections outlive its password, and fail at the next restart or failover"}
+    - {option: unarchived-file, is: ".+", means: "`archive_command` fails, so a restore would lack this WAL"}
+    - {option: archive_command, is: '(?:.*[;|/]\s*)?(true|exit 0|:)', means: WAL counts as archived even if no copy exists}
+    - {option: pending-setting, is: ".+", means: it changes at the next restart}
+    - {option: invalid-setting, is: ".+", means: "the server has not applied it, and may refuse to start again"}
+    - {option: recovery_target_timeline, is: 'current|\d+', means: a standby does not follow a new primary}
+    - {option: max_prepared_transactions, is: '[1-9]\d*', means: "a prepared transaction keeps its locks after its coordinator has failed, and no drill tests that"}
+  scripts:
+    - has: '(?s)\brm -\w*r.*\bpg_basebackup\b[^\n]* (?:-\w*(?-i:R)|--write-recovery-conf)'
+      unless: '(?:\[|\btest) (?:! )?-[defsz] |\bls -A|pg_rewind'
+      means: "deletes a standby's data before it has a new copy, so no copy is left if it does so while the primary is lost"
+    - {has: '\bpg_dump(?:all)?\b[^\n;&|]*\|[^|]', unless: pipefail|PIPESTATUS, means: "pipes a dump without `pipefail`, so a dump that fails counts as a backup"}
+    - {has: '\bpg_reset(?:wal|xlog)\b', means: "runs `pg_resetwal`, which discards commits and can corrupt the database"}
+    - {has: '\brm [^\n;&|]*backup_label', means: "deletes `backup_label`, without which a restored copy can be corrupt"}
 signs:
   - {kind: not-admitted, log: [no pg_hba.conf entry for replication], means: shows that pg_hba.conf does not admit a node for replication, explains: [redundancy, outage]}
   - {kind: diverged, log: [forked off current database system timeline], means: "has WAL that its new primary lacks, and was not rewound", explains: [redundancy]}

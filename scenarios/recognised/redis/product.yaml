@@ -35,11 +35,21 @@ needs_operator:
     after_power_loss: true
     reason: a power loss tore an append-only file, which needs `redis-check-aof --fix`
 audit:
-  same: [appendonly, databases, loadmodule, maxmemory, maxmemory-policy, min-replicas-to-write, notify-keyspace-events, proto-max-bulk-len, rename-command, requirepass]
+  ask: {settings: CONFIG GET *, login: ACL USERS, permissions: ACL LIST, command: INFO commandstats}
+  own: '.*(?:port|dir|dirname|file|filename|announce.*|nodename|cpulist|priority)|bind.*|unixsocket.*|syslog.*|(?:replica|slave)of|.*slave.*|availability-zone'
+  same: [appendonly, databases, loadmodule, maxmemory, maxmemory-policy, min-replicas-to-write, notify-keyspace-events, permissions, proto-max-bulk-len, rename-command, requirepass]
   everywhere: [login]
   risks:
     - {option: replica-read-only, is: "no", means: "a demoted primary goes on acknowledging the writes of its old clients, which no other node gets"}
     - {option: replica-ignore-maxmemory, is: "no", means: a replica evicts keys that its primary keeps}
+    - {option: no-appendfsync-on-rewrite, is: "yes", means: "no write is synced during a rewrite, so a power loss can take more than `appendfsync` promises"}
+    - {option: aof-load-truncated, is: "no", means: a crash in the middle of a write keeps the server from starting}
+    - {option: repl-diskless-load, is: flush-before-load|flushdb, means: a replica has no data left if its primary fails during a full copy}
+    - {option: command, is: 'cmdstat_(config\|set):.*', unless: 'cmdstat_config\|rewrite:.*', means: "a restart undoes this change, because `CONFIG REWRITE` has not saved it"}
+    - {option: command, is: 'cmdstat_(acl\|setuser):.*', unless: 'cmdstat_(?:acl\|save|config\|rewrite):.*', means: "a restart undoes this change, because `ACL SAVE` has not saved it"}
+    - {option: command, is: 'cmdstat_(script\|load):.*', means: "a restart or a failover loses the script, so its client must load it again after the error NOSCRIPT"}
+  scripts:
+    - {has: '(?s)\bbgsave\b.*\b(?:cp|tar|gzip|rsync)\b', unless: lastsave|bgsave_in_progress, means: "does not wait for the end of `BGSAVE`, so it may copy the snapshot before"}
 signs:
   - kind: no-login
     log: ["replication with an error: NOAUTH", Unable to AUTH to]

@@ -12,7 +12,6 @@
 mod amqp;
 mod bolt;
 mod client;
-mod configuration;
 mod consul;
 mod etcd;
 mod failure;
@@ -24,6 +23,7 @@ mod mysql;
 mod nats;
 mod operation;
 mod postgresql;
+mod query;
 mod redis;
 mod router;
 mod scram;

@@ -16,9 +16,9 @@ pub enum Request {
     /// Counts the user's own data in this server's copy.
     #[doc(hidden)]
     Inventory(Address),
-    /// Lists this server's settings and users.
+    /// Sends this statement to the server, and lists the rows of its answer.
     #[doc(hidden)]
-    Configuration(Address),
+    Query(Address, String),
 }
 
 #[derive(Clone, Debug)]

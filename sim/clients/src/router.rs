@@ -48,8 +48,8 @@ impl Router {
             Request::ReadAt(server, operation) => self.perform(operation, Some(server)).await,
             Request::Role(server) => self.role(server).await,
             Request::Inventory(server) => crate::inventory::take(&self.io, &self.settings, server).await,
-            Request::Configuration(server) => {
-                crate::configuration::read(&self.io, &self.settings, server).await.map(Reply::List)
+            Request::Query(server, statement) => {
+                crate::query::rows(&self.io, &self.settings, server, statement).await.map(Reply::List)
             }
             Request::Exchange(server, bytes, is_complete) => {
                 self.io.allow_answer(false);

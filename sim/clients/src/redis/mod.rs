@@ -194,20 +194,17 @@ impl Session {
         Ok(inventory)
     }
 
-    pub(crate) async fn configuration(&self) -> Result<Vec<String>> {
-        let texts = |reply| match reply {
-            Frame::Array(items) => Vec::from_iter(items.iter().map(|it| text_of(it).unwrap_or_default())),
-            _ => Vec::new(),
-        };
-        let (pairs, users) = (
-            texts(self.exchange(&["CONFIG", "GET", "*"]).await?),
-            texts(self.exchange(&["ACL", "USERS"]).await?),
-        );
-        Ok(pairs
-            .chunks(2)
-            .map(|pair| pair.join(" "))
-            .chain(users.iter().map(|user| format!("login {user}")))
-            .collect())
+    /// Returns the items or the lines of the reply to a command. `CONFIG GET` has two items for each row.
+    pub(crate) async fn rows(&self, command: &str) -> Result<Vec<String>> {
+        let words = Vec::from_iter(command.split_whitespace());
+        let width = if words.first().is_some_and(|it| it.eq_ignore_ascii_case("CONFIG")) { 2 } else { 1 };
+        Ok(match self.exchange(&words).await? {
+            Frame::Array(items) => items
+                .chunks(width)
+                .map(|row| Vec::from_iter(row.iter().filter_map(text_of)).join(" "))
+                .collect(),
+            other => text_of(&other).unwrap_or_default().lines().map(str::to_owned).collect(),
+        })
     }
 
     pub(crate) async fn is_primary(&self) -> Result<bool> {

@@ -71,7 +71,7 @@ pub(super) fn prepare(
         *software = watch.software(&formation);
         if !config.is_surveyed() {
             if single.is_none() {
-                watch.compare_members(&mut formation)?;
+                watch.compare_members(&mut formation, plan.scripts())?;
             }
             *processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
             let found =

@@ -164,6 +164,15 @@ impl Manifests {
         object["metadata"]["namespace"].as_str().filter(|name| !name.is_empty()).unwrap_or(&self.namespace)
     }
 
+    /// Returns the values of the Secrets and ConfigMaps, and the documents that have commands.
+    pub(super) fn scripts(&self) -> Texts {
+        let with_pods = self.documents.iter().filter(|it| !it.is_secret() && it.text.contains("containers"));
+        let named = with_pods.map(|it| {
+            (format!("the {} {}", it.object["kind"].text(), it.object.name()), it.text.to_string())
+        });
+        self.texts().into_iter().chain(named).collect()
+    }
+
     /// Returns the values of the Secrets and ConfigMaps.
     pub(super) fn texts(&self) -> Texts {
         let with_data = self.objects().filter(|it| ["Secret", "ConfigMap"].contains(&it["kind"].text()));

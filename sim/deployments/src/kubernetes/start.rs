@@ -79,7 +79,7 @@ pub(super) fn prepare(
         watch.try_application(&mut formation)?;
         *software = format!("{} on Kubernetes {release}", watch.software(&formation));
         if !config.is_surveyed() {
-            watch.compare_members(&mut formation)?;
+            watch.compare_members(&mut formation, manifests.scripts())?;
             let survey = survey_of_pods.insert(Survey::new(
                 cluster_of(watch.world),
                 &subject,

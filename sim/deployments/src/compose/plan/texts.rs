@@ -1,4 +1,4 @@
-//! Reads the small text files that a project gives to its containers, which may hold logins and certificates.
+//! Reads the small text files that a project gives to its containers, which may hold logins, certificates and scripts.
 
 use super::Plan;
 use crate::discovery::certificates::Texts;
@@ -10,8 +10,9 @@ const FILE_MAX: u64 = 256 << 10;
 /// A mounted folder may hold a whole application, so only the entries nearest to its top are looked at.
 const ENTRIES_MAX: usize = 1_000;
 const ENDINGS: [&str; 10] = ["cer", "cert", "cnf", "conf", "crt", "hcl", "json", "key", "pem", "sql"];
+const ENDINGS_OF_SCRIPTS: [&str; 8] = ["bash", "cfg", "cnf", "conf", "sh", "sql", "yaml", "yml"];
 
-fn files_below(top: &Path) -> Vec<PathBuf> {
+fn files_below(top: &Path, endings: &[&str]) -> Vec<PathBuf> {
     let (mut folders, mut files, mut count) = (VecDeque::from([top.to_owned()]), Vec::new(), 0);
     while let Some(folder) = folders.pop_front().filter(|_| count < ENTRIES_MAX) {
         let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
@@ -20,7 +21,7 @@ fn files_below(top: &Path) -> Vec<PathBuf> {
             count += 1;
             if path.is_dir() && !name.starts_with('.') && name != "node_modules" {
                 folders.push_back(path);
-            } else if path.extension().is_some_and(|end| ENDINGS.iter().any(|own| end == *own)) {
+            } else if path.extension().is_some_and(|end| endings.iter().any(|own| end == *own)) {
                 files.push(path);
             }
         }
@@ -30,6 +31,20 @@ fn files_below(top: &Path) -> Vec<PathBuf> {
 
 impl Plan {
     pub(in crate::compose) fn texts(&self) -> Texts {
+        self.texts_with(&ENDINGS)
+    }
+
+    /// Returns the scripts, the configuration files and the commands of the services.
+    pub(in crate::compose) fn scripts(&self) -> Texts {
+        let commands = self.instances.iter().map(|it| &it.service).map(|it| {
+            let words = it.entrypoint.iter().chain(&it.command).flatten().map(String::as_str);
+            (format!("the command of {}", it.name), Vec::from_iter(words).join(" "))
+        });
+        self.texts_with(&ENDINGS_OF_SCRIPTS).into_iter().chain(commands).collect()
+    }
+
+    /// A file that is mounted by itself counts with any ending.
+    fn texts_with(&self, endings: &[&str]) -> Texts {
         let (mut mounted, mut texts) = (BTreeSet::new(), BTreeMap::new());
         for service in self.instances.iter().map(|instance| &instance.service) {
             for mount in &service.mounts {
@@ -46,7 +61,9 @@ impl Plan {
                 }));
         }
         let folder = self.project.files.first().and_then(|file| file.parent()).unwrap_or(Path::new(""));
-        for path in mounted.into_iter().flat_map(|top| [top.clone()].into_iter().chain(files_below(top))) {
+        for path in
+            mounted.into_iter().flat_map(|top| [top.clone()].into_iter().chain(files_below(top, endings)))
+        {
             if path.metadata().is_ok_and(|about| about.is_file() && about.len() <= FILE_MAX) {
                 let name = path.strip_prefix(folder).unwrap_or(&path).display().to_string();
                 texts.extend(std::fs::read_to_string(&path).ok().map(|text| (name, text)));

@@ -3,7 +3,8 @@
 
 use super::{Formation, Route, Server, Watch};
 use crate::discovery::NodeRole;
-use crate::discovery::audit::{Audit, Options, options_in};
+use crate::discovery::audit::{Audit, Options, add_answer, options_in};
+use crate::discovery::certificates::Texts;
 use crate::programs::application::on_test_key;
 use firedrill_clients::{Action, Address, Reply, Request, Settings};
 use std::collections::BTreeMap;
@@ -12,7 +13,12 @@ use std::collections::BTreeMap;
 const ROUNDS: usize = 10;
 
 impl Watch<'_> {
-    pub(crate) fn compare_members(&mut self, formation: &mut Formation) -> Result<(), String> {
+    /// `scripts` has the deployment's scripts, commands and configuration files.
+    pub(crate) fn compare_members(
+        &mut self,
+        formation: &mut Formation,
+        mut scripts: Texts,
+    ) -> Result<(), String> {
         // Firedrill itself has made the standby of a managed database.
         if self.subject.managed.is_some() {
             return Ok(());
@@ -20,18 +26,30 @@ impl Watch<'_> {
         let mut data = formation.with_role(NodeRole::Data);
         let first = data.iter().position(|it| it.node == formation.first_target()).unwrap_or(0);
         data[..=first].rotate_right(1);
-        let options = Vec::from_iter(
-            data.iter()
-                .filter_map(|it| Some((self.name(it.node).to_owned(), self.options_of(it, formation)?))),
-        );
         let catalog = &self.subject.catalog;
-        let named =
-            formation.timing.folders.iter().filter_map(|id| catalog.by_id(id)).chain([&data[0].product]);
+        let named = formation.timing.folders.iter().filter_map(|id| catalog.by_id(id));
+        let in_use =
+            formation.with_role(NodeRole::Arbiter).into_iter().chain(formation.with_role(NodeRole::Proxy));
+        let products =
+            Vec::from_iter(named.chain([&data[0].product]).cloned().chain(in_use.map(|it| it.product)));
         let folders = BTreeMap::from_iter(
-            named.flat_map(|it| catalog.with_advisor(it)).map(|it| (it.id().to_owned(), Audit::of(it))),
+            products.iter().flat_map(|it| catalog.with_advisor(it)).map(|it| (it.id(), it)),
         );
-        for audit in folders.into_values() {
-            formation.risks.extend(audit?.warnings(&options));
+        let audits: Vec<Audit> = folders.into_values().map(Audit::of).collect::<Result<_, _>>()?;
+        let options = Vec::from_iter(data.iter().filter_map(|it| {
+            Some((self.name(it.node).to_owned(), self.options_of(it, formation, &audits)?))
+        }));
+        scripts.extend(
+            self.subject
+                .hints
+                .drills
+                .iter()
+                .map(|(name, hint)| (format!("the hint `{name}`"), hint.to_string().replace("\",\"", "\n"))),
+        );
+        for audit in &audits {
+            formation
+                .risks
+                .extend(audit.warnings(&options).into_iter().chain(audit.warnings_of_scripts(&scripts)));
         }
         if formation.shards.is_empty() && data.len() > 1 && !self.subject.hints.drills.contains_key("lag") {
             formation.risks.extend(self.data_without_copy(&data));
@@ -45,7 +63,7 @@ impl Watch<'_> {
         &mut self,
         server: &Server,
         database: Option<String>,
-        request: fn(Address) -> Request,
+        request: impl Fn(Address) -> Request,
     ) -> Option<Reply> {
         let (own, request) =
             (self.account(server).settings(server.protocol()?), request(self.address(server)));
@@ -54,18 +72,18 @@ impl Watch<'_> {
     }
 
     /// The server's own answer counts. Its files add the options that it does not show.
-    fn options_of(&mut self, server: &Server, formation: &Formation) -> Option<Options> {
+    fn options_of(&mut self, server: &Server, formation: &Formation, audits: &[Audit]) -> Option<Options> {
         let texts = self.configuration_of(server).into_iter().map(|(_, text)| text);
         let written = Vec::from_iter(texts.chain([server.process.arguments.join(" ").replace(" --", "\n")]));
         let mut options = options_in(written.iter().flat_map(|text| text.lines()));
-        if server.protocol().is_some() {
-            let database =
-                formation.client.as_ref().map(|it| it.database.clone()).filter(|it| !it.is_empty());
-            let reply = self
-                .inspect(server, database, Request::Configuration)
-                .or_else(|| self.inspect(server, None, Request::Configuration));
-            let Reply::List(lines) = reply? else { return None };
-            options.extend(options_in(lines.iter().map(String::as_str)));
+        let database = formation.client.as_ref().map(|it| it.database.clone()).filter(|it| !it.is_empty());
+        for (name, statement) in audits.iter().flat_map(|it| &it.ask).filter(|_| server.protocol().is_some())
+        {
+            let query = |address| Request::Query(address, statement.clone());
+            let reply =
+                self.inspect(server, database.clone(), query).or_else(|| self.inspect(server, None, query));
+            let Reply::List(rows) = reply? else { return None };
+            add_answer(&mut options, name, rows);
         }
         Some(options)
     }
