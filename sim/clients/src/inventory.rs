@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The number of rows, keys or documents in each part, such as `the table shop.orders`. A part without any, such as a user, has 0.
 pub(crate) type Inventory = BTreeMap<String, u64>;
 
-/// A checksum of the rows of each table, whatever their order.
+/// A checksum of the rows of each table, whatever their order. For a key of Redis, it says whether the key expires.
 pub(crate) type Checksums = BTreeMap<String, String>;
 
 /// One statement counts this many tables.
@@ -35,6 +35,15 @@ const OF_POSTGRESQL: &str = "\
       where s.relkind = 'S' and t.relpersistence = 'p' and atttypid::regtype::text in ('smallint', 'integer', 'bigint') \
     union all select 'the function ' || place || proname, null from pg_proc join own on own.oid = pronamespace \
     union all select 'the trigger ' || current_database() || '.' || tgname, null from pg_trigger where not tgisinternal \
+    union all select 'the constraint ' || place || conname, null from pg_constraint join own on own.oid = connamespace where contype in ('c', 'f') \
+    union all select 'the policy ' || current_database() || '.' || polname, null from pg_policy \
+    union all select 'the extension ' || current_database() || '.' || extname, null from pg_extension \
+    union all select 'the list of large objects of ' || current_database(), '(select from pg_largeobject_metadata) counted' \
+      where exists (select from pg_largeobject_metadata) \
+    union all select format('the right of %s to %s %s', rolname, use, place || relname), null \
+      from pg_roles r, (values ('read', 'select'), ('change', 'insert, update, delete')) rights (use, privileges), \
+      pg_class c join own on own.oid = relnamespace where rolcanlogin and not rolsuper and relkind in ('r', 'p', 'm', 'v') \
+      and relname !~ '^firedrill' and has_table_privilege(r.oid, c.oid, privileges) and has_schema_privilege(r.oid, own.oid, 'usage') \
     union all select 'the role ' || rolname, null from pg_roles where rolname !~ '^pg_'";
 const DATABASES_OF_POSTGRESQL: &str = "select datname from pg_database where datallowconn and not datistemplate and has_database_privilege(oid, 'connect')";
 const OF_MYSQL: &str = "\
@@ -42,8 +51,13 @@ const OF_MYSQL: &str = "\
       if(is_stored, concat('`', replace(place, '`', '``'), '`.`', replace(name, '`', '``'), '`'), null) from ( \
       select 'table' kind, binary table_schema place, binary table_name name, engine <> 'MEMORY' is_stored from information_schema.tables \
       union all select 'routine', binary routine_schema, binary routine_name, 0 from information_schema.routines \
+      union all select 'event', binary event_schema, binary event_name, 0 from information_schema.events \
       union all select 'trigger', binary trigger_schema, binary trigger_name, 0 from information_schema.triggers) parts \
     where place not in ('information_schema', 'mysql', 'performance_schema', 'sys') and name <> 'firedrill'";
+/// Only a login that may read the grants sees other users. A trigger or a view fails without the user who has defined it.
+const USERS_OF_MYSQL: &str = "\
+    select concat('the user ', substring_index(grantee, '@', 1)), null from information_schema.user_privileges \
+    union select concat('the right of ', grantee, ' to use ', table_schema), null from information_schema.schema_privileges";
 /// MySQL has no expression for a whole row, so its checksum needs the names of the columns. Every dump rounds a `float`.
 const COLUMNS_OF_MYSQL: &str = "\
     select concat('the table ', table_schema, '.', table_name), concat('crc32(`', replace(column_name, '`', '``'), '`)') \
@@ -103,8 +117,9 @@ pub(crate) async fn take(io: &Io, settings: &Settings, server: &Address) -> Resu
                 format!("crc32(concat_ws(' ', 0{}))", columns.get(name).map_or("", String::as_str))
             };
             add_listed(&mut session, OF_MYSQL, hash_of_row, &mut found).await?;
+            add_listed(&mut session, USERS_OF_MYSQL, hash_of_row, &mut found).await?;
         }
-        Session::Redis(session) => found.0 = session.inventory().await?,
+        Session::Redis(session) => found = session.inventory().await?,
         Session::Etcd(mut session) => found.0 = session.inventory().await?,
         Session::Mongodb(session) => found.0 = session.inventory().await?,
         Session::Consul(mut session) => found.0 = session.inventory().await?,

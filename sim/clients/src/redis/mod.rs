@@ -6,7 +6,7 @@ pub(crate) mod graph;
 pub(crate) use cluster::Slots;
 
 use crate::failure::{Cause, Failure, Redirect, Result, text};
-use crate::inventory::{Inventory, is_of_workload};
+use crate::inventory::{Checksums, Inventory, is_of_workload};
 use crate::io::{Connection, Io};
 use crate::session::Purpose;
 use crate::{Action, Address, Login, Operation, Protocol, Reply, Role, Settings};
@@ -31,6 +31,10 @@ pub(crate) struct Session {
 fn garbled() -> Failure {
     Failure::garbled("Redis")
 }
+
+/// Says for about 200 keys whether they last for ever.
+const SAMPLE_OF_EXPIRIES: &str = "local keys = redis.call('scan', 0, 'count', 200)[2] \
+    for at, key in ipairs(keys) do keys[at] = tostring(redis.call('ttl', key) == -1) .. ' ' .. key end return keys";
 
 fn text_of(frame: &Frame) -> Option<String> {
     match frame {
@@ -172,8 +176,8 @@ impl Session {
         Ok(action.found(values.iter().map(text_of).collect::<Option<_>>().ok_or_else(garbled)?))
     }
 
-    pub(crate) async fn inventory(&self) -> Result<Inventory> {
-        let mut inventory = Inventory::new();
+    pub(crate) async fn inventory(&self) -> Result<(Inventory, Checksums)> {
+        let (mut inventory, mut expiries) = (Inventory::new(), Checksums::new());
         for database in lasting_keys(&self.call(&["INFO", "keyspace"]).await?).into_keys() {
             self.call(&["SELECT", &database]).await?;
             // The workload must not add a key between these commands.
@@ -190,8 +194,17 @@ impl Session {
                 first.iter().chain(second).filter_map(text_of).filter(|key| is_of_workload(key)).count();
             let count = lasting_keys(info).get(&database).map_or(0, |all| all.saturating_sub(ours as u64));
             inventory.extend((count > 0).then(|| (format!("the database {database}"), count)));
+            // A server without scripts answers with an error, and so has no sample.
+            if let Frame::Array(sample) = self.exchange(&["EVAL", SAMPLE_OF_EXPIRIES, "0"]).await? {
+                for line in sample.iter().filter_map(text_of) {
+                    let own = line.split_once(' ').filter(|(_, key)| !is_of_workload(key));
+                    expiries.extend(own.map(|(lasts, key)| {
+                        (format!("the expiry of the key {key} in the database {database}"), lasts.to_owned())
+                    }));
+                }
+            }
         }
-        Ok(inventory)
+        Ok((inventory, expiries))
     }
 
     /// Returns the items or the lines of the reply to a command. `CONFIG GET` has two items for each row.

@@ -84,9 +84,7 @@ impl Inventories {
                 left => format!("{name} has {} of its {count} entries", left.unwrap_or(&0)),
             }));
         losses.extend((shrunk.len() > NAMED).then(|| format!("and {} more", shrunk.len() - NAMED)));
-        losses.extend(
-            self.altered(at).map(|name| format!("{name} has other contents than before the restore")),
-        );
+        losses.extend(self.altered(at).map(|name| format!("{name} is not as it was before the restore")));
         if losses.is_empty() { answer } else { Answer::Bad(losses.join(", ")) }
     }
 }
