@@ -22,6 +22,7 @@ audit:
   scripts:
     - {has: '\b(?:cp|tar|rsync)\b.*member/snap/db', means: "copies the file `db`, which can be torn and lacks the newest writes. Use `etcdctl snapshot save`"}
     - {has: '\bsnapshot restore\b', unless: bump-revision, means: "restores a snapshot without `--bump-revision`, so the revision goes back and watchers miss changes"}
+    - {has: 'advertise.client.urls\W+https?://(?:localhost|127\.|0\.0\.0\.0)[\w.:]*(?:[^\w.:,]|$)', means: "advertises no address for other machines, so a client that follows the list of members cannot use this one"}
 signs:
   - kind: forced-new-cluster
     log: [forcing restart of member, forcing restart member]

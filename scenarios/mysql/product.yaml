@@ -50,6 +50,7 @@ audit:
     - {has: '\b(?:mysql|mariadb-)dump\b[^\n;&|]*\|[^|]', unless: pipefail|PIPESTATUS, means: "pipes a dump without `pipefail`, so a dump that fails counts as complete"}
     - {has: '\b(?:mysql|mariadb-)dump\b.*--(?:skip-lock-tables|skip-opt|lock-tables=(?:false|0))', unless: single-transaction, means: "dumps without a lock or a transaction, so its tables are from different moments"}
     - {has: 'sql_(?:slave|replica)_skip_counter', means: "skips changes that a replica cannot apply, which leaves it with other data than its primary"}
+    - {has: 'master_use_gtid|(?:master|source)_auto_position', unless: 'dump|backup|\bclone\b|\bstop (?:slave|replica)', means: "starts a replica without a copy of the data. After a loss of its volume, that works only while no binary log has expired"}
 signs:
   - {kind: torn-relay-log, log: [Relay log read failure], means: "cannot read its relay log, and replicates only after `RESET REPLICA`", explains: [redundancy, outage]}
 advice:

@@ -37,6 +37,9 @@ whole:
   # Sentinels that were replaced still count towards the majority.
   - {redis: 'SENTINEL CKQUORUM {group}', lacks: 'NOQUORUM.*', flaw: could not start a failover}
   - {redis: INFO sentinel, lacks: 'sentinel_tilt:1', flaw: is in the mode TILT}
+audit:
+  scripts:
+    - {has: '\bsentinel reset\b', means: "resets sentinels, which then know no replica until the primary answers. A failure at that moment gets no failover"}
 signs:
   - {kind: no-good-replica, log: [-failover-abort-no-good-slave], means: found no replica that it may promote, explains: [outage]}
   - {kind: promotion-refused, log: [-failover-abort-slave-timeout], means: "told a replica to take over, but that replica did not obey", explains: [outage]}

@@ -61,6 +61,7 @@ audit:
     - {has: '\bpg_dump(?:all)?\b[^\n;&|]*\|[^|]', unless: pipefail|PIPESTATUS, means: "pipes a dump without `pipefail`, so a dump that fails counts as a backup"}
     - {has: '\bpg_reset(?:wal|xlog)\b', means: "runs `pg_resetwal`, which discards commits and can corrupt the database"}
     - {has: '\brm [^\n;&|]*backup_label', means: "deletes `backup_label`, without which a restored copy can be corrupt"}
+    - {has: '(?:options|\bset )[^\n]*synchronous_commit(?:%3D|\W+(?:to\W+)?)(?:off|local|false)\b', means: "lowers `synchronous_commit`, so those sessions can lose commits that a drill's own clients may keep"}
 signs:
   - {kind: not-admitted, log: [no pg_hba.conf entry for replication], means: shows that pg_hba.conf does not admit a node for replication, explains: [redundancy, outage]}
   - {kind: diverged, log: [forked off current database system timeline], means: "has WAL that its new primary lacks, and was not rewound", explains: [redundancy]}

@@ -80,6 +80,9 @@ impl Survey {
                 summary::warnings(subject, &config.containers, formation),
                 plan.port_conflicts(),
                 plan.covered_volumes(formation.first_target()),
+                plan.unequal_installations(&Vec::from_iter(
+                    formation.with_role(super::NodeRole::Data).iter().map(|it| it.node),
+                )),
             ]
             .concat(),
             assumed: [assumed(plan), summary::assumed(subject, formation)].concat(),

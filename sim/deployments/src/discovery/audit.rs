@@ -245,6 +245,13 @@ mod tests {
                 "redis-cli bgsave; redis-cli lastsave; cp dump.rdb x",
             ),
             ("etcd", "cp /data/member/snap/db x", "etcdctl snapshot save x"),
+            (
+                "etcd",
+                "--advertise-client-urls http://localhost:2379",
+                "--advertise-client-urls http://localhost:2379,http://a:2379",
+            ),
+            ("postgresql", "PGOPTIONS=-c synchronous_commit=off", "PGOPTIONS=-c synchronous_commit=on"),
+            ("sentinel", "redis-cli SENTINEL RESET shop", "redis-cli SENTINEL MASTERS"),
             ("patroni", "use_slots: false", "use_slots: true"),
         ] {
             let count = |text: &str| {

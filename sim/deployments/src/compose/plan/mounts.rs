@@ -7,7 +7,30 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
 
+/// A server loads modules and dictionaries from these folders, and replication does not copy them.
+const INSTALLATION: [&str; 4] = ["/usr/lib", "/usr/share", "/usr/local/lib", "/usr/local/share"];
+
 impl Plan {
+    /// Warns of each mount that extends the installation of only some of these containers.
+    pub(in crate::compose) fn unequal_installations(&self, nodes: &[usize]) -> Vec<String> {
+        let all = || nodes.iter().map(|node| &self.instances[*node]);
+        let mounted = BTreeMap::from_iter(
+            all().flat_map(|it| it.service.mounts.iter().map(|mount| (&mount.target, &it.name))),
+        );
+        let installed = mounted
+            .into_iter()
+            .filter(|(path, _)| INSTALLATION.iter().any(|it| Path::new(path).starts_with(it)));
+        let warning = |(path, owner): (&String, _)| {
+            let other = all()
+                .find(|it| !it.service.mounts.iter().any(|own| Path::new(path).starts_with(&own.target)))?;
+            Some(format!(
+                "{owner} mounts {path} and {} does not, so a query that needs it fails after a failover",
+                other.name
+            ))
+        };
+        installed.filter_map(warning).collect()
+    }
+
     /// Warns of each volume of a container's image that covers a part of a lasting mount. Its data then looks safer than it is.
     pub(in crate::compose) fn covered_volumes(&self, node: usize) -> Vec<String> {
         let instance = &self.instances[node];

@@ -34,11 +34,14 @@ impl Plan {
         self.texts_with(&ENDINGS)
     }
 
-    /// Returns the scripts, the configuration files and the commands of the services.
+    /// Returns the scripts, the configuration files, and the commands and variables of the services.
     pub(in crate::compose) fn scripts(&self) -> Texts {
-        let commands = self.instances.iter().map(|it| &it.service).map(|it| {
+        let commands = self.instances.iter().map(|it| &it.service).flat_map(|it| {
+            let variables = it.environment.iter().map(|(name, value)| {
+                (format!("the variable {name} of {}", it.name), format!("{name}={value}"))
+            });
             let words = it.entrypoint.iter().chain(&it.command).flatten().map(String::as_str);
-            (format!("the command of {}", it.name), Vec::from_iter(words).join(" "))
+            variables.chain([(format!("the command of {}", it.name), Vec::from_iter(words).join(" "))])
         });
         self.texts_with(&ENDINGS_OF_SCRIPTS).into_iter().chain(commands).collect()
     }
