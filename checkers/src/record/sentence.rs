@@ -81,6 +81,8 @@ pub enum Sentence {
     LogsKept,
     /// The note of a scenario, with the runs that lack evidence, all runs and the reason.
     StoryUnproven,
+    /// A part of the flaw of a member whose inventory lacks something.
+    LacksOwnData,
 }
 
 impl Sentence {
@@ -94,6 +96,7 @@ impl Sentence {
             Sentence::HasEnded => ": it has ended with {}",
             Sentence::NotWholeAtStart => "the system was not whole before any fault: {}",
             Sentence::StoryUnproven => "in {} of {} the drill did not do what its story says: {}",
+            Sentence::LacksOwnData => "does not show all your own data",
             Sentence::Signal => "signal {}",
             Sentence::LastLines => "{}. Its last lines:{}",
             Sentence::PreStopFailed => "its preStop hook has failed: {}",

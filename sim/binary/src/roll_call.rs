@@ -68,7 +68,7 @@ impl Question {
         Question::new(
             node,
             Way::Connect(client, Request::Inventory(server)),
-            "does not show all your own data",
+            firedrill_checkers::record::Sentence::LacksOwnData.wording(),
             |_| Answer::Counted(0),
         )
     }

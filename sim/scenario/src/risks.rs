@@ -1,6 +1,7 @@
 //! Defines the risks that a user has accepted, and decides whether a result stays within them.
 
 use crate::Span;
+use firedrill_checkers::record::Sentence;
 use firedrill_input::{Error, Ledger, Place, text, yaml};
 use firedrill_reports::result::cause::Symptom;
 use firedrill_reports::result::{Acceptance, Judgement, ScenarioResult, Verdict};
@@ -124,6 +125,13 @@ impl Risk {
             return Some("the runs lack evidence".to_owned());
         } else if let Some(failure) = s.unmet().find(|failure| !self.covers(failure)) {
             return Some(format!("`{failure}` is another kind of failure"));
+        }
+        let mut flaws = result.lines.iter().flat_map(|it| &it.measurement.whole).flat_map(|it| &it.flaws);
+        if !self.kinds.is_empty()
+            && !self.kinds.contains(&Symptom::Loss)
+            && flaws.any(|it| Sentence::LacksOwnData.occurs_in(&it.what))
+        {
+            return Some("a loss of your own data is another kind of failure".to_owned());
         }
         let bounds =
             [("recovery", self.rto, result.worst_recovery_ms()), ("loss", self.rpo, result.worst_loss_ms())];

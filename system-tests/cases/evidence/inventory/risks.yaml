@@ -1,0 +1,1 @@
+restore: {reason: A member may stay away, kinds: [redundancy]}
