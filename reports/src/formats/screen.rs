@@ -170,19 +170,7 @@ impl Screen {
         for (s, others) in bad.iter().take(FAILURES) {
             let result = self.style.of(paint(s.verdict), s.phrase());
             writeln!(out, "{result}  {}", self.style.bold(&printable(&s.name)))?;
-            let mut table = Table::default();
-            complaints(s).into_iter().take(COMPLAINTS).for_each(|complaint| table.note(complaint));
-            // If only data were lost, the reason is not a missing promotion.
-            let broken = s.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
-            let are_losses: Vec<bool> = broken.map(|e| e.expect.trim().starts_with("rpo.")).collect();
-            let only_lost = are_losses.contains(&true) && !are_losses.contains(&false);
-            let not_promoted = not_promoted(s).filter(|_| !only_lost || nothing_left(s).is_none());
-            let lost = nothing_left(s).or_else(|| lost_by_failover(s).filter(|_| are_losses.contains(&true)));
-            let why = lost.into_iter().chain(not_promoted).chain(reported(s)).chain(given_up(s));
-            match s.cause.as_ref().filter(|cause| !cause.clues.is_empty() && s.programs.is_some()) {
-                Some(cause) => table.note(format!("cause: {}", cause.sentences().join(" "))),
-                None => why.for_each(|why| table.note(why)),
-            }
+            let mut table = reasons(s);
             if !others.is_empty() {
                 table.note(format!("with the same cause: {}", others.join(", ")));
             }
@@ -299,6 +287,34 @@ impl Screen {
             None => Ok(()),
         }
     }
+}
+
+/// Says in a few lines why a scenario did not pass. A known cause gets the labels that a single scenario has.
+fn reasons(s: &ScenarioSummary) -> Table {
+    let complaints = complaints(s).into_iter().take(COMPLAINTS);
+    if let Some(cause) = s.cause.as_ref().filter(|cause| !cause.clues.is_empty() && s.programs.is_some()) {
+        let mut table = Table::new(&["", ""]);
+        complaints.for_each(|complaint| table.row(["", &complaint]));
+        if damage::runs_with_two_primaries(&s.split_brain) > 0 {
+            table.row(["two primaries", &two_primaries(s)]);
+        }
+        table.row(["cause", &cause.sentences().join(" ")]);
+        return table;
+    }
+    // If only data were lost, the reason is not a missing promotion.
+    let broken = s.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
+    let are_losses: Vec<bool> = broken.map(|e| e.expect.trim().starts_with("rpo.")).collect();
+    let only_lost = are_losses.contains(&true) && !are_losses.contains(&false);
+    let not_promoted = not_promoted(s).filter(|_| !only_lost || nothing_left(s).is_none());
+    let lost = nothing_left(s).or_else(|| lost_by_failover(s).filter(|_| are_losses.contains(&true)));
+    let mut table = Table::default();
+    complaints
+        .chain(lost)
+        .chain(not_promoted)
+        .chain(reported(s))
+        .chain(given_up(s))
+        .for_each(|line| table.note(line));
+    table
 }
 
 /// The figures of one scenario, each beside its label.
