@@ -30,6 +30,10 @@ audit:
       select variable_name from performance_schema.variables_info where variable_source = 'DYNAMIC' and variable_name not rlike '^gtid|^group_repl|read_only'
       and variable_name not in (select variable_name from performance_schema.persisted_variables)
     replica-setting: select 'read_only=OFF' from information_schema.processlist where state like '%has read all relay log%' and not @@read_only
+    definer: >-
+      select definer from (select definer from information_schema.triggers union select definer from information_schema.views
+      union select definer from information_schema.routines union select definer from information_schema.events) used
+      where definer not rlike '^(root|.*[.]sys)@' and definer not in (select replace(grantee, "'", '') from information_schema.user_privileges)
   own: >-
     .*(?:file|dir|basename|index|port|socket|address|read-only|enabled|-pos|-state|-position)|(?:server|report|wsrep-node|ssl)-.*|hostname|log-error|relay-log|gtid-(?:executed|purged|owned|domain-id)|auto-increment-.*|wsrep-provider-options
   everywhere: [enabled-event, login]
@@ -43,6 +47,7 @@ audit:
     - {option: changed-setting, is: ".+", means: "a restart undoes this `SET GLOBAL`"}
     - {option: unsaved-setting, is: ".+", means: "a restart undoes this `SET GLOBAL`"}
     - {option: replica-setting, is: ".+", means: "a client can write to a replica, and no other node gets that write"}
+    - {option: definer, is: ".+", means: "a trigger, view or routine fails without this user. Our login does not see it, so no drill shows whether a restore brings it back"}
     - {option: innodb_force_recovery, is: '[1-6]', means: the server starts with damaged data}
     - {option: binlog_do_db, is: ".+", means: replicas and restores can miss the changes that this filter drops}
     - {option: binlog_ignore_db, is: ".+", means: replicas and restores can miss the changes that this filter drops}
