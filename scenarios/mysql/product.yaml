@@ -27,15 +27,18 @@ audit:
     # MariaDB answers the first question, and MySQL the second.
     changed-setting: select lower(variable_name) from information_schema.system_variables where global_value_origin = 'SQL' and variable_name not rlike '^gtid|^wsrep|read_only|_now$'
     unsaved-setting: >-
-      select variable_name from performance_schema.variables_info where variable_source = 'DYNAMIC' and variable_name not rlike '^gtid|^group_repl|read_only'
+      select variable_name from performance_schema.variables_info where variable_source = 'DYNAMIC' and variable_name not rlike '^gtid|^group_repl|^clone|offline_mode|read_only'
       and variable_name not in (select variable_name from performance_schema.persisted_variables)
-    replica-setting: select 'read_only=OFF' from information_schema.processlist where state like '%has read all relay log%' and not @@read_only
+    # A member of a group has no thread that waits for a source, and each node of a pair of primaries sends its own log.
+    replica-setting: >-
+      select 'read_only=OFF' from information_schema.processlist where state like 'Waiting for % to send event' and not @@read_only
+      and not exists (select 1 from information_schema.processlist where command like 'Binlog Dump%')
     definer: >-
       select definer from (select definer from information_schema.triggers union select definer from information_schema.views
       union select definer from information_schema.routines union select definer from information_schema.events) used
       where definer not rlike '^(root|.*[.]sys)@' and definer not in (select replace(grantee, "'", '') from information_schema.user_privileges)
   own: >-
-    .*(?:file|dir|basename|index|port|socket|address|read-only|enabled|-pos|-state|-position)|(?:server|report|wsrep-node|ssl)-.*|hostname|log-error|relay-log|gtid-(?:executed|purged|owned|domain-id)|auto-increment-.*|wsrep-provider-options
+    .*(?:file|dir|basename|index|port|socket|address|read-only|enabled|-pos|-state|-position)|(?:server|report|wsrep-node|ssl)-.*|hostname|log-error|relay-log|gtid-(?:executed|purged|owned|domain-id)|auto-increment-.*|wsrep-(?:provider-options|sst-donor)|group-replication-(?:group-seeds|member-weight)|clone-valid-donor-list
   everywhere: [enabled-event, login]
   risks:
     - {option: slave_skip_errors, is: 'all|[\d,]+', means: "a replica drops the changes that it cannot apply, and goes on with other data than its primary"}

@@ -26,7 +26,7 @@ audit:
     settings: select name, reset_val from pg_settings
     pg_hba.conf: select type, database, user_name, address, netmask, auth_method from pg_hba_file_rules where database <> '{replication}'
     logical-slot: select slot_name from pg_replication_slots where slot_type = 'logical' and not temporary
-    unused-slot: select slot_name from pg_replication_slots where not active and restart_lsn is not null and not pg_is_in_recovery() and current_setting('max_slot_wal_keep_size') = '-1'
+    unused-slot: select slot_name from pg_replication_slots where not active and restart_lsn is not null and not pg_is_in_recovery() and coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1'
     unlogged-table: select relname from pg_class where relpersistence = 'u' and relkind = 'r'
     subscription: select subname from pg_subscription
     awaited-lock: select objid from pg_locks where locktype = 'advisory' and not granted and current_setting('tcp_keepalives_idle')::int not between 1 and 600

@@ -18,12 +18,15 @@ const TABLES_AT_ONCE: usize = 100;
 
 /// A listing gives the name of each part, and what follows `from` if its rows can be counted. A standby cannot read an unlogged table, and
 /// the partitions of a table are listed by themselves. The range of a sequence has the rows whose numbers it will not give again.
+/// A sound restore may write the tables of extensions and migrations anew, so their checksums have no columns.
 const OF_POSTGRESQL: &str = "\
     with own as (select oid, current_database() || '.' || nspname || '.' as place from pg_namespace \
       where nspname !~ '^pg_' and nspname <> 'information_schema') \
     select case relkind when 'i' then 'the index ' when 'S' then 'the sequence ' when 'v' then 'the view ' else 'the table ' end \
       || place || relname, case when relkind = 'r' and relpersistence = 'p' and has_schema_privilege(own.oid, 'usage') \
-      and has_table_privilege(c.oid, 'select') then c.oid::regclass::text || ' counted' end \
+      and has_table_privilege(c.oid, 'select') then format(case when relname ~* 'migration|schema_history|changelog' \
+      or exists (select from pg_depend where classid = c.tableoid and objid = c.oid and deptype = 'e') \
+      then '(select from %s) counted' else '%s counted' end, c.oid::regclass) end \
       from pg_class c join own on own.oid = relnamespace where relkind in ('r', 'p', 'm', 'v', 'i', 'S') and relname !~ '^firedrill' \
     union all select 'the range of the sequence ' || place || s.relname, \
       case when has_schema_privilege(own.oid, 'usage') and has_table_privilege(s.oid, 'select') \
@@ -35,7 +38,7 @@ const OF_POSTGRESQL: &str = "\
       where s.relkind = 'S' and t.relpersistence = 'p' and atttypid::regtype::text in ('smallint', 'integer', 'bigint') \
     union all select 'the function ' || place || proname, null from pg_proc join own on own.oid = pronamespace \
     union all select 'the trigger ' || current_database() || '.' || tgname, null from pg_trigger where not tgisinternal \
-    union all select 'the constraint ' || place || conname, null from pg_constraint join own on own.oid = connamespace where contype in ('c', 'f') \
+    union all select 'the constraint ' || place || conname, null from pg_constraint join own on own.oid = connamespace where contype in ('c', 'f') and conislocal \
     union all select 'the policy ' || current_database() || '.' || polname, null from pg_policy \
     union all select 'the extension ' || current_database() || '.' || extname, null from pg_extension \
     union all select 'the list of large objects of ' || current_database(), '(select from pg_largeobject_metadata) counted' \
@@ -56,13 +59,16 @@ const OF_MYSQL: &str = "\
     where place not in ('information_schema', 'mysql', 'performance_schema', 'sys') and name <> 'firedrill'";
 /// Only a login that may read the grants sees other users. A trigger or a view fails without the user who has defined it.
 const USERS_OF_MYSQL: &str = "\
-    select concat('the user ', substring_index(grantee, '@', 1)), null from information_schema.user_privileges \
-    union select concat('the right of ', grantee, ' to use ', table_schema), null from information_schema.schema_privileges";
+    select concat('the user ', substring_index(grantee, '@', 1)), null from information_schema.user_privileges where grantee not rlike '^.mysql[._]' \
+    union select concat('the right of ', grantee, ' to use ', table_schema), null from information_schema.schema_privileges \
+    where grantee not rlike '^.mysql[._]'";
 /// MySQL has no expression for a whole row, so its checksum needs the names of the columns. Every dump rounds a `float`.
 const COLUMNS_OF_MYSQL: &str = "\
     select concat('the table ', table_schema, '.', table_name), concat('crc32(`', replace(column_name, '`', '``'), '`)') \
     from information_schema.columns where table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys') \
-    and data_type <> 'float' order by ordinal_position";
+    and table_schema <> 'mysql_innodb_cluster_metadata' and table_name not rlike 'migration|schema_history|changelog' \
+    and data_type not in ('float', 'vector') and privileges like '%select%' and coalesce(generation_expression, '') = '' \
+    order by ordinal_position";
 
 /// Whether Firedrill's clients have written a key that begins with this name.
 pub(crate) fn is_of_workload(name: &str) -> bool {
@@ -102,7 +108,7 @@ pub(crate) async fn take(io: &Io, settings: &Settings, server: &Address) -> Resu
                 let settings = Settings { database, ..settings.clone() };
                 let mut session =
                     postgresql::Session::open(io, &settings, server, Purpose::Inspection).await?;
-                let hash_of_row = |_: &str| "hashtext((counted.*)::text)".to_owned();
+                let hash_of_row = |_: &str| "hashtext(to_jsonb(counted.*)::text)".to_owned();
                 add_listed(&mut session, OF_POSTGRESQL, hash_of_row, &mut found).await?;
             }
         }

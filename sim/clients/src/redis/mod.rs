@@ -32,9 +32,10 @@ fn garbled() -> Failure {
     Failure::garbled("Redis")
 }
 
-/// Says for about 200 keys whether they last for ever.
+/// Says for about 200 keys whether they last for ever. A long name may hold a token, so a hash replaces its end.
 const SAMPLE_OF_EXPIRIES: &str = "local keys = redis.call('scan', 0, 'count', 200)[2] \
-    for at, key in ipairs(keys) do keys[at] = tostring(redis.call('ttl', key) == -1) .. ' ' .. key end return keys";
+    for at, key in ipairs(keys) do keys[at] = tostring(redis.call('ttl', key) == -1) .. ' ' \
+    .. (#key <= 16 and key or key:sub(1, 10) .. '...' .. redis.sha1hex(key):sub(1, 8)) end return keys";
 
 fn text_of(frame: &Frame) -> Option<String> {
     match frame {

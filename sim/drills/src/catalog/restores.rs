@@ -153,7 +153,7 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
 const AFTER_CRASH: Drill = Drill {
     name: "restore-after-crash",
     title: "A backup is restored after a crash of the archive",
-    about: "The archive is first killed in the middle of a transfer, and restarts. What it leaves behind, such as a lock, must not stop the \
+    about: "The archive is first killed when it next sends something, as in a backup, and restarts. What it leaves behind, such as a lock, must not stop the \
             later backups.",
     needs: &[Need::Archive, Need::BackupJob],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
@@ -161,7 +161,7 @@ const AFTER_CRASH: Drill = Drill {
         // Two cycles hold a transfer even if the job's own work lengthens its period.
         let (from, lasts) = (fit.latest_start(), 2 * cycle(fit)?);
         let crash = Action::Crash(Target::named(fit.archive()?), Restart::After(RESTART_MS));
-        let story = "After the archive has crashed in a transfer, all data nodes lose their volumes, and an operator restores the backup.";
+        let story = "After the archive has crashed while it was sending, all data nodes lose their volumes, and an operator restores the backup.";
         plan(fit, story, Some((crash.at(At::FirstSend(from, from + lasts)), lasts)), None)
     }),
 };
