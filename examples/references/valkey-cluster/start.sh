@@ -24,9 +24,12 @@ if [ ! -e joined ]; then
   while partner cluster nodes | grep -q myself,slave; do sleep 1; done
   join &
 fi
-# A power loss can tear the last write, which no client has seen succeed. The repair cuts the file at its first damage.
+# A power loss can tear the last write, which no client has seen succeed. The repair cuts the file at its first damage, so a copy is kept.
 for log in appendonlydir/*.incr.aof; do
-  [ ! -s "$log" ] || echo y | valkey-check-aof --fix "$log"
+  if [ -s "$log" ] && ! valkey-check-aof "$log"; then
+    cp "$log" damaged.aof
+    echo y | valkey-check-aof --fix "$log"
+  fi
 done
 exec valkey-server --protected-mode no --appendonly yes --appendfsync always --repl-diskless-sync-delay 0 --cluster-enabled yes \
   --cluster-node-timeout 3000 --cluster-allow-replica-migration no
