@@ -2,11 +2,12 @@
 
 use super::Planner::{One, Variants};
 use super::{Drill, Group, Need};
-use crate::expect::Expect::{self, WriteGap, WriteGapAfter};
+use crate::expect::Expect::{self, WriteGap, WriteGapAfter, WriteGapWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, Link, Target};
 use crate::fit::{Fit, Plan};
 use crate::platform::Victim;
+use crate::profile::millis;
 use crate::standard::in_words;
 use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
@@ -76,14 +77,19 @@ const PARTIAL_CUT: Drill = Drill {
 const ONE_WAY_CUT: Drill = Drill {
     name: "one-way-cut",
     title: "The network fails in one direction",
-    about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it.",
+    about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it. \
+            Without `--rto`, the first variant allows one more round of a manager, whose next renewal of its lease still arrives.",
     needs: &[],
     evidence: &[],
     plan: Variants(|fit| {
-        let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
+        let Victim { target, words } = fit.primary();
+        let has_lease = fit.profile.manager.is_some() && fit.objectives.rto_ms.is_none();
         let cut = |direction, what: &str| {
+            let renewal =
+                if has_lease && direction == Direction::Inbound { millis(fit.profile.round) } else { 0 };
+            let (lasts, gap) = (fit.long() + renewal, WriteGapWithin(fit.objectives.recovery_ms() + renewal));
             let story = format!("For {}, {words} {what}.", in_words(lasts));
-            plan(fit, &story, Link { direction, ..fit.link(target.clone(), fit.servers(), lasts) }, WriteGap)
+            plan(fit, &story, Link { direction, ..fit.link(target.clone(), fit.servers(), lasts) }, gap)
         };
         Ok(vec![
             cut(Direction::Inbound, "can send to the other members, but receives nothing from them"),
