@@ -437,7 +437,9 @@ fn grouped<'a>(
         let identity =
             identity.unwrap_or_else(|| sentences.concat().replace(|c: char| c.is_ascii_digit(), ""));
         match groups.iter_mut().find(|(other, _)| *other == identity) {
-            Some((_, group)) if group.index != index && !group.others.contains(&&*summary.name) => group.others.push(&summary.name),
+            Some((_, group)) if group.index != index && !group.others.contains(&&*summary.name) => {
+                group.others.push(&summary.name)
+            }
             Some(_) => {}
             None => groups.push((identity, Explanation { index, summary, others: Vec::new(), sentences })),
         }
