@@ -226,6 +226,10 @@ pub struct Summary {
 pub struct WholeSummary {
     /// The number of runs at whose end the deployment was not whole.
     pub runs_not_whole: u64,
+    /// Whether the inventory of the user's own data lacked something in any of them.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_own_data: bool,
     /// The seed of the first such run, and its flaws.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_flaws: Option<(Seed, Vec<firedrill_checkers::record::roll_calls::Flaw>)>,

@@ -1,7 +1,6 @@
 //! Defines the risks that a user has accepted, and decides whether a result stays within them.
 
 use crate::Span;
-use firedrill_checkers::record::Sentence;
 use firedrill_input::{Error, Ledger, Place, text, yaml};
 use firedrill_reports::result::cause::Symptom;
 use firedrill_reports::result::{Acceptance, Judgement, ScenarioResult, Verdict};
@@ -126,10 +125,9 @@ impl Risk {
         } else if let Some(failure) = s.unmet().find(|failure| !self.covers(failure)) {
             return Some(format!("`{failure}` is another kind of failure"));
         }
-        let mut flaws = result.lines.iter().flat_map(|it| &it.measurement.whole).flat_map(|it| &it.flaws);
         if !self.kinds.is_empty()
             && !self.kinds.contains(&Symptom::Loss)
-            && flaws.any(|it| Sentence::LacksOwnData.occurs_in(&it.what))
+            && s.whole.as_ref().is_some_and(|it| it.lacks_own_data)
         {
             return Some("a loss of your own data is another kind of failure".to_owned());
         }
