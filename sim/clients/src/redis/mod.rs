@@ -32,7 +32,7 @@ fn garbled() -> Failure {
     Failure::garbled("Redis")
 }
 
-/// Says for about 200 keys whether they last for ever. A long name may hold a token, so a hash replaces its end.
+/// Lists about 200 keys, each after `true` if it has no expiry. A long name may contain a secret, so a hash replaces its end.
 const SAMPLE_OF_EXPIRIES: &str = "local keys = redis.call('scan', 0, 'count', 200)[2] \
     for at, key in ipairs(keys) do keys[at] = tostring(redis.call('ttl', key) == -1) .. ' ' \
     .. (#key <= 16 and key or key:sub(1, 10) .. '...' .. redis.sha1hex(key):sub(1, 8)) end return keys";
