@@ -127,6 +127,7 @@ impl Servers {
             .services
             .iter()
             .for_each(|(address, host)| linux.net.add_service((*address).into(), *host));
+        linux.net.mark_segments(super::writers::has_value);
         let given = deployment.busy_loops.iter().cloned().map(Into::into);
         linux.busy_loops = given.chain(deployment.known_loops.clone()).collect();
         linux.cpu = Cpu::with(&deployment.cpu_features).map_err(Error::SetUp)?;

@@ -26,6 +26,7 @@ mod startup;
 mod upgrades;
 mod watchdog;
 mod witness;
+mod writers;
 
 pub(crate) use assembly::{Clients, Servers, divide};
 pub(crate) use images::{output_of, run_alone, run_container};

@@ -2,19 +2,21 @@
 //! programs have run. Looking at these changes nothing in a run.
 
 use super::BinaryWorld;
+use super::writers::Arrivals;
 use crate::linux::{ProgramFile, Volume};
 use firedrill_checkers::record::witnessed::Witnessed;
 use firedrill_checkers::record::{NodeClass, NodeIndex};
 use firedrill_simulator::world::{Action, FaultId};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 #[derive(Clone, Default)]
 pub(super) struct Witness {
     /// The keys are the indices of the harness, which stay the same when a pod's successor runs in another slot.
     servers: BTreeMap<usize, Server>,
-    /// For each active cut, the bytes that each data node had got from writers before it.
-    cuts: BTreeMap<FaultId, BTreeMap<usize, u64>>,
-    reached: BTreeSet<(u32, NodeIndex)>,
+    /// For each active cut, what each data node had got from writers before it.
+    cuts: BTreeMap<FaultId, BTreeMap<usize, Arrivals>>,
+    /// The nodes that were reached during each cut, and whether that was certainly by a writer.
+    reached: BTreeMap<(u32, NodeIndex), bool>,
     emptied: Vec<Volume>,
     /// The volumes that were not emptied for a restore, with their nodes.
     spared: Vec<(usize, Volume)>,
@@ -43,7 +45,7 @@ impl Server {
 impl BinaryWorld {
     pub(super) fn witness_fault(&mut self, fault: FaultId, action: &Action) {
         if matches!(action, Action::Block(_)) {
-            self.witness.cuts.insert(fault, self.bytes_from_writers());
+            self.witness.cuts.insert(fault, self.arrivals_from_writers());
         }
         self.witness_first_state();
     }
@@ -111,36 +113,15 @@ impl BinaryWorld {
         self.empty_data_volumes(node, true);
     }
 
-    /// Returns the bytes that each data node has got from the clients, and from the services to which their requests lead.
-    fn bytes_from_writers(&self) -> BTreeMap<usize, u64> {
-        let (members, mut sums) = (&self.shared.members, BTreeMap::new());
-        let node = |owner| Self::node_of(owner).map(|it| usize::from(it.0));
-        let flows = Vec::from_iter(
-            self.shared
-                .linux
-                .net
-                .carried()
-                .filter_map(|((from, to), bytes)| Some((node(from)?, node(to)?, bytes))),
-        );
-        let mut open = Vec::from_iter((0..members.len()).filter(|it| members[*it].class.is_client()));
-        let mut seen = BTreeSet::new();
-        while let Some(writer) = open.pop() {
-            for (_, to, bytes) in flows.iter().filter(|(from, ..)| *from == writer) {
-                match members[*to].class {
-                    NodeClass::Data => *sums.entry(*to).or_default() += bytes,
-                    NodeClass::Service if seen.insert(*to) => open.push(*to),
-                    _ => {}
-                }
-            }
-        }
-        sums
-    }
-
-    fn reached_during(&self, cut: FaultId) -> Vec<(u32, NodeIndex)> {
-        let Some(before) = self.witness.cuts.get(&cut) else { return Vec::new() };
-        let grown =
-            self.bytes_from_writers().into_iter().filter(|(node, bytes)| Some(bytes) > before.get(node));
-        grown.map(|(node, _)| (cut.0, self.index_of(node))).collect()
+    fn reached_during(&self, cut: FaultId) -> Vec<((u32, NodeIndex), bool)> {
+        let Some(earlier) = self.witness.cuts.get(&cut) else { return Vec::new() };
+        let grown = |(node, now): (usize, Arrivals)| {
+            let before = earlier.get(&node).copied().unwrap_or_default();
+            let is_certain = now.certain > before.certain;
+            (is_certain || now.unreadable > before.unreadable)
+                .then(|| ((cut.0, self.index_of(node)), is_certain))
+        };
+        self.arrivals_from_writers().into_iter().filter_map(grown).collect()
     }
 
     fn index_of(&self, node: usize) -> NodeIndex {
@@ -152,8 +133,12 @@ impl BinaryWorld {
             (&self.witness, Witnessed::default());
         (seen.sees_inside, seen.lack_of_inventory) =
             (self.shared.real_time.is_none(), self.lack_of_inventory());
-        seen.reached =
-            reached.iter().copied().chain(cuts.keys().flat_map(|cut| self.reached_during(*cut))).collect();
+        for (key, is_certain) in
+            reached.clone().into_iter().chain(cuts.keys().flat_map(|cut| self.reached_during(*cut)))
+        {
+            seen.reached.insert(key);
+            seen.unreadable.extend((!is_certain).then_some(key));
+        }
         let is_kept = |node: usize, volume: &Volume| {
             !emptied.contains(volume) && self.shared.linux.volumes_of(node).contains(volume)
         };

@@ -19,12 +19,15 @@ pub(super) fn check(scenario: &Scenario, records: &Records, measured: &mut Measu
     for evidence in scenario.probe.evidence.iter().filter(|_| !scenario.faults.is_empty()) {
         let (missing, limit) = match (evidence, inside) {
             (Evidence::Failover, _) => ((measured.failover.count == 0).then(|| NO_FAILOVER.to_owned()), None),
-            (Evidence::Lag, _) => (lack_of_lag(records).or_else(|| lack_of_writer(records, inside?)), None),
+            (Evidence::Lag, _) => (
+                lack_of_lag(records).or_else(|| lack_of_writer(records, inside?)),
+                inside.and_then(|seen| unproven_writer(records, seen)),
+            ),
             (Evidence::Inventory, _) => {
                 let why = witnessed.map_or(Some("a model has none"), |it| it.lack_of_inventory.as_deref());
                 (None, why.map(|why| format!("your own data was not compared: {why}")))
             }
-            (Evidence::Writer, Some(seen)) => (lack_of_writer(records, seen), None),
+            (Evidence::Writer, Some(seen)) => (lack_of_writer(records, seen), unproven_writer(records, seen)),
             (Evidence::DataGone, Some(seen)) => (kept_data(records, seen), kept_volumes(seen)),
             (Evidence::OtherRelease, Some(seen)) => (same_release(records, seen), None),
             (other, _) => (
@@ -75,6 +78,15 @@ fn lack_of_writer(records: &Records, seen: &Witnessed) -> Option<String> {
         let is_reached = nodes.iter().any(|it| seen.reached.contains(&(at, *it))) && writes(records, cut.began, cut.healed).next().is_some();
         let name = &node(records, *nodes.first().filter(|_| !is_reached)?).name;
         Some(format!("no writer reached {name} while it was cut off, so the run cannot show what it would lose. Give the `client` the address of each member"))
+    })
+}
+
+/// An acknowledged write proves nothing here, because the client does not know which node behind a service has taken it.
+fn unproven_writer(records: &Records, seen: &Witnessed) -> Option<String> {
+    let mut nodes =
+        cuts(records).flat_map(|(at, cut)| isolated(records, cut).into_iter().map(move |it| (at, it)));
+    nodes.any(|it| seen.unreadable.contains(&it)).then(|| {
+        "the traffic that reached the isolated primary shows no value of the workload, so it may have been only health checks".to_owned()
     })
 }
 

@@ -184,6 +184,9 @@ pub struct Net {
     packets: u64,
     /// Bytes of streams that arrived, by the owners of the sending and the receiving socket.
     carried: BTreeMap<(u16, u16), u64>,
+    /// How many of those segments `is_marked` has chosen.
+    marked: BTreeMap<(u16, u16), u64>,
+    is_marked: fn(&[u8]) -> bool,
     deliveries: Option<Vec<Delivery>>,
     split_ppm: u32,
     mtu: u16,
@@ -232,6 +235,8 @@ impl Net {
             effects: BTreeMap::new(),
             packets: 0,
             carried: BTreeMap::new(),
+            marked: BTreeMap::new(),
+            is_marked: |_| false,
             deliveries: settings.record_messages.then(Vec::new),
             split_ppm: 0,
             mtu: ETHERNET_MTU,
@@ -324,6 +329,18 @@ impl Net {
     /// Bytes of streams that have arrived, by the owners of the sending and the receiving socket.
     pub fn carried(&self) -> impl Iterator<Item = ((u16, u16), u64)> {
         self.carried.iter().map(|(owners, bytes)| (*owners, *bytes))
+    }
+
+    /// From now on, counts the arriving segments whose bytes meet a condition.
+    #[doc(hidden)]
+    pub fn mark_segments(&mut self, is_marked: fn(&[u8]) -> bool) {
+        self.is_marked = is_marked;
+    }
+
+    /// The number of such segments between the sockets of two owners.
+    #[doc(hidden)]
+    pub fn marked(&self, owners: (u16, u16)) -> u64 {
+        self.marked.get(&owners).copied().unwrap_or(0)
     }
 
     /// How often something has reached a socket of this machine.

@@ -218,6 +218,9 @@ impl Net {
             return;
         }
         *self.carried.entry((from, *to)).or_default() += new.len() as u64;
+        if (self.is_marked)(new) {
+            *self.marked.entry((from, *to)).or_default() += 1;
+        }
         if let Some(deliveries) = self.deliveries.as_mut().filter(|_| !new.is_empty()) {
             deliveries.push(Delivery { sent, from, to: *to, bytes: Bytes::copy_from_slice(new) });
         }
