@@ -81,6 +81,9 @@ pub enum Reply {
     List(Vec<String>),
     /// The server's role, and its term if the protocol has terms.
     Role(Role, Option<u64>),
+    /// The server is the first of a group whose members all take writes, and has just heard from that group.
+    #[doc(hidden)]
+    FirstOfGroup,
     /// The number of entries in each part of the data, such as `the table shop.orders`, and the checksum of each table.
     #[doc(hidden)]
     Inventory(std::collections::BTreeMap<String, u64>, std::collections::BTreeMap<String, String>),

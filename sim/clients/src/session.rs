@@ -101,7 +101,7 @@ impl Session {
         match self {
             Session::Redis(session) => Ok(Reply::Role(session.role().await?, None)),
             Session::Postgresql(session) => Ok(Reply::Role(session.role().await?, None)),
-            Session::Mysql(session) => Ok(Reply::Role(session.role().await?, None)),
+            Session::Mysql(session) => session.role().await,
             Session::Etcd(session) => session.role().await,
             Session::Http(_) => Err(Cause::Mistake.because("HTTP has no request for a role")),
             Session::Mongodb(session) => session.role().await,

@@ -1,9 +1,9 @@
 //! Finds the role of a server with asynchronous replication, group replication or Galera.
 
 use super::Session;
-use crate::Role;
 use crate::failure::Result;
 use crate::sql::{Database, Kind};
+use crate::{Reply, Role};
 
 /// Names with their values.
 struct Pairs(Vec<Vec<String>>);
@@ -30,16 +30,16 @@ impl Session {
         Ok(rows.first().and_then(|row| row.first()).is_some_and(|value| value == "0" || value == "OFF"))
     }
 
-    pub(crate) async fn role(&mut self) -> Result<Role> {
+    pub(crate) async fn role(&mut self) -> Result<Reply> {
         let variables =
             self.show("variables", "'read_only', 'wsrep_on', 'group_replication_group_name'").await?;
         let is_writable = variables.get("read_only") == "OFF";
         if variables.get("wsrep_on") == "ON" {
             self.role_in_galera(is_writable).await
         } else if !variables.get("group_replication_group_name").is_empty() {
-            self.role_in_group(is_writable).await
+            Ok(Reply::Role(self.role_in_group(is_writable).await?, None))
         } else {
-            Ok(if is_writable { Role::Primary } else { Role::Replica })
+            Ok(Reply::Role(if is_writable { Role::Primary } else { Role::Replica }, None))
         }
     }
 
@@ -52,20 +52,27 @@ impl Session {
     }
 
     /// All nodes of Galera accept writes. The first of the primary component counts as the primary, as it does for MaxScale.
-    async fn role_in_galera(&mut self, is_writable: bool) -> Result<Role> {
+    async fn role_in_galera(&mut self, is_writable: bool) -> Result<Reply> {
         let status =
             self.show("status", "'wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_index'").await?;
-        Ok(
-            match (
-                status.get("wsrep_ready"),
-                status.get("wsrep_cluster_status"),
-                status.get("wsrep_local_index"),
-            ) {
-                ("ON", "Primary", "0") if is_writable => Role::Primary,
-                ("ON", "Primary", _) => Role::Replica,
-                _ => Role::Candidate,
+        let role = match ["wsrep_ready", "wsrep_cluster_status", "wsrep_local_index"].map(|it| status.get(it))
+        {
+            ["ON", "Primary", "0"] if is_writable => match self.hears_from_group().await? {
+                true => return Ok(Reply::FirstOfGroup),
+                false => Role::Candidate,
             },
-        )
+            ["ON", "Primary", _] => Role::Replica,
+            _ => Role::Candidate,
+        };
+        Ok(Reply::Role(role, None))
+    }
+
+    /// A node that the others have evicted shows its old status for some seconds. A causal read waits for the group, as a commit does.
+    async fn hears_from_group(&mut self) -> Result<bool> {
+        self.query("set wsrep_sync_wait = 1").await??;
+        let has_heard = self.query("select 1").await?.is_ok();
+        self.query("set wsrep_sync_wait = default").await??;
+        Ok(has_heard)
     }
 
     /// A primary that has lost the majority stays writable, but its commits wait.

@@ -185,10 +185,31 @@ fn mysql_has_roles_with_group_replication_and_with_galera() {
             [&["wsrep_ready", "ON"], &["wsrep_cluster_status", component], &["wsrep_local_index", index]];
         role(&[&["read_only", "OFF"], &["wsrep_on", "ON"]], &status)
     };
-    assert_eq!(
-        [galera("Primary", "0"), galera("Primary", "1"), galera("non-Primary", "0")],
-        [Role::Primary, Role::Replica, Role::Candidate]
-    );
+    assert_eq!([galera("Primary", "1"), galera("non-Primary", "0")], [Role::Replica, Role::Candidate]);
+}
+
+#[test]
+fn the_first_node_of_galera_must_hear_from_its_group() {
+    let role = |causal_read| {
+        let steps = vec![
+            answer("variables", mysql::rows(&[&["read_only", "OFF"], &["wsrep_on", "ON"]])),
+            answer(
+                "status",
+                mysql::rows(&[
+                    &["wsrep_ready", "ON"],
+                    &["wsrep_cluster_status", "Primary"],
+                    &["wsrep_local_index", "0"],
+                ]),
+            ),
+            answer("wsrep_sync_wait = 1", mysql::ok(1, 0)),
+            answer("select", causal_read),
+            answer("default", mysql::ok(1, 0)),
+        ];
+        let request = Request::Role("a:1".parse().unwrap());
+        play(&settings(Protocol::Mysql, &[]), &[request], &[mysql::login("a:1"), steps].concat()).remove(0)
+    };
+    assert!(matches!(role(mysql::rows(&[&["1"]])), End::Ok(Reply::FirstOfGroup)));
+    assert!(matches!(role(mysql::error(1, 1205)), End::Ok(Reply::Role(Role::Candidate, _))));
 }
 
 #[test]

@@ -42,7 +42,9 @@ fn outcome_of(reply: Reply) -> Result<Outcome, String> {
         Reply::Mismatch => Outcome::Fail(contract::Failure::Rejected),
         Reply::Value(value) => Outcome::Value(value.map(number).transpose()?),
         Reply::List(values) => Outcome::List(values.into_iter().map(number).collect::<Result<_, _>>()?),
-        Reply::Role(..) | Reply::Inventory(..) => unreachable!("the load asks only for operations"),
+        Reply::Role(..) | Reply::FirstOfGroup | Reply::Inventory(..) => {
+            unreachable!("the load asks only for operations")
+        }
     })
 }
 

@@ -5,6 +5,7 @@ use crate::linux::SECOND;
 use crate::world::{BinaryWorld, monitors, owner};
 use firedrill_clients::tls::Tls;
 use firedrill_clients::{Address, Cause, Failure, Protocol, Reply, Request, Role, Settings};
+use firedrill_contract::{self as contract, Mark, Observation, Shard};
 use std::time::Duration;
 
 /// A login for each query would cost the server much CPU time. But an open session delays a "smart" shutdown of PostgreSQL, so
@@ -62,12 +63,35 @@ impl BinaryWorld {
         let reply = match answer {
             Ok(Reply::Role(role, Some(term))) => Ok(format!("{} {term}", role.name())),
             Ok(Reply::Role(role, None)) => Ok(role.name().to_owned()),
+            Ok(Reply::FirstOfGroup) => {
+                self.doubt_earlier_firsts(key);
+                Ok(Role::Primary.name().to_owned())
+            }
             Ok(other) => unreachable!("a request for a role was answered with {other:?}"),
             // A supervisor such as Patroni goes on running when it has stopped its server.
             Err(Failure { cause: Cause::Down, .. }) if has_had_role => Ok(Role::Candidate.name().to_owned()),
             Err(failure) => Err(failure.reason),
         };
         self.finish_role_query(key, reply);
+    }
+
+    /// The first place in a group is only a name, which passes on at once when the members change. An earlier holder therefore counts
+    /// as a second primary only if it claims that place again.
+    fn doubt_earlier_firsts(&mut self, key: monitors::Key) {
+        let is_promotion =
+            |(_, fact): &(Shard, Observation)| matches!(fact, Observation::Mark { mark: Mark::Promoted, .. });
+        if key.monitor.is_none_or(|at| self.real(key.node).seen[at].iter().any(is_promotion)) {
+            return;
+        }
+        let leaders = self
+            .programs
+            .iter()
+            .filter(|(_, it)| it.job.is_some() && it.role == Some(contract::Role::Primary));
+        for node in Vec::from_iter(leaders.map(|(node, _)| *node).filter(|node| *node != key.node)) {
+            self.real(node).seen.iter_mut().for_each(|facts| facts.retain(is_promotion));
+            self.announce(node, Shard(0), Observation::Role(contract::Role::Candidate));
+            self.announce(node, Shard(0), Observation::Writable(false));
+        }
     }
 
     pub(in crate::world) fn stop_role_clients(&mut self, node: usize) {

@@ -239,7 +239,11 @@ impl Watch<'_> {
             {
                 Ok(reply) => {
                     self.accounts.insert((server.node, server.port), account);
-                    return Ok(if let Reply::Role(role, _) = reply { Some(role) } else { None });
+                    return Ok(match reply {
+                        Reply::Role(role, _) => Some(role),
+                        Reply::FirstOfGroup => Some(firedrill_clients::Role::Primary),
+                        _ => None,
+                    });
                 }
                 Err(it) if [Cause::Denied, Cause::Mistake, Cause::Unsupported].contains(&it.cause) => {
                     denial = Some(it)
