@@ -35,6 +35,8 @@ const STOOD: u64 = 250_000;
 /// # Errors
 /// It cannot be read.
 pub fn read_assignment() -> io::Result<Assignment> {
+    // Other systems lack this call. There, the node ends when its input does.
+    #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
     let mut first = String::new();
     io::stdin().lock().read_line(&mut first)?;
