@@ -1,8 +1,9 @@
 //! Computes digests of the inputs that a run depends on besides its seed: the files that it reads, and the CPU, which
-//! code that is generated during a run can still ask for its features.
+//! a few instructions still show.
 
 use std::collections::BTreeMap;
 use std::io::Read;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
@@ -21,6 +22,12 @@ pub fn file_fingerprint(path: &Path) -> Option<String> {
         }
     };
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(path.to_owned()).or_insert_with(digest).clone()
+}
+
+/// The permissions that a simulated program sees of a file, as `644`.
+#[doc(hidden)]
+pub fn file_mode(path: &Path) -> Option<String> {
+    Some(format!("{:03o}", path.metadata().ok()?.mode() & 0o777))
 }
 
 /// A field of the host's `/proc/cpuinfo`.

@@ -18,6 +18,8 @@ pub mod activity;
 pub mod application;
 mod container;
 mod fingerprint;
+#[doc(hidden)]
+pub mod host;
 pub mod orchestration;
 mod program;
 #[doc(hidden)]
@@ -38,7 +40,7 @@ mod linux;
 mod world;
 
 pub use container::{Condition, Container, HealthCheck, Restart, signal_number};
-pub use fingerprint::{cpu_fingerprint, file_fingerprint};
+pub use fingerprint::{cpu_fingerprint, file_fingerprint, file_mode};
 pub use program::{
     ASSERTIONS, Additions, Capability, Command, Exit, HOME, Launch, Monitor, PATH, Program, Query, Start,
     Upgrade,
@@ -195,6 +197,9 @@ pub struct Report {
     pub loaded: Vec<PathBuf>,
     /// The other files of the host that were opened.
     pub read: Vec<PathBuf>,
+    /// The entries of bind mounts that were looked up or listed.
+    #[doc(hidden)]
+    pub seen: Vec<PathBuf>,
     pub deviations: Vec<Deviation>,
     pub usage: Usage,
     /// An earlier run has started the servers, so the watcher of this one was not called.
@@ -261,19 +266,13 @@ impl std::ops::AddAssign for Usage {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(
-        "real programs can be simulated on x86-64 Linux only; run the model here, or use a Linux machine or container"
+        "real programs can be simulated on x86-64 Linux only, and not in its emulated containers on Arm; run the model here, or use such a machine"
     )]
     Platform,
-    #[error(
-        "this machine cannot simulate real programs: {0}. It needs ptrace for child processes (`kernel.yama.ptrace_scope` \
-         below 2, and no debugger or strace attached to firedrill), seccomp, /proc and a writable temporary folder"
-    )]
+    #[error("this machine cannot simulate real programs: {0}")]
     Host(#[from] std::io::Error),
-    #[error(
-        "real programs cannot run while the address space is limited to {0} KiB: each process reserves about 48 TiB of \
-         addresses, which use no memory. Run firedrill with `ulimit -v unlimited`, and limit its memory with a cgroup, \
-         as `docker run --memory` does"
-    )]
+    /// No function returns this. A limit that proves too small is named by [`Error::Host`].
+    #[error("real programs cannot run while the address space is limited to {0} KiB")]
     AddressSpace(u64),
     #[error("{0}")]
     SetUp(String),
@@ -285,10 +284,7 @@ pub enum Error {
 /// It is no x86-64 Linux, or it forbids what the supervisor needs.
 pub fn check_host() -> Result<(), Error> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return guest::Supervisor::new().map(drop).map_err(|error| match guest::too_small_address_space() {
-        Some(bytes) => Error::AddressSpace(bytes >> 10),
-        None => error.into(),
-    });
+    return Ok(host::tolerating(guest::Supervisor::new).map(drop)?);
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     Err(Error::Platform)
 }

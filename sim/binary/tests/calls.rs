@@ -54,6 +54,8 @@ programs! {
     signals_behave_as_on_linux: "signals",
     stops_robust_mutexes_and_priorities_behave_as_on_linux: "jobs",
     semaphores_pidfds_subreapers_aio_and_inotify_behave_as_on_linux: "services",
+    signal_stacks_and_frames_behave_as_on_linux: "handlers",
+    changes_of_the_address_space_behave_as_on_linux: "addresses",
     clocks_and_timers_behave_as_on_linux: "time",
     memory_and_the_machine_behave_as_on_linux: "system",
 }

@@ -9,6 +9,7 @@ mod disks;
 mod engines;
 mod faults;
 mod generated;
+mod hosts;
 mod machine;
 mod network;
 mod real_ext4;

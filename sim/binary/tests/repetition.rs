@@ -49,29 +49,6 @@ fn the_fast_path_changes_nothing_in_a_stream_under_loss_and_cuts() {
     }
 }
 
-/// The process that the next test starts.
-#[test]
-#[ignore = "started by the_run_is_the_same_under_a_seccomp_filter_and_from_another_folder"]
-fn print_the_run() {
-    println!("\n{:?}", run(7));
-}
-
-#[test]
-fn the_run_is_the_same_under_a_seccomp_filter_and_from_another_folder() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut confined = std::process::Command::new(compiled("odd", &[]));
-    confined.arg("confine").arg(std::env::current_exe().unwrap());
-    confined.args(["--ignored", "--exact", "repetition::print_the_run", "--nocapture"]);
-    let output =
-        confined.current_dir(&folder).env("TMPDIR", folder.path()).env("TZ", "Asia/Tokyo").output().unwrap();
-    let printed = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        printed.contains(&format!("\n{:?}\n", run(7))),
-        "{printed}{}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-}
-
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_busy_loop_that_counts_ends_the_first_run_and_the_next_one_gets_past_it_repeatably() {

@@ -3,6 +3,7 @@
 use super::Store;
 use super::tape::{Input, Tape, TapeStep};
 use crate::activity::{self, Phase};
+use crate::host;
 use crate::world::{BinaryWorld, Clients, Progress};
 use crate::{ProgramWorld, Report, Usage};
 use firedrill_checkers::record::SimTime;
@@ -107,7 +108,7 @@ impl<'a> Player<'a> {
     fn catch_up(&mut self) -> Option<u64> {
         let State::Reading(_) = self.state else { return None };
         let (done, snapshot) = self.store.latest_on(&self.tape);
-        let copy = snapshot.copy();
+        let copy = host::tolerating(|| snapshot.copy());
         self.continue_with(copy);
         let State::Running(world) = &mut self.state else { return None };
         let differs =
@@ -130,7 +131,8 @@ impl<'a> Player<'a> {
             unreachable!()
         };
         self.spent += world.report().usage;
-        let copy = world.freeze(mappings).and_then(|snapshot| {
+        let copy = host::tolerating(|| {
+            let snapshot = world.freeze(mappings)?;
             let copy = snapshot.copy();
             self.store.add(self.tape.clone(), snapshot);
             copy

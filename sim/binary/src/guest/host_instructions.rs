@@ -1,4 +1,4 @@
-//! Finds the instructions whose results come from the host and not from the seed: `rdrand`, `rdseed` and `cpuid`. Most hosts
+//! Finds the instructions whose results come from the host and not from the seed: `rdrand`, `rdseed`, `cpuid` and `xgetbv`. Most hosts
 //! cannot trap them, so the supervisor replaces them. It also replaces each `pause` in a loop that waits for memory to change.
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
@@ -34,6 +34,7 @@ pub enum Effect {
         bytes: u8,
     },
     Cpuid,
+    Xgetbv,
     Pause,
 }
 
@@ -63,18 +64,19 @@ pub fn host_instructions(
 }
 
 fn search_file(path: &Path, offset: u64, length: usize) -> io::Result<Vec<Site>> {
-    let (file, mut sites) = (File::open(path)?, Vec::new());
+    let (file, mut sites) = (File::open(path).map_err(crate::host::in_file(path))?, Vec::new());
     for start in (0..length).step_by(PIECE) {
         let (from, to) = (start.saturating_sub(CONTEXT), (start + PIECE + CONTEXT).min(length));
         let mut code = vec![0; to - from];
         file.read_exact_at(&mut code, offset + from as u64)?;
-        let candidates = |opcode: &'static [u8; 2]| {
+        let candidates = |opcode: &'static [u8]| {
             memchr::memmem::find_iter(&code, opcode)
                 .filter(move |at| (start..start + PIECE).contains(&(from + at)))
         };
         let random = candidates(&[0x0f, 0xc7]).filter_map(|at| random_at(&code, at));
         let found = random.chain(candidates(&[0x0f, 0xa2]).filter_map(|at| cpuid_at(&code, at)));
         let found = found.chain(candidates(&[0xf3, 0x90]).filter_map(|at| pause_at(&code, at)));
+        let found = found.chain(candidates(&[0x0f, 0x01, 0xd0]).filter_map(|at| xgetbv_at(&code, at)));
         sites.extend(found.map(|site| Site { offset: site.offset + from as u64, ..site }));
     }
     // Older linkers put tables and constants into the segment of the code.
@@ -167,6 +169,21 @@ fn cpuid_at(code: &[u8], opcode: usize) -> Option<Site> {
         length: 2,
         effect: Effect::Cpuid,
     })
+}
+
+/// A real one follows an instruction that chooses its register in `ecx`.
+fn xgetbv_at(code: &[u8], opcode: usize) -> Option<Site> {
+    let from = opcode.saturating_sub(CONTEXT);
+    let mut before = Vec::from_iter(Decoder::new(64, &code[from..opcode + 3], DecoderOptions::NONE));
+    before.pop().filter(|last| last.mnemonic() == Mnemonic::Xgetbv && last.len() == 3)?;
+    let chooses = |it: &Instruction| {
+        matches!(
+            (it.mnemonic(), it.op0_register()),
+            (Mnemonic::Mov | Mnemonic::Xor, Register::ECX | Register::RCX)
+        )
+    };
+    let is_code = before.iter().rev().take(8).take_while(|it| is_ordinary(it)).any(chooses);
+    is_code.then_some(Site { offset: opcode as u64, length: 3, effect: Effect::Xgetbv })
 }
 
 /// A `pause` in a short loop that reads memory, and neither stores nor calls. A loop that reads nothing is only a delay.
@@ -286,20 +303,21 @@ mod tests {
                 let with = |effect| {
                     sites.iter().filter(move |it| it.effect == effect).map(|it| segment.address + it.offset)
                 };
-                ours.extend(with(Effect::Cpuid));
+                ours.extend(with(Effect::Cpuid).chain(with(Effect::Xgetbv)));
                 pauses.extend(with(Effect::Pause));
             }
             if ours.is_empty() && pauses.is_empty() {
                 continue;
             }
             // It also decodes the tables that assembly code has between its functions, where invalid instructions are frequent.
-            let script = r#"objdump -d --no-show-raw-insn "$0" | awk '/[(]bad[)]/ { bad = NR } /\t(cpuid|pause) *$/ && (!bad || NR > bad + 20)'"#;
+            let script = r#"objdump -d --no-show-raw-insn "$0" | awk '/[(]bad[)]/ { bad = NR } /\t(cpuid|xgetbv|pause) *$/ && (!bad || NR > bad + 20)'"#;
             let listing =
                 std::process::Command::new("sh").args(["-c", script]).arg(&path).output().unwrap().stdout;
             let address = |line: &str| u64::from_str_radix(line.split(':').next()?.trim(), 16).ok();
             let listing = String::from_utf8_lossy(&listing);
-            let [theirs, their_pauses]: [Vec<u64>; 2] = ["cpuid", "pause"]
-                .map(|name| listing.lines().filter(|it| it.contains(name)).filter_map(address).collect());
+            let [theirs, their_pauses]: [Vec<u64>; 2] = [false, true].map(|is_pause| {
+                listing.lines().filter(|it| it.contains("pause") == is_pause).filter_map(address).collect()
+            });
             ours.extend(pauses.into_iter().filter(|it| !their_pauses.contains(it)));
             let missed = theirs.iter().filter(|it| !ours.contains(it)).map(|it| ("missed", it));
             let invented = ours.iter().filter(|it| !theirs.contains(it)).map(|it| ("invented", it));

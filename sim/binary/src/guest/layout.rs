@@ -1,7 +1,4 @@
 //! The fixed addresses of a guest, and the fields of the page that guests share with the supervisor.
-//!
-//! Linux places a mapping in the highest gap below a random address. A guest reserves all addresses above [`STUB`], which are
-//! the only ones that randomisation picks. The highest gap is then the same in every run, and `mmap` can run natively.
 
 pub const PAGE_SIZE: u64 = 4_096;
 
@@ -12,6 +9,8 @@ pub const TRAMPOLINES: u64 = CODE + PAGE_SIZE;
 pub const TRAMPOLINES_SIZE: u64 = 2 * PAGE_SIZE;
 pub const SHARED: u64 = TRAMPOLINES + TRAMPOLINES_SIZE;
 pub const SHARED_SIZE: u64 = 256 << 10;
+/// Most hosts keep ordinary users from mapping lower addresses.
+pub const USER_START: u64 = 64 << 10;
 /// The end of the addresses that Linux gives to programs by default.
 pub const USER_END: u64 = 0x7fff_ffff_f000;
 

@@ -1,7 +1,8 @@
 //! Loads a program into a blank process, as the kernel's `execve` would but at fixed addresses.
 
 use super::layout::{self, PAGE_SIZE, STACK_SIZE, STACK_TOP, STUB, page_down, page_up};
-use super::{NativeCall, Page, Tracee};
+use super::{AddressSpace, Area, Backing, NativeCall, Page, Tracee};
+use crate::host::in_file;
 use linux_raw_sys::auxvec::*;
 use linux_raw_sys::general::{
     MAP_ANONYMOUS, MAP_FIXED, MAP_NORESERVE, MAP_PRIVATE, O_RDONLY, PROT_EXEC, PROT_NONE, PROT_READ,
@@ -66,13 +67,14 @@ pub struct Loaded {
     pub trampolines: u64,
     /// The start of the heap of `brk`.
     pub heap: u64,
+    pub space: AddressSpace,
 }
 
 impl Executable {
     /// # Errors
     /// `ENOEXEC` unless the file is a program for x86-64.
     pub fn read(path: &Path) -> Result<Executable, Errno> {
-        let file = File::open(path).map_err(|_| Errno::ACCESS)?;
+        let file = File::open(path).map_err(in_file(path)).map_err(|_| Errno::ACCESS)?;
         let mut start = Vec::new();
         (&file).take(2 * PAGE_SIZE).read_to_end(&mut start).map_err(|_| Errno::IO)?;
         Executable::parse(path, &file, &start).ok_or(Errno::NOEXEC)
@@ -87,6 +89,9 @@ impl Executable {
         let all = header.program_headers(Le, start).ok()?;
         let of_type = |kind| all.iter().filter(move |segment| segment.p_type(Le) == kind);
         let segments: Vec<Segment> = of_type(elf::PT_LOAD).map(Segment::new).collect::<Option<_>>()?;
+        if kind == elf::ET_EXEC && segments.iter().any(|it| it.address < layout::USER_START) {
+            return None;
+        }
         let table = header.e_phoff(Le);
         let holder = segments.iter().find(|it| (it.offset..it.offset + it.file_size).contains(&table))?;
         let mut interpreter = None;
@@ -115,18 +120,29 @@ impl Executable {
     }
 
     /// Maps the file's segments with `base` added to their addresses.
-    fn map(&self, tracee: &mut Tracee, page: &mut Page, base: u64) -> io::Result<()> {
+    fn map(
+        &self,
+        tracee: &mut Tracee,
+        page: &mut Page,
+        base: u64,
+        space: &mut AddressSpace,
+    ) -> io::Result<()> {
         let mut calls = vec![NativeCall::new(Sysno::open, &[NativeCall::DATA, O_RDONLY.into()])];
         for segment in &self.segments {
-            let (start, protection) = (page_down(base + segment.address), segment.protection.into());
+            let (start, protection) =
+                (page_down(base + segment.address), Area::anonymous(segment.protection).real_protection());
             let file_end = if segment.file_size == 0 {
                 start
             } else {
                 page_up(base + segment.address + segment.file_size)
             };
             let end = page_up(base + segment.address + segment.memory_size);
+            let view = space.new_view(segment.protection);
+            space.add(start..file_end, view);
+            space.add(file_end..end, Area::anonymous(segment.protection));
             if file_end > start {
-                let (flags, offset) = ((MAP_PRIVATE | MAP_FIXED).into(), page_down(segment.offset));
+                let (flags, offset) =
+                    ((MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE).into(), page_down(segment.offset));
                 let arguments = [start, file_end - start, protection, flags, NativeCall::DESCRIPTOR, offset];
                 calls.push(NativeCall::new(Sysno::mmap, &arguments));
             }
@@ -162,7 +178,7 @@ impl Segment {
 }
 
 fn anonymous(address: u64, length: u64, protection: u32) -> NativeCall {
-    let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | if address == 0 { 0 } else { MAP_FIXED };
+    let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED;
     NativeCall::new(Sysno::mmap, &[address, length, protection.into(), flags.into()])
 }
 
@@ -174,18 +190,25 @@ pub fn load(
     start: &Start<'_>,
 ) -> io::Result<Loaded> {
     let base = if program.is_relocatable { layout::PROGRAM } else { 0 };
-    program.map(tracee, page, base)?;
+    let mut space = AddressSpace::default();
+    program.map(tracee, page, base, &mut space)?;
     let trampolines = base + program.end();
+    let heap = trampolines + layout::TRAMPOLINES_SIZE;
+    space.add(trampolines..heap, Area::anonymous(PROT_READ | PROT_EXEC));
     let name = start.path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
     let mut calls = vec![
         anonymous(trampolines, layout::TRAMPOLINES_SIZE, PROT_READ | PROT_EXEC),
         NativeCall::new(Sysno::prctl, &[PR_SET_NAME.into(), NativeCall::DATA]),
     ];
-    calls.extend(interpreter.map(|interpreter| anonymous(0, interpreter.end(), PROT_NONE)));
-    let interpreter_base =
-        tracee.native_all(page, &[name, &[0]].concat(), &calls)?.get(2).copied().unwrap_or(0);
+    let mut interpreter_base = 0;
+    if let Some(size) = interpreter.map(Executable::end) {
+        interpreter_base = space.place(0, size, Backing::Private).expect("the space is almost empty");
+        space.add(interpreter_base..interpreter_base + size, Area::anonymous(PROT_NONE));
+        calls.push(anonymous(interpreter_base, size, PROT_NONE));
+    }
+    tracee.native_all(page, &[name, &[0]].concat(), &calls)?;
     if let Some(interpreter) = interpreter {
-        interpreter.map(tracee, page, interpreter_base)?;
+        interpreter.map(tracee, page, interpreter_base, &mut space)?;
     }
     let [[user, effective_user], [group, effective_group]] =
         [start.users, start.groups].map(|ids| ids.map(u64::from));
@@ -210,7 +233,7 @@ pub fn load(
     let rip = interpreter.map_or(base + program.entry, |interpreter| interpreter_base + interpreter.entry);
     // All other registers are zero in the blank process, which has never run.
     *tracee.registers() = user_regs_struct { rip, rsp, ..*tracee.registers() };
-    Ok(Loaded { base, interpreter_base, trampolines, heap: trampolines + layout::TRAMPOLINES_SIZE })
+    Ok(Loaded { base, interpreter_base, trampolines, heap, space })
 }
 
 /// The top of the stack, as the System V ABI describes it: counts and pointers, and above them the strings.

@@ -132,7 +132,7 @@ fn is_on_a_long_way(turns: &[[u64; 2]]) -> bool {
     never_recedes && before > now && (10_000_000..1 << 40).contains(&(now / (before - now)))
 }
 
-fn operand_bits(instruction: &Instruction) -> u32 {
+pub fn operand_bits(instruction: &Instruction) -> u32 {
     let register = instruction.op0_register();
     match instruction.memory_size() {
         _ if register >= Register::RAX => 64,
@@ -151,7 +151,7 @@ fn number_at(memory: Memory, address: u64) -> u128 {
 }
 
 /// The bytes at an address, or fewer at the end of a mapping.
-fn bytes_at(memory: Memory, address: u64) -> Vec<u8> {
+pub fn bytes_at(memory: Memory, address: u64) -> Vec<u8> {
     let in_page = (super::layout::PAGE_SIZE - address % super::layout::PAGE_SIZE) as usize;
     let shorter = |_| memory.read(address, in_page.min(ACCESS_MAX));
     memory.read(address, ACCESS_MAX).or_else(shorter).unwrap_or_default()
@@ -169,7 +169,7 @@ impl Spin {
 }
 
 /// The number of the general register that holds this one.
-fn number_of(register: Register) -> Option<usize> {
+pub fn number_of(register: Register) -> Option<usize> {
     let after = |first: Register| register as usize - first as usize;
     match register {
         _ if (Register::AL..=Register::BH).contains(&register) => Some(after(Register::AL) % 4),
@@ -180,7 +180,7 @@ fn number_of(register: Register) -> Option<usize> {
 }
 
 /// Whether an instruction needs the supervisor, or would notice that it is executed alone.
-fn is_special(instruction: &Instruction) -> bool {
+pub fn is_special(instruction: &Instruction) -> bool {
     use Mnemonic::*;
     matches!(
         instruction.mnemonic(),

@@ -1,6 +1,8 @@
 //! A guest's memory. Addresses in it are plain numbers, so that the supervisor cannot dereference one by mistake.
 
 use super::layout::PAGE_SIZE;
+use super::memory_file;
+use nix::errno::Errno::{EACCES, ENOSYS, EPERM};
 use nix::sys::ptrace;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
@@ -22,15 +24,21 @@ impl Memory {
     /// Fills `into` from the buffers, which must hold at least as many bytes.
     pub fn gather(self, buffers: &[Buffer], into: &mut [u8]) -> Result<()> {
         let wanted = into.len();
-        let is_whole =
-            wanted == 0 || process_vm_readv(self.0, &mut [IoSliceMut::new(into)], buffers) == Ok(wanted);
+        let is_whole = wanted == 0
+            || match process_vm_readv(self.0, &mut [IoSliceMut::new(into)], buffers) {
+                Err(EPERM | EACCES | ENOSYS) => memory_file::gather(self, buffers, into),
+                result => result == Ok(wanted),
+            };
         if is_whole { Ok(()) } else { Err(Errno::FAULT) }
     }
 
     /// Writes `bytes` into the buffers, which must have room for them.
     pub fn scatter(self, buffers: &[Buffer], bytes: &[u8]) -> Result<()> {
-        let is_whole =
-            bytes.is_empty() || process_vm_writev(self.0, &[IoSlice::new(bytes)], buffers) == Ok(bytes.len());
+        let is_whole = bytes.is_empty()
+            || match process_vm_writev(self.0, &[IoSlice::new(bytes)], buffers) {
+                Err(EPERM | EACCES | ENOSYS) => memory_file::scatter(self, buffers, bytes),
+                result => result == Ok(bytes.len()),
+            };
         if is_whole { Ok(()) } else { Err(Errno::FAULT) }
     }
 
@@ -92,7 +100,9 @@ impl Memory {
 
     /// The process's mappings, as `/proc/PID/maps` of the host lists them.
     pub fn maps(self) -> std::io::Result<String> {
-        std::fs::read(format!("/proc/{}/maps", self.0))
+        let path = format!("/proc/{}/maps", self.0);
+        std::fs::read(&path)
+            .map_err(crate::host::in_file(path.as_ref()))
             .map(|text| String::from_utf8_lossy(&text).into_owned())
     }
 }

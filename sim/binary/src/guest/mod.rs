@@ -1,15 +1,15 @@
 //! Starts real processes (guests), stops them at their system calls, and reads their memory. This is the transport
 //! layer of the crate.
 //!
-//! This layer does not interpret system calls. A seccomp filter lets a guest manage its private memory and stops it for
-//! ptrace at every other call. Guests therefore have no real files, sockets, clocks or signals; [`crate::linux`]
-//! simulates them.
+//! This layer does not interpret system calls. `PTRACE_SYSEMU` stops a guest at each of them, before a seccomp filter of the host
+//! could answer it. Guests therefore have no real files, sockets, clocks or signals; [`crate::linux`] simulates them.
 //!
-//! Every guest is a copy of one blank process (`blank`), into which `loader` maps a program. The blank process has the same
-//! address space in every run even where address randomisation cannot be switched off (`layout`).
+//! Every guest is a copy of one blank process (`blank`), into which `loader` maps a program. The supervisor chooses every address
+//! (`address_space`) and writes every signal frame (`signal_frame`), so that neither depends on the host.
 //!
-//! All `unsafe` code of this crate is in `blank`, `page`, `raw`, `stub` and `timestamps`.
+//! All `unsafe` code of this crate is in `blank`, `page`, `probe`, `raw`, `stub` and `timestamps`.
 
+mod address_space;
 mod affinity;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
 mod blank;
@@ -21,13 +21,17 @@ pub mod loader;
 pub mod loops;
 mod mailbox;
 mod memory;
+mod memory_file;
 #[expect(unsafe_code, reason = "it maps memory that guests share")]
 mod page;
 pub mod patch;
+#[expect(unsafe_code, reason = "it is written in assembly")]
+pub mod probe;
 #[expect(unsafe_code, reason = "it calls the C library")]
 mod raw;
 mod regions;
 mod seccomp;
+pub mod signal_frame;
 #[expect(unsafe_code, reason = "it is written in assembly")]
 mod stub;
 mod symbols;
@@ -36,9 +40,10 @@ mod template;
 mod timestamps;
 mod tracee;
 mod vdso;
+mod vector_state;
 mod watchdog;
 
-pub use blank::too_small_address_space;
+pub use address_space::{AddressSpace, Area, Backing};
 pub use go_loops::loop_of_client_go;
 pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
@@ -48,9 +53,11 @@ pub use raw::CpuTimes;
 pub use regions::Region;
 pub use symbols::function_at;
 pub use template::Template;
-pub use tracee::{Fault, NativeCall, Stop, Tracee};
+pub use tracee::{Fault, NativeCall, Stop, Tracee, checked};
+pub use vector_state::{SAVED_BYTES, SAVED_COMPONENTS};
 
 use crate::activity;
+use crate::host::Trouble;
 use std::io;
 
 /// What all guests of one world share. It belongs to the thread that created it, because only that thread may trace them.
@@ -69,14 +76,16 @@ struct Active {
 
 impl Active {
     fn new() -> io::Result<Active> {
-        let watchdog = watchdog::Watchdog::start()?;
+        let watchdog =
+            watchdog::Watchdog::start().map_err(|error| Trouble::of_call("clone", &error, None).report())?;
         Ok(Active { watchdog, timestamps: timestamps::SharedTrap::new(), pinned: affinity::Pinned::here() })
     }
 }
 
 impl Supervisor {
     pub fn new() -> io::Result<Supervisor> {
-        let (active, mut page) = (Some(Active::new()?), Page::create()?);
+        let refused = |error| Trouble::of_call("memfd_create", &error, None).report();
+        let (active, mut page) = (Some(Active::new()?), Page::create().map_err(refused)?);
         Ok(Supervisor { blank: blank::create(&mut page)?, page, active })
     }
 

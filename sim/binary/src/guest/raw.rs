@@ -1,5 +1,6 @@
 //! Makes the calls of the host that neither `nix` nor `rustix` offers.
 
+use linux_raw_sys::ptrace::PTRACE_SYSEMU;
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::wait::WaitStatus;
@@ -28,12 +29,30 @@ impl CpuTimes {
     }
 }
 
+/// Lets a thread run to its next system call, which neither runs nor meets a seccomp filter. `nix` lacks this request with musl.
+pub(super) fn continue_to_call(thread: Pid) -> nix::Result<()> {
+    // SAFETY: the request takes no pointer.
+    Errno::result(unsafe { libc::ptrace(PTRACE_SYSEMU as _, thread.as_raw(), 0_usize, 0_usize) }).map(drop)
+}
+
+fn vector_set() -> usize {
+    if is_x86_feature_detected!("xsave") { NT_X86_XSTATE } else { libc::NT_PRFPREG as usize }
+}
+
+/// The offset of a component in the host's layout of `xsave`, or zero if the host lacks it.
+pub(super) fn offset_in_xsave(component: u32) -> usize {
+    // SAFETY: every x86-64 CPU has the instruction, which newer releases of Rust know.
+    #[allow(unused_unsafe)]
+    let answer = unsafe { std::arch::x86_64::__cpuid_count(0xd, component) };
+    if vector_set() == NT_X86_XSTATE { answer.ebx as usize } else { 0 }
+}
+
 pub(super) fn vector_state(thread: Pid) -> nix::Result<Vec<u8>> {
     let mut bytes = vec![0u8; XSTATE_MAX];
     let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
     // SAFETY: the kernel writes at most `iov_len` bytes, and stores their number there.
     Errno::result(unsafe {
-        libc::ptrace(libc::PTRACE_GETREGSET, thread.as_raw(), NT_X86_XSTATE, &raw mut buffer)
+        libc::ptrace(libc::PTRACE_GETREGSET, thread.as_raw(), vector_set(), &raw mut buffer)
     })?;
     Ok(bytes[..buffer.iov_len].to_vec())
 }
@@ -42,7 +61,7 @@ pub(super) fn set_vector_state(thread: Pid, bytes: &[u8]) -> nix::Result<()> {
     let mut buffer = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
     // SAFETY: the kernel only reads the bytes.
     Errno::result(unsafe {
-        libc::ptrace(libc::PTRACE_SETREGSET, thread.as_raw(), NT_X86_XSTATE, &raw mut buffer)
+        libc::ptrace(libc::PTRACE_SETREGSET, thread.as_raw(), vector_set(), &raw mut buffer)
     })
     .map(drop)
 }

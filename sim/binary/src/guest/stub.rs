@@ -12,13 +12,12 @@ pub enum Entry {
     Gettimeofday,
     Time,
     Getcpu,
-    /// Runs the list of native calls, and then the breakpoint.
+    /// Runs the list of native calls, and then a breakpoint.
     NativeCalls,
     /// The address after the only `syscall` instruction that the seccomp filter always allows.
     AfterNativeCall,
-    Breakpoint,
     /// Takes a call's registers, and in `rcx` the address of a `syscall` instruction. Serves the call or asks the supervisor, and
-    /// jumps behind that instruction. For a call that runs natively it jumps to the instruction.
+    /// jumps behind that instruction. For a call whose handler needs all registers, it jumps to the instruction.
     FastPath,
     /// Gives up the call that the fast path has begun.
     FastPathAbort,
@@ -37,7 +36,7 @@ std::arch::global_asm!(
 firedrill_stub:
     .short .Lclock_gettime - firedrill_stub, .Lgettimeofday - firedrill_stub, .Ltime - firedrill_stub
     .short .Lgetcpu - firedrill_stub, .Lnative_calls - firedrill_stub, .Lafter_native_call - firedrill_stub
-    .short .Lbreakpoint - firedrill_stub, .Lfast - firedrill_stub, .Lslow - firedrill_stub
+    .short .Lfast - firedrill_stub, .Lslow - firedrill_stub
     .short .Lfast_end - firedrill_stub, .Lcopy_output - firedrill_stub, .Loutput_failed - firedrill_stub
 
     // Advances time by one reading, and leaves the clock whose offset is at r9 in rax (seconds) and rdx (nanoseconds).
@@ -512,15 +511,15 @@ firedrill_stub:
     mov rax, [r11 + {saved}]
     firedrill_restore
     cmp rax, 131 // sigaltstack
-    je .Lnative
+    je .Lin_place
     cmp rax, 158 // arch_prctl
-    je .Lnative
+    je .Lin_place
     cmp rax, 31
     ja .Lask
     mov ecx, 0x12008e00 // mmap, mprotect, munmap, rt_sigreturn, mremap and madvise
     bt ecx, eax
     jnc .Lask
-.Lnative:
+.Lin_place:
     firedrill_restore_flags
     mov rax, [r11 + {saved}]
     jmp [r11 + {saved} + 8]
@@ -528,7 +527,7 @@ firedrill_stub:
 
 .Lask:
     firedrill_restore_flags
-    // The call that stops the thread is a harmless one that every container allows. It really runs afterwards.
+    // Any call would stop the thread, and none runs.
 .Lstop:
     mov qword ptr [r11 + {asked}], 1
     mov eax, 110 // getppid

@@ -3,12 +3,11 @@
 //! The process becomes a template, which never runs again. `fork` copies its private memory, and the threads are created
 //! anew with their saved registers. The caller maps the files that each copy must have for itself.
 
-use super::layout::field;
 use super::tracee::Sharing;
 use super::{NativeCall, Page, Region, Tracee, affinity, raw};
 use linux_raw_sys::general::{
     MADV_DOFORK, MADV_DONTFORK, MADV_KEEPONFORK, MADV_WIPEONFORK, MAP_ANONYMOUS, MAP_FIXED, MAP_NORESERVE,
-    MAP_PRIVATE, MAP_SHARED, O_RDONLY, O_RDWR, PROT_NONE, SS_DISABLE, SS_ONSTACK,
+    MAP_PRIVATE, MAP_SHARED, O_RDONLY, O_RDWR, PROT_NONE,
 };
 use nix::libc::user_regs_struct;
 use std::io;
@@ -31,29 +30,18 @@ pub struct Template {
 struct SavedThread {
     registers: user_regs_struct,
     vector_state: Vec<u8>,
-    /// The `stack_t` of `sigaltstack`, if the thread has such a stack.
-    signal_stack: Option<Vec<u8>>,
 }
 
 impl SavedThread {
-    fn of(tracee: &mut Tracee, page: &mut Page) -> io::Result<SavedThread> {
-        const FLAGS: usize = field::NATIVE_DATA + 8;
-        tracee.native_all(page, &[], &[NativeCall::new(Sysno::sigaltstack, &[0, NativeCall::DATA])])?;
-        let flags = page.get_u32(FLAGS);
-        page.set_u32(FLAGS, flags & !SS_ONSTACK);
+    fn of(tracee: &mut Tracee) -> io::Result<SavedThread> {
         Ok(SavedThread {
             registers: *tracee.registers(),
             vector_state: raw::vector_state(tracee.memory().0)?,
-            signal_stack: (flags & SS_DISABLE == 0)
-                .then(|| page.bytes()[field::NATIVE_DATA..][..24].to_vec()),
         })
     }
 
-    fn restore(&self, tracee: &mut Tracee, page: &mut Page) -> io::Result<()> {
+    fn restore(&self, tracee: &mut Tracee) -> io::Result<()> {
         *tracee.registers() = self.registers;
-        if let Some(stack) = &self.signal_stack {
-            tracee.native_all(page, stack, &[NativeCall::new(Sysno::sigaltstack, &[NativeCall::DATA])])?;
-        }
         Ok(raw::set_vector_state(tracee.memory().0, &self.vector_state)?)
     }
 }
@@ -67,8 +55,7 @@ impl Template {
         regions: &[Region],
         replaced: &[&Region],
     ) -> io::Result<Template> {
-        let saved =
-            threads.iter_mut().map(|tracee| SavedThread::of(tracee, page)).collect::<io::Result<_>>()?;
+        let saved = threads.iter_mut().map(|tracee| SavedThread::of(tracee)).collect::<io::Result<_>>()?;
         let (mut process, mut calls, mut advice) = (threads[0].clone(), Vec::new(), Vec::new());
         // Idle threads would count against the host's limit on processes.
         threads[1..].iter_mut().for_each(|tracee| std::mem::replace(*tracee, process.clone()).exit(page));
@@ -98,7 +85,7 @@ impl Template {
             for saved in &self.threads[1..] {
                 let thread = threads[0].fork(page, Sharing::Process)?;
                 threads.push(thread);
-                saved.restore(threads.last_mut().expect("it was just added"), page)?;
+                saved.restore(threads.last_mut().expect("it was just added"))?;
             }
             Ok(())
         };
@@ -118,7 +105,7 @@ impl Template {
 fn map(tracee: &mut Tracee, page: &mut Page, region: &Region, path: &Path) -> io::Result<()> {
     let Region { start, length, protection, offset, .. } = *region;
     let access = if region.may_change_file() { O_RDWR } else { O_RDONLY };
-    let flags = MAP_FIXED | if region.is_shared { MAP_SHARED } else { MAP_PRIVATE };
+    let flags = MAP_FIXED | MAP_NORESERVE | if region.is_shared { MAP_SHARED } else { MAP_PRIVATE };
     let calls = [
         NativeCall::new(Sysno::open, &[NativeCall::DATA, access.into()]),
         NativeCall::new(

@@ -4,6 +4,7 @@ use super::layout::{SHARED, field};
 use super::mailbox::Mailbox;
 use super::stub::Entry;
 use super::{CpuTimes, Memory, Page, raw};
+use crate::host::Trouble;
 use linux_raw_sys::general::{
     CLONE_FILES, CLONE_FS, CLONE_PARENT, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM, SI_KERNEL, SIGCHLD,
 };
@@ -13,12 +14,11 @@ use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
+use std::ffi::OsStr;
 use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use syscalls::Sysno;
-
-/// The real signals with which the kernel is made to build a signal frame, on the thread's stack or on its alternate stack.
-pub(super) const CARRIER: Signal = Signal::SIGUSR1;
-pub(super) const CARRIER_ON_ALTERNATE_STACK: Signal = Signal::SIGUSR2;
 
 /// Why a thread stopped.
 #[derive(Clone, Copy, Debug)]
@@ -83,13 +83,16 @@ pub struct Tracee {
 }
 
 fn unexpected(status: WaitStatus) -> io::Error {
-    io::Error::other(match status {
-        WaitStatus::Signaled(_, Signal::SIGKILL, _) => {
-            "the host killed it, probably for lack of memory".to_owned()
-        }
-        WaitStatus::Signaled(_, Signal::SIGSYS, _) => "it made a 32-bit system call".to_owned(),
-        other => format!("it stopped unexpectedly ({other:?})"),
-    })
+    match status {
+        WaitStatus::Signaled(_, Signal::SIGKILL, _) => Trouble::killed().report(),
+        WaitStatus::Signaled(_, Signal::SIGSYS, _) => Trouble::killed_by_filter().report(),
+        other => io::Error::other(format!("it stopped unexpectedly ({other:?})")),
+    }
+}
+
+/// A stopped thread vanishes only if the host kills it.
+pub(super) fn lost(errno: Errno) -> io::Error {
+    if errno == Errno::ESRCH { Trouble::killed().report() } else { errno.into() }
 }
 
 fn wait(thread: Pid) -> nix::Result<WaitStatus> {
@@ -197,25 +200,21 @@ impl Tracee {
         Some((size("Pss:")? + shared) << 10)
     }
 
-    /// Continues with these registers. The system call at which the thread may have stopped is skipped.
-    fn continue_with(&self, registers: user_regs_struct) -> io::Result<WaitStatus> {
-        ptrace::setregs(self.thread, user_regs_struct { orig_rax: u64::MAX, ..registers })?;
-        ptrace::cont(self.thread, None)?;
-        Ok(wait(self.thread)?)
+    /// The number -1 keeps the host from running or repeating the system call at which the thread may have stopped.
+    fn load(&self, registers: user_regs_struct) -> io::Result<()> {
+        ptrace::setregs(self.thread, user_regs_struct { orig_rax: u64::MAX, ..registers }).map_err(lost)
     }
 
     pub(super) fn resume(&mut self, page: &mut Page) -> io::Result<Stop> {
         loop {
-            let status = match self.mailbox.take() {
-                Some(mailbox) => {
-                    mailbox.answer(page);
-                    ptrace::cont(self.thread, None)?;
-                    wait(self.thread)?
-                }
-                None => self.continue_with(self.registers)?,
-            };
+            match self.mailbox.take() {
+                Some(mailbox) => mailbox.answer(page),
+                None => self.load(self.registers)?,
+            }
+            raw::continue_to_call(self.thread).map_err(lost)?;
+            let status = wait(self.thread)?;
             let signal = match status {
-                WaitStatus::PtraceEvent(_, _, PTRACE_EVENT_SECCOMP) => None,
+                WaitStatus::PtraceSyscall(_) | WaitStatus::PtraceEvent(_, _, PTRACE_EVENT_SECCOMP) => None,
                 WaitStatus::Stopped(_, signal) => Some(signal),
                 other => return Err(unexpected(other)),
             };
@@ -225,9 +224,13 @@ impl Tracee {
                 self.mailbox = Some(mailbox);
                 return Ok(Stop::Call { number, arguments });
             }
-            self.registers = ptrace::getregs(self.thread)?;
-            let user_regs_struct { orig_rax, rdi, rsi, rdx, r10, r8, r9, rip, .. } = self.registers;
+            self.registers = ptrace::getregs(self.thread).map_err(lost)?;
+            let user_regs_struct { orig_rax, rdi, rsi, rdx, r10, r8, r9, rcx, rip, .. } = self.registers;
             match signal {
+                // Unlike `int 0x80`, the instruction `syscall` leaves its return address in `rcx`.
+                None if rcx != rip && matches!(status, WaitStatus::PtraceSyscall(_)) => {
+                    return Err(io::Error::other("it made a 32-bit system call"));
+                }
                 None => return Ok(Stop::Call { number: orig_rax, arguments: [rdi, rsi, rdx, r10, r8, r9] }),
                 Some(Signal::SIGSTOP) => return Ok(Stop::Busy),
                 // The guest passed a bad pointer. The supervisor's own access finds that too, and answers EFAULT.
@@ -265,7 +268,7 @@ impl Tracee {
     /// when the thread continues.
     pub fn step(&mut self) -> io::Result<bool> {
         let registers = *self.registers();
-        ptrace::setregs(self.thread, user_regs_struct { orig_rax: u64::MAX, ..registers })?;
+        self.load(registers)?;
         loop {
             ptrace::step(self.thread, None)?;
             match wait(self.thread)? {
@@ -305,17 +308,20 @@ impl Tracee {
 
     /// Runs from `rip` to a breakpoint. The thread's own registers stay as they are.
     pub(super) fn run_to_breakpoint(&self, registers: user_regs_struct) -> io::Result<()> {
-        let mut status = self.continue_with(registers)?;
+        self.load(registers)?;
+        super::memory_file::forget_mappings();
         loop {
-            match status {
+            ptrace::cont(self.thread, None).map_err(lost)?;
+            match wait(self.thread)? {
                 WaitStatus::Stopped(_, Signal::SIGTRAP) => return Ok(()),
-                WaitStatus::Stopped(_, Signal::SIGSEGV | Signal::SIGBUS | Signal::SIGILL) => break,
-                WaitStatus::Stopped(..) | WaitStatus::PtraceEvent(..) => ptrace::cont(self.thread, None)?,
-                _ => break,
+                WaitStatus::Stopped(_, Signal::SIGSYS) => return Err(Trouble::killed_by_filter().report()),
+                status @ WaitStatus::Stopped(_, Signal::SIGSEGV | Signal::SIGBUS | Signal::SIGILL) => {
+                    return Err(unexpected(status));
+                }
+                WaitStatus::Stopped(..) | WaitStatus::PtraceEvent(..) => {}
+                status => return Err(unexpected(status)),
             }
-            status = wait(self.thread)?;
         }
-        Err(unexpected(status))
     }
 
     fn list_calls(page: &mut Page, calls: &[NativeCall]) {
@@ -341,14 +347,9 @@ impl Tracee {
     }
 
     /// As [`Tracee::native`], for calls that must all succeed.
-    pub(super) fn native_all(
-        &mut self,
-        page: &mut Page,
-        data: &[u8],
-        calls: &[NativeCall],
-    ) -> io::Result<Vec<u64>> {
+    pub fn native_all(&mut self, page: &mut Page, data: &[u8], calls: &[NativeCall]) -> io::Result<Vec<u64>> {
         let results = self.native(page, data, calls)?;
-        calls.iter().zip(results).map(|(call, result)| checked(call.0, result)).collect()
+        calls.iter().zip(results).map(|(call, result)| checked(call.0, result, data)).collect()
     }
 
     /// A new thread or process with this thread's registers. The supervisor is the real parent of every process, so that it
@@ -363,36 +364,6 @@ impl Tracee {
         let thread = Pid::from_raw(id as i32);
         let process = if matches!(sharing, Sharing::Process) { self.process } else { thread };
         Ok(Tracee { registers: self.registers, ..Tracee::adopt(thread, process)? })
-    }
-
-    /// Has the kernel push a signal frame, and leaves the registers as they are at the first instruction of a handler: `rsp`
-    /// points to the return address, `rsi` to the `siginfo_t` and `rdx` to the `ucontext_t`. False if the stack has no room.
-    pub fn push_signal_frame(&mut self, on_alternate_stack: bool) -> io::Result<bool> {
-        self.registers();
-        // ptrace can inject a signal only in place of another one, which the breakpoint provides.
-        self.run_to_breakpoint(user_regs_struct { rip: Entry::Breakpoint.address(), ..self.registers })?;
-        ptrace::setregs(self.thread, user_regs_struct { orig_rax: u64::MAX, ..self.registers })?;
-        ptrace::step(self.thread, if on_alternate_stack { CARRIER_ON_ALTERNATE_STACK } else { CARRIER })?;
-        loop {
-            match wait(self.thread)? {
-                WaitStatus::Stopped(_, Signal::SIGTRAP) => break,
-                WaitStatus::Stopped(_, Signal::SIGSEGV) => return Ok(false),
-                WaitStatus::Stopped(..) => ptrace::step(self.thread, None)?,
-                other => return Err(unexpected(other)),
-            }
-        }
-        self.registers = ptrace::getregs(self.thread)?;
-        Ok(true)
-    }
-
-    /// Lets the `rt_sigreturn` at which the thread has just stopped run for real.
-    pub fn pop_signal_frame(&mut self) -> io::Result<()> {
-        ptrace::syscall(self.thread, None)?;
-        match wait(self.thread)? {
-            WaitStatus::PtraceSyscall(_) => self.registers = ptrace::getregs(self.thread)?,
-            other => return Err(unexpected(other)),
-        }
-        Ok(())
     }
 
     /// Ends a thread that is not the leader, and waits until it is gone, so that its stack may be freed.
@@ -419,11 +390,18 @@ impl Tracee {
     }
 }
 
-/// The result of a native call, or an error that names the call.
-pub(super) fn checked(call: Sysno, result: i64) -> io::Result<u64> {
+/// The result of a native call that only the host can refuse. `data` has the path of the file that `mmap` was to map, if any.
+pub fn checked(call: Sysno, result: i64, data: &[u8]) -> io::Result<u64> {
     if !(-4095..0).contains(&result) {
         return Ok(result as u64);
     }
     let error = io::Error::from_raw_os_error(-result as i32);
-    Err(io::Error::new(error.kind(), format!("the host refused `{}`: {error}", call.name())))
+    let path = data.strip_suffix(&[0]).filter(|it| it.starts_with(b"/"));
+    Err(match path.map(|path| Path::new(OsStr::from_bytes(path))) {
+        // Linux refuses to map a damaged program on any host.
+        Some(path) if error.kind() == io::ErrorKind::InvalidInput => {
+            io::Error::other(format!("{} cannot be mapped: {error}", path.display()))
+        }
+        path => Trouble::of_call(call.name(), &error, path).report(),
+    })
 }

@@ -22,7 +22,7 @@ const STRINGS: u64 = 0x400;
 const VERSION: (u64, u64) = (0x3ae_75f6, 17);
 
 /// Appends numbers, each with its width in bytes, from an offset on.
-fn put(image: &mut Vec<u8>, offset: u64, fields: &[(u64, usize)]) {
+pub(super) fn put(image: &mut Vec<u8>, offset: u64, fields: &[(u64, usize)]) {
     image.resize(image.len().max(offset as usize), 0);
     fields.iter().for_each(|(value, width)| image.extend_from_slice(&value.to_le_bytes()[..*width]));
 }

@@ -149,6 +149,7 @@ impl Linux {
             shared_ids: BTreeMap::new(),
             processes: Default::default(),
             threads: Default::default(),
+            memories: Default::default(),
             files: Default::default(),
             pipes: Default::default(),
             discarded: Default::default(),
@@ -499,6 +500,10 @@ impl Linux {
     pub fn note_host_files(&mut self, files: HostFiles) {
         self.host_files.loaded.extend(files.loaded);
         self.host_files.read.extend(files.read);
+    }
+
+    pub fn seen_in_bind_mounts(&self) -> Vec<PathBuf> {
+        self.stores.trees().flat_map(|tree| tree.bound.iter().cloned()).collect()
     }
 
     pub fn host_files(&self) -> HostFiles {

@@ -2,6 +2,7 @@
 //! answers, so every host shows the same one: two cores of the level x86-64-v3, with the instructions for AES.
 
 use super::CPUS;
+use crate::guest::{SAVED_BYTES, SAVED_COMPONENTS};
 
 /// The answer of `cpuid`: `eax`, `ebx`, `ecx` and `edx`.
 type Answer = [u32; 4];
@@ -36,9 +37,6 @@ const OPTIONAL: [Feature; 18] = [
     ("avx512_vpopcntdq", 7, ECX, 14),
 ];
 
-/// `xsave` stores the registers that the host has, whatever `cpuid` has said. This is their size with AVX-512.
-const SAVED_BYTES: u32 = 2_696;
-
 #[derive(Clone, Hash)]
 pub struct Cpu(Vec<Feature>);
 
@@ -57,6 +55,11 @@ impl Default for Cpu {
 }
 
 impl Cpu {
+    /// The usual features that this host lacks.
+    pub fn missing() -> Vec<&'static str> {
+        USUAL.into_iter().map(|(name, ..)| name).filter(|name| !host_has(name)).collect()
+    }
+
     /// With every feature that a scenario could ask for on this host.
     pub fn complete() -> Cpu {
         Cpu(USUAL.into_iter().chain(OPTIONAL).filter(|(name, ..)| host_has(name)).collect())
@@ -83,6 +86,11 @@ impl Cpu {
         Ok(cpu)
     }
 
+    /// The answer of `xgetbv`: the registers of x87, SSE and AVX, and those of AVX-512 if the CPU has that.
+    pub(super) fn enabled_components(&self) -> u32 {
+        if self.0.iter().any(|(name, ..)| name.starts_with("avx512")) { SAVED_COMPONENTS } else { 0b111 }
+    }
+
     pub(super) fn answer(&self, leaf: u32, subleaf: u32) -> Answer {
         let mut answer = match leaf {
             0 => {
@@ -101,7 +109,7 @@ impl Cpu {
                 _ => [0, 0, subleaf & 0xff, 0],
             },
             0xd => match subleaf {
-                0 => [0xe7, SAVED_BYTES, SAVED_BYTES, 0],
+                0 => [SAVED_COMPONENTS, SAVED_BYTES, SAVED_BYTES, 0],
                 2 => [256, 576, 0, 0],
                 5 => [64, 1_088, 0, 0],
                 6 => [512, 1_152, 0, 0],

@@ -83,7 +83,7 @@ impl Linux {
         for process in self.nodes[node].processes.values().copied().collect::<Vec<_>>() {
             let tree = &self.stores[node].tree;
             if self.processes[process].shared_mappings.iter().any(|mapping| tree.is_watched(mapping.inode)) {
-                self.forget_unmapped(process)?;
+                self.forget_unmapped(process);
                 mapped.extend(self.processes[process].shared_mappings.iter().map(|mapping| mapping.inode));
             }
         }

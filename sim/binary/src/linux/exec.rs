@@ -3,6 +3,7 @@
 
 use super::calls::Halt;
 use super::fs::{Follow, InodeId, Target};
+use super::memory::ProcessMemory;
 use super::signals::{Action, IGNORE};
 use super::{Linux, ProcessId, ThreadId, fast_path};
 use crate::guest::host_instructions;
@@ -67,6 +68,7 @@ impl Linux {
             .take(15)
             .collect();
         process.executable = program.path.clone();
+        process.memory = self.memories.insert(ProcessMemory::new(loaded.space));
         process.arguments = (first_argument, exec.arguments.iter().map(|argument| argument.len() + 1).sum());
         (process.heap, process.signal_frames) = ((loaded.heap, loaded.heap), 0);
         process.fast_path = fast_path::ProcessState::new(loaded.trampolines);

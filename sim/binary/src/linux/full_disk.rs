@@ -24,7 +24,7 @@ impl Linux {
             ));
         }
         // The free space must be up to date before it is taken. The next access to a file or a process reports a failure.
-        let _ = self.release_unmapped_files(node);
+        self.release_unmapped_files(node);
         for journal in self.nodes[node].disk.journals() {
             let _ = self.stores[node].tree.note_all_stores(journal, &|_| true);
         }
@@ -76,7 +76,7 @@ impl Linux {
         if fits(&mut self.stores[node].tree) {
             return Ok(true);
         }
-        self.release_unmapped_files(node)?;
+        self.release_unmapped_files(node);
         let tree = &mut self.stores[node].tree;
         if fits(tree) {
             return Ok(true);
@@ -89,16 +89,15 @@ impl Linux {
         Ok(false)
     }
 
-    /// `munmap` runs natively, so a removed file keeps its blocks until the supervisor has looked for its mappings.
-    pub(super) fn release_unmapped_files(&mut self, node: usize) -> io::Result<()> {
+    /// `munmap` releases no file, so a removed file keeps its blocks until the supervisor has looked for its mappings.
+    pub(super) fn release_unmapped_files(&mut self, node: usize) {
         for process in self.nodes[node].processes.values().copied().collect::<Vec<_>>() {
             let tree = &self.stores[node].tree;
             let mut mapped = self.processes[process].shared_mappings.iter().map(|it| it.inode);
             // Shared memory has no name either, but it is its own file system.
             if mapped.any(|id| tree.inode(id).links == 0 && tree.inode(id).file_system != id) {
-                self.forget_unmapped(process)?;
+                self.forget_unmapped(process);
             }
         }
-        Ok(())
     }
 }

@@ -24,9 +24,11 @@ mod fast_path;
 mod files;
 pub mod fs;
 mod full_disk;
+mod generated_code;
 mod inspection;
 mod interfaces;
 mod job_control;
+mod memory;
 mod naps;
 mod passwords;
 mod permissions;
@@ -95,6 +97,7 @@ slotmap::new_key_type! {
     /// An open file description, which several descriptors may share.
     pub struct FileId;
     pub struct PipeId;
+    pub struct MemoryId;
 }
 
 pub struct Linux {
@@ -117,6 +120,7 @@ pub struct Linux {
     shared_ids: BTreeMap<HostIndex, container::SharedIds>,
     processes: SlotMap<ProcessId, Process>,
     threads: SlotMap<ThreadId, Thread>,
+    memories: SlotMap<MemoryId, memory::ProcessMemory>,
     files: SlotMap<FileId, OpenFile>,
     pipes: SlotMap<PipeId, Pipe>,
     /// The files of discarded messages that are being released.

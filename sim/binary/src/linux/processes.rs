@@ -1,6 +1,6 @@
 //! Holds the state of simulated processes and threads, and creates and ends them.
 
-use super::calls::{Call, Scheduling, SharedMapping};
+use super::calls::{Call, Scheduling, SharedMapping, SignalStack};
 use super::clocks::{Interval, TimerKey};
 use super::credentials::{Credentials, Owner, Sender};
 use super::exec::Exec;
@@ -10,7 +10,7 @@ use super::job_control::{CONTINUED, STOPPED};
 use super::signals::{Action, DEFAULT, IGNORE, SIGNALS, SignalInfo};
 use super::table::cases;
 use super::waiting::Channel;
-use super::{Event, JobId, Linux, ProcessId, ThreadId, fast_path};
+use super::{Event, JobId, Linux, MemoryId, ProcessId, ThreadId, fast_path};
 use crate::guest::layout::STACK_SIZE;
 use crate::guest::{Memory, Tracee};
 use linux_raw_sys::general::{
@@ -69,6 +69,8 @@ pub struct Process {
     pub cpu_time: u64,
     /// The start and the end of the heap of `brk`.
     pub heap: (u64, u64),
+    /// It is null while the process has no program.
+    pub memory: MemoryId,
     pub shared_mappings: Vec<SharedMapping>,
     /// The mapped files that hold code: start, end, offset in the file, and path.
     pub code: Vec<(u64, u64, u64, Vec<u8>)>,
@@ -103,6 +105,7 @@ pub struct Thread {
     pub mask: u64,
     /// The mask to restore after a call that waits with another one, such as `sigsuspend`.
     pub saved_mask: Option<u64>,
+    pub signal_stack: SignalStack,
     pub signals: Vec<SignalInfo>,
     /// The address that is cleared and woken as a futex when the thread ends.
     pub clear_tid: u64,
@@ -164,6 +167,7 @@ impl Process {
             started: 0,
             cpu_time: 0,
             heap: (0, 0),
+            memory: MemoryId::default(),
             shared_mappings: Vec::new(),
             code: Vec::new(),
             traps: BTreeMap::new(),
@@ -286,6 +290,7 @@ impl Linux {
             timer: None,
             mask,
             saved_mask: None,
+            signal_stack: SignalStack::default(),
             signals: Vec::new(),
             clear_tid: 0,
             robust_list: 0,
@@ -320,6 +325,7 @@ impl Linux {
     pub(super) fn kill_real_process(&mut self, id: ProcessId) {
         let threads = self.processes[id].threads.clone();
         let mut tracees: Vec<Tracee> = threads.into_iter().map(|thread| self.remove_thread(thread)).collect();
+        self.release_memory(id);
         let process = &mut self.processes[id];
         process.aio.clear();
         tracees.extend(process.exited_leader.take());

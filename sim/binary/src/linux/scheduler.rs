@@ -150,7 +150,7 @@ impl Linux {
     fn run_to_stop(&mut self, id: ThreadId) -> io::Result<()> {
         self.supervisor.page.set(field::NOW, self.now);
         self.offer(id);
-        let stop = self.run_real_thread(id);
+        let stop = self.run_past_untimed_calls(id);
         self.replay_served_calls(id);
         self.set_now(self.supervisor.page.get(field::NOW).min(self.now + SECOND));
         self.usage.stops += 1;

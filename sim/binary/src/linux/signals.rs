@@ -1,10 +1,11 @@
-//! Signals. Masks, actions and queues exist only here; the real kernel merely builds the frame in which a handler runs.
+//! Signals. Masks, actions and queues exist only here, and the host delivers none.
 //! A signal is delivered when a thread next continues from a system call, which is the same moment in every run.
 
 use super::credentials::Sender;
 use super::waiting::Channel;
 use super::{Linux, ProcessId, ThreadId};
 use crate::guest::Fault;
+use crate::guest::signal_frame::{Frame, Saved};
 use firedrill_simulator::kernel::lateness::Wake;
 use linux_raw_sys::general::{
     SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SI_KERNEL, SI_TIMER, SIGALRM, SIGBUS, SIGCHLD, SIGCONT,
@@ -17,12 +18,12 @@ pub const SIGNALS: u32 = 64;
 pub const DEFAULT: u64 = 0;
 pub const IGNORE: u64 = 1;
 pub const UNBLOCKABLE: u64 = bit(SIGKILL) | bit(SIGSTOP);
-/// The offset of `uc_sigmask` in `struct ucontext`.
-pub const MASK_IN_CONTEXT: u64 = 296;
 /// The stop signals among these do nothing unless `Linux::stop_by` has acted on them.
 const IGNORED_BY_DEFAULT: u64 =
     bit(SIGCHLD) | bit(SIGURG) | bit(SIGWINCH) | bit(SIGCONT) | bit(SIGTSTP) | bit(SIGTTIN) | bit(SIGTTOU);
 const OF_FAULTS: u64 = bit(SIGILL) | bit(SIGTRAP) | bit(SIGBUS) | bit(SIGFPE) | bit(SIGSEGV) | bit(SIGSYS);
+/// The fault of a thread whose signal frame cannot be written or read.
+pub const BAD_FRAME: Fault = Fault { signal: SIGSEGV, code: SI_KERNEL as i32, address: 0 };
 const QUEUE_MAX: usize = 1_024;
 
 pub const fn bit(signal: u32) -> u64 {
@@ -196,6 +197,9 @@ impl Linux {
         id: ThreadId,
         Fault { signal, code, address }: Fault,
     ) -> io::Result<()> {
+        if signal == SIGBUS {
+            self.folder.check_room()?;
+        }
         if super::strace::is_enabled() {
             let thread = &self.threads[id];
             let (node, tid) = (thread.node, thread.tid);
@@ -225,19 +229,24 @@ impl Linux {
             self.end_process(owner, signal as i32);
             return Ok(());
         }
-        if !thread.tracee.push_signal_frame(action.has(SA_ONSTACK))? {
-            self.end_process(owner, SIGSEGV as i32);
-            return Ok(());
+        let frame = Frame {
+            signal,
+            info: &info.to_bytes(),
+            fault: (OF_FAULTS & bit(signal) != 0 && info.code > 0).then_some(info.details[0]),
+            handler: action.handler,
+            restorer: action.restorer,
+            saved: Saved {
+                mask: thread.saved_mask.take().unwrap_or(thread.mask),
+                stack: thread.signal_stack.to_words(),
+            },
+        };
+        let top = thread.signal_stack.enter(thread.tracee.registers().rsp, action.has(SA_ONSTACK));
+        if !top.map_or(Ok(false), |top| thread.tracee.push_signal_frame(top, &frame))? {
+            if signal == SIGSEGV {
+                process.actions[SIGSEGV as usize].handler = DEFAULT;
+            }
+            return self.deliver_fault(id, BAD_FRAME);
         }
-        let memory = thread.tracee.memory();
-        let registers = thread.tracee.registers();
-        memory.write(registers.rsp, &action.restorer.to_le_bytes())?;
-        memory.write(registers.rsi, &info.to_bytes())?;
-        memory.write(
-            registers.rdx + MASK_IN_CONTEXT,
-            &thread.saved_mask.take().unwrap_or(thread.mask).to_le_bytes(),
-        )?;
-        (registers.rip, registers.rdi) = (action.handler, signal.into());
         thread.mask |= (action.mask | if action.has(SA_NODEFER) { 0 } else { bit(signal) }) & !UNBLOCKABLE;
         process.signal_frames += 1;
         if action.has(SA_RESETHAND) {

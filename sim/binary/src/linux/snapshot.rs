@@ -160,6 +160,7 @@ impl Linux {
             sysctls: self.sysctls.clone(),
             pod_machines: self.pod_machines.clone(),
             shared_ids: self.shared_ids.clone(),
+            memories: self.memories.clone(),
             files: self.files.clone(),
             pipes: self.pipes.clone(),
             discarded: self.discarded.clone(),

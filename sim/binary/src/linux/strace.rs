@@ -22,7 +22,7 @@ pub(super) fn name_of(number: u64) -> String {
     Sysno::new(number as usize).map_or_else(|| format!("syscall_{number}"), |call| call.name().to_owned())
 }
 
-/// Addresses depend on the host's kernel, and are no part of what a run did.
+/// Addresses depend on the sizes of libraries, and are no part of what a run did.
 fn returns_address(number: u64) -> bool {
     matches!(Sysno::new(number as usize), Some(Sysno::mmap | Sysno::mremap | Sysno::brk | Sysno::shmat))
 }

@@ -77,23 +77,21 @@ impl Linux {
 
     /// Handles the breakpoint at which a thread has stopped, and tells whether it was one of ours.
     pub(super) fn spring_trap(&mut self, id: ThreadId) -> io::Result<bool> {
-        let (node, process) = (self.threads[id].node, self.threads[id].process);
+        let process = self.threads[id].process;
         let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
         match self.processes[process].traps.get(&address).copied() {
             None | Some(Trap::Spin(_) | Trap::Suspect(_)) => return Ok(false),
             Some(Trap::Replaced(Site { length, effect: Effect::Cpuid, .. })) => {
-                let it = self.threads[id].tracee.registers();
-                [it.rax, it.rbx, it.rcx, it.rdx] =
-                    self.cpu.answer(it.rax as u32, it.rcx as u32).map(u64::from);
-                it.rip = address + u64::from(length);
+                self.answer_cpuid(id);
+                self.threads[id].tracee.registers().rip = address + u64::from(length);
+            }
+            Some(Trap::Replaced(Site { length, effect: Effect::Xgetbv, .. })) => {
+                self.answer_xgetbv(id);
+                self.threads[id].tracee.registers().rip = address + u64::from(length);
             }
             Some(Trap::Replaced(Site { length, effect: Effect::Random { register, bytes }, .. })) => {
-                let random = rand_core::Rng::next_u64(&mut self.nodes[node].random);
-                let it = self.threads[id].tracee.registers();
-                (it.rip, it.eflags) = (address + u64::from(length), it.eflags & !FLAGS | 1);
-                let register = general(it).into_iter().nth(register.into()).expect("there are sixteen");
-                let kept = if bytes == 2 { *register & !0xffff } else { 0 };
-                *register = kept | random >> (64 - 8 * bytes);
+                self.answer_rdrand(id, register, bytes);
+                self.threads[id].tracee.registers().rip = address + u64::from(length);
             }
             Some(Trap::Replaced(Site { length, effect: Effect::Pause, .. })) => {
                 self.threads[id].tracee.registers().rip = address + u64::from(length);
@@ -111,6 +109,25 @@ impl Linux {
             }
         }
         Ok(true)
+    }
+
+    pub(super) fn answer_cpuid(&mut self, id: ThreadId) {
+        let it = self.threads[id].tracee.registers();
+        [it.rax, it.rbx, it.rcx, it.rdx] = self.cpu.answer(it.rax as u32, it.rcx as u32).map(u64::from);
+    }
+
+    pub(super) fn answer_xgetbv(&mut self, id: ThreadId) {
+        let it = self.threads[id].tracee.registers();
+        (it.rax, it.rdx) = (self.cpu.enabled_components().into(), 0);
+    }
+
+    pub(super) fn answer_rdrand(&mut self, id: ThreadId, register: u8, bytes: u8) {
+        let random = rand_core::Rng::next_u64(&mut self.nodes[self.threads[id].node].random);
+        let it = self.threads[id].tracee.registers();
+        it.eflags = it.eflags & !FLAGS | 1;
+        let register = general(it).into_iter().nth(register.into()).expect("there are sixteen");
+        let kept = if bytes == 2 { *register & !0xffff } else { 0 };
+        *register = kept | random >> (64 - 8 * bytes);
     }
 
     /// Counts a turn of a busy loop. Any call or reading of the clock lets time pass, and begins the count anew.

@@ -94,6 +94,20 @@ pub(crate) fn run_container(
     run_to_end(&|| Linux::small(&[(&host.name, &host, Some(sandbox))], seed), &start, output)
 }
 
+/// Runs the program with which `doctor` checks the host.
+pub(crate) fn digest_of_probe() -> io::Result<String> {
+    let mut linux = alone(&Tree::new(PathBuf::new()), "host", &lone_host("host", [10, 1, 0, 0]), 1)?;
+    linux.tree(0).put_program("/probe", &crate::guest::probe::program());
+    let job = linux.start_job(0, &Command::new(["/probe"]), false)?;
+    match (linux.run_job(job, SECOND, &mut |_, _| {}), linux.problems().first()) {
+        (Some(Exit::Code(0)), None) => Ok(linux.tracer.hash().hex()),
+        (_, Some(problem)) => Err(io::Error::other(problem.clone())),
+        (exit, None) => {
+            Err(io::Error::other(exit.map_or("it hangs".to_owned(), |it| format!("it ended with {it}"))))
+        }
+    }
+}
+
 fn run_to_end(
     new: &dyn Fn() -> io::Result<Linux>,
     start: &dyn Fn(&mut Linux) -> io::Result<JobId>,
@@ -294,6 +308,11 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, LoneFailure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_program_of_doctor_has_its_stored_digest() {
+        assert_eq!(digest_of_probe().unwrap(), crate::guest::probe::DIGEST);
+    }
 
     #[test]
     fn the_images_of_a_world_with_many_nodes_are_prepared_once() {

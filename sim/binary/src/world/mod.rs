@@ -29,7 +29,7 @@ mod witness;
 mod writers;
 
 pub(crate) use assembly::{Clients, Servers, divide};
-pub(crate) use images::{output_of, run_alone, run_container};
+pub(crate) use images::{digest_of_probe, output_of, run_alone, run_container};
 pub(crate) use snapshot::Snapshot;
 
 use crate::activity;
@@ -569,6 +569,7 @@ impl ProgramWorld for BinaryWorld {
                 .collect(),
             loaded: linux.host_files().loaded.into_iter().collect(),
             read: linux.host_files().read.into_iter().collect(),
+            seen: linux.seen_in_bind_mounts(),
             deviations: linux.deviations(),
             usage: linux.usage(|node| self.programs.get(&node).is_some_and(|real| real.client.is_some())),
             busy_loop: linux

@@ -46,6 +46,23 @@ int main(int count, char **words) {
     } else if (!strcmp(words[1], "mtu")) {
         int size;
         getsockopt(socket(AF_INET, SOCK_STREAM, 0), IPPROTO_TCP, TCP_MAXSEG, &size, &(socklen_t){4}), dprintf(1, "%d\n", size);
+    } else if (!strcmp(words[1], "host")) {
+        // This is `push rbx; mov eax, edi; cpuid; pop rbx; ret`.
+        char *code = "\x53\x89\xf8\x0f\xa2\x5b\xc3";
+        int flags = MAP_PRIVATE | MAP_ANONYMOUS;
+        int (*writable)(int) = memcpy(mmap(0, 7, PROT_READ | PROT_WRITE | PROT_EXEC, flags, -1, 0), code, 7);
+        int (*sealed)(int) = memcpy(mmap(0, 7, PROT_READ | PROT_WRITE, flags, -1, 0), code, 7);
+        mprotect(sealed, 7, PROT_READ | PROT_EXEC), dprintf(1, "cpuid %x %x\n", writable(1), sealed(1));
+        char *huge = mmap(0, 1L << 40, PROT_READ | PROT_WRITE, flags, -1, 0);
+        dprintf(1, "a terabyte %d\n", *huge = 1), madvise(huge, 1, MADV_FREE), dprintf(1, "freed %d\n", *huge);
+        // The host cannot join these two pages, which look like one mapping.
+        char *other = mmap(0, 1, PROT_READ | PROT_WRITE, flags, -1, 0);
+        *other = 5, mremap(other, 4096, 4096, MREMAP_MAYMOVE | MREMAP_FIXED, huge + 8192);
+        dprintf(1, "moved %d\n", ((char *)mremap(huge + 4096, 8192, 16384, MREMAP_MAYMOVE))[4096]);
+        __asm__ volatile("xgetbv" : "=a"(flags) : "c"(0) : "edx");
+        dprintf(1, "xgetbv %x\n", flags);
+        // Linux 6.1 has `MADV_POPULATE_WRITE`, and lacks `MADV_GUARD_INSTALL`.
+        dprintf(1, "advice %d %d\n", madvise(huge, 1, 23), madvise(huge, 1, 102));
     } else if (!strcmp(words[1], "cpu")) {
         unsigned a, b, c, d;
         __cpuid(1, a, b, c, d);

@@ -1,13 +1,10 @@
 // Programs that do what a simulation must notice, prevent or repeat. The first argument chooses one.
 #include "check.h"
-#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/rtnetlink.h>
-#include <linux/seccomp.h>
 #include <netpacket/packet.h>
 #include <netdb.h>
 #include <sys/auxv.h>
-#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 
@@ -82,19 +79,6 @@ static void escape(int port, char *file, char *socket_path) {
     pause();
 }
 
-// Runs a command as Docker's default profile would: without `personality`, `unshare` and `perf_event_open`.
-static void confine(char **command) {
-#define REFUSE(call) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM)
-    struct sock_filter filter[] = {
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), REFUSE(SYS_personality), REFUSE(SYS_unshare), REFUSE(SYS_setns), REFUSE(SYS_mount),
-        REFUSE(SYS_perf_event_open), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-    };
-    struct sock_fprog program = {sizeof filter / sizeof *filter, filter};
-    if (!prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) && !prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) && syscall(SYS_personality, -1) == -1)
-        execv(command[0], command);
-    exit(1);
-}
-
 // Shows its journal, and then appends a letter to it each second. A capital letter is synced.
 static void journal(char *letters) {
     int fd = open("journal", O_RDWR | O_CREAT | O_APPEND, 0600);
@@ -161,7 +145,8 @@ int main(int count, char **words) {
     if (IS("compute")) for (volatile long turn = 0, turns = atol(words[2]); turn < turns && !flag; turn++) {}
     if (IS("differ")) differ();
     if (IS("escape")) escape(atoi(words[2]), words[3], words[4]);
-    if (IS("confine")) confine(words + 2);
+    if (IS("remap")) for (ualarm(1, 0);;) munmap(mmap(0, 1, 0, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), 1);
+    if (IS("32-bit")) __asm__ volatile("int $0x80" : : "a"(20));
     if (IS("journal")) journal(words[2]);
     if (IS("mapped")) mapped();
     if (IS("orphan")) mkdir("a", 0700), mkdir("a/b", 0700), chdir("a/b"), rmdir("/data/a/b"), rmdir("/data/a"), sync(), T(access("..", F_OK));

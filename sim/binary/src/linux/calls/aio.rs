@@ -2,6 +2,7 @@
 //! `O_DIRECT`. If it needs the device, it completes when the device has answered, and no thread waits for that.
 
 use super::io::Transfer;
+use super::memory::Mapping;
 use super::sync::Ticket;
 use super::{Call, Halt, Reply};
 use crate::guest::layout::PAGE_SIZE;
@@ -15,7 +16,6 @@ use crate::sysctls::AIO_REQUESTS;
 use linux_raw_sys::general::{MAP_ANONYMOUS, MAP_PRIVATE, PROT_READ, PROT_WRITE};
 use rustix::io::Errno;
 use std::collections::{BTreeMap, VecDeque};
-use syscalls::Sysno;
 
 /// The commands of `struct iocb`.
 const PREAD: u16 = 0;
@@ -68,9 +68,9 @@ impl Linux {
             return Err(Errno::AGAIN.into());
         }
         // Libraries look for a ring of events at a context's address. Without its magic number, they make the system call.
-        let arguments =
-            [0, PAGE_SIZE, (PROT_READ | PROT_WRITE).into(), (MAP_PRIVATE | MAP_ANONYMOUS).into(), u64::MAX];
-        let address = self.run_natively(call, Sysno::mmap, &arguments)?;
+        let (protection, flags) = (PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS);
+        let address =
+            self.map_private(call, Mapping { address: 0, length: PAGE_SIZE, protection, flags, offset: 0 })?;
         // Linux doubles the size, and fills at least a page with events.
         let context = Context { size, room: (2 * size).max(120), events: VecDeque::new() };
         self.processes[call.process].aio.contexts.insert(address, context);
@@ -89,7 +89,7 @@ impl Linux {
         }
         aio.contexts.remove(&context);
         self.notify(Channel::Aio(call.process, context));
-        self.run_natively(call, Sysno::munmap, &[context, PAGE_SIZE])
+        self.munmap(call, context, PAGE_SIZE)
     }
 
     pub(super) fn io_submit(&mut self, call: &mut Call, context: u64, count: u64, list: u64) -> Reply {

@@ -28,7 +28,7 @@ pub enum Type {
 }
 
 /// Defines `handle`, `types_of` and `FAMILIES` from rows of the form `name(argument: Type) support => handler;`. A call that is
-/// refused, or that the seccomp filter lets run natively, has no handler.
+/// refused has no handler.
 macro_rules! calls {
     ($linux:ident, $call:ident;
      $($family:literal { $($name:ident ($($argument:ident: $type:ident),*) $support:expr $(=> $handler:expr)?;)* })*) => {

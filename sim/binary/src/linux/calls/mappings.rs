@@ -1,17 +1,16 @@
 //! Keeps track of the shared mappings of processes, and handles the calls that move, protect or sync them.
 
+use super::addresses::aligned;
 use super::sync::Request;
-use super::{Call, Halt, Reply};
+use super::{Call, Reply};
+use crate::guest::Backing;
 use crate::guest::layout::PAGE_SIZE;
-use crate::guest::range_of_mapping;
 use crate::linux::fs::{InodeId, Tree};
 use crate::linux::{FileId, Linux, ProcessId};
-use firedrill_simulator::shared::disk::Scope;
-use linux_raw_sys::general::{MREMAP_DONTUNMAP, MS_ASYNC, MS_SYNC};
+use firedrill_simulator::shared::disk::{PageSet, Scope};
+use linux_raw_sys::general::{MREMAP_DONTUNMAP, MS_ASYNC, MS_INVALIDATE, MS_SYNC, PROT_WRITE};
 use rustix::io::Errno;
-use std::io;
 use std::ops::Range;
-use syscalls::Sysno;
 
 /// A range of a process's memory that shows a file to other processes too. It keeps the inode alive.
 #[derive(Clone, Copy)]
@@ -67,19 +66,12 @@ impl Linux {
         }
     }
 
-    /// `munmap` runs natively, so the host is asked which shared mappings are left whenever that matters.
-    pub(in crate::linux) fn forget_unmapped(&mut self, id: ProcessId) -> io::Result<()> {
-        let Some(memory) = self.memory_of(id) else { return Ok(()) };
-        let (maps, mut ranges) = (memory.maps()?, Vec::<Range<u64>>::new());
-        let is_shared = |line: &&str| line.split(' ').nth(1).is_some_and(|access| access.ends_with('s'));
-        for (start, end) in maps.lines().filter(is_shared).filter_map(range_of_mapping) {
-            match ranges.last_mut().filter(|last| last.end == start) {
-                Some(last) => last.end = end,
-                None => ranges.push(start..end),
-            }
-        }
-        self.keep_mappings(id, &ranges);
-        Ok(())
+    /// An untimed `munmap` must not release files, so the shared mappings that are gone are forgotten whenever that matters.
+    pub(in crate::linux) fn forget_unmapped(&mut self, id: ProcessId) {
+        let Some(memory) = self.memories.get(self.processes[id].memory) else { return };
+        let mut shared = PageSet::default();
+        memory.space.areas().filter(|(_, it)| it.is_shared).for_each(|(range, _)| shared.insert(range));
+        self.keep_mappings(id, &Vec::from_iter(shared.ranges_before(u64::MAX)));
     }
 
     /// The parts of the caller's shared mappings in a range, of those that meet a condition.
@@ -88,7 +80,7 @@ impl Linux {
         call: &Call,
         range: Range<u64>,
         matters: fn(&Tree, &SharedMapping) -> bool,
-    ) -> io::Result<Vec<SharedMapping>> {
+    ) -> Vec<SharedMapping> {
         let find = |linux: &Linux| -> Vec<SharedMapping> {
             let all = linux.processes[call.process].shared_mappings.iter();
             all.filter_map(|it| it.within(&range))
@@ -96,19 +88,19 @@ impl Linux {
                 .collect()
         };
         if !find(self).is_empty() {
-            self.forget_unmapped(call.process)?;
+            self.forget_unmapped(call.process);
         }
-        Ok(find(self))
+        find(self)
     }
 
-    pub(super) fn is_mapped_for_writing(&mut self, node: usize, inode: InodeId) -> io::Result<bool> {
+    pub(super) fn is_mapped_for_writing(&mut self, node: usize, inode: InodeId) -> bool {
         for id in self.nodes[node].processes.values().copied().collect::<Vec<_>>() {
-            self.forget_unmapped(id)?;
+            self.forget_unmapped(id);
             if self.processes[id].shared_mappings.iter().any(|it| it.inode == inode && it.writer.is_some()) {
-                return Ok(true);
+                return true;
             }
         }
-        Ok(false)
+        false
     }
 
     pub(super) fn mremap(
@@ -119,9 +111,9 @@ impl Linux {
         flags: u32,
         target: u64,
     ) -> Reply {
-        let moved = self.mappings_in(call, pages(address, 1), |_, _| true)?.pop();
-        let start =
-            self.run_natively(call, Sysno::mremap, &[address, old_length, new_length, flags.into(), target])?;
+        let moved = self.mappings_in(call, pages(address, 1), |_, _| true).pop();
+        let backing = moved.map_or(Backing::Private, |it| Backing::File { offset: it.offset });
+        let start = self.remap(call, aligned(address, old_length)?, new_length, (flags, target), backing)?;
         let Some(moved) = moved else { return Ok(start) };
         self.stores[call.node].tree.hold(moved.inode);
         if flags & MREMAP_DONTUNMAP == 0 {
@@ -132,34 +124,28 @@ impl Linux {
         Ok(start)
     }
 
-    /// Only calls that allow writing get here.
     pub(super) fn mprotect(&mut self, call: &Call, address: u64, length: u64, protection: u32) -> Reply {
-        let range = pages(address, length);
+        let range = pages(address, if protection & PROT_WRITE == 0 { 0 } else { length });
         for mapping in
-            self.mappings_in(call, range, |tree, it| it.writer.is_some() && !tree.is_watched(it.inode))?
+            self.mappings_in(call, range, |tree, it| it.writer.is_some() && !tree.is_watched(it.inode))
         {
             self.stores[call.node].tree.watch(mapping.inode)?;
         }
-        self.run_natively(call, Sysno::mprotect, &[address, length, protection.into()])
+        self.protect(call, address, length, protection)
     }
 
     /// It is an `fdatasync` of the mapped ranges. Linux skips the mappings of files that were opened only for reading.
     pub(super) fn msync(&mut self, call: &mut Call, address: u64, length: u64, flags: u32) -> Reply {
         if call.sync.is_none() {
-            if flags & (MS_SYNC | MS_ASYNC) == MS_SYNC | MS_ASYNC {
+            if ![0, MS_SYNC, MS_ASYNC].contains(&(flags & !MS_INVALIDATE)) {
                 return Err(Errno::INVAL.into());
             }
-            // Without `MS_SYNC` the host only checks the arguments. Linux syncs the mapped parts of a range that has gaps.
-            let has_gaps =
-                match self.run_natively(call, Sysno::msync, &[address, length, (flags & !MS_SYNC).into()]) {
-                    Err(Halt::Errno(Errno::NOMEM)) => true,
-                    other => other.map(|_| false)?,
-                };
-            call.progress = has_gaps.into();
+            // Linux syncs the mapped parts of a range that has gaps.
+            call.progress = self.must_be_mapped(call, aligned(address, length)?).is_err().into();
             let range = pages(address, if flags & MS_SYNC == 0 { 0 } else { length });
-            for it in self.mappings_in(call, range, |tree, it| {
-                it.writer.is_some() && !tree.inode(it.inode).is_volatile
-            })? {
+            for it in self
+                .mappings_in(call, range, |tree, it| it.writer.is_some() && !tree.inode(it.inode).is_volatile)
+            {
                 if call.sync.is_none() {
                     self.begin_request(call, Request::Sync, Some(it.inode));
                 }

@@ -1,11 +1,11 @@
-//! Handles `brk`, and creates the memory mappings that involve files or other processes. The seccomp filter lets a guest call
-//! `mmap` natively for private anonymous memory, so those calls never get here.
+//! Handles `mmap`, `brk` and System V shared memory.
 
+use super::addresses::aligned;
 use super::mappings::{SharedMapping, pages};
 use super::space::{FILE_SIZE_MAX, WRITE_SEALS};
 use super::{Call, Halt, Reply};
-use crate::guest::NativeCall;
 use crate::guest::layout::{LOADER_CACHE, PAGE_SIZE, page_up};
+use crate::guest::{Area, Backing, NativeCall, checked};
 use crate::linux::abi::encode;
 use crate::linux::files::Kind;
 use crate::linux::fs::{Device, InodeId};
@@ -37,20 +37,7 @@ pub(super) struct Mapping {
     pub(super) offset: u64,
 }
 
-fn result_of(native: i64) -> Reply {
-    if (-4095..0).contains(&native) {
-        Err(Errno::from_raw_os_error(-native as i32).into())
-    } else {
-        Ok(native as u64)
-    }
-}
-
 impl Linux {
-    pub(super) fn run_natively(&mut self, call: &Call, number: Sysno, arguments: &[u64]) -> Reply {
-        let tracee = &mut self.threads[call.thread].tracee;
-        result_of(tracee.native(&mut self.supervisor.page, &[], &[NativeCall::new(number, arguments)])?[0])
-    }
-
     pub(super) fn mmap(&mut self, call: &Call, mapping: Mapping, descriptor: i32) -> Reply {
         let Mapping { address, length, protection, flags, offset } = mapping;
         let is_shared = flags & MAP_SHARED != 0;
@@ -59,23 +46,15 @@ impl Linux {
         }
         let id = if flags & MAP_ANONYMOUS == 0 { Some(self.file(call, descriptor)?) } else { None };
         match id.map(|id| &self.files[id]).map(|file| (&file.kind, file.can_read(), file.can_write())) {
+            None | Some((Kind::Device(Device::Zero, _), ..)) if !is_shared => self.map_private(call, mapping),
             None | Some((Kind::Device(Device::Zero, _), ..)) => {
-                let start = self.run_natively(
-                    call,
-                    Sysno::mmap,
-                    &[address, length, protection.into(), (flags | MAP_ANONYMOUS).into(), u64::MAX],
-                )?;
-                if is_shared {
-                    // Futexes in the memory are found by its inode, and a snapshot copies it like any file.
-                    let inode = self.anonymous_file(call, 0)?;
-                    let tree = &mut self.stores[call.node].tree;
-                    tree.content(inode).expect("it is a regular file").keep_in_memory();
-                    tree.resize(inode, page_up(length))?;
-                    let mapping =
-                        Mapping { address: start, flags: MAP_SHARED | MAP_FIXED, offset: 0, ..mapping };
-                    self.map_file(call, (inode, None), true, mapping)?;
-                }
-                Ok(start)
+                let placed = self.place(call, mapping, Backing::SharedMemory)?;
+                // Futexes in the memory are found by its inode, and a snapshot copies it like any file.
+                let inode = self.anonymous_file(call, 0)?;
+                let tree = &mut self.stores[call.node].tree;
+                tree.content(inode).expect("it is a regular file").keep_in_memory();
+                tree.resize(inode, placed.length)?;
+                self.map_file(call, (inode, None), true, Mapping { offset: 0, ..placed })
             }
             Some((Kind::Regular { .. }, can_read, can_write))
                 if !can_read || is_shared && !can_write && protection & PROT_WRITE != 0 =>
@@ -116,8 +95,15 @@ impl Linux {
         call: &Call,
         (inode, writer): (InodeId, Option<FileId>),
         may_change: bool,
-        Mapping { address, length, protection, flags, offset }: Mapping,
+        wanted: Mapping,
     ) -> Reply {
+        let Mapping { address, length, protection, flags, offset } =
+            self.place(call, wanted, Backing::File { offset: wanted.offset })?;
+        let memory = self.memory_mut(call.process);
+        let mut area = memory.space.new_view(protection);
+        if flags & MAP_SHARED != 0 {
+            area = memory.watched(Area { is_shared: true, is_read_only: !may_change, ..area });
+        }
         let content = self.stores[call.node].tree.content(inode).expect("it is a regular file");
         let path = [content.real_path(may_change)?.as_os_str().as_bytes(), &[0]].concat();
         let calls = [
@@ -127,15 +113,14 @@ impl Linux {
             ),
             NativeCall::new(
                 Sysno::mmap,
-                &[address, length, protection.into(), flags.into(), NativeCall::DESCRIPTOR, offset],
+                &[address, length, area.real_protection(), flags.into(), NativeCall::DESCRIPTOR, offset],
             ),
             NativeCall::new(Sysno::close, &[NativeCall::DESCRIPTOR]),
         ];
         let results = self.threads[call.thread].tracee.native(&mut self.supervisor.page, &path, &calls)?;
-        if results[0] < 0 {
-            return Err(Halt::Host(std::io::Error::from_raw_os_error(-results[0] as i32)));
-        }
-        let start = result_of(results[1])?;
+        checked(Sysno::open, results[0], &path)?;
+        let start = checked(Sysno::mmap, results[1], &path)?;
+        self.memory_mut(call.process).space.add(start..start + length, area);
         if flags & MAP_SHARED != 0 {
             self.remember_mapping(
                 call,
@@ -153,12 +138,17 @@ impl Linux {
         let (old, new) = (page_up(end), page_up(wanted));
         let flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE;
         let changed = match new.cmp(&old) {
-            std::cmp::Ordering::Greater => self.run_natively(
+            std::cmp::Ordering::Greater => self.map_private(
                 call,
-                Sysno::mmap,
-                &[old, new - old, (PROT_READ | PROT_WRITE).into(), flags.into()],
+                Mapping {
+                    address: old,
+                    length: new - old,
+                    protection: PROT_READ | PROT_WRITE,
+                    flags,
+                    offset: 0,
+                },
             ),
-            std::cmp::Ordering::Less => self.run_natively(call, Sysno::munmap, &[new, old - new]),
+            std::cmp::Ordering::Less => self.munmap(call, new, old - new),
             std::cmp::Ordering::Equal => Ok(0),
         };
         match changed {
@@ -171,8 +161,12 @@ impl Linux {
 
     /// Every mapped page appears to be in memory, whatever the host has done with it.
     pub(super) fn mincore(&mut self, call: &Call, address: u64, length: u64, vector: u64) -> Reply {
-        self.run_natively(call, Sysno::mincore, &[address, length, vector])?;
-        Ok(call.memory.write(vector, &vec![1; length.div_ceil(PAGE_SIZE) as usize]).map(|()| 0)?)
+        self.must_be_mapped(call, aligned(address, length)?)?;
+        let (count, ones) = (length.div_ceil(PAGE_SIZE), [1; PAGE_SIZE as usize]);
+        for done in (0..count).step_by(ones.len()) {
+            call.memory.write(vector.wrapping_add(done), &ones[..(count - done).min(PAGE_SIZE) as usize])?;
+        }
+        Ok(0)
     }
 
     pub(super) fn shmget(&mut self, call: &Call, key: i32, size: u64, flags: i32) -> Reply {
@@ -212,7 +206,7 @@ impl Linux {
         let mappings = &self.processes[call.process].shared_mappings;
         let end = mappings.iter().find(|mapping| mapping.start == address).ok_or(Errno::INVAL)?.end;
         self.forget_mappings(call, address..end);
-        self.run_natively(call, Sysno::munmap, &[address, end - address])
+        self.munmap(call, address, end - address)
     }
 
     pub(super) fn shmctl(&mut self, call: &Call, id: i32, command: i32, address: u64) -> Reply {

@@ -133,7 +133,7 @@ impl Linux {
     }
 
     pub(super) fn statfs(&mut self, call: &Call, at: At, address: u64) -> Reply {
-        self.release_unmapped_files(call.node)?;
+        self.release_unmapped_files(call.node);
         let (magic, inode) = match self.existing(call, at)? {
             Target::Proc(_) => (PROC_SUPER_MAGIC, None),
             Target::Inode(id) => (EXT4_SUPER_MAGIC, Some(id)),

@@ -3,6 +3,7 @@
 //! A handler may run several times for one call: it returns [`Halt::Block`] through `Linux::wait`, and runs again from
 //! its start when the thread is woken. The [`Call`] holds any state that the handler needs between attempts.
 
+mod addresses;
 mod aio;
 pub mod arguments;
 mod capabilities;
@@ -31,6 +32,7 @@ mod routing;
 mod scheduling;
 mod semaphores;
 mod sendfile;
+mod signal_stack;
 mod signals;
 mod socket_addresses;
 mod socket_options;
@@ -42,6 +44,7 @@ pub mod table;
 mod time;
 mod timers;
 mod unix;
+mod untimed;
 mod users;
 mod waits;
 mod watchdog;
@@ -54,6 +57,7 @@ pub use memory::Segment;
 pub use netlink::NetlinkSocket;
 pub use scheduling::Scheduling;
 pub use semaphores::Semaphores;
+pub use signal_stack::SignalStack;
 pub use watchdog::Watchdog;
 
 use super::files::Kind;

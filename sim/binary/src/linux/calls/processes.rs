@@ -53,6 +53,9 @@ impl Linux {
                 self.pidfd_open(call, self.threads[child].tid, 0)?;
             }
             self.threads[child].scheduling = self.threads[call.thread].scheduling;
+            if flags & CLONE_THREAD == 0 {
+                self.threads[child].signal_stack = self.threads[call.thread].signal_stack;
+            }
             let thread = &mut self.threads[child];
             let registers = thread.tracee.registers();
             registers.rax = 0;
@@ -99,6 +102,7 @@ impl Linux {
         let mut child = self.processes[call.process].child(tid, call.process);
         (child.borrows_memory, child.exit_signal) =
             (flags & CLONE_VFORK != 0, (flags & CSIGNAL).min(SIGNALS));
+        child.memory = self.memory_for_child(call.process, flags & CLONE_VM != 0);
         let process = self.add_process(child);
         Ok(self.add_thread(process, tracee, tid, mask))
     }

@@ -4,7 +4,7 @@ use super::{Call, Halt, Reply};
 use crate::linux::abi::{Buffers, read_timespec};
 use crate::linux::credentials::permit;
 use crate::linux::files::Kind;
-use crate::linux::signals::{Action, MASK_IN_CONTEXT, SIGNALS, SignalInfo, UNBLOCKABLE, bit};
+use crate::linux::signals::{Action, BAD_FRAME, SIGNALS, SignalInfo, UNBLOCKABLE, bit};
 use crate::linux::waiting::{Channel, OnSignal, Timeout};
 use crate::linux::{FileId, Linux, ProcessId};
 use linux_raw_sys::general::*;
@@ -59,11 +59,14 @@ impl Linux {
 
     pub(super) fn sigreturn(&mut self, call: &Call) -> Reply {
         let thread = &mut self.threads[call.thread];
-        // The frame holds the simulated mask. The real one must stay empty.
-        let address = thread.tracee.registers().rsp + MASK_IN_CONTEXT;
-        thread.mask = read_mask(call, address).map_err(std::io::Error::from)?;
-        call.memory.write(address, &[0; 8]).map_err(std::io::Error::from)?;
-        thread.tracee.pop_signal_frame()?;
+        let pointer = thread.tracee.registers().rsp;
+        let Some(saved) = thread.tracee.pop_signal_frame()? else {
+            self.deliver_fault(call.thread, BAD_FRAME)?;
+            return Err(Halt::Done);
+        };
+        thread.mask = saved.mask & !UNBLOCKABLE;
+        // Linux ignores these errors too.
+        let _ = thread.signal_stack.set(saved.stack, pointer);
         let frames = &mut self.processes[call.process].signal_frames;
         *frames = frames.saturating_sub(1);
         self.trace_call(call, 0);

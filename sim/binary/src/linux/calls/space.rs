@@ -172,7 +172,7 @@ impl Linux {
             F_GET_SEALS => Ok(seals.into()),
             _ if added & !KNOWN != 0 => Err(Errno::INVAL.into()),
             _ if seals & F_SEAL_SEAL != 0 => Err(Errno::PERM.into()),
-            _ if added & !seals & F_SEAL_WRITE != 0 && self.is_mapped_for_writing(call.node, inode)? => {
+            _ if added & !seals & F_SEAL_WRITE != 0 && self.is_mapped_for_writing(call.node, inode) => {
                 Err(Errno::BUSY.into())
             }
             _ => {

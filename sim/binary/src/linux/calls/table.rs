@@ -47,7 +47,7 @@ const GROUPS: Support = approximate(
 );
 const LIMITS: Support = approximate("Only the limits on descriptors and on the size of files are enforced.");
 const AT_CALLS: Support = approximate(
-    "A signal arrives when its thread next makes a system call. There are no core dumps and no terminals.",
+    "A signal arrives when its thread next makes a system call. There are no core dumps and no terminals, and a frame lacks the CPU's error code.",
 );
 const OLD_KERNEL: Support =
     refused(Errno::NOSYS, "Older kernels lack it, so libraries fall back to other calls.");
@@ -303,7 +303,7 @@ calls! { linux, call;
         semtimedop(id: Int, operations: Address, count: Uint, timeout: Address) ANY_WAITER =>
             linux.semop(call, id, (operations, count), timeout);
         prctl(option: Uint, value: Address, second: Address) EXACT => linux.prctl(call, option, [value, second]);
-        arch_prctl() EXACT;
+        arch_prctl(option: Uint, value: Address) EXACT => linux.arch_prctl(call, option, value);
         sched_yield() EXACT => linux.wait(call, &[], Timeout::After(1), OnSignal::Defer).map(|()| 0);
         sched_get_priority_min(policy: Uint) EXACT => scheduling::priorities(policy).map(|range| *range.start());
         sched_get_priority_max(policy: Uint) EXACT => scheduling::priorities(policy).map(|range| *range.end());
@@ -342,7 +342,7 @@ calls! { linux, call;
         rt_sigsuspend(mask: Address) EXACT => linux.sigsuspend(call, mask);
         rt_sigtimedwait(set: Address, info: Address, timeout: Address) EXACT => linux.sigtimedwait(call, set, info, timeout);
         pause() EXACT => Err(linux.wait_for(call, &[], OnSignal::Fail));
-        sigaltstack() EXACT;
+        sigaltstack(new: Address, old: Address) EXACT => linux.sigaltstack(call, new, old);
         signalfd(fd: Fd, mask: Address, size: Size) EXACT => linux.signalfd(call, fd, (mask, size), 0);
         signalfd4(fd: Fd, mask: Address, size: Size, flags: Flags) EXACT => linux.signalfd(call, fd, (mask, size), flags);
         kill(pid: Int, signal: Uint) AT_CALLS => linux.kill_processes(call, pid, signal);
@@ -379,7 +379,7 @@ calls! { linux, call;
     "Memory" {
         mmap(address: Address, length: Size, protection: Flags, flags: Flags, fd: Fd, offset: Size) EXACT =>
             linux.mmap(call, Mapping { address, length, protection, flags, offset }, fd);
-        munmap() EXACT;
+        munmap(address: Address, length: Size) EXACT => linux.munmap(call, address, length);
         mremap(address: Address, old_length: Size, new_length: Size, flags: Flags, target: Address) EXACT =>
             linux.mremap(call, address, [old_length, new_length], flags, target);
         mprotect(address: Address, length: Size, protection: Flags) EXACT => linux.mprotect(call, address, length, protection);
@@ -389,7 +389,9 @@ calls! { linux, call;
         shmat(id: Int, address: Address, flags: Int) EXACT => linux.shmat(call, id, address, flags);
         shmdt(address: Address) EXACT => linux.shmdt(call, address);
         shmctl(id: Int, command: Int, status: Address) EXACT => linux.shmctl(call, id, command, status);
-        madvise() approximate("The host answers it, so a run does not record it. A power loss does not undo `MADV_REMOVE`.");
+        madvise(address: Address, length: Size, advice: Uint)
+            approximate("`MADV_FREE` clears the pages at once, and advice about paging has no effect. A power loss does not undo `MADV_REMOVE`.") =>
+            linux.madvise(call, address, length, advice);
         mincore(address: Address, length: Size, vector: Address) approximate("Every mapped page is in memory.") =>
             linux.mincore(call, address, length, vector);
         mlock() LOCKED => Ok(0);

@@ -1,6 +1,7 @@
 //! The bytes of a regular file as programs see them, and the search for stores that they have made through a mapping.
 
 use super::extents::Extents;
+use crate::host::in_file;
 use firedrill_simulator::shared::disk::{Cache, PAGE};
 use rustix::fs::{MemfdFlags, SeekFrom, memfd_create};
 use rustix::io::Errno;
@@ -109,6 +110,10 @@ impl Content {
         if self.is_own() {
             return Ok(());
         }
+        self.copy_to_own().map_err(in_file(&self.own_path))
+    }
+
+    fn copy_to_own(&mut self) -> io::Result<()> {
         let (source, mut own) = self.create()?;
         match &self.source {
             Source::Bytes(_) if self.length == 0 => {}
@@ -137,7 +142,9 @@ impl Content {
     fn handle(&mut self) -> io::Result<&File> {
         if self.handle.is_none() {
             let is_own = self.is_own();
-            self.handle = Some(File::options().read(true).write(is_own).open(self.real_path(false)?)?);
+            let path = self.real_path(false)?;
+            let file = File::options().read(true).write(is_own).open(path).map_err(in_file(path))?;
+            self.handle = Some(file);
         }
         Ok(self.handle.as_ref().expect("it was opened"))
     }
@@ -179,6 +186,15 @@ impl Content {
             }
         }
         Ok(())
+    }
+
+    /// A mapping can store behind the end of its file. Only some of the host's file systems clear that when the file grows.
+    fn clear_tail(&mut self, new_length: u64) -> io::Result<()> {
+        let (from, to) = (self.length, self.length.next_multiple_of(PAGE).min(new_length));
+        if self.seen.is_none() || from >= to {
+            return Ok(());
+        }
+        self.handle()?.write_all_at(&ZEROS[..(to - from) as usize], from).map_err(in_file(&self.own_path))
     }
 
     /// Stores through a mapping make no system call, so from now on [`Content::find_stores`] compares the file with a copy.
@@ -253,7 +269,8 @@ impl Cache for Content {
 
     fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.make_own()?;
-        self.handle()?.write_all_at(bytes, offset)?;
+        self.clear_tail(offset)?;
+        self.handle()?.write_all_at(bytes, offset).map_err(in_file(&self.own_path))?;
         let end = offset + bytes.len() as u64;
         self.length = self.length.max(end);
         let Some(seen) = &mut self.seen else { return Ok(()) };
@@ -271,11 +288,12 @@ impl Cache for Content {
             return Ok(());
         }
         self.make_own()?;
+        self.clear_tail(length)?;
         if let Some(seen) = &mut self.seen {
             seen.split_off(&length.div_ceil(PAGE));
             seen.entry(length / PAGE).and_modify(|last| last[(length % PAGE) as usize..].fill(0));
         }
         self.length = length;
-        self.handle()?.set_len(length)
+        self.handle()?.set_len(length).map_err(in_file(&self.own_path))
     }
 }

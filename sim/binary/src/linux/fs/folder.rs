@@ -1,5 +1,6 @@
 //! The temporary folder that holds the files of a run.
 
+use crate::host::Trouble;
 use rustix::fs::{FlockOperation, flock};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::fs::File;
@@ -29,6 +30,21 @@ impl RunFolder {
             let maximum = getrlimit(Resource::Nofile).maximum;
             let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
         });
+        RunFolder::locked().map_err(|error| Trouble::of_unusable(&std::env::temp_dir(), &error).report())
+    }
+
+    /// A store through a mapping raises SIGBUS if the host has no room for it, which is no crash of the program.
+    pub fn check_room(&self) -> io::Result<()> {
+        const FEW_BYTES: u64 = 2 << 20;
+        match rustix::fs::statvfs(&self.path)? {
+            it if it.f_blocks > 0 && it.f_bavail * it.f_frsize < FEW_BYTES => {
+                Err(Trouble::of_folder(&self.path, "is full").report())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn locked() -> io::Result<RunFolder> {
         let folder = tempfile::Builder::new().prefix(PREFIX).tempdir()?;
         let lock = File::open(folder.path())?;
         flock(&lock, FlockOperation::LockExclusive)?;

@@ -181,6 +181,12 @@ impl Tree {
         self.put(path, self.file_with(bytes), if bytes.starts_with(b"#!") { 0o755 } else { 0o644 });
     }
 
+    /// Adds a program that is loaded from the host's memory, which no mount can forbid.
+    pub fn put_program(&mut self, path: &str, bytes: &[u8]) {
+        let id = self.put(path, self.file_with(bytes), 0o755);
+        self.content(id).expect("it is a regular file").keep_in_memory();
+    }
+
     /// The inode at an absolute path without symbolic links.
     fn find(&mut self, path: &Path) -> Option<InodeId> {
         path.iter().skip(1).try_fold(Tree::ROOT, |directory, name| self.look_up(directory, name.as_bytes()))

@@ -44,6 +44,7 @@ impl Tree {
     /// A run must not depend on who has checked out the user's files, or when. But some images ask for a `chown` of their folders.
     pub(super) fn import_bound(&mut self, path: &Path, project_owner: Option<u32>) -> Option<InodeId> {
         let (real, id) = (path.symlink_metadata().ok()?, self.import(path)?);
+        self.bound.insert(path.to_owned());
         let is_chosen = project_owner.is_some_and(|usual| ![0, usual].contains(&real.uid()));
         let owner = if is_chosen { Owner { user: real.uid(), group: real.gid() } } else { Owner::USER };
         let inode = self.inode_mut(id);

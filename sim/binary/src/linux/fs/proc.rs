@@ -1,8 +1,6 @@
 //! `/proc`, as far as servers and their runtimes read it. Every figure in it is virtual or fixed.
 
 use super::Target;
-use crate::guest::layout::{SHARED, STACK_SIZE, STACK_TOP};
-use crate::guest::range_of_mapping;
 use crate::linux::credentials::{Credentials, Ids, Owner};
 use crate::linux::processes::Process;
 use crate::linux::{CPUS, FileId, KERNEL_RELEASE, Linux, MEMORY_BYTES, ProcessId, SECOND};
@@ -289,7 +287,7 @@ impl Linux {
             "environ" => return terminated(&process.started_with.environment),
             "io" => "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n".to_owned(),
             "limits" => limits_of(process),
-            "maps" => self.mappings(id),
+            "maps" => self.memories.get(process.memory).map(|it| it.listing()).unwrap_or_default(),
             "mountinfo" | "mounts" if self.is_container(process.node) => {
                 self.nodes[process.node].mounts.table(&self.stores[process.node].tree, file == "mountinfo")
             }
@@ -329,26 +327,5 @@ impl Linux {
             Ok(bytes) if bytes.last() == Some(&0) => bytes,
             _ => memory.read_string(address, 4_096).unwrap_or_default(),
         }
-    }
-
-    /// The real mappings, without the names and inodes of the host's files. The C library finds the main stack in them.
-    fn mappings(&self, id: ProcessId) -> String {
-        let maps = self.memory_of(id).and_then(|memory| memory.maps().ok()).unwrap_or_default();
-        let mut ranges = Vec::<(u64, u64, &str)>::new();
-        for ((start, end), access) in
-            maps.lines().filter_map(|it| range_of_mapping(it).zip(it.split(' ').nth(1)))
-        {
-            // The host joins neighbours only in some cases, and in other cases in a copy of the process.
-            match ranges.last_mut().filter(|last| (last.1, last.2) == (start, access)) {
-                _ if start >= SHARED => break,
-                Some(last) => last.1 = end,
-                None => ranges.push((start, end, access)),
-            }
-        }
-        let line = |(start, end, access): (u64, u64, &str)| {
-            let name = if start >= STACK_TOP - STACK_SIZE && end == STACK_TOP { "[stack]" } else { "" };
-            format!("{start:08x}-{end:08x} {access} 00000000 00:00 0 {name}\n")
-        };
-        ranges.into_iter().map(line).collect()
     }
 }

@@ -106,6 +106,8 @@ pub struct Tree {
     pub(super) journals: Vec<Journal>,
     /// The inodes that each real file of an image has become.
     pub(super) image_files: BTreeMap<OsString, Vec<InodeId>>,
+    /// The real entries of bind mounts that have been looked up or listed.
+    pub bound: std::collections::BTreeSet<PathBuf>,
     pub(super) spaces: BTreeMap<SpaceId, Space>,
     /// The pages of the files in memory that have changed.
     pub(super) in_memory: BTreeMap<InodeId, PageSet>,
@@ -172,6 +174,7 @@ impl Tree {
             folder,
             journals: vec![Journal::default()],
             image_files: BTreeMap::new(),
+            bound: Default::default(),
             spaces: [false, true].map(|is_in_memory| ((Tree::ROOT, is_in_memory), Space::default())).into(),
             in_memory: BTreeMap::new(),
         }
@@ -273,7 +276,7 @@ impl Tree {
 
     /// A new inode for a file of the host. The host's sockets, pipes and devices do not exist for guests.
     pub(super) fn import(&mut self, path: &Path) -> Option<InodeId> {
-        let metadata = std::fs::symlink_metadata(path).ok()?;
+        let metadata = std::fs::symlink_metadata(path).map_err(crate::host::in_file(path)).ok()?;
         let body = if metadata.is_dir() {
             Body::directory_over(Some(Lower::Host(path.to_owned())))
         } else if metadata.is_symlink() {
@@ -320,7 +323,11 @@ impl Tree {
         let Some(Directory { entries, lower, .. }) = self.directory(directory) else { return Vec::new() };
         let mut names: Vec<Vec<u8>> = match lower {
             Some(Lower::Host(folder) | Lower::Bound(folder, _)) => {
-                let of_host = std::fs::read_dir(folder).into_iter().flatten().flatten();
+                let of_host = std::fs::read_dir(folder)
+                    .map_err(crate::host::in_file(folder))
+                    .into_iter()
+                    .flatten()
+                    .flatten();
                 of_host.map(|entry| entry.file_name().into_vec()).collect()
             }
             Some(Lower::Image(entries)) => entries.keys().cloned().collect(),

@@ -44,6 +44,8 @@ cases! {
     BUSY_WAIT "a thread that waits in a loop without a system call" approximate(
         "It sleeps for 0.06 to 1 ms at a time, so that other threads can run."
     );
+    GENERATED_CODE "generated code that runs freely" approximate("Only its first instructions see the simulated CPU. A later `cpuid` there shows the host's.");
+    GROWING_MAPPING "MAP_GROWSDOWN" approximate("The mapping keeps its size.");
     LOOPBACK "a connection or datagram over loopback" approximate(
         "Packets take a few microseconds. On Linux they have usually arrived when the call returns."
     );
@@ -98,6 +100,7 @@ cases! {
     TRANSFER_WITHOUT_WAIT "RWF_NOWAIT and newer flags of a transfer" refused(Errno::OPNOTSUPP, "Some file systems lack them.");
     SHIFTING_ALLOCATION "a fallocate that shifts bytes" refused(Errno::OPNOTSUPP, "Most file systems lack it.");
     WATCH_IN_PROC "an inotify watch in /proc" refused(Errno::ACCESS, "Those files report no changes on Linux either.");
+    KEPT_VIEW "MREMAP_DONTUNMAP of a file or of shared memory" refused(Errno::INVAL, "Older kernels lack it.");
     HUGE_PAGES "MAP_HUGETLB" refused(Errno::NOMEM, "Machines have no huge pages.");
     OTHER_SENDFILE "a sendfile from a device, or to a pipe, a device or a socket other than TCP" refused(
         Errno::INVAL, "Not all files support it."

@@ -22,6 +22,12 @@ impl PageSet {
         self.count
     }
 
+    /// The ranges of the set that begin before a page, in their order.
+    #[doc(hidden)]
+    pub fn ranges_before(&self, page: u64) -> impl DoubleEndedIterator<Item = Range<u64>> {
+        self.ranges.range(..page).map(|(start, end)| *start..*end)
+    }
+
     /// The end of the first part of a range that the set covers if it may gain `spare` pages.
     pub fn reach(&self, pages: Range<u64>, mut spare: u64) -> u64 {
         let mut page = self.first_gap(pages.start);
