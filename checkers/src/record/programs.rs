@@ -95,13 +95,13 @@ impl Programs {
     /// A copy for a measurement. A program in Python reads hundreds of files, whose fingerprints only records and capsules keep.
     pub(crate) fn measured(&self) -> Programs {
         let mut copy = self.clone();
-        copy.fingerprints.read.clear();
+        copy.fingerprints.shorten();
         (copy.application, copy.witnessed) = (None, None);
         copy
     }
 }
 
-/// Digests of the files that a run has read, and of the CPU.
+/// Digests of the files that a run has read, and the properties of its host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -113,6 +113,21 @@ pub struct Fingerprints {
     pub read: BTreeMap<String, String>,
     /// The CPU's name, and a digest of its features.
     pub cpu: String,
+    /// The mode of each entry of a bind mount that a container has looked up or listed, as `644`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub modes: BTreeMap<String, String>,
+    /// One digest of these files and entries, and one of their modes. Results keep only these.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub of_read_files: Option<[String; 2]>,
+    /// The host's kernel, as `Linux 6.1.0`.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub kernel: String,
+    /// The name of the Compose project, which by default is that of its folder.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub project: String,
+    /// Further properties of the host by their names, such as its seccomp filter. Results do not keep them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub surroundings: BTreeMap<String, String>,
 }
 
 /// A program that has failed by itself.
@@ -137,11 +152,23 @@ pub struct Crash {
 }
 
 impl Fingerprints {
+    /// Removes the parts that only records and capsules keep.
+    #[doc(hidden)]
+    pub fn shorten(&mut self) {
+        (self.read, self.modes, self.surroundings) = Default::default();
+    }
+
+    /// As [`Fingerprints::differences`], for the programs, the libraries and the files of a deployment alone.
+    #[doc(hidden)]
+    pub fn differences_in_files(&self, earlier: &Fingerprints) -> Vec<String> {
+        differences(&self.files, &earlier.files, "loaded")
+    }
+
     /// What differs from the fingerprints of an earlier run, each as the end of a sentence.
     pub fn differences(&self, earlier: &Fingerprints) -> Vec<String> {
         let cpu =
             (self.cpu != earlier.cpu).then(|| format!("the CPU was {}, and is {}", earlier.cpu, self.cpu));
-        differences(&self.files, &earlier.files, "loaded").into_iter().chain(cpu).collect()
+        self.differences_in_files(earlier).into_iter().chain(cpu).collect()
     }
 
     /// Lists the scripts, modules and other read files that differ from those of an earlier run. The list is empty for a

@@ -171,6 +171,7 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         (_, Mood::Good) if unpaired => "All passed, but too little was compared with the baseline".to_owned(),
         (1, Mood::Good) if all_damage => capitalised(&scenarios[0].outcome().0),
         (_, Mood::Good) if all_damage => format!("As expected: {}", expected.as_deref().unwrap_or_default()),
+        (_, Mood::Good) if campaign.partial => "Not known: it was stopped before its end".to_owned(),
         (1, Mood::Good) => "Yes".to_owned(),
         (1, Mood::Unsure) => "Inconclusive".to_owned(),
         (1, Mood::Bad | Mood::Plain) => "No".to_owned(),

@@ -870,11 +870,18 @@ pub struct FailureLine {
 }
 
 impl FailureLine {
+    /// Returns the command that replays it without comparing the digests.
+    #[doc(hidden)]
+    pub fn unchecked_replay(&self) -> &str {
+        self.replay.rsplit_once(" --digest ").map_or(&self.replay, |(start, _)| start)
+    }
+
     /// Returns the command that shrinks this failure, or `None` if the run did not use the kernel backend.
     /// Only kernel runs can be shrunk.
     pub fn shrink(&self) -> Option<String> {
         let on_kernel = !self.replay.contains(" --backend ");
-        let replay = self.replay.rsplit_once(" --setup ").map_or(self.replay.as_str(), |(start, _)| start);
+        let replay = self.unchecked_replay();
+        let replay = replay.rsplit_once(" --setup ").map_or(replay, |(start, _)| start);
         on_kernel.then(|| replay.replacen("firedrill replay", "firedrill shrink", 1))
     }
 }

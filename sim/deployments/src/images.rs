@@ -1,6 +1,7 @@
 //! Holds this process's choice of where container images come from.
 
 use firedrill_binary::activity;
+use firedrill_binary::host::Trouble;
 pub use firedrill_images::{Cache, CachedImage, Error};
 use firedrill_images::{Progress, Store};
 use std::path::PathBuf;
@@ -25,8 +26,10 @@ pub fn store(more_paths: &[PathBuf]) -> Store {
     let (mut paths, pulls) = CHOICE.lock().unwrap_or_else(PoisonError::into_inner).clone();
     // A drill may have moved to a machine that gets its images in another way.
     paths.extend(more_paths.iter().filter(|path| path.exists()).cloned());
-    Store::new(&paths, pulls).with_progress(|task| {
-        activity::leave_if_stopped();
-        LISTENER.get().inspect(|listener| listener(task));
-    })
+    Store::new(&paths, pulls)
+        .on_trouble(|[cause, cure]| _ = Trouble::new(cause, cure).report())
+        .with_progress(|task| {
+            activity::leave_if_stopped();
+            LISTENER.get().inspect(|listener| listener(task));
+        })
 }

@@ -13,6 +13,9 @@ use std::rc::Rc;
 pub struct Findings {
     pub software: String,
     pub digests: BTreeMap<String, String>,
+    /// The name of the Compose project, which is a part of its containers' names.
+    #[doc(hidden)]
+    pub project: String,
     pub passwords: BTreeSet<String>,
     /// The processes of each container at the end of a survey.
     pub(crate) processes: Vec<Vec<firedrill_binary::Running>>,

@@ -58,6 +58,7 @@ fn survey<T>(system: &dyn RealSystem, result_in: fn(Findings) -> Option<T>) -> R
     let mut loops = Vec::new();
     loop {
         let (report, mut findings) = start(system, &loops).map_err(|why| mask(&why))?;
+        activity::leave_if_stopped();
         // As a run does, the survey begins again for each busy loop that counts its turns.
         if let Some(found) = report.known_loop.filter(|found| found.is_new_among(&loops)) {
             loops.push(found);

@@ -77,7 +77,7 @@ impl Cache {
             .and_then(|folder| std::path::absolute(folder).ok())
             .map(|folder| Cache::at(&folder))
             .ok_or_else(|| {
-                Error::new("there is no home folder for the cache of images".to_owned())
+                Error::of_cache("there is no home folder for the cache of images".to_owned())
                     .help("set FIREDRILL_CACHE to a folder")
             })
     }
@@ -134,7 +134,7 @@ impl Cache {
     }
 
     pub(crate) fn unusable(&self, cause: &io::Error) -> Error {
-        Error::new(format!("cannot use the cache of images in {}: {cause}", self.folder.display()))
+        Error::of_cache(format!("cannot use the cache of images in {}: {cause}", self.folder.display()))
             .help("set FIREDRILL_CACHE to a folder that you can write to and that has room")
     }
 

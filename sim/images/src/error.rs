@@ -1,5 +1,6 @@
 //! Says why an image is not available, and what to do about it.
 
+use rustix::io::Errno;
 use std::fmt::{self, Display};
 use std::io;
 
@@ -9,24 +10,44 @@ pub struct Error {
     notes: Vec<String>,
     steps: Vec<String>,
     is_missing: bool,
+    is_of_cache: bool,
 }
 
 impl Error {
     pub(crate) fn new(problem: String) -> Error {
-        Error { problem, notes: Vec::new(), steps: Vec::new(), is_missing: false }
+        Error { problem, notes: Vec::new(), steps: Vec::new(), is_missing: false, is_of_cache: false }
     }
 
     pub(crate) fn missing(problem: String) -> Error {
         Error { is_missing: true, ..Error::new(problem) }
     }
 
+    pub(crate) fn of_cache(problem: String) -> Error {
+        Error { is_of_cache: true, ..Error::new(problem) }
+    }
+
+    /// The problem and its cure, if this machine's cache is at fault and not the image.
+    pub(crate) fn trouble(&self) -> Option<[String; 2]> {
+        self.is_of_cache.then(|| [escaped(&self.problem), self.steps.join("; ")])
+    }
+
     /// Reading an image also writes to the cache, so the kind of `cause` decides which of the two needs attention.
     pub(crate) fn unreadable(what: impl Display, cause: &io::Error) -> Error {
         use io::ErrorKind::{FileTooLarge, PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
+        if matches!(
+            Errno::from_io_error(cause),
+            Some(Errno::FBIG | Errno::MFILE | Errno::NFILE | Errno::NOMEM)
+        ) {
+            return Error::of_cache(format!(
+                "a limit of this machine keeps {what} from being unpacked: {cause}"
+            ))
+            .help("raise `ulimit -f`, `ulimit -n` or the limit on memory");
+        }
+        if matches!(cause.kind(), StorageFull | QuotaExceeded | ReadOnlyFilesystem) {
+            return Error::of_cache(format!("the cache of images cannot take {what}: {cause}"))
+                .help("run `firedrill images --clear`, or set FIREDRILL_CACHE to a folder that has room");
+        }
         Error::new(format!("cannot read {what}: {cause}")).help(match cause.kind() {
-            StorageFull | QuotaExceeded | ReadOnlyFilesystem => {
-                "run `firedrill images --clear`, or set FIREDRILL_CACHE to a folder that has room"
-            }
             PermissionDenied => "check that you may read the image and write to the cache",
             FileTooLarge => "use a smaller image; `firedrill manual images` lists the limits",
             _ => "export the image again, for example with `docker save`",

@@ -22,6 +22,7 @@ pub struct Store {
     paths: Vec<PathBuf>,
     pulls: bool,
     progress: Progress,
+    on_trouble: fn([String; 2]),
     cache: Result<Cache, Error>,
     /// The folders in which Docker, Podman and skopeo are looked for.
     search_path: OsString,
@@ -48,6 +49,7 @@ impl Store {
             paths: paths.to_vec(),
             pulls,
             progress: |_| {},
+            on_trouble: |_| {},
             cache: Cache::of_user(),
             search_path: std::env::var_os("PATH").unwrap_or_default(),
             memory: MEMORY.clone(),
@@ -65,12 +67,23 @@ impl Store {
         Store { progress, ..self }
     }
 
+    /// Has a function called with the problem and its cure if the cache cannot be used.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_trouble(self, on_trouble: fn([String; 2])) -> Store {
+        Store { on_trouble, ..self }
+    }
+
     /// Looks in the paths, the cache, Docker and Podman, and then downloads the image if that is allowed. The cache
     /// gives way if Docker or Podman has a different image under the tag.
     ///
     /// # Errors
     /// The name is invalid, the image is missing, damaged, too large or for another platform, or the cache is unusable.
     pub fn image(&self, reference: &str) -> Result<Arc<Image>, Error> {
+        self.find(reference).inspect_err(|error| error.trouble().into_iter().for_each(self.on_trouble))
+    }
+
+    fn find(&self, reference: &str) -> Result<Arc<Image>, Error> {
         let wanted = Reference::parse(reference).ok_or_else(|| {
             Error::new(format!("{} is not a valid name of an image", quoted(reference.as_bytes())))
                 .help("write [REGISTRY/]NAME[:TAG][@sha256:DIGEST] with NAME in lower case, as in `redis:7`")

@@ -6,12 +6,12 @@ use clap::{Command, CommandFactory};
 
 /// Each task with its commands. Everyday ones come first.
 pub(super) const GROUPS: [(&str, &[&str]); 6] = [
-    ("Test your deployment", &["new", "run", "replay", "report", "list", "images"]),
+    ("Test your deployment", &["new", "run", "replay", "report", "list", "images", "doctor"]),
     ("Choose settings", &["sweep", "compare", "availability"]),
     ("Understand a failure", &["why", "shrink", "hunt", "known-bugs", "check"]),
     ("Write scenarios and run them elsewhere", &["validate", "schema", "export", "merge", "exec"]),
     ("Get help", &["manual", "completions"]),
-    ("Check Firedrill itself", &["doctor", "calibrate", "bench", "node"]),
+    ("Check Firedrill itself", &["calibrate", "bench", "node"]),
 ];
 
 const EXAMPLES: &str = "Examples:

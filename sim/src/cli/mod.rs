@@ -80,7 +80,7 @@ enum Command {
     Validate(validate::Args),
     /// Print the JSON schema of scenario files.
     Schema,
-    /// Check that the testbed is deterministic and catches a planted bug.
+    /// Check this machine, and that runs repeat and a planted bug is caught.
     Doctor(doctor::Args),
     /// Reproduce known bugs of real servers, and test their fixes.
     #[command(name = "known-bugs", visible_alias = "museum")]
@@ -150,11 +150,12 @@ fn write_below(folder: &std::path::Path, name: &str, bytes: &[u8]) -> Result<(),
 pub fn main() -> std::process::ExitCode {
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     log::begin(cli.verbose);
-    if cli.command.runs_scenarios() {
-        signals::take();
-        progress::begin(cli.progress_every, cli.verbose > 0);
-    }
+    support::trouble::listen();
     let work = || {
+        if cli.command.runs_scenarios() {
+            signals::take();
+            progress::begin(cli.progress_every, cli.verbose > 0);
+        }
         let exit = execute(&cli)?;
         stdout::postponed_error().map_or(Ok(exit), |error| Err(Failure::Io(error)))
     };
@@ -170,7 +171,11 @@ pub fn main() -> std::process::ExitCode {
 /// Runs `work`, prints its error if it fails, and returns the exit status. A panic is an internal error, and the panic
 /// hook has already printed its message.
 fn exit_of(work: impl FnOnce() -> Result<Exit, Failure> + std::panic::UnwindSafe) -> Exit {
-    match std::panic::catch_unwind(work) {
+    let ended = std::panic::catch_unwind(work);
+    if let Some(exit) = support::trouble::conclude() {
+        return exit;
+    }
+    match ended {
         Ok(Ok(exit)) => exit,
         Ok(Err(failure)) => {
             if failure.exit() != Exit::NoReader {

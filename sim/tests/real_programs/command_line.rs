@@ -4,7 +4,7 @@ use super::interrupts::scenario;
 use crate::user::Folder;
 use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
-use std::process::{Command, Output};
+use std::process::Output;
 
 fn script(folder: &Folder, name: &str, text: &str) {
     folder.write(name, &format!("#!/bin/sh\n{text}\n"));
@@ -42,18 +42,6 @@ fn real_finds_the_server_of_the_scenario_and_names_another_release() {
     );
     assert!(same.contains("Valkey 8.1.3") && !same.contains("is installed"), "{same}");
     assert!(missing.contains("there is no program `pika`"), "{missing}");
-}
-
-#[test]
-fn a_limit_on_the_address_space_is_named_with_the_size_that_is_needed() {
-    let folder = Folder::new("real-address-space");
-    scenario(&folder, "a", &json!({}), &json!({}));
-    let limited =
-        ["-c", r#"ulimit -v 16000000; exec "$0" run a.json --real"#, env!("CARGO_BIN_EXE_firedrill")];
-    let output = Command::new("sh").args(limited).current_dir(&folder.0).output().unwrap();
-    let said = printed(&output);
-    assert!(["16000000 KiB", "48 TiB", "ulimit -v"].iter().all(|words| said.contains(words)), "{said}");
-    assert_eq!((output.status.code(), said.contains("ptrace")), (Some(74), false));
 }
 
 #[test]

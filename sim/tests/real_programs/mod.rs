@@ -3,6 +3,7 @@
 
 mod any_server;
 mod command_line;
+mod hosts;
 mod images;
 mod interrupts;
 mod passwords;

@@ -33,6 +33,10 @@ use std::collections::BTreeMap;
 #[doc(hidden)]
 pub const SHELL: &str = "a variable of the shell";
 
+/// Begins the keys of those digests that are the mode of a mounted file or folder.
+#[doc(hidden)]
+pub const MODE: &str = "the mode of ";
+
 /// Each is at least one real process of this machine.
 const CONTAINERS_MAX: usize = 100;
 

@@ -54,7 +54,12 @@ pub(super) fn prepare(
     let (findings, config) = (real.findings.clone(), config.clone());
     // An entry point may print a password and then fail.
     let passwords = plan.passwords().iter().map(str::to_owned).collect();
-    findings.replace(Findings { digests: plan.digests(), passwords, ..Findings::default() });
+    findings.replace(Findings {
+        digests: plan.digests(),
+        project: plan.project.name.clone(),
+        passwords,
+        ..Findings::default()
+    });
     real.deployment.watcher = Some(Box::new(move |world| {
         let Findings { software, passwords, survey, processes, .. } = &mut *findings.borrow_mut();
         let mut watch = Watch::new(world, &subject, clients, passwords);

@@ -78,6 +78,7 @@ impl Survey {
             choices: summary::choices(subject, &config.containers, formation),
             warnings: [
                 summary::warnings(subject, &config.containers, formation),
+                Vec::from_iter(plan.warning_of_modes()),
                 plan.port_conflicts(),
                 plan.covered_volumes(formation.first_target()),
                 plan.unequal_installations(&Vec::from_iter(

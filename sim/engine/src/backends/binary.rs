@@ -250,6 +250,8 @@ fn run_here(scenario: &Scenario, seed: u64, detail: &Detail, mut extras: Extras,
     let _masking = masking::begin(scenario);
     loop {
         let mut ran = attempt(scenario, seed, detail, extras.clone(), kept);
+        // A run in which the host had trouble has stopped all runs, and must not become a result itself.
+        super::activity::leave_if_stopped();
         let Some(found) = ran.report.known_loop.take().filter(|found| found.is_new_among(&extras.busy_loops))
         else {
             let places = ran.report.slept_in.iter().map(KnownLoop::to_string);
@@ -314,7 +316,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             }
             let programs = ran.outcome.records.programs.get_or_insert_default();
             (programs.software, programs.changes) = (software + &kept.findings.software, changes);
-            programs.fingerprints.files.extend(kept.findings.digests.clone());
+            super::fingerprints::add_deployment(&mut programs.fingerprints, &kept.findings);
             programs.disk_mode = scenario.disk.mode.name().to_owned();
             Ok(ran)
         }
@@ -391,15 +393,7 @@ fn programs_in(report: &Report) -> Programs {
     let mut programs = Programs::default();
     (programs.problems, programs.hanging_clients) = (report.problems.clone(), report.hanging.clone());
     programs.application.clone_from(&report.application);
-    programs.fingerprints.cpu = firedrill_binary::cpu_fingerprint().to_owned();
-    for path in &report.loaded {
-        let digest = firedrill_binary::file_fingerprint(path).unwrap_or_default();
-        programs.fingerprints.files.insert(path.to_string_lossy().into_owned(), digest);
-    }
-    for path in report.read.iter().filter(|path| report.loaded.binary_search(path).is_err()) {
-        let digest = firedrill_binary::file_fingerprint(path).unwrap_or_default();
-        programs.fingerprints.read.insert(path.to_string_lossy().into_owned(), digest);
-    }
+    programs.fingerprints = super::fingerprints::of(report);
     for found in &report.deviations {
         let names = if found.is_refusal { &mut programs.refused } else { &mut programs.approximated };
         names.insert(found.name.to_owned());

@@ -153,7 +153,7 @@ fn attempt(
     findings.borrow().mask_passwords();
     let mut outcome = super::binary::outcome_of(world, (scenario, setup, seed), detail);
     let (programs, findings) = (outcome.records.programs.get_or_insert_default(), findings.take());
+    super::fingerprints::add_deployment(&mut programs.fingerprints, &findings);
     (programs.software, programs.engine) = (findings.software, releases);
-    programs.fingerprints.files.extend(findings.digests);
     Ok(outcome)
 }

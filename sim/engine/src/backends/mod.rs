@@ -8,6 +8,7 @@ pub mod abilities;
 pub mod binary;
 mod choose;
 pub mod docker;
+pub(crate) mod fingerprints;
 #[doc(hidden)]
 pub mod images;
 #[doc(hidden)]
@@ -21,7 +22,7 @@ pub mod turmoil;
 
 pub use choose::Backend;
 #[doc(hidden)]
-pub use firedrill_binary::activity;
+pub use firedrill_binary::{activity, host};
 
 use crate::run::Outcome;
 use crate::trace::TraceHash;

@@ -8,6 +8,7 @@ mod evidence;
 mod made;
 mod plan;
 mod records;
+mod run_digest;
 mod runs;
 mod setup;
 mod store;
@@ -26,6 +27,7 @@ pub use firedrill_deployments::passwords::fields_with_passwords;
 pub use made::MadeRuns;
 pub use plan::{Part, Plan, PlannedJob};
 pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline, unpack_run};
+pub use run_digest::{Circumstance, RunDigest, checked_replay};
 pub use runs::{Lines, Runs};
 pub use setup::Setup;
 pub use store::{COVER, REPORTS, Store, StoreError, open_runs, read_plan, read_results, unfinished};
@@ -152,13 +154,14 @@ pub fn whole_run(job: &Job, seed: u64, detail: &Detail, made: &MadeRuns) -> std:
 pub fn record_of(job: &Job, seed: Seed, why: String, outcome: Outcome) -> StoredRun {
     let scenario = &job.loaded.scenario;
     let measurement = crate::run::measure(scenario, &outcome.records);
+    let replay = checked_replay(job, &line_from(job, seed.0, &outcome, measurement.clone()));
     StoredRun {
         seed,
         why,
         violations: violations(scenario, &outcome.records, &measurement),
         records: outcome.records,
         measurement,
-        replay: replay_command(job, seed.0),
+        replay,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::causes::{self, Causes};
 use super::evidence::Evidence;
-use super::{Job, replay_command, warnings};
+use super::{Job, checked_replay, warnings};
 use crate::backends::Backend;
 use crate::run::{self, Way, run_alike};
 use crate::scenario::{Scenario, Workload};
@@ -229,23 +229,28 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     let expectations = expectations_of(scenario);
     let mut judging: Vec<Judging<'_>> = expectations.iter().map(Judging::new).collect();
     // This holds the worst run for each expectation.
-    let mut worst: Vec<Option<(Seed, String)>> = vec![None; expectations.len()];
-    let (mut failed, mut causes) = (Vec::<(Seed, String)>::new(), Causes::default());
+    let mut worst: Vec<Option<FailureLine>> = vec![None; expectations.len()];
+    let (mut failed, mut causes) = (Vec::new(), Causes::default());
     let (mut gatherer, mut evidence, mut hash) = (Gatherer::default(), Evidence::default(), Xxh3::new());
     for line in lines {
         let line = line?;
         let line = line.borrow();
-        let what = || line.failures.join("; ");
+        let listed = || FailureLine {
+            seed: line.seed,
+            what: line.failures.join("; "),
+            replay: checked_replay(job, line),
+            ..FailureLine::default()
+        };
         causes.add(line);
         for (at, (judging, worst)) in judging.iter_mut().zip(&mut worst).enumerate() {
             if judging.add(&line.measurement) {
                 causes.add_worst(at, line);
-                *worst = Some((line.seed, if line.failed() { what() } else { String::new() }));
+                *worst = Some(listed());
             }
         }
         // Each expectation's worst run is listed first and may be among these, so collect one spare for each.
         if line.failed() && failed.len() < FAILURES_LISTED + expectations.len() {
-            failed.push((line.seed, what()));
+            failed.push(listed());
         }
         gatherer.add(line);
         evidence.add(&job.loaded.scenario, line);
@@ -256,8 +261,9 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     let mut listed = Vec::new();
     for ((expectation, judging), worst) in expectations.iter().zip(&judging).zip(worst) {
         let judged = judging.judged();
-        if let (true, Some((seed, what))) = (judged.class.is_some(), worst) {
-            listed.push((seed, if what.is_empty() { expectation.text.clone() } else { what }));
+        if let (true, Some(worst)) = (judged.class.is_some(), worst) {
+            let what = if worst.what.is_empty() { expectation.text.clone() } else { worst.what };
+            listed.push(FailureLine { what, ..worst });
         }
         let line = line_that_has(&job.loaded.text, &expectation.text);
         let result = ExpectationResult { line, ..ExpectationResult::of(expectation, &judged) };
@@ -281,7 +287,7 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     }
     summary.limits_of_evidence = Vec::from_iter(evidence.limits);
     listed.extend(failed);
-    summary.failures = failures(job, listed);
+    summary.failures = failures(listed);
     // The summary's digest covers the digests of all runs, in seed order.
     summary.trace_hash = format!("{:016x}", hash.digest());
     summary.cause = causes.of(&summary);
@@ -320,12 +326,11 @@ fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
 
 /// Lists the failing runs. The worst run of each violated expectation comes first, because users want to see it, and
 /// the others follow in seed order.
-fn failures(job: &Job, all: Vec<(Seed, String)>) -> Vec<FailureLine> {
+fn failures(all: Vec<FailureLine>) -> Vec<FailureLine> {
     let mut listed: Vec<FailureLine> = Vec::new();
-    for (seed, what) in all {
-        if listed.len() < FAILURES_LISTED && !listed.iter().any(|other| other.seed == seed) {
-            let replay = replay_command(job, seed.0);
-            listed.push(FailureLine { seed, what, replay, ..FailureLine::default() });
+    for failure in all {
+        if listed.len() < FAILURES_LISTED && !listed.iter().any(|other| other.seed == failure.seed) {
+            listed.push(failure);
         }
     }
     listed

@@ -13,7 +13,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     let mut programs = records.programs.clone().filter(|programs| !programs.problems.is_empty());
     if let Some(failed) = &mut programs {
         // Only records and capsules keep the fingerprints of the hundreds of files that a program may read.
-        failed.fingerprints.read.clear();
+        failed.fingerprints.shorten();
         (failed.application, failed.witnessed) = (None, None);
         // The simulation itself may have caused what happened. The run therefore counts as one whose fault had no
         // effect, and reports no figures.

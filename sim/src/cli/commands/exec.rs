@@ -3,7 +3,7 @@
 use crate::backends::images::LoneContainer;
 use crate::backends::{activity, installation};
 use crate::cli::support::images::ImageArgs;
-use crate::cli::support::signals;
+use crate::cli::support::{real, signals, trouble};
 use crate::cli::{Exit, Failure};
 use firedrill_reports::text::printable;
 use std::io::{ErrorKind, Write};
@@ -39,7 +39,7 @@ const EXAMPLES: &str = "Examples:
   firedrill exec --seed 2 -- python3 -c 'import random; print(random.random())'
   firedrill exec --image redis:7 -- redis-server --version
 Exit codes: that of the command, or 128 plus the number of the signal that ended it; 125 it cannot be simulated, or its
-  image is not available; 127 there is no such program.";
+  image is not available; 127 there is no such program; 74 this machine has trouble.";
 
 /// The codes with which `env` and `timeout` report their own failures.
 const NOT_SIMULATED: u8 = 125;
@@ -53,7 +53,6 @@ fn variable(text: &str) -> Result<(String, String), &'static str> {
 
 impl Args {
     fn run(&self, output: &mut dyn FnMut(bool, &[u8])) -> std::io::Result<u8> {
-        installation::check_host().map_err(std::io::Error::other)?;
         let Some(image) = &self.image else {
             return installation::run_alone(&self.command[0], &self.command[1..], self.seed, output);
         };
@@ -81,6 +80,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
         ));
     }
     signals::take();
+    real::check_host()?;
     let mut unwritten = None;
     // The output is data for a pipe or a file, so it is passed on byte for byte.
     let mut output = |is_error: bool, bytes: &[u8]| {
@@ -96,6 +96,7 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     let ended = activity::unless_stopped(|| args.run(&mut output));
     match (unwritten, ended) {
         (Some(error), _) => Err(Failure::Io(error)),
+        _ if trouble::is_heard() => Ok(Exit::Io),
         (None, None) => Ok(Exit::Interrupted),
         (None, Some(Ok(code))) => Ok(Exit::Verdict(code)),
         (None, Some(Err(error))) => {

@@ -181,6 +181,11 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
 pub(super) fn describe_stored(campaign: &mut Campaign, jobs: &[Job], folder: &Path, engine: &str) {
     for (result, job) in campaign.scenarios.iter_mut().zip(jobs) {
         if engine != ENGINE {
+            result
+                .summary
+                .failures
+                .iter_mut()
+                .for_each(|it| crate::campaign::RunDigest::name_build(it, engine));
             // They follow from the defaults of this build, which need not be those of the runs.
             let warnings = warnings(&job.loaded.scenario);
             result.summary.notes.retain(|note| !warnings.contains(note));

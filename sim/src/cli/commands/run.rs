@@ -161,6 +161,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if let Some(exit) = stopped {
         campaign.exit = Some(exit.code());
     }
+    if let Some(note) = crate::cli::support::trouble::note() {
+        campaign.scenarios.iter_mut().for_each(|it| it.summary.notes.push(note.clone()));
+    }
     if let Some(known) = &known {
         let compare = || known.compare(&jobs, &mut campaign, &whole_runs_of(store.as_ref()));
         if activity::unless_stopped(compare).transpose()?.is_none() {

@@ -2,11 +2,12 @@
 
 use super::images::ImageArgs;
 use super::real::{BackendArgs, check_host, warn_once};
+use crate::backends::host::{Trouble, in_file};
 use crate::campaign::Setup;
 use crate::cli::Failure;
 use crate::scenario::{Loaded, Scenario, Span};
 use crate::systems::SystemConfig;
-use crate::systems::compose::SHELL;
+use crate::systems::compose::{MODE, SHELL};
 use firedrill_import::{Error, Options, Report};
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::BTreeMap;
@@ -115,6 +116,10 @@ impl Drills {
 }
 
 impl ComposeArgs {
+    pub(crate) fn only(drill: &str) -> ComposeArgs {
+        ComposeArgs { drill: vec![drill.to_owned()], ..ComposeArgs::default() }
+    }
+
     /// Writes the standard drills below `results` if the names are the files of a Compose project. Other names stay as they are.
     pub(crate) fn drills(
         &self,
@@ -129,13 +134,19 @@ impl ComposeArgs {
         let (out, temporary) = match results {
             Some(results) => (results.join(DRILLS), None),
             None => {
-                TempDir::with_prefix("firedrill-drills-").map(|made| (made.path().to_owned(), Some(made)))?
+                let unusable = |error| Trouble::of_unusable(&std::env::temp_dir(), &error).report();
+                TempDir::with_prefix("firedrill-drills-")
+                    .map(|made| (made.path().to_owned(), Some(made)))
+                    .map_err(unusable)?
             }
         };
         let mut options = Options::default();
         options.from = names.iter().map(PathBuf::from).collect();
         (options.out, options.real, options.update, options.forget_options) = (out.clone(), true, true, true);
-        let report = self.import.import(options, &real.images)?;
+        let report = self.import.import(options, &real.images).map_err(|failure| match failure {
+            Failure::Unwritable { path, source } if temporary.is_some() => in_file(&path)(source).into(),
+            other => other,
+        })?;
         eprintln!("{}", report.findings());
         Ok(Drills { names: self.chosen(&out, Some(&report))?, temporary })
     }
@@ -236,7 +247,10 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
     let (earlier, now) = (containers.stored_digests().clone(), containers.read_digests().ok()?);
     // An image that `compare` or `sweep` has exchanged is no change.
     let differing = earlier.iter().filter(|(name, digest)| now.get(*name).is_some_and(|new| new != *digest));
-    let mut changed = Vec::from_iter(differing.map(|(name, _)| Change::Content(name.clone())));
+    let mut changed = Vec::from_iter(differing.map(|(name, old)| match name.strip_prefix(MODE) {
+        Some(path) => Change::Mode { path: path.to_owned(), old: old.clone(), new: now[name].clone() },
+        None => Change::Content(name.clone()),
+    }));
     if let (SystemConfig::Compose(config), Some(at)) =
         (system, changed.iter().position(|change| matches!(change, Change::Content(name) if name == SHELL)))
     {
@@ -252,6 +266,24 @@ pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>
     changed.extend(only_in(&now, &earlier).into_iter().map(Change::Added));
     changed.extend(only_in(&earlier, &now).into_iter().map(Change::Removed));
     Some((now, changed))
+}
+
+/// Lets downloaded results, which may lie anywhere, use the deployment in the working folder. The stored digests then check its files.
+pub(crate) fn find_moved_files(loaded: &mut Loaded) -> Result<(), Failure> {
+    let paths = match &mut loaded.scenario.system {
+        SystemConfig::Compose(config) => Vec::from_iter(config.files.iter_mut().chain(&mut config.env_files)),
+        SystemConfig::Kubernetes(config) => Vec::from_iter(&mut config.files),
+        _ => Vec::new(),
+    };
+    for path in paths.into_iter().filter(|it| !Path::new(it).exists()) {
+        let mut ends =
+            path.match_indices('/').map(|(at, _)| &path[at + 1..]).filter(|it| !it.contains("../"));
+        *path = ends.find(|it| Path::new(it).exists()).map(str::to_owned).ok_or_else(|| {
+            let help = "run this command in the folder of your checkout in which the original command ran";
+            Failure::Missing(format!("cannot read {}: no such file\n  help: {help}", printable(path)))
+        })?;
+    }
+    Ok(())
 }
 
 /// Names each variable that differs. Drills of earlier releases have not recorded theirs.
@@ -270,6 +302,7 @@ fn changed_variables(earlier: &BTreeMap<String, String>, now: &BTreeMap<String, 
 /// A file, an image or a variable that is no longer as the drills have recorded it.
 pub(crate) enum Change {
     Content(String),
+    Mode { path: String, old: String, new: String },
     Added(String),
     Removed(String),
     Set { name: String, old: Option<String>, new: String },
@@ -280,6 +313,7 @@ impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Change::Content(name) => write!(f, "{name} has changed"),
+            Change::Mode { path, old, new } => write!(f, "{MODE}{path} has changed from {old} to {new}"),
             Change::Added(path) => write!(f, "{path} has been added"),
             Change::Removed(path) => write!(f, "{path} has been removed"),
             Change::Set { name, old: Some(old), new } => {
@@ -312,9 +346,10 @@ pub(crate) fn must_be_same_setup(
                 _ => format!("{part} differs"),
             };
             let unnamed = || Vec::from_iter(parts.iter().map(differs));
-            let named = (!parts.is_empty() && Setup::of(written) == Some(asked))
-                .then(|| Vec::from_iter(changed().iter().map(Change::to_string)))
-                .filter(|it| !it.is_empty());
+            let named = (!parts.is_empty()
+                && Setup::of(written).is_some_and(|it| it.differences(asked).is_empty()))
+            .then(|| Vec::from_iter(changed().iter().map(Change::to_string)))
+            .filter(|it| !it.is_empty());
             (
                 named.unwrap_or_else(unnamed),
                 "restore that, or leave out --setup to run the deployment as it is now",

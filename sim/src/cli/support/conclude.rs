@@ -5,7 +5,7 @@ use super::format::{Format, show_with};
 use super::keep::{Keeper, shelf};
 use super::signals;
 use crate::backends::Backend;
-use crate::campaign::{COVER, Job, Keep, MadeRuns, REPORTS, Runs, Store, replay_command};
+use crate::campaign::{COVER, Job, Keep, MadeRuns, REPORTS, Runs, Store, checked_replay, replay_command};
 use crate::cli::Failure;
 use firedrill_checkers::CompactSort;
 use firedrill_reports::Report;
@@ -108,12 +108,13 @@ fn files(store: &Store, campaign: &Campaign, resume: &str) -> String {
 /// Returns the command that replays the slowest recovery, and a description of that run.
 fn slowest_recovery(jobs: &[Job], campaign: &Campaign) -> Option<(String, String)> {
     let runs = jobs.iter().zip(&campaign.scenarios).filter_map(|(job, scenario)| {
-        let (ms, seed) = scenario.summary.gathered.as_ref()?.longest?;
-        Some((ms, job, seed.0))
+        let gathered = scenario.summary.gathered.as_ref()?;
+        let (ms, seed) = gathered.longest?;
+        Some((ms, job, seed.0, gathered.slowest.iter().find(|line| line.seed == seed)))
     });
-    let (ms, job, seed) = runs.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    let (ms, job, seed, line) = runs.max_by(|a, b| a.0.total_cmp(&b.0))?;
     let shows = format!("the slowest recovery, {}", firedrill_reports::text::ms(ms));
-    Some((replay_command(job, seed), shows))
+    Some((line.map_or_else(|| replay_command(job, seed), |line| checked_replay(job, line)), shows))
 }
 
 /// Writes the reports, recorded runs and capsules of a campaign. The files contain the date but no time of day or CPU

@@ -34,7 +34,7 @@ pub(crate) const CODES: [(u8, &str, &str); 18] = [
     (
         74,
         "I/O error",
-        "A file cannot be written, a real process cannot start, or this machine cannot simulate real programs.",
+        "A file cannot be written, a real process cannot start, or this machine has trouble, such as no ptrace or no space.",
     ),
     (129, "terminal closed", "The program got SIGHUP."),
     (130, "Ctrl-C", "The program got SIGINT. The results so far are kept."),

@@ -197,7 +197,7 @@ fn first_failing(
             let flags = backend_flags(lab.backend(), scenario);
             format!("`firedrill run {} --seeds 1..1000{flags}` looks for a seed that does", shell_word(name))
         }
-        None => "give the capsule of a run that fails, or a scenario".to_owned(),
+        None => "give the capsule of a run that fails, or a scenario. If it did fail, `firedrill replay` names what differs here".to_owned(),
     };
     Err(Failure::Usage(format!("{}: {which}\n  help: {help}", scenario.name)))
 }

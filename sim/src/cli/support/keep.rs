@@ -5,14 +5,14 @@ use super::progress::{self, ProgressBar};
 use super::signals;
 use crate::backends::{Backend, activity};
 use crate::campaign::{
-    Capsule, Job, Keep, MadeRuns, PACKED, SAMPLE, Store, StoreError, line_from, pack_run, record_of,
-    replay_command, runs_to_keep, unpack_run, whole_run,
+    Capsule, Job, Keep, MadeRuns, PACKED, RunDigest, SAMPLE, Store, StoreError, checked_replay, line_from,
+    pack_run, record_of, runs_to_keep, unpack_run, whole_run,
 };
 use crate::cli::Failure;
-use crate::run::{Detail, measure};
+use crate::run::{Detail, Outcome, measure};
 use firedrill_checkers::record::{Fact, NodeIndex, Records};
 use firedrill_reports::lanes::node_name;
-use firedrill_reports::result::{ScenarioResult, Seed, Shelf, StoredRun};
+use firedrill_reports::result::{FailureLine, ScenarioResult, Seed, Shelf, StoredRun};
 use firedrill_reports::text::printable;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -39,6 +39,18 @@ pub(crate) fn shelf(folder: &Path) -> Shelf {
         unpack_run(&bytes.ok()?).ok()
     };
     Shelf(Some(Arc::new(take)))
+}
+
+/// Warns if the repetition of a failed run differs from it.
+fn is_another_run(job: &Job, failure: &FailureLine, outcome: &Outcome) -> bool {
+    let differs = RunDigest::of_failure(failure).is_some_and(|it| it.trace() != outcome.trace.hex());
+    if differs {
+        let (name, FailureLine { seed, replay, .. }) = (&job.loaded.scenario.name, failure);
+        super::real::warn_once(format!(
+            "seed {seed} of {name} gives another run now, so the report cannot draw it. `{replay}` names what differs"
+        ));
+    }
+    differs
 }
 
 /// What is kept, and where.
@@ -107,13 +119,22 @@ impl Keeper<'_> {
             // A report reads and draws what lies in `records/`, not the samples below it.
             let folder = if why == SAMPLE { "records/samples" } else { "records" };
             let name = format!("{folder}/{}-{seed}{PACKED}", file_name(&result.summary.name));
-            let bytes = if let Some(bytes) = self.sampled(&name, &why) {
+            let bytes = if let Some(bytes) = (why == SAMPLE).then(|| self.of_parts(&name)).flatten() {
                 bytes
             } else if job.backend.repeats() && signals::heard().is_some() && !self.made.has(job, seed.0) {
                 continue;
             } else {
                 let told = Detail { notes: true, ..Detail::default() };
-                let mut stored = record_of(job, seed, why, whole_run(job, seed.0, &told, self.made)?);
+                let outcome = whole_run(job, seed.0, &told, self.made)?;
+                if result
+                    .summary
+                    .failures
+                    .iter()
+                    .any(|it| it.seed == seed && is_another_run(job, it, &outcome))
+                {
+                    continue;
+                }
+                let mut stored = record_of(job, seed, why, outcome);
                 let bytes = pack_run(&stored, &name);
                 if !stored.measurement.problems().is_empty() {
                     self.write_logs(&result.summary.name, &stored)?;
@@ -147,22 +168,31 @@ impl Keeper<'_> {
         })
     }
 
-    /// The file of a sampled run as the machine that made the run kept it.
-    fn sampled(&self, name: &str, why: &str) -> Option<Vec<u8>> {
-        self.parts.iter().filter(|_| why == SAMPLE).find_map(|folder| std::fs::read(folder.join(name)).ok())
+    /// A file of a run, as the machine that made the run kept it.
+    fn of_parts(&self, name: &str) -> Option<Vec<u8>> {
+        self.parts.iter().find_map(|folder| std::fs::read(folder.join(name)).ok())
     }
 
     fn write_capsules(&self, job: &Job, result: &mut ScenarioResult) -> Result<(), Failure> {
         let scenario = &job.loaded.scenario;
         for failure in result.summary.failures.iter_mut().take(CAPSULES_MAX) {
-            let outcome = whole_run(job, failure.seed.0, &Detail::default(), self.made)?;
-            let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
             let name = capsule_name(&scenario.name, failure.seed);
+            // The machine that made the run knows its circumstances.
+            if let Some(capsule) = self.of_parts(&name).filter(|_| RunDigest::of_failure(failure).is_some()) {
+                self.store.write(&name, &capsule)?;
+                failure.capsule = Some(name);
+                continue;
+            }
+            let outcome = whole_run(job, failure.seed.0, &Detail::default(), self.made)?;
+            if is_another_run(job, failure, &outcome) {
+                continue;
+            }
+            let line = line_from(job, failure.seed.0, &outcome, measure(scenario, &outcome.records));
             let capsule = Capsule::of(scenario, failure.seed.0, &outcome, &line).to_json_with(&outcome);
             self.store.write(&name, capsule.as_bytes())?;
             super::outputs::warn_of_passwords(&capsule);
             failure.capsule = Some(name);
-            failure.replay = replay_command(job, failure.seed.0);
+            failure.replay = checked_replay(job, &line);
         }
         Ok(())
     }

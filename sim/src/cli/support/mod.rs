@@ -29,3 +29,4 @@ pub(super) mod signals;
 pub(super) mod stopped;
 pub(super) mod store;
 pub(super) mod terminal;
+pub(crate) mod trouble;

@@ -41,6 +41,10 @@ impl BackendArgs {
         self.chosen().unwrap_or_default()
     }
 
+    pub(crate) fn names_program(&self) -> bool {
+        self.run.is_some()
+    }
+
     /// The backend, if the command line says anything about it.
     pub(crate) fn chosen(&self) -> Option<Backend> {
         self.backend.or((self.real || self.run.is_some()).then_some(Backend::Binary))
@@ -210,6 +214,7 @@ impl BackendArgs {
             self.must_allow(stored, &loaded.scenario, &path.display().to_string())?;
         }
         let place = BackendArgs { backend: self.chosen().or(Some(stored)), ..self.clone() };
+        compose::find_moved_files(&mut loaded)?;
         place.renew_digests(&mut loaded, "the capsule was made");
         place.prepare(&mut loaded)?;
         Ok((loaded, place.backend()))
@@ -234,7 +239,7 @@ impl BackendArgs {
 }
 
 /// Fails if this machine cannot run real programs.
-pub(super) fn check_host() -> Result<(), Failure> {
+pub(crate) fn check_host() -> Result<(), Failure> {
     installation::check_host().map_err(|why| Failure::Node(std::io::Error::other(why)))
 }
 

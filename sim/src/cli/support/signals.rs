@@ -46,6 +46,12 @@ pub(crate) fn heard() -> Option<Exit> {
     ASKED.exit()
 }
 
+/// Stops the work as a signal would, with the exit code for a trouble of the host.
+pub(super) fn stop_for_trouble() {
+    ASKED.to_end.store(true, Ordering::Release);
+    activity::stop_all();
+}
+
 #[expect(clippy::disallowed_methods, reason = "signals arrive in real time")]
 fn hear(number: u8) {
     static FIRST: OnceLock<Instant> = OnceLock::new();
@@ -100,6 +106,8 @@ pub(crate) fn output_of(command: &mut Command) -> std::io::Result<Output> {
 
 fn exit_after(number: u8) -> Exit {
     match i32::from(number) {
+        // No signal has this number.
+        0 => Exit::Io,
         number if number == SignalKind::terminate().as_raw_value() => Exit::Terminated,
         number if number == SignalKind::hangup().as_raw_value() => Exit::HungUp,
         _ => Exit::Interrupted,
@@ -128,6 +136,8 @@ fn install() -> std::io::Result<()> {
     let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
     let heard = {
         let _context = runtime.enter();
+        // With a handler, a write beyond `ulimit -f` fails, and does not end the program without a word.
+        drop(signal(SignalKind::from_raw(rustix::process::Signal::XFSZ.as_raw()))?);
         // `nohup` has a program ignore that its terminal is gone. Shells have what runs in the background ignore Ctrl-C, which
         // only others send it: that counts.
         let wanted = kinds.into_iter().filter(|kind| *kind != SignalKind::hangup() || !is_ignored(*kind));

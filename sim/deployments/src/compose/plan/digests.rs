@@ -1,8 +1,8 @@
 //! Computes the digests by which drills and stored runs notice that a project has changed.
 
 use super::Plan;
-use crate::compose::SHELL;
-use firedrill_binary::file_fingerprint;
+use crate::compose::{MODE, SHELL};
+use firedrill_binary::{file_fingerprint, file_mode};
 use firedrill_compose::{Service, Source};
 use firedrill_secrets::{MASK, is_secret_name};
 use firedrill_servers::Product;
@@ -72,6 +72,25 @@ impl Plan {
         self.project.files.iter().chain(bound).cloned().collect()
     }
 
+    /// The modes of the mounted files, and of the mounted folders within the project. Containers see them, and a checkout decides them.
+    fn modes(&self) -> BTreeMap<String, String> {
+        let root = self.project.files.first().and_then(|it| it.parent()).unwrap_or("".as_ref());
+        let folders =
+            self.host_paths().into_iter().filter(|it| it.is_dir() && it.starts_with(root) && it != root);
+        let mode = |path: PathBuf| {
+            Some((path.strip_prefix(root).unwrap_or(&path).display().to_string(), file_mode(&path)?))
+        };
+        self.mounted_files().into_iter().chain(folders).filter_map(mode).collect()
+    }
+
+    /// GitLab checks files out with the mode 666.
+    pub(in crate::compose) fn warning_of_modes(&self) -> Option<String> {
+        let (name, mode) = self.modes().into_iter().find(|(_, mode)| mode.ends_with('6'))?;
+        Some(format!(
+            "{name} has the mode {mode}, and some servers ignore a file that everyone may write. If your checkout has caused that, run `chmod -R go-w .`"
+        ))
+    }
+
     /// The digests of the images, of the shell's variables, and of the files by their paths from the project's folder.
     pub(in crate::compose) fn digests(&self) -> BTreeMap<String, String> {
         let (project, mounted) = (&self.project, self.mounted_files());
@@ -91,6 +110,7 @@ impl Plan {
         images
             .chain(project.files.iter().chain(&mounted).filter_map(file))
             .chain([shell])
+            .chain(self.modes().into_iter().map(|(name, mode)| (format!("{MODE}{name}"), mode)))
             .chain(self.hints.digests())
             .chain(self.catalog.digests())
             .collect()

@@ -1,26 +1,30 @@
-//! Implements `firedrill doctor`, which checks that the testbed is deterministic and catches a planted bug.
+//! Implements `firedrill doctor`, which checks the machine, and that the testbed is deterministic and catches a planted bug.
+
+mod host;
 
 use crate::backends::{Backend, binary};
 use crate::campaign::{Interrupt, Job, cores, cross_check, line_of, spread, unprovoked_on};
+use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::{select, signals};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Seeds, load};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect;
+use firedrill_reports::text::printable;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
 use std::thread::ScopedJoinHandle;
 
 /// Arguments of `doctor`.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios to replay. Default: all but the known bugs; with real programs, one of Sentinel and one of a cluster.
+    /// Scenarios or a Compose file to replay. Default: a short check of the models; with --seeds, --runs or --against, all scenarios but the known bugs; with real programs, one of Sentinel and one of a cluster.
     names: Vec<String>,
-    /// Seeds of each scenario: a number of runs, or a set such as 1..100000.
-    #[arg(long, default_value = "4")]
-    seeds: String,
+    /// Seeds of each scenario: a number of runs, or a set such as 1..100000. Default: 4.
+    #[arg(long)]
+    seeds: Option<String>,
     /// Number of runs of each scenario.
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     runs: Option<u64>,
@@ -44,6 +48,12 @@ const EVENTFUL: &str = "eventful";
 /// What real programs are checked with, unless scenarios are named.
 const REAL_SCENARIOS: [&str; 2] = ["sentinel/primary-crash", "cluster/primary-killed"];
 
+/// The scenario of the short check.
+const SHORT_SCENARIO: &str = "raft/leader-killed-in-nine-seconds";
+
+/// The drill with which a deployment is checked. Every kind of deployment has it.
+const DRILL: &str = "frozen";
+
 const SNAPSHOTS: &str = "the same runs from a snapshot and from their beginning";
 
 /// Threads of the processes whose runs are compared with those made here.
@@ -53,10 +63,56 @@ const THREADS: usize = 4;
 type Digests = Vec<String>;
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    let jobs = jobs(cli, args)?;
     if args.digests {
-        digests(&jobs, THREADS, true).iter().for_each(|line| println!("{line}"));
+        digests(&jobs(cli, args)?, THREADS, true).iter().for_each(|line| println!("{line}"));
         return Ok(Exit::Holds);
+    }
+    let is_real = args.real.for_search()? == Backend::Binary;
+    let is_bare =
+        args.names.is_empty() && args.seeds.is_none() && args.runs.is_none() && args.against.is_none();
+    let is_fit = host::check();
+    if is_real && !is_fit {
+        return Ok(Exit::Io);
+    }
+    let has_deployment = args.names.iter().any(|name| compose::is_file(name));
+    let drills =
+        has_deployment.then(|| ComposeArgs::only(DRILL).drills(&args.names, &args.real, None)).transpose()?;
+    let mut args = args.clone();
+    // A folder of the user's own scenarios lacks the short one, and is checked as a whole.
+    let has_gallery = || {
+        crate::gallery::scenarios(&cli.scenarios.join("raft"))
+            .iter()
+            .any(|it| it.with_extension("").ends_with(SHORT_SCENARIO))
+    };
+    if let Some(drills) = &drills {
+        args.names.clone_from(&drills.names);
+    } else if is_bare && !is_real && (!cli.scenarios.exists() || has_gallery()) {
+        println!("This is a short check of the models. `firedrill doctor --seeds 4` checks all scenarios.");
+        args.names.push(SHORT_SCENARIO.to_owned());
+    }
+    let exit = match jobs(cli, &args) {
+        Err(Failure::AllSkipped) if is_bare && !args.real.names_program() => {
+            println!(
+                "No server is installed. `firedrill doctor compose.yaml --real` checks your own containers."
+            );
+            canary(cli)?
+        }
+        jobs => check_runs(cli, &args, &jobs?)?,
+    };
+    // A command that asks only about models does not need real programs.
+    Ok(if exit == Exit::Holds && is_bare && !is_fit { Exit::Io } else { exit })
+}
+
+fn check_runs(cli: &Cli, args: &Args, jobs: &[Job]) -> Result<Exit, Failure> {
+    // Runs that never begin would all be equal.
+    for job in jobs.iter().filter(|job| job.backend == Backend::Binary) {
+        if let Some(problem) =
+            job.seeds.first().and_then(|seed| line_of(job, *seed).measurement.problems().first().cloned())
+        {
+            println!("{} cannot be checked:", printable(&job.loaded.scenario.name));
+            problem.lines().for_each(|line| println!("  {}", printable(line)));
+            return Ok(Exit::Verdict(6));
+        }
     }
     let program = std::env::current_exe()?;
     let bar = ProgressBar::saying(0.0, "making every run here and in another process".to_owned());
@@ -64,7 +120,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let (here, same, other) = std::thread::scope(|scope| {
         let same = scope.spawn(|| in_process(&program, cli, args));
         let other = args.against.as_ref().map(|program| scope.spawn(|| in_process(program, cli, args)));
-        let here = digests(&jobs, 1, false);
+        let here = digests(jobs, 1, false);
         let join = |process: ScopedJoinHandle<'_, _>| process.join().expect("it only waits");
         (here, join(same), other.map(join).transpose())
     });
@@ -84,11 +140,11 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     println!("{} runs of {} scenarios", here.len(), jobs.len());
     tell("the same runs in another process, shuffled on 4 threads", difference(&here, &same?));
     if args.real.backend() == Backend::Binary {
-        match other_way(&jobs, args) {
+        match other_way(jobs, args) {
             Ok(other) => tell(SNAPSHOTS, difference(&here, &other)),
             Err(why) => println!("{SNAPSHOTS:<58} not checked: {why}"),
         }
-        tell("the first run of each without the fast path", fast_path_difference(&jobs, &here));
+        tell("the first run of each without the fast path", fast_path_difference(jobs, &here));
     }
     if let Some(other) = other? {
         tell("the same runs by the other build", difference(&here, &other));
@@ -96,8 +152,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if !sound {
         return Ok(Exit::Verdict(5));
     }
-    if !calm_without_faults(&jobs, args.jobs.unwrap_or_else(cores))
-        || args.real.backend() == Backend::Kernel && !turmoil_agrees(&jobs)?
+    if !calm_without_faults(jobs, args.jobs.unwrap_or_else(cores))
+        || args.real.backend() == Backend::Kernel && !turmoil_agrees(jobs)?
     {
         return Ok(Exit::Verdict(6));
     }
@@ -190,9 +246,10 @@ fn fast_path_difference(jobs: &[Job], here: &Digests) -> Option<String> {
 }
 
 fn seeds(args: &Args) -> String {
-    match args.runs.map_or_else(|| args.seeds.parse::<u64>().ok(), Some) {
+    let seeds = args.seeds.as_deref().unwrap_or("4");
+    match args.runs.or_else(|| seeds.parse().ok()) {
         Some(count) => format!("1..{}", count.max(1)),
-        None => args.seeds.clone(),
+        None => seeds.to_owned(),
     }
 }
 
@@ -230,7 +287,14 @@ fn in_process(program: &std::path::Path, cli: &Cli, args: &Args) -> Result<Diges
         .args(["doctor", "--digests", "--seeds", &seeds(args)])
         .args(args.real.arguments_for_any_build())
         .args(&args.names);
-    let output = signals::output_of(&mut command)?;
+    let output = signals::output_of(&mut command).map_err(crate::backends::host::in_file(program))?;
+    if output.status.code() == Some(Exit::Io.code().into()) {
+        let said = String::from_utf8_lossy(&output.stderr);
+        return Err(Failure::Node(std::io::Error::other(format!(
+            "the other process has failed:\n{}",
+            said.trim_end()
+        ))));
+    }
     let text = String::from_utf8_lossy(&output.stdout);
     Ok(text.lines().map(str::to_owned).collect())
 }

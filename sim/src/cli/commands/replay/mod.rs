@@ -1,9 +1,11 @@
 //! Implements `firedrill replay`, which repeats one run and prints its timeline.
 
+mod original;
+
 use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
 use crate::cli::support::outputs::{Kind, must_be_free, warn_of_passwords};
-use crate::cli::support::real::{BackendArgs, warn_once};
+use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{compose, select, stdout};
 use crate::cli::{Cli, Exit, Failure, write};
 use crate::run::{Detail, measure};
@@ -20,6 +22,7 @@ use firedrill_reports::result::{
     Campaign, ExpectationResult, Judgement, RunLine, ScenarioResult, ScenarioSummary, Seed, StoredRun,
 };
 use firedrill_reports::text::{self, printable, shell_word};
+use original::Original;
 use std::path::{Path, PathBuf};
 
 /// Arguments of `replay`.
@@ -33,6 +36,9 @@ pub(crate) struct Args {
     /// Refuse to run if the files, images or variables of the containers differ from those of the run that printed this value.
     #[arg(long, value_name = "DIGEST", requires = "seed")]
     setup: Option<crate::campaign::Setup>,
+    /// Check that this is the run that printed this value. If it is another one, name what differs: the build, an input or the host.
+    #[arg(long, value_name = "DIGEST", requires = "seed")]
+    digest: Option<crate::campaign::RunDigest>,
     /// Print every event instead of one screen.
     #[arg(long)]
     all: bool,
@@ -121,15 +127,14 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return Err(Failure::Usage(format!("`{}` names {} scenarios; replay one", args.name, loaded.len())));
     }
     let mut loaded = loaded.remove(0);
+    compose::find_moved_files(&mut loaded)?;
     let written = loaded.scenario.clone();
     args.real.prepare(&mut loaded)?;
-    compose::must_be_same_setup(args.setup, &written, &loaded.scenario)?;
+    // Modes differ between most checkouts and seldom matter, so the digest decides if there is one.
+    let setup = args.setup.map(|setup| if args.digest.is_some() { setup.without_modes() } else { setup });
+    compose::must_be_same_setup(setup, &written, &loaded.scenario)?;
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend: args.real.backend() };
-    if let Some(exit) = execute(args, &job, seed)? {
-        return Ok(exit);
-    }
-    let replayed = tell(cli, args, &job, seed)?;
-    Ok(verdict(&job, &replayed.line))
+    replay(cli, args, &job, args.digest.as_ref().map(|digest| Original::Command(digest, &written)).as_ref())
 }
 
 /// Prints what the nodes of a service have logged, in the order of time.
@@ -194,15 +199,25 @@ struct Replay {
     fingerprints: Option<Fingerprints>,
 }
 
+impl Replay {
+    fn of(job: &Job, seed: u64, outcome: &crate::run::Outcome) -> Replay {
+        Replay {
+            trace: outcome.trace.clone(),
+            line: line_from(job, seed, outcome, measure(&job.loaded.scenario, &outcome.records)),
+            fingerprints: outcome.records.programs.as_ref().map(|programs| programs.fingerprints.clone()),
+        }
+    }
+}
+
 /// Make the run, print its story, and write what was asked for.
 fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure> {
     let scenario = &job.loaded.scenario;
     let detail =
         Detail { notes: true, messages: cli.verbose > 2 || args.page.is_some(), ..Detail::default() };
     let outcome = job.backend.run(scenario, seed, &detail);
-    let measurement = measure(scenario, &outcome.records);
-    let line = line_from(job, seed, &outcome, measurement.clone());
-    crate::cli::support::real::must_have_started(&line)?;
+    let replayed = Replay::of(job, seed, &outcome);
+    let (line, measurement) = (&replayed.line, replayed.line.measurement.clone());
+    crate::cli::support::real::must_have_started(line)?;
     println!("{}  seed {seed}  trace {}  build {ENGINE}", printable(&scenario.name), outcome.trace.hex());
     measurement
         .programs
@@ -254,20 +269,18 @@ fn tell(cli: &Cli, args: &Args, job: &Job, seed: u64) -> Result<Replay, Failure>
         println!("no violation was found, so {} was not written", path.display());
     }
     if let Some(path) = &args.capsule {
-        let capsule = Capsule::of(scenario, seed, &outcome, &line).to_json_with(&outcome);
+        let capsule = Capsule::of(scenario, seed, &outcome, line).to_json_with(&outcome);
         write(path, capsule.as_bytes())?;
         warn_of_passwords(&capsule);
     }
-    let fingerprints = outcome.records.programs.as_ref().map(|programs| programs.fingerprints.clone());
     let stored = StoredRun {
         seed: Seed(seed),
         why: "replayed".to_owned(),
         measurement,
         violations,
-        replay: crate::campaign::replay_command(job, seed),
+        replay: crate::campaign::checked_replay(job, line),
         records: outcome.records,
     };
-    let replayed = Replay { trace: outcome.trace, line, fingerprints };
     write_records(args, job, &replayed.line, stored)?;
     Ok(replayed)
 }
@@ -403,91 +416,33 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
     if line.failed() { broken(result.summary.exit) } else { broken(if is_open { 6 } else { 0 }) }
 }
 
-/// What differs in the surroundings of a capsule's run. Files such as the loader's cache differ between most machines, so they
-/// are named only if the run differs too.
-fn changes_since(earlier: &Fingerprints, now: &Fingerprints, is_same_run: bool) -> Vec<String> {
-    const SHOWN: usize = 10;
-    let mut read = if is_same_run { Vec::new() } else { now.differences_in_read_files(earlier) };
-    if read.len() > SHOWN + 1 {
-        let more = read.split_off(SHOWN).len();
-        read.push(format!("{more} more files differ"));
-    }
-    [now.differences(earlier), read].concat()
-}
-
-/// Replay a capsule: the same engine must meet the same digest; another one judges by the violation.
 fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> {
     let capsule = Capsule::read(path)?;
     let ((loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend };
-    if let Some(exit) = execute(args, &job, seed)? {
+    let original = Original::Capsule(&capsule, Capsule::read_fingerprints(path).map(Box::new));
+    replay(cli, args, &job, Some(&original))
+}
+
+/// Makes the job's only run, and compares it with the original if that is known.
+fn replay(cli: &Cli, args: &Args, job: &Job, original: Option<&Original<'_>>) -> Result<Exit, Failure> {
+    let seed = job.seeds[0];
+    if let Some(exit) = execute(args, job, seed)? {
+        // The output is for a pipe, and a command inside the world changes the run. So the check needs a run of its own.
+        let check = |original: &Original<'_>| {
+            let outcome = job.backend.run(&job.loaded.scenario, seed, &Detail::default());
+            original.compare(job, &Replay::of(job, seed, &outcome)).warn();
+        };
+        original.filter(|_| job.backend.repeats()).into_iter().for_each(check);
         return Ok(exit);
     }
-    let replayed = tell(cli, args, &job, seed)?;
-    let differences = Capsule::read_fingerprints(path)
-        .zip(replayed.fingerprints.as_ref())
-        .map(|(earlier, now)| changes_since(&earlier, now, replayed.trace.hex() == capsule.trace_hash))
-        .unwrap_or_default();
-    differences.iter().for_each(|difference| warn_once(format!("since the capsule was made, {difference}")));
-    if backend.name() != capsule.backend
-        || !differences.is_empty() && replayed.trace.hex() != capsule.trace_hash
-    {
-        println!(
-            "the capsule was made with other programs or on another backend: only the violation is compared"
-        );
-        return Ok(still_there(&job, &capsule, &replayed.line));
-    }
-    if capsule.engine == ENGINE {
-        if replayed.trace.hex() == capsule.trace_hash {
-            println!("same build, same run: trace {}", capsule.trace_hash);
-            return Ok(still_there(&job, &capsule, &replayed.line));
-        }
-        explain_difference(&job, &capsule, &replayed.trace);
-        return Ok(Exit::Verdict(5));
-    }
-    println!(
-        "build {} made the capsule and this is {ENGINE}: only the violation is compared",
-        capsule.engine
-    );
-    Ok(still_there(&job, &capsule, &replayed.line))
-}
-
-fn still_there(job: &Job, capsule: &Capsule, line: &RunLine) -> Exit {
-    println!("violation: {}", compared(&capsule.violations, &line.failures));
-    verdict(job, line)
-}
-
-/// What became of the violations of a capsule.
-fn compared(before: &[String], now: &[String]) -> String {
-    match (before, now) {
-        ([], []) => "the capsule names none".to_owned(),
-        ([], now) => format!("the capsule names none, but an expectation fails: {}", now.join("; ")),
-        (_, []) => "gone".to_owned(),
-        _ if before.iter().any(|violation| now.contains(violation)) => "still there".to_owned(),
-        (_, now) => format!("gone, but another expectation fails: {}", now.join("; ")),
-    }
-}
-
-/// Name the first event that differs, as near as the checkpoints allow.
-fn explain_difference(job: &Job, capsule: &Capsule, now: &TraceHash) {
-    let then = TraceHash {
-        digest: u64::from_str_radix(&capsule.trace_hash, 16).unwrap_or(0),
-        events: capsule.events,
-        checkpoints: capsule.checkpoint_numbers(),
-    };
-    let Some(range) = now.first_difference(&then) else { return };
-    println!("NOT DETERMINISTIC: the same build and seed gave a different run");
-    println!("the first difference is in events {}..{}, which are in this run:", range.start, range.end);
-    let detail = Detail { events: range, ..Detail::default() };
-    let outcome = job.backend.run(&job.loaded.scenario, capsule.seed.0, &detail);
-    for line in outcome.events.iter().take(5) {
-        println!("  {line}");
-    }
+    let replayed = tell(cli, args, job, seed)?;
+    Ok(original.and_then(|it| it.check(job, &replayed)).unwrap_or_else(|| verdict(job, &replayed.line)))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{compared, unmet};
+    use super::unmet;
     use firedrill_checkers::measure::Measurement;
 
     #[test]
@@ -497,14 +452,5 @@ mod tests {
         let shown = unmet("rpo.writes_max <= 200", &measurement);
         assert_eq!(shown, "not met: rpo.writes_max <= 200; here it is 1957");
         assert_eq!(unmet("linearizable", &measurement), "not met: linearizable");
-    }
-
-    #[test]
-    fn another_violation_is_not_the_one_of_the_capsule() {
-        let [lost, slow] = ["rpo.writes == 0", "rto <= 5s"].map(|text| vec![text.to_owned()]);
-        assert_eq!(compared(&lost, &[lost.clone(), slow.clone()].concat()), "still there");
-        assert_eq!(compared(&lost, &slow), "gone, but another expectation fails: rto <= 5s");
-        assert_eq!(compared(&lost, &[]), "gone");
-        assert_eq!(compared(&[], &[]), "the capsule names none");
     }
 }

@@ -1,0 +1,48 @@
+//! Records what a run of real programs may depend on beside its seed, so that a replay that differs can name the reason.
+
+use firedrill_binary::{Report, cpu_fingerprint, file_fingerprint, file_mode, host};
+use firedrill_checkers::record::programs::Fingerprints;
+use firedrill_deployments::Findings;
+use firedrill_deployments::compose::MODE;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use xxhash_rust::xxh3::xxh3_64;
+
+pub(super) fn of(report: &Report) -> Fingerprints {
+    let digest =
+        |path: &PathBuf| (path.to_string_lossy().into_owned(), file_fingerprint(path).unwrap_or_default());
+    let mut prints = Fingerprints::default();
+    prints.files = report.loaded.iter().map(digest).collect();
+    prints.read =
+        report.read.iter().filter(|it| report.loaded.binary_search(it).is_err()).map(digest).collect();
+    prints.modes = modes_of(&report.seen);
+    let unusual = prints.modes.values().filter(|mode| !["644", "755"].contains(&mode.as_str()));
+    // Some other set of files, or a file that becomes executable, changes only the first digest.
+    let entries = prints.modes.iter().map(|(name, mode)| format!("{name} {}", mode.starts_with('7')));
+    prints.of_read_files = Some([sum_of(prints.read.values().cloned().chain(entries)), sum_of(unusual)]);
+    (prints.cpu, prints.kernel) = (cpu_fingerprint().to_owned(), host::kernel().to_owned());
+    prints.surroundings.clone_from(host::surroundings());
+    prints
+}
+
+/// Names each entry by its path within its mount, because another checkout is in another place.
+fn modes_of(paths: &[PathBuf]) -> BTreeMap<String, String> {
+    let all = BTreeSet::from_iter(paths.iter().map(PathBuf::as_path));
+    let entry = |path: &&Path| {
+        let mount = path.ancestors().take_while(|it| all.contains(it)).last()?;
+        let name = path.strip_prefix(if mount.is_dir() { mount } else { mount.parent()? }).ok()?;
+        Some((Path::new(".").join(name).to_string_lossy().into_owned(), file_mode(path)?))
+    };
+    all.iter().filter_map(entry).collect()
+}
+
+/// The scenario itself has the modes of a deployment's files.
+pub(super) fn add_deployment(prints: &mut Fingerprints, findings: &Findings) {
+    prints.files.extend(findings.digests.clone().into_iter().filter(|(name, _)| !name.starts_with(MODE)));
+    prints.project.clone_from(&findings.project);
+}
+
+/// A digest that does not depend on the order of the texts, which is that of paths on the host.
+pub(crate) fn sum_of(texts: impl IntoIterator<Item = impl AsRef<[u8]>>) -> String {
+    format!("{:016x}", texts.into_iter().map(|text| xxh3_64(text.as_ref())).fold(0, u64::wrapping_add))
+}
