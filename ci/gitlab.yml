@@ -12,6 +12,8 @@ drills:
     paths: [.firedrill/bin]
     when: always
   before_script:
+    # GitLab lets everyone write the files of a checkout, and MariaDB ignores such a configuration file.
+    - chmod -R go-w .
     - |
       if [ ! -x .firedrill/bin/firedrill ]; then
         source=$(mktemp -d)

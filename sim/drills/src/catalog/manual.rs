@@ -23,6 +23,9 @@ Each fault must have an effect, such as a dropped packet or a changed reading of
 traffic, the volumes and the programs, so its results name the evidence that they lack. The report lists the failures that got no drill
 under *Not tested*.
 
+Behind a proxy or an application, a writer counts only if one of its values arrives, and health checks do not. If the traffic never shows a
+value, as with TLS, any traffic counts, and the result says so.
+
 ## Limits
 
 `--rto` and `--rpo` apply to every drill. Where several faults at once may stop the writes, the recovery time counts from their end, so

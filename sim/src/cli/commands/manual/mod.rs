@@ -24,6 +24,7 @@ const PAGES: &[(&str, &str)] = &[
     ("metrics", include_str!("../../../../manual/metrics.md")),
     ("histories", include_str!("../../../../manual/histories.md")),
     ("real-programs", include_str!("../../../../manual/real-programs.md")),
+    ("hosts", include_str!("../../../../manual/hosts.md")),
     ("servers", include_str!("../../../../manual/servers.md")),
     ("any-server", include_str!("../../../../manual/any-server.md")),
     ("folders", include_str!("../../../../manual/folders.md")),
