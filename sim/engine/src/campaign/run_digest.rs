@@ -50,7 +50,8 @@ impl RunDigest {
         let was_ended = matches!(measured.linearizable, Linearizability::Violated { .. })
             && line.sim_seconds < scenario.duration.0.as_secs_f64()
             && scenario.workload.load().until_whole.is_none();
-        if line.events == 0 || !job.backend.repeats() || was_ended {
+        let has_none = line.events == 0 || line.trace_hash.bytes().all(|digit| digit == b'0');
+        if has_none || !job.backend.repeats() || was_ended {
             return None;
         }
         let drill = super::setup::without_paths(scenario).unwrap_or_else(|| line.scenario_hash.clone());
