@@ -68,6 +68,7 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
             "if the services have `profiles`, choose one with --profile",
         ));
     }
+    check_spelling(root)?;
     let hints = root.get(HINTS);
     let mut project = Project {
         networks: networks::definitions(root, &loader.name, &services)?,
@@ -88,6 +89,16 @@ fn read(ledger: &Ledger, request: &Request) -> Result<Project, Error> {
     Ok(project)
 }
 
+/// Compose ignores every key that begins with `x-`, so misspelt hints would have no effect.
+fn check_spelling(node: Cursor<'_>) -> Result<(), Error> {
+    match node.fields().find(|(key, _)| firedrill_input::nearest::is_misspelling(key, HINTS)) {
+        Some((key, at)) => {
+            Err(at.place().error(&format!("`{key}` would be ignored"), &format!("write `{HINTS}`")))
+        }
+        None => Ok(()),
+    }
+}
+
 fn active_services(
     ledger: &Ledger,
     loader: &Loader<'_>,
@@ -100,6 +111,7 @@ fn active_services(
             node.ignore("the service's profile is not active");
             continue;
         }
+        check_spelling(node)?;
         values::check_count(node, services.len(), "services")?;
         services.push(service::read(ledger, loader, root, name, node)?);
     }

@@ -14,6 +14,7 @@ pub mod kubernetes;
 mod log_notes;
 pub mod passwords;
 pub mod programs;
+mod quoted;
 mod real_programs;
 pub mod redis_text;
 pub mod roll_call;
@@ -24,6 +25,7 @@ pub mod topology;
 
 #[doc(hidden)]
 pub use containers::Containers;
+pub use quoted::read_unquoted;
 pub use real_programs::{Findings, RealPrograms};
 
 use firedrill_checkers::measure::Voters;

@@ -47,7 +47,8 @@ impl Profile {
     }
 
     pub fn of_value(value: Value) -> Result<Profile, String> {
-        let profile: Profile = serde_json::from_value(value).map_err(|error| error.to_string())?;
+        let profile: Profile =
+            firedrill_deployments::read_unquoted(value).map_err(|error| error.inner().to_string())?;
         profile.check().map(|()| profile)
     }
 

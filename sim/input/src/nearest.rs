@@ -16,9 +16,26 @@ pub fn nearest<'a>(wrong: &str, names: impl Iterator<Item = &'a str>) -> Option<
         .map(|(_, name)| name)
 }
 
+/// Whether a key that could have any name was surely meant to be `name`. One that only adds a suffix, as anchors do, was not.
+#[doc(hidden)]
+pub fn is_misspelling(key: &str, name: &str) -> bool {
+    let is_own = key.strip_prefix(name).is_some_and(|rest| !rest.starts_with(char::is_alphabetic));
+    !is_own && key.len() <= LENGTH_MAX && strsim::damerau_levenshtein(&key.to_lowercase(), name) <= 2
+}
+
 #[cfg(test)]
 mod tests {
     use super::nearest;
+
+    #[test]
+    fn only_a_near_miss_is_a_misspelling() {
+        let keys =
+            ["x-firedril", "x-Firedrill", "x-firedrills", "x-firedrill", "x-firedrill-2", "x-firewall"];
+        assert_eq!(
+            keys.map(|key| super::is_misspelling(key, "x-firedrill")),
+            [true, true, true, false, false, false]
+        );
+    }
 
     #[test]
     fn a_slip_finds_its_name_and_nonsense_finds_none() {

@@ -63,7 +63,7 @@ fn read<T: DeserializeOwned + Default>(value: &Value, place: &Place, wording: Wo
     if value.is_null() {
         return Ok(T::default());
     }
-    serde_path_to_error::deserialize(value).map_err(|error| {
+    crate::read_unquoted(value.clone()).map_err(|error| {
         let path = error.path().to_string();
         // Serde's message would quote the value.
         let what = if path.ends_with("password") {
@@ -197,6 +197,14 @@ impl ServiceHints {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_number_in_quotes_is_a_number_only_where_one_is_needed() {
+        let read = |hints: Value| ServiceHints::read(&hints, &Place::default(), Wording::Compose);
+        let hints = read(json!({"password": "6379", "port": "6379", "ignore": "true"})).unwrap();
+        assert_eq!((hints.password.as_deref(), hints.port, hints.ignore), (Some("6379"), Some(6379), true));
+        assert!(read(json!({"port": "70000"})).is_err() && read(json!({"port": "redis"})).is_err());
+    }
 
     #[test]
     fn a_wrong_hint_is_named_with_its_place_and_without_its_password() {

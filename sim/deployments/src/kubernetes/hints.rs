@@ -3,6 +3,7 @@
 use super::Config;
 use crate::discovery::Wording;
 use crate::discovery::hints::{ProjectHints, ServiceHints};
+use firedrill_input::nearest::is_misspelling;
 use firedrill_input::{Ledger, Place, yaml};
 use firedrill_kubelet::object::{Object, containers_of};
 use serde_json::{Map, Value, json};
@@ -34,7 +35,11 @@ fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {
     let annotations = &object["metadata"]["annotations"];
     let is_of_container =
         |key: &str| containers_of(object).any(|it| key == format!("{HINTS}.{}", it["name"].text()));
-    let is_unknown = |key: &&String| key.starts_with("firedrill/") && *key != HINTS && !is_of_container(key);
+    let is_unknown = |key: &&String| {
+        (key.starts_with("firedrill/") || is_misspelling(key, HINTS))
+            && *key != HINTS
+            && !is_of_container(key)
+    };
     if let Some(other) = annotations.fields().map(|(key, _)| key).find(is_unknown) {
         return Err(format!(
             "the annotation `{other}` is unknown: write the hints in `{HINTS}`, or in `{HINTS}.CONTAINER` of a pod"
@@ -51,10 +56,15 @@ fn annotation(object: &Value, key: &str) -> Result<Map<String, Value>, String> {
     }
 }
 
+fn number(value: &Value) -> Option<u64> {
+    crate::read_unquoted(value.clone()).ok()
+}
+
 /// Whether an object, or the template of its pods, asks to be left out.
 pub(super) fn is_ignored(object: &Value) -> Result<bool, String> {
-    let asks =
-        |it: &Value| annotation(it, HINTS).map(|hints| hints.get("ignore") == Some(&Value::Bool(true)));
+    let asks = |it: &Value| {
+        annotation(it, HINTS).map(|hints| hints.get("ignore").is_some_and(|it| *it == true || *it == "true"))
+    };
     Ok(asks(object)? || asks(&object["spec"]["template"])?)
 }
 
@@ -78,6 +88,27 @@ pub(super) fn of_container(pod: &Value, container: &Value) -> Result<ServiceHint
     )
 }
 
+impl Config {
+    /// Checks the hints of the manifests without starting them, and returns the place and the fields of those for the whole deployment.
+    ///
+    /// # Errors
+    /// A file is missing or invalid, or a hint is.
+    #[doc(hidden)]
+    pub fn checked_hints(&self) -> Result<(String, Value), String> {
+        let manifests = super::Manifests::read(self)?;
+        manifests.hints.applied_to(self)?.check_size()?;
+        for object in manifests.objects() {
+            let mut pod = if object["kind"] == "Pod" { object } else { &object["spec"]["template"] }.clone();
+            if pod["metadata"].is_object() {
+                pod["metadata"]["name"] = json!(object.name());
+                let checked = containers_of(&pod).try_for_each(|it| of_container(&pod, it).map(drop));
+                checked.map_err(|why| manifests.passwords.hide(&why))?;
+            }
+        }
+        Ok((format!("{}: {HINTS}", manifests.hints.place), manifests.hints.fields.into()))
+    }
+}
+
 impl Hints {
     pub(super) fn add(&mut self, object: &Value, place: &firedrill_compose::Place) -> Result<(), String> {
         let fields = annotation(object, HINTS)?;
@@ -88,7 +119,7 @@ impl Hints {
             {
                 return Err(format!("{place}: {HINTS}.{key} is only for Compose files: leave it out"));
             }
-            if fields.get(DNS_PODS).is_some_and(|count| count.as_u64().is_none()) {
+            if fields.get(DNS_PODS).is_some_and(|count| number(count).is_none()) {
                 return Err(format!("{place}: {HINTS}.{DNS_PODS} is not valid: write a number such as 2"));
             }
             self.fields.extend(fields);
@@ -104,10 +135,7 @@ impl Hints {
 
     /// kubeadm and most providers run two pods of CoreDNS.
     pub(super) fn dns_pods(&self) -> u8 {
-        self.fields
-            .get(DNS_PODS)
-            .and_then(Value::as_u64)
-            .map_or(2, |count| count.try_into().unwrap_or(u8::MAX))
+        self.fields.get(DNS_PODS).and_then(number).map_or(2, |count| count.try_into().unwrap_or(u8::MAX))
     }
 
     pub(super) fn applied_to(&self, config: &Config) -> Result<Config, String> {
@@ -116,6 +144,6 @@ impl Hints {
             .iter()
             .filter(|(key, _)| OF_CLUSTER.contains(&key.as_str()))
             .for_each(|(key, value)| fields[key] = value.clone());
-        serde_path_to_error::deserialize(&fields).map_err(|error| format!("{}: {HINTS}.{error}", self.place))
+        crate::read_unquoted(fields).map_err(|error| format!("{}: {HINTS}.{error}", self.place))
     }
 }
