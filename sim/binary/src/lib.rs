@@ -47,7 +47,7 @@ pub use program::{
 };
 pub use sandbox::{Mount, Running, Sandbox, Source};
 pub use snapshots::{Branching, Snapshots};
-pub use startup::{ContainerState, Startup, Watcher};
+pub use startup::{ContainerState, Seen, Startup, TwoWatchers, Watcher};
 
 use firedrill_contract::{SocketAddrV4, System};
 use firedrill_driver::driver::Wire;
@@ -78,6 +78,8 @@ pub struct Deployment {
     pub engine: Option<Box<dyn real_time::ContainerEngine>>,
     /// Decides when the containers are ready for the run.
     pub watcher: Option<Watcher>,
+    #[doc(hidden)]
+    pub two_watchers: Option<TwoWatchers>,
     /// Whether the watcher begins only when all programs are ready and have formed their cluster.
     #[doc(hidden)]
     pub watches_after_forming: bool,
@@ -384,7 +386,7 @@ pub fn start<S: System>(
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     {
         let (servers, clients) = world::divide(layout, settings, wire, deployment);
-        let mut world = servers.start()?;
+        let mut world = servers.start(None)?;
         world.join(&clients);
         Ok(Box::new(world))
     }

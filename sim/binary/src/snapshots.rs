@@ -20,6 +20,9 @@ pub struct Branching {
     pub deployment: Option<String>,
     /// The memory for the snapshots of one start. Its first snapshot and its newest are kept in any case.
     pub bytes_max: u64,
+    /// Whether other runs will have the same first fault, and differ only after it.
+    #[doc(hidden)]
+    pub shares_first_fault: bool,
 }
 
 /// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.
@@ -43,6 +46,24 @@ impl Snapshots {
     ) -> Result<Box<dyn ProgramWorld + '_>, Error> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         return self.0.run(crate::world::divide(layout, settings, wire, deployment), branching);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        Err(Error::Platform)
+    }
+
+    /// Starts the servers without a run. If the first of their two watchers succeeds, the next start can continue from there.
+    ///
+    /// # Errors
+    /// Fails as [`start`](Self::start) does.
+    #[doc(hidden)]
+    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+    pub fn survey<S: System>(
+        &mut self,
+        layout: Layout<S>,
+        settings: &Settings,
+        deployment: Deployment,
+    ) -> Result<crate::Report, Error> {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return self.0.survey(crate::world::divide(layout, settings, None, deployment).0);
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         Err(Error::Platform)
     }

@@ -13,6 +13,32 @@ use std::time::Duration;
 /// Returns when the run may begin. An error is a sentence without its full stop, and makes the run inconclusive.
 pub type Watcher = Box<dyn FnOnce(&mut dyn Startup) -> Result<(), String>>;
 
+/// What the first half of a [`TwoWatchers`] hands to the second.
+#[doc(hidden)]
+pub type Seen = Box<dyn std::any::Any>;
+
+type First = Box<dyn FnOnce(&mut dyn Startup) -> Result<Seen, String>>;
+type Second = Box<dyn FnOnce(&mut dyn Startup, Seen) -> Result<(), String>>;
+
+/// Takes the place of the watcher in one start. The first half knows no roles, so it can run before the drills exist, as their survey.
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct TwoWatchers {
+    /// A text that is equal only for equal containers and first halves.
+    pub identity: String,
+    pub survey: First,
+    pub rest: Second,
+}
+
+impl TwoWatchers {
+    /// The seed of that start.
+    pub const SEED: u64 = 1;
+
+    pub fn new(identity: String, survey: First, rest: Second) -> TwoWatchers {
+        TwoWatchers { identity, survey, rest }
+    }
+}
+
 /// A world before its run begins. The world goes on while a method waits for an answer.
 pub trait Startup {
     fn now(&self) -> Duration;

@@ -27,6 +27,7 @@ pub mod topology;
 pub use containers::Containers;
 pub use quoted::read_unquoted;
 pub use real_programs::{Findings, RealPrograms};
+pub use survey::keeping_survey;
 
 use firedrill_checkers::measure::Voters;
 use firedrill_contract::units::Span;

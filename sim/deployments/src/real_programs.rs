@@ -19,6 +19,8 @@ pub struct Findings {
     pub passwords: BTreeSet<String>,
     /// The processes of each container at the end of a survey.
     pub(crate) processes: Vec<Vec<firedrill_binary::Running>>,
+    /// The containers in which a survey has seen a database, even if it has failed.
+    pub(crate) databases: Vec<String>,
     pub(crate) survey: Option<compose::Survey>,
     pub(crate) survey_of_pods: Option<kubernetes::Survey>,
 }

@@ -2,20 +2,40 @@
 
 use crate::{Findings, RealPrograms, RealSystem, compose, kubernetes};
 use firedrill_binary::activity::{self, Activity};
-use firedrill_binary::{KnownLoop, Report, Values};
+use firedrill_binary::{Report, Snapshots, TwoWatchers};
 use firedrill_checkers::record::NodeClass;
 use firedrill_checkers::record::Sentence;
 use firedrill_secrets::Passwords;
 use firedrill_secrets::run::{self, mask};
-use firedrill_simulator::layout::{Client, SIMULATED};
-use firedrill_simulator::shared::load::Load;
+use firedrill_simulator::layout::{Client, NoModel, SIMULATED};
 use firedrill_simulator::shared::settings::Settings;
+use firedrill_simulator::world::Layout;
+use std::cell::RefCell;
 
 /// The problem with which a survey ends its world, because it needs no run.
 pub(crate) const SURVEYED: &str = "the survey is complete";
 
 /// The first seed of every drill has the same start.
-const SEED: u64 = 1;
+const SEED: u64 = TwoWatchers::SEED;
+
+thread_local! {
+    /// The world of the last survey, while [`keeping_survey`] asks for it.
+    static KEPT: RefCell<Option<Snapshots>> = const { RefCell::new(None) };
+}
+
+/// Does some work, and also returns the world of its last survey, from which a run on this thread can continue.
+#[doc(hidden)]
+pub fn keeping_survey<T>(work: impl FnOnce() -> T) -> (T, Snapshots) {
+    struct Forget;
+    impl Drop for Forget {
+        fn drop(&mut self) {
+            KEPT.take();
+        }
+    }
+    let _even_after_an_interrupt = Forget;
+    KEPT.set(Some(Snapshots::default()));
+    (work(), KEPT.take().unwrap_or_default())
+}
 
 impl compose::Config {
     /// Starts the project once, and finds its servers, their roles and the way to them.
@@ -23,11 +43,26 @@ impl compose::Config {
     /// # Errors
     /// A file or an image is missing or invalid, or the containers form no cluster that takes writes.
     pub fn surveyed(&self) -> Result<compose::Survey, String> {
+        if let Some(result) = self.surveyed_with_standby() {
+            return result;
+        }
         let first = survey(&self.before_survey()?, |findings| findings.survey)?;
         match first.config.managed.clone().filter(|_| self.managed.is_none()) {
             None => Ok(first),
             managed => compose::Config { managed, ..self.clone() }.surveyed(),
         }
+    }
+
+    /// Gives the database its standby at once. It returns `None` if the databases alone do not show that it needs one.
+    fn surveyed_with_standby(&self) -> Option<Result<compose::Survey, String>> {
+        let alone = self.managed.is_none().then(|| self.survey_of_databases())??;
+        let standby = alone.managed.clone()?.standby;
+        let whole = compose::Config { managed: alone.managed, ..self.clone() }.before_survey().ok()?;
+        let (report, findings) = start(&whole, &|layout| whole.programs(layout)).ok()?;
+        let was_foreseen = |name: &String| {
+            Some(name) == standby.as_ref() || alone.containers.iter().any(|it| it.name == *name)
+        };
+        findings.databases.iter().all(was_foreseen).then(|| unless_failed(report, findings.survey))
     }
 
     /// Starts the project once, and returns the processes of each container when the cluster has formed.
@@ -51,48 +86,59 @@ impl kubernetes::Config {
 }
 
 fn survey<T>(system: &dyn RealSystem, result_in: fn(Findings) -> Option<T>) -> Result<T, String> {
-    crate::host::check_host()?;
-    let _listed =
-        activity::begin_run(Activity { name: format!("survey seed {SEED}"), ..Activity::default() });
-    let _masking = run::begin(Passwords::default());
-    let mut loops = Vec::new();
-    loop {
-        let (report, mut findings) = start(system, &loops).map_err(|why| mask(&why))?;
-        activity::leave_if_stopped();
-        // As a run does, the survey begins again for each busy loop that counts its turns.
-        if let Some(found) = report.known_loop.filter(|found| found.is_new_among(&loops)) {
-            loops.push(found);
-            continue;
-        }
-        findings.mask_passwords();
-        let warnings = findings.survey.iter_mut().flat_map(|survey| &mut survey.warnings);
-        let of_pods = findings.survey_of_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
-        warnings.chain(of_pods).for_each(|text| *text = mask(text));
-        let problems: Vec<String> = report.problems.into_iter().filter(|it| it != SURVEYED).collect();
-        let failure = || mask(&problems.join("\n")) + &keep_logs(&report.start_logs).unwrap_or_default();
-        return result_in(findings).filter(|_| problems.is_empty()).ok_or_else(failure);
-    }
+    let (report, findings) = start(system, &|layout| system.programs(layout))?;
+    unless_failed(report, result_in(findings))
+}
+
+fn unless_failed<T>(report: Report, result: Option<T>) -> Result<T, String> {
+    let failure = || report.problems.join("\n") + &keep_logs(&report.start_logs).unwrap_or_default();
+    result.filter(|_| report.problems.is_empty()).ok_or_else(failure)
 }
 
 /// Writes the logs of a failed start into a new folder, and returns the line that names it. The folder of the drills must stay unchanged.
 fn keep_logs(logs: &[(String, String)]) -> Option<String> {
     let folder = logs.first().and_then(|_| tempfile::TempDir::with_prefix("firedrill-logs-").ok())?;
     for (name, log) in logs {
-        std::fs::write(folder.path().join(format!("{}.log", name.replace('/', "-"))), mask(log)).ok()?;
+        std::fs::write(folder.path().join(format!("{}.log", name.replace('/', "-"))), log).ok()?;
     }
     Some(Sentence::LogsKept.with(&[&"", &folder.keep().display()]))
 }
 
-fn start(system: &dyn RealSystem, loops: &[KnownLoop]) -> Result<(Report, Findings), String> {
-    // The discovery asks its questions from the machine of the first client.
-    let layout = system.layout(SIMULATED, &[Client::new("client-1", NodeClass::Client)]);
-    let RealPrograms { mut deployment, findings, .. } = system.programs(&layout)?;
-    findings.borrow().mask_passwords();
-    deployment.values = Values { are_lists: true, bytes: Load::default().value.0 as usize };
-    deployment.known_loops = loops.to_vec();
-    let mut world = firedrill_binary::start(layout, &Settings::usual(SEED), None, deployment)
-        .map_err(|error| error.to_string())?;
-    let report = world.report();
-    world.end_programs();
-    Ok((report, findings.take()))
+/// Returns what a start has shown, with its passwords masked.
+pub(crate) fn start(
+    system: &dyn RealSystem,
+    programs: &dyn Fn(&Layout<NoModel>) -> Result<RealPrograms, String>,
+) -> Result<(Report, Findings), String> {
+    crate::host::check_host()?;
+    let _listed =
+        activity::begin_run(Activity { name: format!("survey seed {SEED}"), ..Activity::default() });
+    let _masking = run::begin(Passwords::default());
+    let (mut loops, kept) = (Vec::new(), KEPT.with_borrow_mut(|kept| kept.as_mut().map(std::mem::take)));
+    // The runs of a campaign read the logs.
+    let settings = Settings { notes: kept.is_some(), ..Settings::usual(SEED) };
+    let mut world = kept.unwrap_or_default();
+    loop {
+        // The discovery asks its questions from the machine of the first client.
+        let layout = system.layout(SIMULATED, &[Client::new("client-1", NodeClass::Client)]);
+        let RealPrograms { mut deployment, findings, .. } = programs(&layout).map_err(|why| mask(&why))?;
+        findings.borrow().mask_passwords();
+        deployment.known_loops.clone_from(&loops);
+        let mut report =
+            world.survey(layout, &settings, deployment).map_err(|error| mask(&error.to_string()))?;
+        activity::leave_if_stopped();
+        // As a run does, the survey begins again for each busy loop that counts its turns.
+        if let Some(found) = report.known_loop.take().filter(|found| found.is_new_among(&loops)) {
+            loops.push(found);
+            continue;
+        }
+        let mut findings = findings.take();
+        findings.mask_passwords();
+        report.problems.retain(|it| it != SURVEYED);
+        let warnings = findings.survey.iter_mut().flat_map(|survey| &mut survey.warnings);
+        let of_pods = findings.survey_of_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
+        let logs = report.start_logs.iter_mut().map(|(_, log)| log);
+        warnings.chain(of_pods).chain(&mut report.problems).chain(logs).for_each(|text| *text = mask(text));
+        KEPT.with_borrow_mut(|kept| *kept = kept.is_some().then_some(world));
+        return Ok((report, findings));
+    }
 }

@@ -8,8 +8,8 @@ mod player;
 mod run;
 mod tape;
 
-use crate::world::{Clients, Servers, Snapshot};
-use crate::{Branching, Error, ProgramWorld};
+use crate::world::{Clients, Servers, Snapshot, Surveyed};
+use crate::{Branching, Error, ProgramWorld, Report};
 use player::Player;
 use std::rc::Rc;
 use tape::Tape;
@@ -25,6 +25,7 @@ pub(crate) struct Store {
     snapshots: Vec<(Rc<Tape>, Snapshot)>,
     last_run: Rc<Tape>,
     bytes_max: u64,
+    surveyed: Option<Surveyed>,
 }
 
 impl Store {
@@ -32,6 +33,14 @@ impl Store {
         let of_tape = |tape: &Tape| tape.iter().map(|step| step.bytes() as u64).sum::<u64>();
         self.snapshots.iter().map(|(tape, snapshot)| snapshot.bytes() + of_tape(tape)).sum::<u64>()
             + of_tape(&self.last_run)
+            + self.surveyed.as_ref().map_or(0, Surveyed::bytes)
+    }
+
+    pub(crate) fn survey(&mut self, servers: Servers) -> Result<Report, Error> {
+        *self = Store::default();
+        let (report, surveyed) = servers.survey()?;
+        self.surveyed = surveyed;
+        Ok(report)
     }
 
     fn has_room(&self) -> bool {
@@ -69,11 +78,12 @@ impl Store {
         let identity = branching.deployment.as_ref().map(|deployment| servers.identity() + deployment);
         let mut world = None;
         if identity.as_ref() != Some(&self.identity) || self.snapshots.is_empty() {
+            let surveyed = self.surveyed.take();
             *self = Store { identity: identity.unwrap_or_default(), ..Store::default() };
-            world = Some(servers.start()?);
+            world = Some(servers.start(surveyed)?);
         }
         self.bytes_max = branching.bytes_max;
-        let player = Player::new(self, world, clients, branching.deployment.is_some());
+        let player = Player::new(self, world, clients, branching);
         Ok(Box::new(run::Run::new(player, branching)))
     }
 }

@@ -5,7 +5,7 @@ use super::tape::{Input, Tape, TapeStep};
 use crate::activity::{self, Phase};
 use crate::host;
 use crate::world::{BinaryWorld, Clients, Progress};
-use crate::{ProgramWorld, Report, Usage};
+use crate::{Branching, ProgramWorld, Report, Usage};
 use firedrill_checkers::record::SimTime;
 use std::io;
 use std::rc::Rc;
@@ -23,6 +23,7 @@ pub(super) struct Player<'a> {
     tape_bytes: usize,
     pub(super) now: SimTime,
     takes_snapshots: bool,
+    shares_first_fault: bool,
     /// The cost of the worlds that this run has frozen.
     spent: Usage,
     has_started: bool,
@@ -42,7 +43,7 @@ impl<'a> Player<'a> {
         store: &'a mut Store,
         started: Option<BinaryWorld>,
         clients: Clients,
-        takes_snapshots: bool,
+        branching: &Branching,
     ) -> Self {
         let tapes = store.snapshots.iter().map(|(tape, _)| tape).chain([&store.last_run]).cloned().collect();
         let mut player = Player {
@@ -53,7 +54,8 @@ impl<'a> Player<'a> {
             tape: Tape::new(),
             tape_bytes: 0,
             now: SimTime(0),
-            takes_snapshots,
+            takes_snapshots: branching.deployment.is_some(),
+            shares_first_fault: branching.shares_first_fault,
             spent: Usage::default(),
             not_copied: None,
         };
@@ -90,17 +92,24 @@ impl<'a> Player<'a> {
         let repeated = self.catch_up();
         // All seeds of a start come this far, and their client programs have started by now.
         let is_common = matches!(input, Input::Branch(_)) && repeated != Some(0);
-        // The drills of a deployment often differ only from their first fault on.
-        let is_fault = |input: &Input| matches!(input, Input::Act(..));
-        let is_first_fault =
-            repeated.is_none() && is_fault(&input) && !self.tape.iter().any(|it| is_fault(&it.input));
-        if is_common || is_first_fault && self.store.has_room() || repeated >= Some(WORTH_A_SNAPSHOT) {
+        let may_part = repeated.is_none() && self.is_parting(&input) && self.store.has_room();
+        if is_common || may_part || repeated >= Some(WORTH_A_SNAPSHOT) {
             // Without this snapshot, later runs only have more steps to repeat.
             let _ = self.leave_snapshot();
         }
         match &mut self.state {
             State::Running(world) => TapeStep::take(world, input, &self.clients),
             _ => TapeStep { input, now: self.now, progress: Progress::Ended, happenings: Vec::new() },
+        }
+    }
+
+    /// The drills of a deployment often differ only from their first fault on, and some only from its end on.
+    fn is_parting(&self, input: &Input) -> bool {
+        let earlier =
+            || self.tape.iter().filter(|it| matches!(it.input, Input::Act(..) | Input::Undo(_))).count();
+        match input {
+            Input::Act(..) | Input::Undo(_) => earlier() <= usize::from(self.shares_first_fault),
+            _ => false,
         }
     }
 
@@ -125,6 +134,13 @@ impl<'a> Player<'a> {
     fn leave_snapshot(&mut self) -> Result<(), String> {
         let mappings = match &self.state {
             State::Running(world) if self.is_recording() && !world.is_over() => world.prepare_snapshot()?,
+            // Every other drill would wait for the same failure.
+            State::Running(world)
+                if self.is_recording() && self.tape.is_empty() && world.has_not_formed() =>
+            {
+                let Ok(mappings) = world.prepare_snapshot() else { return Ok(()) };
+                mappings
+            }
             _ => return Ok(()),
         };
         let State::Running(world) = std::mem::replace(&mut self.state, State::Reading(Vec::new())) else {

@@ -4,7 +4,7 @@
 use super::models::{Models, ModelsOf};
 use super::programs::RealNode;
 use super::real_time::RealTime;
-use super::{BinaryWorld, Member, Shared, Task, built_in, dns, docker, images};
+use super::{BinaryWorld, Member, Shared, Surveyed, Task, built_in, dns, docker, images};
 use crate::linux::cpu::Cpu;
 use crate::linux::{Linux, NodeSpec};
 use crate::{Command, Deployment, Error, Report, Values};
@@ -20,11 +20,11 @@ use std::time::Duration;
 /// The part of a deployment that starts before the run.
 pub(crate) struct Servers {
     hosts: Vec<Host>,
-    members: Vec<Member>,
+    pub(super) members: Vec<Member>,
     names: Names,
     models: Box<dyn Models>,
-    settings: Settings,
-    deployment: Deployment,
+    pub(super) settings: Settings,
+    pub(super) deployment: Deployment,
 }
 
 /// The part of a deployment that is added when the run begins.
@@ -139,7 +139,24 @@ impl Servers {
     }
 
     /// Lets the programs run until they are up, or until they have failed.
-    pub(crate) fn start(self) -> Result<BinaryWorld, Error> {
+    pub(crate) fn start(mut self, surveyed: Option<Surveyed>) -> Result<BinaryWorld, Error> {
+        if let Some(watchers) = self.take_two_watchers() {
+            return self.start_with_survey(watchers, surveyed);
+        }
+        drop(surveyed);
+        let (watcher, is_late) = (self.deployment.watcher.take(), self.deployment.watches_after_forming);
+        let (mut world, first) = self.begin()?;
+        world.boot(&first, watcher, is_late);
+        Ok(world)
+    }
+
+    /// Gives the world of a survey what it lacks about the later clients.
+    pub(super) fn take_over(self, world: &mut BinaryWorld) {
+        (world.shared.names, world.models) = (self.names, self.models);
+    }
+
+    /// Builds the world, and returns it with the nodes that it is starting itself.
+    pub(super) fn begin(self) -> Result<(BinaryWorld, Vec<usize>), Error> {
         let mut linux = self.linux()?;
         let Servers { hosts, members, names, models, settings, deployment } = self;
         let (mut programs, mut additions) = (BTreeMap::new(), deployment.additions);
@@ -192,11 +209,12 @@ impl Servers {
             has_had_fault: false,
             refused: BTreeMap::new(),
             is_over: false,
+            has_not_formed: false,
             is_abandoned: false,
         };
         deployment.orchestration.into_iter().for_each(|it| world.hand_over_to(it, &settings));
-        world.boot(settings.seed, deployment.watcher, deployment.watches_after_forming);
-        Ok(world)
+        let first = world.switch_on(settings.seed);
+        Ok((world, first))
     }
 }
 

@@ -23,6 +23,7 @@ mod roll_call;
 mod snapshot;
 mod start;
 mod startup;
+mod survey;
 mod upgrades;
 mod watchdog;
 mod witness;
@@ -31,6 +32,7 @@ mod writers;
 pub(crate) use assembly::{Clients, Servers, divide};
 pub(crate) use images::{digest_of_probe, output_of, run_alone, run_container};
 pub(crate) use snapshot::Snapshot;
+pub(crate) use survey::Surveyed;
 
 use crate::activity;
 use crate::linux::{Event, JobId, Linux};
@@ -166,6 +168,8 @@ pub(crate) struct BinaryWorld {
     /// Why a fault could have no effect.
     refused: BTreeMap<FaultId, &'static str>,
     is_over: bool,
+    /// The watcher has given up, although the simulation itself is sound.
+    has_not_formed: bool,
     /// It is over for a reason that another run with the same inputs need not meet.
     is_abandoned: bool,
 }
@@ -214,6 +218,10 @@ impl Shared {
 impl BinaryWorld {
     pub(crate) fn is_over(&self) -> bool {
         self.is_over
+    }
+
+    pub(crate) fn has_not_formed(&self) -> bool {
+        self.has_not_formed && !self.is_abandoned
     }
 
     pub(crate) fn is_abandoned(&self) -> bool {

@@ -46,8 +46,8 @@ impl BinaryWorld {
         }
     }
 
-    /// Lets the programs run until they are up. The run begins then.
-    pub(super) fn boot(&mut self, seed: u64, mut watcher: Option<Watcher>, watches_after_forming: bool) {
+    /// Plans the first starts, and returns the nodes that are no containers.
+    pub(super) fn switch_on(&mut self, seed: u64) -> Vec<usize> {
         self.shared.linux.learns_passwords = true;
         let mut first = Vec::new();
         for (delay, node) in self.starts(seed, true) {
@@ -56,14 +56,24 @@ impl BinaryWorld {
         }
         self.shared.create_networks();
         self.start_due_containers();
+        first
+    }
+
+    /// Lets the programs run until they are up. The run begins then.
+    pub(super) fn boot(
+        &mut self,
+        first: &[usize],
+        mut watcher: Option<Watcher>,
+        watches_after_forming: bool,
+    ) {
         self.watch(watcher.take_if(|_| !watches_after_forming));
-        if let Some(node) = self.await_all(&first, |real| real.is_ready) {
+        if let Some(node) = self.await_all(first, |real| real.is_ready) {
             self.fail(
                 node,
                 &format!("did not become ready within {} s{}", STEP_WITHIN / SECOND, self.last_check(node)),
             );
         }
-        self.form_cluster(&first);
+        self.form_cluster(first);
         self.watch(watcher.filter(|_| !self.is_over));
         // This usually takes no time at all, and makes a snapshot possible.
         let limit = self.shared.linux.now() + SECOND;
@@ -92,6 +102,7 @@ impl BinaryWorld {
         if let Some(Err(problem)) = watcher.map(|watch| watch(self))
             && !std::mem::replace(&mut self.is_over, true)
         {
+            self.has_not_formed = true;
             self.shared.linux.report_problem(problem);
         }
     }

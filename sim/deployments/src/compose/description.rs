@@ -73,5 +73,8 @@ settings! {
         /// The number of starts from which all runs branch. The default is 4. With 0, each seed starts the servers itself.
         #[serde(skip_serializing_if = "Option::is_none")]
         starts: Option<u32> = None,
+        /// Whether the first of these starts finds the roles as `new` does, so that `run FILE` needs one start for both.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        continues_survey: bool = false,
     }
 }

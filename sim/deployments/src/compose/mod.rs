@@ -46,6 +46,23 @@ impl Config {
         Ok(Config { containers: Plan::read(self)?.nodes(), shards: Vec::new(), ..self.clone() })
     }
 
+    fn programs_of(&self, plan: Plan, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
+        let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
+        plan.add_containers(&mut real.deployment)?;
+        plan.add_upgrade(self, &mut real.deployment)?;
+        start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
+        Ok(real)
+    }
+
+    /// Starts only the databases, to learn whether one of them gets a standby. The application, which may take long, then starts once.
+    pub(crate) fn survey_of_databases(&self) -> Option<Config> {
+        let plan = || Plan::read(self).ok()?.only_databases();
+        let config = Config { containers: plan()?.nodes(), shards: Vec::new(), ..self.clone() };
+        let programs =
+            |layout: &Layout<NoModel>| config.programs_of(plan().ok_or("a file has changed")?, layout);
+        Some(crate::survey::start(&config, &programs).ok()?.1.survey?.config)
+    }
+
     fn is_surveyed(&self) -> bool {
         self.containers.iter().any(|node| node.role == NodeRole::Data)
     }
@@ -135,11 +152,7 @@ impl RealSystem for Config {
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
         let plan = Plan::read(self)?;
         plan.check_against(self)?;
-        let mut real = RealPrograms::new(String::new(), &[], BTreeMap::new());
-        plan.add_containers(&mut real.deployment)?;
-        plan.add_upgrade(self, &mut real.deployment)?;
-        start::prepare(plan, self, self.containers.len()..layout.processes.len(), &mut real)?;
-        Ok(real)
+        self.programs_of(plan, layout)
     }
 
     fn mistakes(&self) -> Vec<String> {

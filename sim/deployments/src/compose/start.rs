@@ -1,14 +1,17 @@
 //! Lets the discovery watch the containers of a plan while they start.
 
 use super::plan::{self, Plan};
-use super::{Config, Survey};
+use super::{Config, Node, Survey};
 use crate::Findings;
 use crate::RealPrograms;
-use crate::discovery::watch::{self, Watch};
+use crate::discovery::watch::{self, Formation, Memory, Watch};
 use crate::discovery::{Instance, Presence, Subject};
-use crate::survey::SURVEYED;
+use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_compose::Restart;
+use firedrill_secrets::run::with_passwords;
+use std::cell::RefCell;
 use std::ops::Range;
+use std::rc::Rc;
 
 fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
     let instance = |(node, it): (usize, &plan::Instance)| Instance {
@@ -60,36 +63,113 @@ pub(super) fn prepare(
         passwords,
         ..Findings::default()
     });
-    real.deployment.watcher = Some(Box::new(move |world| {
-        let Findings { software, passwords, survey, processes, .. } = &mut *findings.borrow_mut();
-        let mut watch = Watch::new(world, &subject, clients, passwords);
-        let mut formation = watch.await_cluster()?;
+    let start = Rc::new(Start { plan, config, subject, clients, findings });
+    if start.config.continues_survey || !start.config.is_surveyed() {
+        let (first, second) = (start.clone(), start.clone());
+        real.deployment.two_watchers = Some(TwoWatchers::new(
+            start.identity(),
+            Box::new(move |world| Ok(Box::new(first.survey(world)?))),
+            Box::new(move |world, seen| {
+                second.watch(world, Some(*seen.downcast().expect("the first half has made it")))
+            }),
+        ));
+    }
+    real.deployment.watcher = Some(Box::new(move |world| start.watch(world, None)));
+    Ok(())
+}
+
+struct Start {
+    plan: Plan,
+    config: Config,
+    subject: Subject,
+    clients: Range<usize>,
+    findings: Rc<RefCell<Findings>>,
+}
+
+/// What a run needs to continue from a survey.
+struct Seen {
+    formation: Formation,
+    memory: Memory,
+    config: Config,
+    findings: Findings,
+    /// The passwords that the programs have shown while they started.
+    masked: Vec<String>,
+}
+
+impl Start {
+    fn identity(&self) -> String {
+        let (plan, Config { profiles, variables, replace_images, upgrade_to, managed, .. }) =
+            (&self.plan, &self.config);
+        let clients = (&plan.hints.check, &plan.hints.test, watch::has_client_program(&self.subject));
+        let options = (profiles, variables, replace_images, upgrade_to, managed);
+        format!("{:?}", (&plan.project.name, &self.findings.borrow().digests, clients, options))
+    }
+
+    /// Finds the roles, as if no drills existed.
+    fn survey(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+        let (plan, findings) = (&self.plan, &mut *self.findings.borrow_mut());
+        let subject = Subject { nodes: plan.nodes(), shards: Vec::new(), ..self.subject.clone() };
+        let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
+        let formation = watch.await_cluster();
+        findings.databases = watch.containers_with_databases();
+        let mut formation = formation?;
         // The survey begins again with a standby, so the checks can wait until then.
         let single = watch.single_database(&formation).filter(|_| {
-            !config.is_surveyed()
-                && config.managed.is_none()
+            !self.config.is_surveyed()
+                && self.config.managed.is_none()
                 && plan.has_own_network(formation.first_target())
         });
-        if single.is_none() {
+        if single.is_none() && !plan.has_only_databases {
             watch.try_application(&mut formation)?;
         }
-        *software = watch.software(&formation);
-        if !config.is_surveyed() {
-            if single.is_none() {
-                watch.compare_members(&mut formation, plan.scripts())?;
-            }
-            *processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
-            let found =
-                &mut survey.insert(Survey::new(&plan, &subject, &config, &formation, software)).config;
-            found.managed = single.or(found.managed.take());
-            return Err(SURVEYED.to_owned());
+        findings.software = watch.software(&formation);
+        if single.is_none() {
+            watch.compare_members(&mut formation, plan.scripts())?;
         }
+        findings.processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
+        let mut survey = Survey::new(plan, &subject, &self.config, &formation, &findings.software);
+        survey.config.managed = single.or(survey.config.managed);
+        let (memory, config, mut masked) = (watch.memory, survey.config.clone(), Vec::new());
+        findings.survey = Some(survey);
+        with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
+        Ok(Seen { formation, memory, config, findings: findings.clone(), masked })
+    }
+
+    /// Whether a survey has found what the drills expect. The files may have changed since those were written.
+    fn agrees_with(&self, found: &Config) -> bool {
+        let role = |it: &Node| (it.role, it.port, it.shard, it.product.clone());
+        let own = &self.config;
+        own.containers.iter().map(role).eq(found.containers.iter().map(role))
+            && (&own.shards, own.follows_application) == (&found.shards, found.follows_application)
+            && (own.starts_degraded || !found.starts_degraded)
+    }
+
+    /// Waits until the containers have the roles that the drills expect, and prepares the run.
+    fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
+        let findings = &mut *self.findings.borrow_mut();
+        let (mut formed, mut memory) = (None, Memory::default());
+        if let Some(seen) = seen {
+            with_passwords(|all| seen.masked.iter().for_each(|password| all.insert(password)));
+            formed = self.agrees_with(&seen.config).then_some(seen.formation);
+            (*findings, memory) = (seen.findings, seen.memory);
+        }
+        let mut watch = Watch::new(world, &self.subject, self.clients.clone(), &mut findings.passwords);
+        watch.memory = memory;
+        let formation = match formed {
+            Some(formation) => formation,
+            None => {
+                let mut formation = watch.await_cluster()?;
+                watch.try_application(&mut formation)?;
+                findings.software = watch.software(&formation);
+                formation
+            }
+        };
+        formation.application.as_ref().and_then(|it| it.doubt.clone()).map_or(Ok(()), Err)?;
         // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
-        if config.managed.is_none() {
+        if self.config.managed.is_none() {
             watch.observe(&formation)?;
         }
         watch.direct_clients(&formation);
         Ok(())
-    }));
-    Ok(())
+    }
 }

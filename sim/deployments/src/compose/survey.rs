@@ -71,6 +71,9 @@ impl Survey {
             starts_degraded: !formation.flaws.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),
+            continues_survey: true,
+            // A single database elects nobody, so another start would only repeat the application's migrations.
+            starts: before.starts.or(before.managed.as_ref().map(|_| 1)),
             ..before.clone()
         };
         let mut survey = Survey {

@@ -33,6 +33,8 @@ pub(super) struct Plan {
     /// The address of the Docker host in its LAN.
     pub(super) host_address: Option<Ipv4Addr>,
     managed: Option<super::ManagedDatabase>,
+    /// Whether the application has been left out.
+    pub(super) has_only_databases: bool,
 }
 
 /// One container of a service.
@@ -169,8 +171,16 @@ impl Plan {
         if !missing.is_empty() {
             return Err(Vec::from_iter(missing.into_values()).join("\n"));
         }
-        Plan { project, hints, catalog, instances, host_address: None, managed: config.managed.clone() }
-            .connected()
+        Plan {
+            project,
+            hints,
+            catalog,
+            instances,
+            host_address: None,
+            managed: config.managed.clone(),
+            has_only_databases: false,
+        }
+        .connected()
     }
 
     /// Adds the standby of a managed database, and all addresses.

@@ -1,9 +1,11 @@
 //! Adds the standby of a managed database to a plan. The user's files stay as they are.
 
 use super::{Instance, Plan};
+use crate::compose::NodeRole;
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::application::ManagedDatabase;
 use firedrill_compose::Source;
+use firedrill_servers::Purpose;
 use std::path::Path;
 
 /// A server keeps its sockets and locks below these folders, so two servers cannot share them.
@@ -15,6 +17,29 @@ impl Plan {
         let shares =
             |other: usize| other != node && self.instances[other].address == self.instances[node].address;
         !self.instances[node].service.networks.is_empty() && !(0..self.instances.len()).any(shares)
+    }
+
+    /// Leaves out all containers but those whose command is a database. It returns `None` unless one of them seems to be the single
+    /// database of a tested application.
+    pub(in crate::compose) fn only_databases(mut self) -> Option<Plan> {
+        let database = |instance: &Instance| {
+            // The first word may be an entry point.
+            let words = instance.main_command().ok()?.words;
+            let found = words.iter().take(2).find_map(|word| self.catalog.by_process(word, &[]));
+            found.filter(|it| matches!(it.purpose, Purpose::Store(_)))
+        };
+        let is_alone = |it: &Instance| {
+            self.instances.iter().filter(|other| other.service.image == it.service.image).count() == 1
+        };
+        let seems_single = self.hints.tests_application()
+            && self.instances.iter().filter_map(database).any(|it| it.standby.is_some())
+            && self.instances.iter().all(|it| match database(it) {
+                Some(_) => is_alone(it) && it.service.depends_on.is_empty(),
+                None => it.hints.role.is_none_or(|role| role > NodeRole::Arbiter),
+            });
+        self.instances.retain(|it| database(it).is_some());
+        self.hints.set_up.clear();
+        seems_single.then_some(Plan { has_only_databases: true, ..self })
     }
 
     /// Adds a container that differs from the primary's in its names and its data. It gets its address afterwards.

@@ -33,16 +33,16 @@ impl Watch<'_> {
     /// Many applications fail if they start before their database is ready. In production it is there already, so they get another start.
     pub(super) fn gets_second_start(&self, node: usize) -> bool {
         let is_application = self.given_role(node).is_none_or(|role| role >= NodeRole::Service)
-            && !self.have_served.contains(&node);
+            && !self.memory.have_served.contains(&node);
         self.subject.hints.tests_application()
             && !self.subject.is_in_pods
             && is_application
-            && !self.restarted.contains(&node)
+            && !self.memory.restarted.contains(&node)
     }
 
     fn restart(&mut self, nodes: Vec<usize>) {
         for node in Vec::from_iter(nodes.into_iter().filter(|it| self.gets_second_start(*it))) {
-            self.restarted.insert(node);
+            self.memory.restarted.insert(node);
             self.world.restart(node);
         }
     }
@@ -170,14 +170,14 @@ impl Watch<'_> {
             .map(|it| it.port)
             .collect();
         plan.managed = self.hand_over_endpoint(formation);
-        formation.silent.retain(|node| !plan.members.contains(node) && !self.restarted.contains(node));
-        formation.bypassed.extend((!self.restarted.is_empty()).then(|| {
-            let names = listed(&Vec::from_iter(self.restarted.iter().map(|it| self.name(*it))));
+        formation.silent.retain(|node| !plan.members.contains(node) && !self.memory.restarted.contains(node));
+        formation.bypassed.extend((!self.memory.restarted.is_empty()).then(|| {
+            let names = listed(&Vec::from_iter(self.memory.restarted.iter().map(|it| self.name(*it))));
             format!("the application worked only after a restart of {names}, so it probably must not start before its database is ready")
         }));
-        formation
-            .jobs
-            .extend(self.restarted.iter().filter(|it| self.world.state(**it).exit == Some(Exit::Code(0))));
+        formation.jobs.extend(
+            self.memory.restarted.iter().filter(|it| self.world.state(**it).exit == Some(Exit::Code(0))),
+        );
     }
 
     fn libraries_in(&mut self, nodes: &[usize]) -> Vec<String> {

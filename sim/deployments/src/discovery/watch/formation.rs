@@ -137,7 +137,7 @@ impl Watch<'_> {
         if formation.with_role(NodeRole::Data).is_empty() {
             let what = "stores no data, and neither does any other node of its kind. NATS does so only with JetStream (`--jetstream`)";
             let first = &with_role(&all, NodeRole::Data)[0];
-            self.without_data.insert(first.product.name.clone());
+            self.memory.without_data.insert(first.product.name.clone());
             return Err(self.obstacle(first.node, what));
         }
         self.leave_out_unmanaged(formation, &mut primaries);
@@ -156,7 +156,7 @@ impl Watch<'_> {
         };
         let account = written.map_err(|why| refusal(self, why))?;
         for server in data {
-            self.accounts.insert((server.node, server.port), account.clone());
+            self.memory.accounts.insert((server.node, server.port), account.clone());
             if !self.has_trial_write(server, formation) {
                 let what = format!(
                     "is not in one cluster with {}. {advice}",

@@ -227,7 +227,7 @@ impl Watch<'_> {
     }
 
     pub(super) fn account(&self, server: &Server) -> Account {
-        self.accounts.get(&(server.node, server.port)).cloned().unwrap_or_default()
+        self.memory.accounts.get(&(server.node, server.port)).cloned().unwrap_or_default()
     }
 
     /// Tries these logins until one works, or until the server fails in a way that has nothing to do with them.
@@ -238,7 +238,7 @@ impl Watch<'_> {
             match self.world.request_exactly(self.clients.start, account.settings(protocol.clone()), request)
             {
                 Ok(reply) => {
-                    self.accounts.insert((server.node, server.port), account);
+                    self.memory.accounts.insert((server.node, server.port), account);
                     return Ok(match reply {
                         Reply::Role(role, _) => Some(role),
                         Reply::FirstOfGroup => Some(firedrill_clients::Role::Primary),
@@ -295,7 +295,7 @@ impl Watch<'_> {
             );
             return Err(self.obstacle(server.node, &what));
         }
-        let known = self.accounts.remove(&(server.node, server.port));
+        let known = self.memory.accounts.remove(&(server.node, server.port));
         let accounts = known.clone().map_or_else(|| self.candidates(server, all), |known| vec![known]);
         let failure = match self.try_accounts(server, accounts.clone()) {
             Ok(role) => return Ok(role),
@@ -328,7 +328,7 @@ impl Watch<'_> {
             }
             let settings = Settings { login: account.login(), ..settings.clone() };
             if let Ok(reply) = self.world.request_exactly(self.clients.start, settings, read.clone()) {
-                self.accounts.insert((server.node, server.port), account);
+                self.memory.accounts.insert((server.node, server.port), account);
                 return Ok(reply);
             }
         }

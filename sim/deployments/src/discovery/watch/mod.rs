@@ -24,7 +24,7 @@ mod standby;
 
 pub(crate) use formation::Formation;
 pub(crate) use observe::follow_hints;
-pub(crate) use route::{Route, add_clients};
+pub(crate) use route::{Route, add_clients, has_client_program};
 pub(crate) use servers::Server;
 
 use super::{NodeRole, Subject};
@@ -66,15 +66,23 @@ pub(crate) struct Watch<'a> {
     pub(crate) world: &'a mut dyn Startup,
     subject: &'a Subject,
     clients: Range<usize>,
+    passwords: &'a mut BTreeSet<String>,
+    pub(crate) memory: Memory,
+}
+
+/// What a watch has learned and done so far.
+#[derive(Default)]
+pub(crate) struct Memory {
     /// The login that has worked at each node and port.
     accounts: BTreeMap<(usize, u16), accounts::Account>,
-    passwords: &'a mut BTreeSet<String>,
     /// The nodes in which a known server has run. Patroni exits with 0 when it fails, and must not be taken for a job.
     have_served: BTreeSet<usize>,
     progress: progress::Progress,
     /// The names of the servers that have turned out to store nothing in this deployment.
     without_data: BTreeSet<String>,
     standby: standby::Stage,
+    /// How often a command for the standby was denied.
+    denials: u32,
     /// The containers that were started once more for the checks of the application.
     restarted: BTreeSet<usize>,
 }
@@ -87,19 +95,7 @@ impl<'a> Watch<'a> {
         clients: Range<usize>,
         passwords: &'a mut BTreeSet<String>,
     ) -> Self {
-        let (accounts, have_served, progress, without_data, standby, restarted) = Default::default();
-        Watch {
-            world,
-            subject,
-            clients,
-            accounts,
-            have_served,
-            passwords,
-            progress,
-            without_data,
-            standby,
-            restarted,
-        }
+        Watch { world, subject, clients, passwords, memory: Memory::default() }
     }
 }
 
@@ -204,14 +200,15 @@ impl Watch<'_> {
         const RECOVERED_AFTER: Duration = Duration::from_secs(70);
         let failure = |node: usize| {
             let state = self.world.state(node);
-            let exit =
-                state.exit.filter(|exit| *exit != Exit::Code(0) || self.have_served.contains(&node))?;
+            let exit = state
+                .exit
+                .filter(|exit| *exit != Exit::Code(0) || self.memory.have_served.contains(&node))?;
             let is_recent = state.ended_at.is_some_and(|(_, last)| self.world.now() < last + RECOVERED_AFTER);
             (!state.is_running || is_recent).then_some((node, state, exit))
         };
         let mut all: Vec<_> = self.subject.watched().filter_map(failure).collect();
         all.compact_sort_by_key(|(node, it, _)| {
-            (!it.is_finished && !self.have_served.contains(node), it.ended_at)
+            (!it.is_finished && !self.memory.have_served.contains(node), it.ended_at)
         });
         all
     }

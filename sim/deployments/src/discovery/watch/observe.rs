@@ -271,7 +271,7 @@ impl Watch<'_> {
         let read =
             move |succeeded: bool, reply: &str| facts_of_role(if succeeded { reply } else { "" }, me, role);
         // An arbiter that cannot be asked, for example because of TLS, only lacks the target `leader`.
-        self.accounts.contains_key(&(server.node, server.port)).then(|| Monitor {
+        self.memory.accounts.contains_key(&(server.node, server.port)).then(|| Monitor {
             query: Query::Role { port: server.port, settings },
             every,
             read: Box::new(read),

@@ -35,11 +35,11 @@ impl Watch<'_> {
     /// Fails until all commands of the hint `set_up` have succeeded. Each is repeated until it does.
     pub(super) fn set_up(&mut self) -> Result<(), Obstacle> {
         let (commands, now) = (&self.subject.hints.set_up, self.world.now());
-        let is_early = now < *self.progress.began.get_or_insert(now) + SERVERS_WITHIN;
-        if self.progress.commands == 0 && !commands.is_empty() && is_early {
+        let is_early = now < *self.memory.progress.began.get_or_insert(now) + SERVERS_WITHIN;
+        if self.memory.progress.commands == 0 && !commands.is_empty() && is_early {
             self.servers()?;
         }
-        while let Some(line) = commands.get(self.progress.commands) {
+        while let Some(line) = commands.get(self.memory.progress.commands) {
             let (node, words) = self.subject.target_of(line).map_err(|why| {
                 Obstacle::in_folder(format!("{}.set_up: {why}", self.subject.wording().key()))
             })?;
@@ -59,10 +59,10 @@ impl Watch<'_> {
             if let Some(failure) = failure {
                 return Err(Obstacle::new(format!(
                     "the command {} of `set_up` {failure}",
-                    self.progress.commands + 1
+                    self.memory.progress.commands + 1
                 )));
             }
-            self.progress.commands += 1;
+            self.memory.progress.commands += 1;
         }
         Ok(())
     }
@@ -77,8 +77,8 @@ impl Watch<'_> {
         let commands =
             self.world.running(node).into_iter().map(|it| (it.arguments.join(" "), sleep_of(&it.arguments)));
         let lines = self.world.last_start_lines(node, 10).into_iter().map(|line| (line, None));
-        let is_early = now < self.progress.began.unwrap_or_default() + JOB_MAX;
-        let (seen, last) = self.progress.news.entry(node).or_default();
+        let is_early = now < self.memory.progress.began.unwrap_or_default() + JOB_MAX;
+        let (seen, last) = self.memory.progress.news.entry(node).or_default();
         for (text, sleep) in commands.chain(lines).filter(|_| is_early) {
             if seen.insert(text.replace(|letter: char| letter.is_ascii_digit() && sleep.is_none(), "")) {
                 *last = (*last).max(now + sleep.unwrap_or_default());

@@ -38,6 +38,17 @@ fn described_client(subject: &Subject, product: Option<&Product>) -> Result<Opti
     }
 }
 
+/// Whether the clients are programs. A survey does not know the server yet, whose folder may bring one.
+pub(crate) fn has_client_program(subject: &Subject) -> bool {
+    let client = described_client(subject, tested_product(subject));
+    !matches!(client, Ok(None | Some(ClientProgram::BuiltIn(_))))
+}
+
+fn tested_product(subject: &Subject) -> Option<&Product> {
+    let mut data = subject.nodes.iter().filter(|node| node.role == NodeRole::Data);
+    data.find_map(|node| subject.catalog.by_name(&node.product)).map(|it| &**it)
+}
+
 /// Adds the client program of the hints or of the server's folder, or clients whose settings follow when the cluster has formed.
 pub(crate) fn add_clients(
     subject: &Subject,
@@ -45,11 +56,10 @@ pub(crate) fn add_clients(
     deployment: &mut Deployment,
 ) -> Result<(), String> {
     let data = subject.nodes.iter().filter(|node| node.role == NodeRole::Data);
-    let product = data.clone().find_map(|node| subject.catalog.by_name(&node.product));
     let servers = data.filter_map(|node| Some(format!("{}:{}", node.name, node.port?))).collect();
     let setting = ClientSetting { servers, ..ClientSetting::default() };
     let placed = |mistake| format!("{}: {}.client: {mistake}", subject.hints_place, subject.wording().key());
-    match &described_client(subject, product.map(|it| &**it))? {
+    match &described_client(subject, tested_product(subject))? {
         Some(ClientProgram::BuiltIn(client)) => _ = client.settings(&setting.variables).map_err(placed)?,
         Some(program) => {
             program.check(&setting).map_err(placed)?;
@@ -91,7 +101,7 @@ impl Watch<'_> {
             .into_iter()
             .find(|it| self.write(&client(it)).is_ok())
             .ok_or(denial)?;
-        self.accounts.insert((server.node, server.port), account.clone());
+        self.memory.accounts.insert((server.node, server.port), account.clone());
         Ok(account)
     }
 
@@ -247,12 +257,12 @@ impl Watch<'_> {
             return;
         }
         for tls in [None].into_iter().chain(self.ways_of_tls(proxy).into_iter().map(Some)) {
-            self.accounts.insert(place, Account { tls, ..known.clone() });
+            self.memory.accounts.insert(place, Account { tls, ..known.clone() });
             if self.write_at(proxy, all, client).is_ok() {
                 return;
             }
         }
-        self.accounts.insert(place, known);
+        self.memory.accounts.insert(place, known);
     }
 
     /// Finds the port of a proxy that leads to the primary. A port that also leads to replicas fails within one write for each node.
@@ -269,7 +279,7 @@ impl Watch<'_> {
             (formation.client.clone().expect("the primary took a write").protocol, Vec::new());
         for port in [proxy.port].into_iter().chain(others) {
             let (proxy, account) = (Server { port, ..proxy.clone() }, self.account(primary));
-            self.accounts.entry((proxy.node, port)).or_insert(account);
+            self.memory.accounts.entry((proxy.node, port)).or_insert(account);
             let address = self.address(&proxy);
             let client = |account: &Account| Settings {
                 servers: vec![address.clone()],

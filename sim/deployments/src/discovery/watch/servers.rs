@@ -102,13 +102,23 @@ impl Watch<'_> {
         servers
     }
 
+    /// Names the containers in which a database or one of its helpers runs.
+    pub(crate) fn containers_with_databases(&mut self) -> Vec<String> {
+        let mut servers: Vec<Server> =
+            self.subject.watched().flat_map(|node| self.servers_in(node)).collect();
+        servers.retain(|it| {
+            matches!(it.product.purpose, Purpose::Store(_) | Purpose::Sentinel | Purpose::Manager)
+        });
+        servers.iter().map(|it| self.name(it.node).to_owned()).collect()
+    }
+
     /// Returns the servers of all containers, with their roles. At least one holds data.
     pub(super) fn servers(&mut self) -> Result<Vec<Server>, Obstacle> {
         let nodes = self.subject.watched();
         let mut servers: Vec<Server> = nodes.clone().flat_map(|node| self.servers_in(node)).collect();
         for server in servers.iter().filter(|server| server.product.purpose != Purpose::Unknown) {
             if self.given_role(server.node).is_none_or(|role| role < NodeRole::Service) {
-                self.have_served.insert(server.node);
+                self.memory.have_served.insert(server.node);
             }
         }
         let needs_coordinator = servers.iter().any(|server| server.product.needs_coordinator);
@@ -166,7 +176,7 @@ impl Watch<'_> {
             let protocol =
                 if let Purpose::Store(protocol) = product.purpose { protocol } else { Protocol::Own };
             (
-                self.without_data.contains(&product.name),
+                self.memory.without_data.contains(&product.name),
                 is_alone,
                 product.can_coordinate,
                 it.has_queue(),

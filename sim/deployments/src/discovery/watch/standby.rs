@@ -10,6 +10,10 @@ use firedrill_servers::Standby;
 use std::time::Duration;
 
 const COMMAND_WITHIN: Duration = Duration::from_secs(180);
+/// The server's entry point has finished before the first attempt, so only a job could still grant a right.
+const DENIALS_MAX: u32 = 15;
+/// A standby that has failed so often will not start.
+const STARTS_MAX: u32 = 9;
 const HOW_TO_DO_WITHOUT: &str = "To test without a standby, give the project `x-firedrill: {standby: false}`";
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,7 +63,10 @@ impl<'a> Watch<'a> {
             Some((false, output)) => mask(output.trim().lines().last().unwrap_or_default()),
             None => "the command does not end".to_owned(),
         };
-        Err(self.obstacle(node, &format!("cannot be set up for a failover ({failure}). {HOW_TO_DO_WITHOUT}")))
+        self.memory.denials +=
+            u32::from(["denied", "authentication failed"].iter().any(|it| failure.contains(it)));
+        let what = format!("cannot be set up for a failover ({failure}). {HOW_TO_DO_WITHOUT}");
+        Err(Obstacle { is_final: self.memory.denials >= DENIALS_MAX, ..self.obstacle(node, &what) })
     }
 
     /// Lets the primary admit the standby, once its entry point has started the real server.
@@ -69,28 +76,32 @@ impl<'a> Watch<'a> {
             self.world.running(node).iter().flat_map(|it| &it.listens).any(|it| !it.ip().is_loopback())
         };
         let [is_primary_up, is_standby_up] = [primary, standby].map(&mut listens);
-        if self.standby == Stage::Apart && is_primary_up {
+        if self.memory.standby == Stage::Apart && is_primary_up {
             self.run_step(primary, &commands.prepare, None)?;
-            self.standby = Stage::Admitted;
+            self.memory.standby = Stage::Admitted;
         }
         match is_standby_up || !is_primary_up {
             true => Ok(()),
             false => {
-                Err(self.obstacle(standby, &format!("does not start as a standby. {HOW_TO_DO_WITHOUT}")))
+                let (state, what) =
+                    (self.world.state(standby), format!("does not start as a standby. {HOW_TO_DO_WITHOUT}"));
+                let is_final = state.is_finished || state.starts >= STARTS_MAX && !state.is_running;
+                Err(Obstacle { is_final, ..self.obstacle(standby, &what) })
             }
         }
     }
 
     /// Makes the standby follow the primary. The round then fails, because the roles must be asked for again.
     pub(super) fn join_standby(&mut self, data: &[Server]) -> Result<(), Obstacle> {
-        let Some(([primary, standby], commands)) = self.pair().filter(|_| self.standby < Stage::Following)
+        let Some(([primary, standby], commands)) =
+            self.pair().filter(|_| self.memory.standby < Stage::Following)
         else {
             return Ok(());
         };
         let server = data.iter().find(|it| it.node == primary);
-        if self.standby == Stage::Admitted && server.is_some() && data.len() == 2 {
+        if self.memory.standby == Stage::Admitted && server.is_some() && data.len() == 2 {
             self.run_step(standby, &commands.follow, server)?;
-            self.standby = Stage::Following;
+            self.memory.standby = Stage::Following;
         }
         Err(self.obstacle(standby, &format!("does not follow {}. {HOW_TO_DO_WITHOUT}", self.name(primary))))
     }
