@@ -1,7 +1,9 @@
 //! Runs scenarios on real programs in virtual time. The crate `firedrill-binary` provides the world, and each system
 //! decides which programs run in it.
 
-pub use super::keepers::drop_snapshots;
+pub(crate) use super::keepers::drop_start;
+pub use super::keepers::{drop_snapshots, keeping_survey, lack_of_memory};
+pub(crate) use super::starts::{expect_runs_of, first_fault, seed_of as seed_of_start};
 #[doc(hidden)]
 pub use firedrill_binary::{ASSERTIONS, DurableStep};
 
@@ -142,7 +144,8 @@ pub fn run_from_beginning(scenario: &Scenario, seed: u64, detail: &Detail) -> Ou
 pub fn run_from_snapshot(scenario: &Scenario, seed: u64, detail: &Detail) -> Result<Outcome, String> {
     let Ran { outcome, cost, .. } =
         run_with(scenario, seed, detail, Extras { keeps_any_start: true, ..Extras::default() });
-    if cost.snapshots_memory > 0 {
+    let has_problems = outcome.records.programs.as_ref().is_some_and(|it| !it.problems.is_empty());
+    if cost.snapshots_memory > 0 && !(has_problems && outcome.records.end.0 == 0) {
         return Ok(outcome);
     }
     let Programs { not_copied, problems, .. } = outcome.records.programs.unwrap_or_default();
@@ -302,6 +305,7 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             let (wire, mut branching) = (system.wire_of(&layout), Branching::default());
             (branching.seed, branching.at) = (seed, load_begins(scenario).0);
             branching.bytes_max = keepers::budget()? / keepers::IDLE_KEEPERS_MAX as u64;
+            branching.shares_first_fault = starts::shares_first_fault(scenario);
             // The keeper was chosen by the scenario, but the files that it names may have changed since.
             branching.deployment =
                 (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));

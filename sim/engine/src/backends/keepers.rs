@@ -18,6 +18,9 @@ pub(super) const IDLE_KEEPERS_MAX: usize = 8;
 /// A program that uses this library gets its memory back when it has made no run for about this long.
 const IDLE_FOR: Duration = Duration::from_secs(30);
 
+/// The start of a keeper that has only made a survey. Its drills do not exist yet.
+const OF_SURVEY: Start = Start { deployment: 0, seed: firedrill_binary::TwoWatchers::SEED };
+
 /// The results of a start that later runs need.
 #[derive(Default)]
 pub(super) struct Kept {
@@ -42,10 +45,21 @@ struct Keepers {
     begun: u64,
     ended: u64,
     failed: Option<(u64, String)>,
+    /// The starts that were dropped for lack of memory, each with the budget that would have kept it.
+    dropped: Vec<(Start, u64)>,
+    /// The largest such budget of a start that was needed again.
+    lacking: u64,
 }
 
 fn keepers() -> MutexGuard<'static, Keepers> {
-    static ALL: Mutex<Keepers> = Mutex::new(Keepers { idle: Vec::new(), begun: 0, ended: 0, failed: None });
+    static ALL: Mutex<Keepers> = Mutex::new(Keepers {
+        idle: Vec::new(),
+        begun: 0,
+        ended: 0,
+        failed: None,
+        dropped: Vec::new(),
+        lacking: 0,
+    });
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -92,7 +106,9 @@ impl Keeper {
                 }
             }
         };
-        Keeper { start, bytes: 0, work, thread: std::thread::spawn(serve) }
+        // An import needs the stack of a main thread.
+        let thread = std::thread::Builder::new().stack_size(8 << 20).spawn(serve);
+        Keeper { start, bytes: 0, work, thread: thread.expect("the host has room for a thread") }
     }
 
     /// Waits until its processes are gone, and passes on a panic of its work.
@@ -110,7 +126,11 @@ pub(super) fn with_start<T: Send + 'static>(
     let known = {
         let mut all = keepers();
         all.begun += 1;
-        all.idle.iter().rposition(|keeper| keeper.start == start).map(|at| all.idle.remove(at))
+        let find = |start: Start| all.idle.iter().rposition(|keeper| keeper.start == start);
+        let found = find(start).or_else(|| find(Start { seed: start.seed, ..OF_SURVEY }));
+        let dropped = all.dropped.iter().find(|(own, _)| *own == start && found.is_none());
+        all.lacking = all.lacking.max(dropped.map_or(0, |(_, bytes)| *bytes));
+        found.map(|at| Keeper { start, ..all.idle.remove(at) })
     };
     let (keeper, (sender, done), span) =
         (known.unwrap_or_else(|| Keeper::new(start)), mpsc::channel(), tracing::Span::current());
@@ -127,6 +147,7 @@ fn put_back(keeper: Keeper) -> Vec<Keeper> {
     let (budget, mut all, mut surplus) = (budget().unwrap_or(0), keepers(), Vec::new());
     all.ended += 1;
     let deployment = keeper.start.deployment;
+    let needed = keeper.bytes + all.idle.iter().map(|keeper| keeper.bytes).sum::<u64>();
     if (1..=budget).contains(&keeper.bytes) { &mut all.idle } else { &mut surplus }.push(keeper);
     while all.idle.len() > IDLE_KEEPERS_MAX
         || all.idle.iter().map(|keeper| keeper.bytes).sum::<u64>() > budget
@@ -134,7 +155,38 @@ fn put_back(keeper: Keeper) -> Vec<Keeper> {
         let starts: Vec<Start> = all.idle.iter().map(|keeper| keeper.start).collect();
         surplus.push(all.idle.remove(least_useful(&starts, deployment)));
     }
+    for keeper in surplus.iter().filter(|keeper| keeper.bytes > 0 && needed > budget) {
+        all.dropped.insert(0, (keeper.start, needed));
+        all.dropped.truncate(IDLE_KEEPERS_MAX);
+    }
     surplus
+}
+
+/// Does work that may survey a deployment on the thread of a keeper, so that the first run can continue from that survey.
+#[doc(hidden)]
+pub fn keeping_survey<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    with_start(OF_SURVEY, |kept| {
+        let result;
+        (result, kept.snapshots) = firedrill_deployments::keeping_survey(work);
+        result
+    })
+}
+
+/// Returns a warning if servers have had to start again because their snapshots did not fit into the memory.
+#[doc(hidden)]
+pub fn lack_of_memory() -> Option<String> {
+    let needed = Some(keepers().lacking.div_ceil(1_000_000)).filter(|it| *it > 0)?;
+    Some(format!(
+        "snapshots were dropped for lack of memory, so the servers start more often. They need at least {needed} MB, and may take {} MB. \
+         The results are the same. If the machine has more memory, raise {BUDGET_VARIABLE}",
+        budget().ok()? / 1_000_000
+    ))
+}
+
+/// Drops the snapshots of the starts with this seed, which a campaign no longer needs.
+pub(crate) fn drop_start(seed: u64) {
+    let idle = Vec::from_iter(keepers().idle.extract_if(.., |keeper| keeper.start.seed == seed));
+    idle.into_iter().for_each(Keeper::end);
 }
 
 /// Seeds take the starts of their deployment in turn, so the one that was unused for longest is needed next, and must stay.

@@ -21,7 +21,7 @@ pub(super) fn count(system: &SystemConfig) -> u32 {
 }
 
 /// The seed of a run's start. Consecutive seeds take turns.
-pub(super) fn seed_of(system: &SystemConfig, seed: u64) -> u64 {
+pub(crate) fn seed_of(system: &SystemConfig, seed: u64) -> u64 {
     seed.wrapping_sub(1).checked_rem(count(system).into()).map_or(seed, |turn| turn + 1)
 }
 
@@ -54,4 +54,21 @@ pub(super) fn is_worth_keeping(system: &SystemConfig, start: Start) -> bool {
     recent.push_front(start);
     recent.truncate(REMEMBERED);
     false
+}
+
+/// The first faults of the present campaign's scenarios. They only decide where snapshots are taken, and so change no run.
+static FIRST_FAULTS: Mutex<Vec<u64>> = Mutex::new(Vec::new());
+
+/// Returns a digest that is equal for scenarios whose runs are likely to be the same until their first fault ends.
+pub(crate) fn first_fault(scenario: &Scenario) -> u64 {
+    StableHasher::digest(&serde_json::json!([scenario.system, scenario.faults.first()]).to_string())
+}
+
+pub(crate) fn expect_runs_of<'a>(scenarios: impl Iterator<Item = &'a Scenario>) {
+    *FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner) = scenarios.map(first_fault).collect();
+}
+
+pub(super) fn shares_first_fault(scenario: &Scenario) -> bool {
+    let (own, all) = (first_fault(scenario), FIRST_FAULTS.lock().unwrap_or_else(PoisonError::into_inner));
+    all.iter().filter(|it| **it == own).count() > 1
 }

@@ -6,6 +6,7 @@ mod causes;
 mod cross_check;
 mod evidence;
 mod made;
+mod order;
 mod plan;
 mod records;
 mod run_digest;
@@ -25,6 +26,7 @@ pub use cross_check::cross_check;
 pub use evidence::has_unexplained_crash;
 pub use firedrill_deployments::passwords::fields_with_passwords;
 pub use made::MadeRuns;
+pub use order::breadth_first;
 pub use plan::{Part, Plan, PlannedJob};
 pub use records::{PACKED, holds_records, pack, pack_run, unpack, unpack_outline, unpack_run};
 pub use run_digest::{Circumstance, RunDigest, checked_replay};
@@ -38,7 +40,9 @@ pub use warnings::warnings;
 /// The older name of [`warnings()`].
 #[doc(hidden)]
 pub use warnings::warnings as doubts;
-pub use work::{Interrupt, Progress, Task, beginnings, cores, execute, execute_alike, remaining, spread};
+pub use work::{
+    Interrupt, Progress, Task, beginnings, cores, execute, execute_alike, execute_by_start, remaining, spread,
+};
 
 use crate::backends::Backend;
 use crate::gallery::BUILT_IN;

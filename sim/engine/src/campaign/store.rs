@@ -208,6 +208,12 @@ impl Store {
         Ok(())
     }
 
+    /// Lets [`remove_others`](Self::remove_others) also remove what has been written so far, unless it is written again.
+    #[doc(hidden)]
+    pub fn mark_as_provisional(&self) {
+        self.written.lock().expect("no thread panics while holding the lock").clear();
+    }
+
     /// Removes the recorded runs, pages and capsules that this campaign did not write, and nothing else. Leftovers from
     /// an earlier campaign, or from before a resume, would be mistaken for results.
     ///

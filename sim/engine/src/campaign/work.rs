@@ -1,5 +1,6 @@
 //! Runs tasks on worker threads, which take them from one queue and send the results back to the calling thread.
 
+use super::order::Queue;
 use super::{Job, lines_of, replay_command};
 use crate::backends::activity;
 use crate::run::beginning;
@@ -61,8 +62,26 @@ pub fn execute(
     let one = |tasks: &[Task], done: &mut Done<'_>| {
         done(make(&jobs[tasks[0].job], tasks[0].seed));
     };
-    let work = Work { jobs, tasks, together: &|_| 1, make: &one };
+    let work = Work { jobs, tasks, together: &|_| 1, make: &one, queue: None };
     work.execute(threads, interrupt, progress)
+}
+
+/// Works as [`execute`]. After the `first` tasks, each thread stays with one start of the real programs for as long as it can.
+///
+/// # Errors
+/// Fails if `progress` cannot store a result.
+#[doc(hidden)]
+pub fn execute_by_start(
+    jobs: &[Job],
+    (tasks, first): (&[Task], usize),
+    threads: usize,
+    interrupt: &Interrupt,
+    make: &(dyn Fn(&Job, u64) -> RunLine + Sync),
+    progress: &mut dyn Progress,
+) -> std::io::Result<()> {
+    let one = |tasks: &[Task], done: &mut Done<'_>| _ = done(make(&jobs[tasks[0].job], tasks[0].seed));
+    let queue = Queue::of(jobs, tasks, if progress.in_order() { tasks.len() } else { first }).map(Mutex::new);
+    Work { jobs, tasks, together: &|_| 1, make: &one, queue }.execute(threads, interrupt, progress)
 }
 
 /// Executes tasks whose runs on the kernel may be identical until the first fault. Consecutive tasks with the same
@@ -89,7 +108,7 @@ pub fn execute_alike(
         let group: Vec<&Job> = tasks.iter().map(|task| &jobs[task.job]).collect();
         lines_of(&group, tasks[0].seed, done);
     };
-    Work { jobs, tasks, together: &together, make: &make }.execute(threads, interrupt, progress)
+    Work { jobs, tasks, together: &together, make: &make, queue: None }.execute(threads, interrupt, progress)
 }
 
 /// Returns a group number for each job. Jobs have the same number if their runs are identical until the first fault.
@@ -112,6 +131,8 @@ struct Work<'a> {
     /// Returns how many tasks from the front of the slice one worker takes as a group.
     together: &'a (dyn Fn(&[Task]) -> usize + Sync),
     make: &'a Make<'a>,
+    /// Chooses the tasks, unless they are taken in their order.
+    queue: Option<Mutex<Queue>>,
 }
 
 impl Work<'_> {
@@ -130,8 +151,10 @@ impl Work<'_> {
                 let sender = sender.clone();
                 let (next, stop) = (&next, &stop);
                 scope.spawn(move || {
+                    let mut last = None;
                     while !interrupt.load(Ordering::Relaxed) && !stop.load(Ordering::Relaxed) {
-                        let Some(group) = self.next(next) else { return };
+                        let Some(group) = self.next(next, last) else { return };
+                        last = Some(group.start);
                         let mut at = group.start;
                         let mut send = |line| {
                             // After an error the receiver is gone, and `stop` is set.
@@ -163,8 +186,13 @@ impl Work<'_> {
         })
     }
 
-    /// Takes the next group of tasks from the queue.
-    fn next(&self, next: &Mutex<usize>) -> Option<Range<usize>> {
+    /// Takes the next group of tasks from the queue, for a worker that has just done the task `last`.
+    fn next(&self, next: &Mutex<usize>, last: Option<usize>) -> Option<Range<usize>> {
+        if let Some(queue) = &self.queue {
+            let (at, finished) = queue.lock().expect("no worker fails while it takes tasks").next(last)?;
+            finished.into_iter().for_each(crate::backends::binary::drop_start);
+            return Some(at..at + 1);
+        }
         let mut next = next.lock().expect("no worker fails while it takes tasks");
         let (from, left) = (*next, self.tasks.get(*next..)?);
         *next += if left.is_empty() { return None } else { (self.together)(left) };
