@@ -108,9 +108,14 @@ pub(crate) fn keeps_loss_target(s: &ScenarioSummary) -> bool {
     s.rpo.bytes_max <= s.loss_target && (s.loss_target != Some(0) || s.rpo.runs_with_probe_loss_only == 0)
 }
 
+/// Leaves out the scenarios that a stopped campaign did not reach.
+pub(crate) fn those_that_ran(campaign: &Campaign) -> Vec<&ScenarioSummary> {
+    campaign.scenarios.iter().map(|s| &s.summary).filter(|s| s.runs > 0 || !campaign.partial).collect()
+}
+
 /// The four answers.
 pub fn answers(campaign: &Campaign) -> [Answer; 4] {
-    let scenarios: Vec<&ScenarioSummary> = campaign.scenarios.iter().map(|s| &s.summary).collect();
+    let scenarios = those_that_ran(campaign);
     let account = Account::of(campaign);
     let counted: Vec<&ScenarioSummary> = account.summaries().collect();
     let mut all = [held(campaign, &scenarios), outage(&account, &counted), lost(&counted), sure(&scenarios)];
@@ -148,7 +153,9 @@ pub(crate) fn expected_damage(scenarios: &[&ScenarioSummary]) -> Option<String> 
 fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
     let total = scenarios.len() as u64;
     let ok = scenarios.iter().filter(|s| s.verdict == Verdict::Ok).count() as u64;
-    let verdict = campaign.verdict();
+    let verdict =
+        scenarios.iter().filter(|s| !s.is_accepted()).fold(Verdict::Ok, |worst, s| worst.worst(s.verdict));
+    let is_unsure = campaign.comparison.as_ref().is_some_and(|comparison| comparison.is_unsure());
     let compared = campaign.comparison.as_ref().map(|comparison| comparison.verdict);
     let (regressed, unpaired) = (compared == Some(Change::Regressed), compared == Some(Change::Unpaired));
     let only_measured = scenarios.iter().all(|s| s.only_measured());
@@ -158,6 +165,11 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
     let short = match (total, mood(verdict)) {
         (0, _) => "Nothing was run".to_owned(),
         (_, Mood::Good) if accepted > 0 && regressed => "No: worse than the baseline".to_owned(),
+        (_, Mood::Good) if campaign.partial && !regressed => {
+            "Not known: it has not run to its end".to_owned()
+        }
+        _ if campaign.has_further_failure() => "No: a seed failed that ran for the comparison".to_owned(),
+        (_, Mood::Good) if is_unsure => "Unsure: it may be worse than the baseline".to_owned(),
         (_, Mood::Good) if accepted > 0 => {
             format!(
                 "Only with {}: {} of {} passed",
@@ -171,7 +183,6 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         (_, Mood::Good) if unpaired => "All passed, but too little was compared with the baseline".to_owned(),
         (1, Mood::Good) if all_damage => capitalised(&scenarios[0].outcome().0),
         (_, Mood::Good) if all_damage => format!("As expected: {}", expected.as_deref().unwrap_or_default()),
-        (_, Mood::Good) if campaign.partial => "Not known: it was stopped before its end".to_owned(),
         (1, Mood::Good) => "Yes".to_owned(),
         (1, Mood::Unsure) => "Inconclusive".to_owned(),
         (1, Mood::Bad | Mood::Plain) => "No".to_owned(),
@@ -195,12 +206,16 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
     }
     if campaign.partial {
         lines.push("Stopped before its end: this is what was done until then.".to_owned());
+        let unreached = campaign.scenarios.len() as u64 - total;
+        lines.extend(
+            (unreached > 0).then(|| format!("{} did not run.", plural(unreached, "further scenario"))),
+        );
     }
     let mood = match verdict {
         _ if total == 0 => Mood::Unsure,
-        Verdict::Ok if regressed => Mood::Bad,
+        Verdict::Ok if regressed || campaign.has_further_failure() => Mood::Bad,
         Verdict::Ok if only_measured => Mood::Unsure,
-        Verdict::Ok if campaign.partial || unpaired => Mood::Unsure,
+        Verdict::Ok if campaign.partial || unpaired || is_unsure => Mood::Unsure,
         Verdict::Ok if expected.is_some() || accepted > 0 => Mood::Plain,
         verdict => mood(verdict),
     };

@@ -1,4 +1,4 @@
-//! Reports each failure at its line in the scenario file, either as commands that GitHub turns into
+//! Reports each failure in the user's own file, either as commands that GitHub turns into
 //! annotations or as a GitLab code quality report.
 
 use crate::Report;
@@ -23,31 +23,42 @@ struct Finding<'a> {
     scenario: &'a ScenarioSummary,
     /// What tells it from others, in this change and the next.
     name: &'a str,
+    file: &'a str,
     line: u64,
+    is_certain: bool,
     text: String,
 }
 
 fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
     let compared = || campaign.comparison.iter().flat_map(|comparison| &comparison.scenarios);
     let mut found: Vec<Finding<'_>> = Vec::new();
-    for scenario in campaign.scenarios.iter().map(|s| &s.summary) {
+    for scenario in crate::analysis::headline::those_that_ran(campaign) {
         let changes = compared().find(|compared| compared.name == scenario.name);
-        let is_worse = changes.is_some_and(|compared| compared.verdict == Change::Regressed);
-        if (scenario.verdict == Verdict::Ok || scenario.is_accepted()) && !is_worse {
+        let is_worse = changes.is_some_and(|compared| {
+            compared.verdict == Change::Regressed || !compared.further_failing.is_empty()
+        });
+        let is_fine = (scenario.verdict == Verdict::Ok || scenario.is_accepted()) && !is_worse;
+        if is_fine && !changes.is_some_and(|it| it.metrics.iter().any(|m| m.leans_to_worse())) {
             continue;
         }
+        let source = campaign.cover.derived_from.get(&scenario.name);
+        let file = source.unwrap_or(&scenario.path);
+        let is_certain = !is_fine && scenario.verdict != Verdict::Inconclusive;
         let own = found.len();
         let unmet = scenario.expectations.iter().filter(|e| e.verdict != Judgement::Ok);
         found.extend(unmet.map(|e| Finding {
             scenario,
             name: &e.expect,
-            line: e.line.unwrap_or(1),
+            file,
+            line: e.line.filter(|_| source.is_none()).unwrap_or(1),
+            is_certain,
             text: e.text.clone(),
         }));
         if found.len() == own {
             let verdict = if is_worse { Verdict::Regressed } else { scenario.verdict };
-            let text = scenario.notes.last().filter(|_| !is_worse).cloned().unwrap_or_default();
-            found.push(Finding { scenario, name: verdict.phrase(), line: 1, text });
+            let text = scenario.notes.last().filter(|_| !is_worse && !is_fine).cloned().unwrap_or_default();
+            let name = if is_fine { "may have regressed" } else { verdict.phrase() };
+            found.push(Finding { scenario, name, file, line: 1, is_certain, text });
         }
         let steps = scenario.failures.first().map(next_steps);
         let changes = changes.into_iter().flat_map(|compared| compared.lines());
@@ -58,6 +69,7 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
             finding.text = lines.cloned().collect::<Vec<_>>().join("\n");
         }
     }
+    found.sort_by_key(|finding| !finding.is_certain);
     found
 }
 
@@ -76,11 +88,11 @@ impl Report for GitHub {
         let value = |text: &str| text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
         let property = |text: &str| value(text).replace(':', "%3A").replace(',', "%2C");
         let found = findings(campaign);
-        for Finding { scenario, name, line, text } in found.iter().take(SHOWN) {
-            let level = if scenario.verdict == Verdict::Inconclusive { "warning" } else { "error" };
+        for Finding { scenario, name, file, line, is_certain, text } in found.iter().take(SHOWN) {
+            let level = if *is_certain { "error" } else { "warning" };
             let title = property(&printable(&format!("{}: {name}", scenario.name)));
             let text: Vec<String> = text.lines().map(printable).collect();
-            let (file, text) = (property(&scenario.path), value(&text.join("\n")));
+            let (file, text) = (property(file), value(&text.join("\n")));
             writeln!(out, "::{level} file={file},line={line},title={title}::{text}")?;
         }
         if found.len() > SHOWN {
@@ -93,13 +105,13 @@ impl Report for GitHub {
 impl Report for CodeQuality {
     fn write(&self, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
         let issue = |finding: &Finding<'_>| {
-            let Finding { scenario, name, line, text } = finding;
+            let Finding { scenario, name, file, line, is_certain, text } = finding;
             let severity = match scenario.verdict {
+                _ if !is_certain => "minor",
                 Verdict::Safety | Verdict::Nondeterministic | Verdict::CanaryMissed => "blocker",
-                Verdict::Inconclusive => "minor",
                 _ => "major",
             };
-            let path = scenario.path.strip_prefix("./").unwrap_or(&scenario.path);
+            let path = file.strip_prefix("./").unwrap_or(file);
             json!({
                 "description": format!("{}: {text}", scenario.name),
                 "check_name": "firedrill",

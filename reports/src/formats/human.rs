@@ -237,7 +237,8 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
 
 /// The last line that everybody reads: `PASS  12 scenarios passed   exit 0`.
 pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
-    let scenarios: Vec<&ScenarioSummary> = campaign.scenarios.iter().map(|s| &s.summary).collect();
+    let scenarios = crate::analysis::headline::those_that_ran(campaign);
+    let is_unsure = campaign.comparison.as_ref().is_some_and(|it| it.is_unsure());
     let accepted = scenarios.iter().filter(|s| s.is_accepted()).count() as u64;
     let parts: Vec<String> = tally(&scenarios)
         .into_iter()
@@ -249,6 +250,7 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
     let all_damage = scenarios.iter().all(|s| s.expected_damage().is_some());
     let word = match campaign.exit() {
         0 if scenarios.is_empty() => style.unsure("NOTHING"),
+        0 if is_unsure => style.unsure("UNSURE"),
         0 if only_measured => style.unsure("MEASURED"),
         0 if all_damage => "AS EXPECTED".to_owned(),
         0 if damage.is_some() || accepted > 0 => "PASS".to_owned(),
@@ -269,7 +271,14 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
         },
         parts => format!("{total}: {}", parts.join(", ")),
     };
-    format!("{word}  {result}   exit {}{partial}", campaign.exit())
+    let more = match campaign.scenarios.len() - scenarios.len() {
+        unreached @ 1.. => format!("; {unreached} did not run"),
+        _ if campaign.exit() == Verdict::Regressed.exit() => ", but worse than the baseline".to_owned(),
+        _ if campaign.has_further_failure() => ", but a further seed failed".to_owned(),
+        _ if campaign.exit() == 0 && is_unsure => ", but maybe worse than the baseline".to_owned(),
+        _ => String::new(),
+    };
+    format!("{word}  {result}{more}   exit {}{partial}", campaign.exit())
 }
 
 #[cfg(test)]

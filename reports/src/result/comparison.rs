@@ -51,6 +51,9 @@ pub struct ScenarioComparison {
     pub newly_failing: Vec<Seed>,
     /// Seeds that failed and now pass.
     pub newly_passing: Vec<Seed>,
+    /// Seeds that ran only for the comparison, and fail although no seed of the baseline does.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub further_failing: Vec<Seed>,
     /// Expectations that some seed met in the baseline and breaks now, in alphabetical order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub newly_broken: Vec<String>,
@@ -92,4 +95,19 @@ pub struct MetricComparison {
     /// The paired differences in rising order, thinned to at most 200 for drawing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<f64>,
+    /// The comparison with all runs of the baseline, if there are too few pairs for the sign test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside: Option<Outside>,
+}
+
+/// Counts the runs that lie clearly outside the range of a baseline's runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Outside {
+    /// All runs with this figure, including those that were made only for the comparison.
+    pub runs: u64,
+    /// The runs above the range.
+    pub worse: u64,
+    /// The runs below the range.
+    pub better: u64,
 }

@@ -16,6 +16,10 @@ pub struct Cover {
     pub date: String,
     /// The files that describe the deployment.
     pub sources: Vec<String>,
+    /// For each generated drill that the user has not edited, the first file of its deployment.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub derived_from: BTreeMap<String, String>,
     /// Whether the scenarios include the standard drills of a deployment.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]

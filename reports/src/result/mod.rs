@@ -91,6 +91,10 @@ pub struct RunLine {
     pub cpu_seconds: Option<f64>,
     /// Events the world processed.
     pub events: u64,
+    /// In a baseline, the detection time of the deployment from which the drill was written.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detection_ms: Option<u64>,
 }
 
 impl RunLine {
@@ -495,7 +499,8 @@ pub fn judgement_word(verdict: Judgement) -> &'static str {
 
 impl ScenarioSummary {
     /// Whether it has failed within the terms of an accepted risk.
-    pub(crate) fn is_accepted(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_accepted(&self) -> bool {
         self.acceptance.as_ref().is_some_and(|it| it.applies)
     }
 
@@ -949,6 +954,12 @@ impl Campaign {
     pub fn verdict(&self) -> Verdict {
         let counted = self.scenarios.iter().filter(|s| !s.summary.is_accepted());
         counted.fold(Verdict::Ok, |worst, s| worst.worst(s.summary.verdict))
+    }
+
+    /// Whether the campaign fails only through a seed that ran for the comparison with a baseline.
+    pub(crate) fn has_further_failure(&self) -> bool {
+        let mut compared = self.comparison.iter().flat_map(|it| &it.scenarios);
+        self.verdict() == Verdict::Ok && self.exit() != 0 && compared.any(|it| !it.further_failing.is_empty())
     }
 
     /// The exit code of the program.

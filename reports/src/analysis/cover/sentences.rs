@@ -5,7 +5,7 @@ use super::listed;
 use super::objectives::shortened;
 use crate::analysis::account::{Account, Explanation};
 use crate::analysis::headline::{conclusive_runs, rule_of_three};
-use crate::result::comparison::{Change, Comparison, ScenarioComparison};
+use crate::result::comparison::{Change, Comparison, MetricComparison, ScenarioComparison};
 use crate::result::{Campaign, ScenarioSummary};
 use crate::text::{count, percent, plural};
 use std::collections::BTreeSet;
@@ -266,7 +266,7 @@ fn untested(campaign: &Campaign) -> Vec<String> {
     [unproven, left_out, failures, campaign.cover.untested.clone()].concat()
 }
 
-/// The changes since the baseline: new failures first, then the figures that moved by more than noise.
+/// The changes since the baseline: what is worse, and then what is better.
 pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
     let seeds = |s: &ScenarioComparison, seeds: usize, what: &str| {
         (seeds > 0).then(|| format!("{}: {seeds} of {} {what}.", s.name, plural(s.pairs, "run")))
@@ -274,9 +274,9 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
     let scenarios = || comparison.scenarios.iter();
     let failing = scenarios().filter_map(|s| seeds(s, s.newly_failing.len(), "passed before and fail now"));
     let passing = scenarios().filter_map(|s| seeds(s, s.newly_passing.len(), "failed before and pass now"));
-    let moved = |change: Change, word: &'static str| {
+    let moved = |applies: fn(&MetricComparison) -> bool, word: &'static str| {
         let all = scenarios().flat_map(|s| s.metrics.iter().map(move |metric| (s, metric)));
-        all.filter(move |(_, metric)| metric.verdict == change).map(move |(s, metric)| {
+        all.filter(move |(_, metric)| applies(metric)).map(move |(s, metric)| {
             let (before, now) = metric.changed_p50.unwrap_or((metric.baseline_p50, metric.now_p50));
             format!(
                 "{}: {} went from {} to {} ({word}).",
@@ -287,9 +287,13 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
             )
         })
     };
-    let figures = moved(Change::Regressed, "worse").chain(moved(Change::Improved, "better"));
-    let all: Vec<String> =
-        failing.chain(figures).chain(passing).chain(moved(Change::TradeOff, "a cost")).collect();
+    let worse = moved(|m| m.verdict == Change::Regressed, "worse").chain(failing);
+    let mut all = Vec::from_iter(worse.chain(moved(MetricComparison::leans_to_worse, "probably worse")));
+    let better = moved(|m| m.verdict == Change::Improved, "better").chain(passing);
+    let mut better = better.chain(moved(MetricComparison::leans_to_better, "probably better"));
+    // A long list of what is worse must not hide that something is better.
+    better.next().into_iter().for_each(|first| all.insert(all.len().min(ITEMS_MAX - 2), first));
+    all.extend(better.chain(moved(|m| m.verdict == Change::TradeOff, "a cost")));
     limited(if all.is_empty() { comparison.lines() } else { all }, ITEMS_MAX, ITEM_LENGTH_MAX)
 }
 

@@ -5,7 +5,8 @@ use crate::analysis::damage::only_improvement_breaks;
 use firedrill_checkers::expect::{parse, registry};
 
 /// Recovery time, data loss and split-brain: the figures that other costs may be traded for.
-const MAIN: [&str; 5] = ["rto", "rpo.writes", "rpo.span", "split_brain.ms", "split_brain.divergent_writes"];
+pub(super) const MAIN: [&str; 5] =
+    ["rto", "rpo.writes", "rpo.span", "split_brain.ms", "split_brain.divergent_writes"];
 
 /// A main figure counts as unharmed only if the sign test leaves at least this probability to chance.
 const UNHARMED: f64 = 0.1;
@@ -46,15 +47,17 @@ impl std::str::FromStr for Gate {
 }
 
 impl Gate {
+    pub(super) fn counts(&self, metric: &MetricComparison) -> bool {
+        !matches!(self, Gate::Only(names) if !names.contains(&metric.metric.as_str()))
+    }
+
     /// Decides which of the worse figures and newly failing seeds are regressions, and marks the others as trade-offs. The decision
     /// is about the change as a whole, so an improvement in one scenario can pay for a cost in another.
     pub(super) fn apply(&self, scenarios: &mut [ScenarioComparison]) {
         let is_trade_off = *self == Gate::Auto && is_trade_off(scenarios);
         for scenario in scenarios {
             for metric in scenario.metrics.iter_mut().filter(|metric| metric.verdict == Change::Regressed) {
-                if is_trade_off
-                    || matches!(self, Gate::Only(names) if !names.contains(&metric.metric.as_str()))
-                {
+                if is_trade_off || !self.counts(metric) {
                     metric.verdict = Change::TradeOff;
                 }
             }
@@ -77,7 +80,10 @@ impl Gate {
 
 fn is_trade_off(scenarios: &[ScenarioComparison]) -> bool {
     let main = || scenarios.iter().flat_map(|s| &s.metrics).filter(|m| MAIN.contains(&m.metric.as_str()));
-    let is_harmed = |m: &MetricComparison| m.worse > m.better && sign_test(m.worse, m.better) < UNHARMED;
+    let is_harmed = |m: &MetricComparison| match m.outside {
+        Some(outside) => outside.worse * 2 > outside.runs,
+        None => m.worse > m.better && sign_test(m.worse, m.better) < UNHARMED,
+    };
     let mut broken = scenarios.iter().flat_map(|scenario| &scenario.newly_broken);
     main().any(|metric| metric.verdict == Change::Improved)
         && !main().any(is_harmed)

@@ -11,6 +11,7 @@
 //! seed that passed in the baseline and now breaks a limit is a regression by itself. [`Gate`] decides which
 //! worse figures are regressions and which are the cost of an improvement.
 
+mod few_seeds;
 mod first_difference;
 mod gate;
 mod sides;
@@ -23,6 +24,7 @@ pub use unpaired::Unpaired;
 
 pub use crate::result::comparison::{Change, Comparison, MetricComparison, ScenarioComparison};
 
+use crate::result::comparison::Outside;
 use crate::result::{RunLine, Seed};
 use crate::text::{count, of_metric, plural};
 use firedrill_checkers::expect::{KnownMetric, Subject, parse, registry};
@@ -176,11 +178,17 @@ pub fn compare(baseline: &[RunLine], now: &[RunLine]) -> Comparison {
 
 /// The same with another rule for what counts as a regression.
 pub fn compare_gated(baseline: &[RunLine], now: &[RunLine], gate: &Gate) -> Comparison {
+    compare_with_more(baseline, now, &[], gate)
+}
+
+/// The same with `more` runs, whose seeds the baseline lacks. They decide the scenarios that have few pairs.
+#[doc(hidden)]
+pub fn compare_with_more(baseline: &[RunLine], now: &[RunLine], more: &[RunLine], gate: &Gate) -> Comparison {
     let (before, after) = (by_scenario(baseline), by_scenario(now));
     let mut out = Comparison::default();
     for (key, runs) in &after {
         match before.get(key) {
-            Some(old) => out.scenarios.push(scenario(*key, old, runs)),
+            Some(old) => out.scenarios.push(scenario(*key, old, runs, more)),
             None => out.unpaired.push(key.0.to_owned()),
         }
     }
@@ -226,7 +234,12 @@ fn failures<'a>(line: &'a RunLine, partner: &RunLine) -> Vec<&'a String> {
 }
 
 /// A scenario before the gate is applied: its verdict says only what the seeds that pass or are missing show.
-fn scenario((name, backend): (&str, &str), old: &Runs<'_>, new: &Runs<'_>) -> ScenarioComparison {
+fn scenario(
+    (name, backend): (&str, &str),
+    old: &Runs<'_>,
+    new: &Runs<'_>,
+    more: &[RunLine],
+) -> ScenarioComparison {
     let pairs: Vec<(&RunLine, &RunLine)> =
         new.iter().filter_map(|(seed, line)| old.get(seed).map(|before| (*before, *line))).collect();
     let (mut newly_failing, mut newly_passing, mut newly_broken) = (Vec::new(), Vec::new(), BTreeSet::new());
@@ -241,7 +254,13 @@ fn scenario((name, backend): (&str, &str), old: &Runs<'_>, new: &Runs<'_>) -> Sc
     }
     let effective: Vec<(&RunLine, &RunLine)> =
         pairs.iter().copied().filter(|(a, b)| !a.inert && !b.inert).collect();
-    let metrics: Vec<MetricComparison> = METRICS.iter().filter_map(|m| metric(m, &effective)).collect();
+    let is_news =
+        |line: &&RunLine| line.scenario == name && line.failed() && !old.values().any(|it| it.failed());
+    let further_failing = more.iter().filter(is_news).map(|line| line.seed).collect();
+    let alone = new.values().copied().filter(|line| !old.contains_key(&line.seed));
+    let more = Vec::from_iter(alone.chain(more).filter(|line| line.scenario == name && !line.inert));
+    let metrics: Vec<MetricComparison> =
+        METRICS.iter().filter_map(|m| metric(m, &effective, &more)).collect();
     let without_partner = new.len() - pairs.len();
     // The runs would have been enough, but for the baseline.
     let thinned_out = pairs.len() < PAIRS_MIN && new.len() >= PAIRS_MIN;
@@ -259,6 +278,7 @@ fn scenario((name, backend): (&str, &str), old: &Runs<'_>, new: &Runs<'_>) -> Sc
         identical: pairs.iter().filter(|(a, b)| a.trace_hash == b.trace_hash).count() as u64,
         newly_failing,
         newly_passing,
+        further_failing,
         newly_broken: newly_broken.into_iter().collect(),
         failures_count: false,
         counted_differently: pairs.iter().any(|(a, b)| are_counted_differently(a, b)),
@@ -318,7 +338,7 @@ impl Metric {
     }
 }
 
-fn metric(metric: &Metric, pairs: &[(&RunLine, &RunLine)]) -> Option<MetricComparison> {
+fn metric(metric: &Metric, pairs: &[(&RunLine, &RunLine)], more: &[&RunLine]) -> Option<MetricComparison> {
     let figure = |line: &RunLine| metric.of(line);
     let pairs = pairs.iter().filter(|(a, b)| metric.is_comparable(a, b));
     let figures: Vec<(f64, f64)> = pairs.filter_map(|(a, b)| Some((figure(a)?, figure(b)?))).collect();
@@ -330,9 +350,11 @@ fn metric(metric: &Metric, pairs: &[(&RunLine, &RunLine)]) -> Option<MetricCompa
     let worse = changed.iter().filter(|(old, new)| new > old).count() as u64;
     let better = changed.len() as u64 - worse;
     let differences = sorted(figures.iter().map(|(old, new)| new - old));
+    let outside = Outside::of(metric, &figures, more.iter().filter_map(|line| figure(line)));
     Some(MetricComparison {
         metric: metric.name.to_owned(),
-        verdict: verdict(worse, better),
+        verdict: outside.map_or(verdict(worse, better), Outside::verdict),
+        outside,
         pairs: figures.len() as u64,
         worse,
         better,
@@ -392,18 +414,18 @@ fn thinned(of: &Distribution, limit: usize) -> Vec<f64> {
 impl Comparison {
     /// The rule, for the foot of every report that shows a comparison.
     pub const RULE: &'static str = "A pair of equal seeds counts as changed beyond 5 % and 50 ms (counts: beyond 5 % \
-        and at least 1). Improved or regressed: a sign test over the changed pairs at 1 %. A seed that newly breaks a \
+        and at least 1). Improved or regressed: a sign test over the changed pairs at 1 %. With three to seven pairs, twelve runs \
+        must all lie outside the range of the baseline, by more than its width, 10 % and 500 ms. A seed that newly breaks a \
         limit is a regression by itself. Trade-off: recovery time, data loss or split-brain improved, none of the three got worse, \
         and no limit is newly broken.";
 
     /// The verdict as people read it.
     pub fn phrase(&self) -> &'static str {
-        let leans = self.scenarios.iter().flat_map(|s| &s.metrics).any(MetricComparison::leans_to_worse);
         let gains = self.scenarios.iter().flat_map(|s| &s.metrics).any(|m| m.verdict == Change::Improved);
         let are_paired =
             !self.scenarios.is_empty() && self.scenarios.iter().all(|s| s.verdict != Change::Unpaired);
         match self.verdict {
-            Change::WithinNoise if leans => "may have regressed, but too few runs show it",
+            _ if self.is_unsure() => "may have regressed, but too few runs show it",
             Change::TradeOff if !gains => "worse only in figures that are not gated",
             Change::Unpaired if are_paired => "not enough to compare, a gated figure is missing on one side",
             verdict => verdict.phrase(),
@@ -412,7 +434,10 @@ impl Comparison {
 
     /// The comparison in sentences: flipped seeds first, then every metric that is not within noise.
     pub fn lines(&self) -> Vec<String> {
-        let mut out: Vec<String> = self.scenarios.iter().flat_map(ScenarioComparison::lines).collect();
+        let (worse, others): (Vec<_>, Vec<_>) =
+            self.scenarios.iter().partition(|s| s.verdict == Change::Regressed);
+        let mut out: Vec<String> =
+            worse.into_iter().chain(others).flat_map(ScenarioComparison::lines).collect();
         if !self.unpaired.is_empty() {
             out.push(format!("Not compared, runs on one side only: {}.", self.unpaired.join(", ")));
         }
@@ -441,6 +466,12 @@ impl ScenarioComparison {
                 "CHANGED    {name}: `{broken}` is no upper limit and no longer holds: {failing}"
             ));
         }
+        if !self.further_failing.is_empty() {
+            out.push(format!(
+                "FAILED     {name}: {}, which the baseline lacks",
+                seed_list(&self.further_failing)
+            ));
+        }
         if !self.newly_passing.is_empty() {
             let passing = seed_list(&self.newly_passing);
             out.push(format!("{}  {name}: newly passing: {passing}", Change::Improved.label()));
@@ -451,8 +482,17 @@ impl ScenarioComparison {
         if let Some(m) =
             self.metrics.iter().find(|m| m.leans_to_worse()).filter(|_| self.verdict != Change::Regressed)
         {
-            out.push(format!("{}; {PAIRS_MIN} such runs make it certain  ({})", m.sentence(), self.name));
+            let rule = match m.outside {
+                Some(it) if it.runs >= few_seeds::RUNS_TO_DECIDE => {
+                    "a baseline with --runs 20 can decide".to_owned()
+                }
+                _ => format!("{PAIRS_MIN} such runs make it certain"),
+            };
+            out.push(format!("{}; {rule}  ({})", m.sentence(), self.name));
         }
+        out.extend(
+            self.metrics.iter().find(|m| m.leans_to_better()).map(|m| format!("{}  ({name})", m.sentence())),
+        );
         if self.without_partner > 0 {
             out.push(format!(
                 "{}: {} of {} not compared, as the baseline lacks their seeds",
@@ -501,14 +541,21 @@ impl MetricComparison {
 
     /// Most pairs are worse and none is better, but they are too few for the sign test.
     pub(crate) fn leans_to_worse(&self) -> bool {
-        self.verdict == Change::WithinNoise && self.better == 0 && self.worse * 2 > self.pairs
+        let Outside { runs, worse, better } = self.counts();
+        self.verdict == Change::WithinNoise && better == 0 && worse * 2 > runs
+    }
+
+    /// The counts on which the verdict rests.
+    fn counts(&self) -> Outside {
+        self.outside.unwrap_or(Outside { runs: self.pairs, worse: self.worse, better: self.better })
     }
 
     /// One line: what changed, by how much, in how many pairs.
     pub fn sentence(&self) -> String {
         let (before, now) = self.typical();
-        let (mut most, mut others) = (("worse", self.worse), ("better", self.better));
-        if self.verdict == Change::Improved {
+        let Outside { runs, worse, better } = self.counts();
+        let (mut most, mut others) = (("worse", worse), ("better", better));
+        if self.verdict == Change::Improved || self.leans_to_better() {
             std::mem::swap(&mut most, &mut others);
         }
         let others = match others {
@@ -517,13 +564,17 @@ impl MetricComparison {
         };
         format!(
             "{}  {} {} -> {}, {} in {} of {}{others}",
-            if self.leans_to_worse() { Change::Unpaired } else { self.verdict }.label(),
+            match self.leans_to_worse() {
+                true => Change::Unpaired.label(),
+                false if self.leans_to_better() => "LIKELY   ",
+                false => self.verdict.label(),
+            },
             self.label(),
             self.show(before),
             self.show(now),
             most.0,
             count(most.1),
-            plural(self.pairs, "run"),
+            plural(runs, "run"),
         )
     }
 

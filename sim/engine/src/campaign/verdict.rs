@@ -163,6 +163,7 @@ pub fn line_from(job: &Job, seed: u64, outcome: &run::Outcome, mut measurement: 
         sim_seconds: outcome.records.end.0 as f64 / 1e6,
         cpu_seconds: None,
         events: outcome.trace.events,
+        detection_ms: None,
     }
 }
 
