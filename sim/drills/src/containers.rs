@@ -31,6 +31,17 @@ impl Draft {
     }
 }
 
+/// Checks the hints `drills` and `accept` among these, as far as that needs no start.
+///
+/// # Errors
+/// One of them is invalid. The error begins with `place`.
+#[doc(hidden)]
+pub fn check_hints(hints: &Value, place: &str) -> Result<(), Error> {
+    let mut fields = hints["drills"].as_object().cloned().unwrap_or_default();
+    fields.extend(hints.get("accept").map(|risks| ("accept".to_owned(), risks.clone())));
+    profile(&Ledger::default(), &fields.into(), place).map(drop)
+}
+
 fn profile(ledger: &Ledger, fields: &Value, hints: &str) -> Result<Profile, Error> {
     let refusal = |why: &str, help: &str| Error::BadInput(format!("{hints}.drills: {why}\n  help: {help}"));
     for (drill, risk) in fields["accept"].as_object().into_iter().flatten() {

@@ -28,11 +28,13 @@ mod report;
 mod request;
 mod reservations;
 mod servers;
+mod sources;
 pub mod standard;
 mod upgrade;
 
 #[doc(hidden)]
 pub use catalog::manual_page;
+pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;
 pub use folder::{COPIES, Files};
@@ -46,6 +48,7 @@ pub use quorum::tolerates_no_loss;
 pub use report::{Report, entry_for};
 pub use request::Request;
 pub use servers::Server;
+pub use sources::check_sources;
 
 use expect::{APPLICATION_METRICS, Objectives, RPO_METRICS, RTO_METRICS};
 use firedrill_input::{Error, Ledger};
@@ -67,6 +70,12 @@ pub fn write(request: &Request, read: Reader) -> Result<Report, Error> {
     }
 }
 
+/// Returns the detection time of the deployment, if a command has written this folder for its own run.
+#[doc(hidden)]
+pub fn detection_of_run(folder: &std::path::Path) -> Option<u64> {
+    Record::read(folder).ok()??.detection_of_run_ms
+}
+
 /// An objective that is given now replaces the user's edits. One that is only remembered does not.
 fn replaced_metrics(given: &Request) -> Vec<&'static str> {
     let [of_time, of_loss] = expect::RESTORE_METRICS;
@@ -78,7 +87,8 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     let earlier = if given.update { Record::read(&given.out)? } else { None };
     let remembered = earlier.as_ref().filter(|_| !given.forget_options);
     let options = given.completed(remembered)?;
-    earlier.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
+    let of_user = earlier.as_ref().filter(|it| !given.forget_options || it.detection_of_run_ms.is_none());
+    of_user.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
     let mut deployment = match &options.system {
         Some(system) => Server::find(system)?.into_draft()?,
         None => read(ledger, &options)?,
@@ -91,7 +101,14 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     deployment.remove_repetitions();
     let runs_containers = deployment.topology.runs_containers();
     options.check_stored_checks(ledger.secrets(), runs_containers)?;
-    earlier.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
+    of_user.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
+    // Earlier releases wrote drills of containers for a run without marking them.
+    if of_user.is_some() && given.least_detection_ms.is_some() && !runs_containers {
+        let (folder, help) = (options.out.display(), "name another folder with --out, or run those drills");
+        return Err(Error::Usage(format!(
+            "{folder} has drills of `firedrill new`, which this would replace\n  help: {help}"
+        )));
+    }
     // The parser of Compose projects keeps a ledger of its own.
     let account = if runs_containers && deployment.experiments.is_empty() {
         Default::default()
@@ -104,10 +121,15 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     deployment.copies.iter_mut().for_each(|(_, text)| *text = ledger.secrets().hide_in_text(text));
 
     let mut record = options.record();
+    if !runs_containers {
+        record.sources = sources::digests(ledger, &options.out);
+    }
     let kept_target = remembered.and_then(|earlier| earlier.assumed_recovery_ms);
     let assumed_recovery_ms = kept_target.unwrap_or_else(|| deployment.usual_recovery_ms());
     let kept_detection = remembered.and_then(|earlier| earlier.first_detection_ms);
-    let first_detection_ms = kept_detection.unwrap_or(deployment.detection_ms);
+    let first_detection_ms =
+        kept_detection.unwrap_or(deployment.detection_ms.max(given.least_detection_ms.unwrap_or(0)));
+    record.detection_of_run_ms = given.least_detection_ms.map(|_| deployment.detection_ms);
     let objectives =
         Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms, first_detection_ms };
     objectives.report(&mut deployment);

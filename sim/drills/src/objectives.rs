@@ -39,10 +39,15 @@ impl Objectives {
             }
         }
         match self.rpo_ms {
+            Some(_) if is_managed && !deployment.topology.measures_loss() => deployment.warnings.push(
+                "--rpo is not tested: the standby of your single database is Firedrill's own, so its loss says nothing about yours. \
+                 To test the loss of the database itself, also run the command without a check of the application"
+                    .to_owned(),
+            ),
             given if !deployment.topology.measures_loss() => {
                 if given.is_some() {
                     deployment.breaks_unseen(
-                        "the loss of data that --rpo limits, because the workload only checks for answers"
+                        "the loss of data that --rpo limits, because the workload only checks for answers (leave out --rpo)"
                             .to_owned(),
                     );
                 }

@@ -40,6 +40,8 @@ pub struct Request {
     pub check: Vec<String>,
     pub test: Vec<String>,
     pub upgrade_to: Option<String>,
+    #[doc(hidden)]
+    pub least_detection_ms: Option<u64>,
 }
 
 impl Request {

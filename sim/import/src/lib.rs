@@ -8,7 +8,7 @@ mod options;
 mod sorted;
 mod translation;
 
-pub use firedrill_drills::{NodeConfig, Report};
+pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run};
 pub use firedrill_input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};
 
@@ -21,6 +21,15 @@ use firedrill_input::{Ledger, yaml};
 /// An input is missing or invalid, or the folder cannot be written. The folder is then unchanged.
 pub fn import(options: &Options) -> Result<Report, Error> {
     firedrill_drills::write(&options.request(), read)
+}
+
+/// Checks that the drills in `options.out` still describe their files. It returns a warning if that cannot be told.
+///
+/// # Errors
+/// A file has changed.
+#[doc(hidden)]
+pub fn check_sources(options: &Options) -> Result<Option<String>, Error> {
+    firedrill_drills::check_sources(&options.request(), read)
 }
 
 fn read(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {

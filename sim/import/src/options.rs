@@ -78,6 +78,10 @@ pub struct Options {
     pub test: Vec<String>,
     /// The image or the program for the drills of an upgrade.
     pub upgrade_to: Option<String>,
+    /// A command that writes drills for its own run sets this, to the detection time of its baseline or else to 0. The short faults then
+    /// keep their length, so that a detection which has become too eager fails.
+    #[doc(hidden)]
+    pub least_detection_ms: Option<u64>,
 }
 
 impl Options {
@@ -103,7 +107,9 @@ impl Options {
             check,
             test,
             upgrade_to,
+            least_detection_ms,
         } = self.clone();
+        request.least_detection_ms = least_detection_ms;
         (request.from, request.system, request.out, request.prefix) = (from, system, out, prefix);
         (request.version, request.chart) = (version.map(|it| it.text), chart.map(|it| it.text));
         (request.rto, request.rpo, request.update, request.forget_options) =

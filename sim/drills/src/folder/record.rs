@@ -46,6 +46,12 @@ pub(crate) struct Record {
     pub assumed_recovery_ms: Option<u64>,
     /// The detection time of the first import, from which the lengths of short faults follow.
     pub first_detection_ms: Option<u64>,
+    /// The present detection time, if a command has written the drills for its own run. Such a folder is replaced by the next run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detection_of_run_ms: Option<u64>,
+    /// The digest of each file that was read, without its comments and passwords. Drills of containers read their files in each run.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub sources: BTreeMap<String, String>,
     /// Each file as it was generated, before any edit.
     pub generated: BTreeMap<String, Value>,
     /// The same for the copies of configuration files.

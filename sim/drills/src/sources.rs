@@ -1,0 +1,108 @@
+//! Notices that the files from which drills were derived have changed since.
+
+use crate::folder::record::{RECORD, Record, seen_from};
+use crate::request::is_pipe;
+use crate::{Draft, Reader, Request};
+use firedrill_gallery::DEPLOYMENT;
+use firedrill_input::text::{self, normalized};
+use firedrill_input::{Error, Ledger};
+use firedrill_reports::cover::listed;
+use firedrill_reports::text::shell_word;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+fn without_comments(text: &str) -> String {
+    let counts = |line: &&str| !line.is_empty() && !line.trim_start().starts_with('#');
+    Vec::from_iter(text.lines().map(str::trim_end).filter(counts)).join("\n")
+}
+
+/// Returns the digests of the files that a ledger has read. A password could be guessed from a digest, so it is left out.
+pub(crate) fn digests(ledger: &Ledger, folder: &Path) -> BTreeMap<String, String> {
+    let here = std::env::current_dir().unwrap_or_default();
+    let digest = |path: &PathBuf| {
+        let text =
+            without_comments(&ledger.secrets().hide_in_text(&text::read(&Ledger::default(), path).ok()?));
+        let name = seen_from(folder, path.strip_prefix(&here).unwrap_or(path)).display().to_string();
+        Some((name, format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()))))
+    };
+    ledger.files().iter().filter(|path| !is_pipe(path) && path.is_file()).filter_map(digest).collect()
+}
+
+/// Checks that the drills in `given.out` still describe their files. It returns a warning if that cannot be told.
+///
+/// # Errors
+/// A file has changed.
+#[doc(hidden)]
+pub fn check_sources(given: &Request, read: Reader) -> Result<Option<String>, Error> {
+    let (folder, ledger) = (&given.out, Ledger::default());
+    let unknown = |why: Error| {
+        let why = ledger.secrets().hide(why.to_string().lines().next().unwrap_or_default());
+        Ok(Some(format!("the drills in {} may be out of date: {why}", folder.display())))
+    };
+    let record = match Record::read(folder) {
+        Ok(Some(record)) if record.system.is_none() && record.check_kind(folder, false).is_ok() => record,
+        Ok(_) => return Ok(None),
+        Err(why) => return unknown(why),
+    };
+    // A pipe cannot be read again.
+    let can_be_read = |path: &PathBuf| path.is_file() || !path.exists();
+    let Some(request) = given.completed(Some(&record)).ok().filter(|it| it.from.iter().all(can_be_read))
+    else {
+        return Ok(None);
+    };
+    let (draft, now) = (read(&ledger, &request), digests(&ledger, folder));
+    let is_new = |digest: &String| record.sources.values().all(|old| old != digest);
+    let new = now.iter().filter(|(name, digest)| {
+        record.sources.get(*name).map_or_else(|| is_new(digest), |old| old != *digest)
+    });
+    let mut changed = Vec::from_iter(new.map(|(name, _)| name));
+    match draft {
+        Ok(draft) if record.sources.is_empty() => changed.retain(|_| contradicts(&draft, &record, &ledger)),
+        Ok(_) if changed.is_empty() && now.len() < record.sources.len() => {
+            changed.extend(record.sources.keys().filter(|name| !now.contains_key(*name)));
+        }
+        // If all files are gone, the drills have probably been copied to another place.
+        Err(Error::Missing(_))
+            if !request.from.iter().all(|it| it.exists())
+                && request.from.iter().any(|it| it.exists())
+                && !record.sources.is_empty() =>
+        {
+            changed = Vec::from_iter(record.sources.keys().filter(|name| !folder.join(name).exists()));
+        }
+        Err(why) if record.sources.is_empty() || changed.is_empty() => return unknown(why),
+        _ => {}
+    }
+    if changed.is_empty() {
+        return Ok(None);
+    }
+    let names =
+        Vec::from_iter(changed.iter().map(|name| normalized(&folder.join(name)).display().to_string()));
+    let folder = folder.display().to_string();
+    Err(Error::BadInput(format!(
+        "the drills in {folder} were written before a change of {}, so they would test the old settings\n  \
+         help: run `firedrill new --update --out {}`, which keeps your edits, or give `firedrill run` the files themselves\n  \
+         help: to keep these drills as they are, delete their {RECORD}",
+        listed(&names),
+        shell_word(&folder)
+    )))
+}
+
+/// Whether the files now give other settings than a record without digests has. Its release may have written fewer settings, or other
+/// words, so only those copies and numbers count that both have.
+fn contradicts(draft: &Draft, record: &Record, ledger: &Ledger) -> bool {
+    fn differ(one: &Value, other: &Value) -> bool {
+        let is_time = |text: &str| text.parse::<firedrill_scenario::Span>().is_ok();
+        match (one, other) {
+            (Value::Object(fields), _) => fields.iter().any(|(key, value)| differ(value, &other[key])),
+            (Value::String(one), Value::String(other)) => is_time(one) && one != other,
+            _ => one.is_number() && other.is_number() && one != other,
+        }
+    }
+    let has_changed = |(name, text): &(String, String)| {
+        let text = without_comments(&ledger.secrets().hide_in_text(text));
+        record.copies.get(name).is_some_and(|old| without_comments(old) != text)
+    };
+    draft.copies.iter().any(has_changed)
+        || record.generated.get(DEPLOYMENT).is_some_and(|old| differ(old, &draft.system))
+}
