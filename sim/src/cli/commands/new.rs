@@ -4,7 +4,7 @@ use crate::cli::support::compose::ImportArgs;
 use crate::cli::support::images::ImageArgs;
 use crate::cli::{Exit, Failure};
 use clap::ValueEnum;
-use firedrill_import::{ChartVersion, Options, ServerVersion};
+use firedrill_import::Options;
 use std::path::PathBuf;
 
 /// Arguments of `new`.
@@ -21,15 +21,9 @@ pub(crate) struct Args {
     /// Folder for the deployment and its scenarios.
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// Server and release, such as redis-7.2, valkey-9 or memgraph-3.12, if the files do not say it.
-    #[arg(long, value_name = "VERSION")]
-    version: Option<ServerVersion>,
     /// Begin the names of the scenarios with this, such as `staging/`, to run them together with those of another deployment.
     #[arg(long, value_name = "TEXT")]
     prefix: Option<String>,
-    /// Chart of a values.yaml as `helm list` shows it, such as redis-23.1.1. The drills pass only for the release that is described.
-    #[arg(long, value_name = "CHART")]
-    chart: Option<ChartVersion>,
     #[command(flatten)]
     import: ImportArgs,
     /// Write drills that run the containers of a Compose file or of manifests as they are. This starts them once, in the simulation, to find their roles.
@@ -65,8 +59,6 @@ pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
     options.from.clone_from(&args.from);
     options.system.clone_from(&args.system);
     options.out.clone_from(&args.out);
-    options.version.clone_from(&args.version);
-    options.chart.clone_from(&args.chart);
     options.prefix.clone_from(&args.prefix);
     (options.update, options.real) = (args.update, args.real);
     let report = args.import.import(options, &args.images)?;

@@ -9,7 +9,7 @@ use std::path::Path;
 /// Arguments of `validate`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, folders, files or patterns, or the files of a Compose project. Default: all but the known bugs.
+    /// Scenarios, folders, files or patterns, or the files of a deployment. Default: all but the known bugs.
     names: Vec<String>,
     /// Print each scenario with all defaults filled in.
     #[arg(long)]
@@ -18,7 +18,7 @@ pub(crate) struct Args {
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if !args.print && !args.names.is_empty() && args.names.iter().all(|name| compose::is_file(name)) {
-        return validate_project(&args.names);
+        return validate_deployment(&args.names);
     }
     let mut last = None;
     for path in select::paths(cli, &args.names)? {
@@ -32,15 +32,36 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     last.map_or(Ok(Exit::Holds), Err)
 }
 
-/// Reads a Compose project without starting it.
-fn validate_project(files: &[String]) -> Result<Exit, Failure> {
-    let has_manifests = |file: &&String| {
-        std::fs::read_to_string(file)
-            .is_ok_and(|text| text.lines().any(|line| line.starts_with("apiVersion:")))
+/// Reads the files of a deployment without starting it.
+fn validate_deployment(files: &[String]) -> Result<Exit, Failure> {
+    let text_of =
+        |file: &String| Some(crate::scenario::decode(&std::fs::read(file).ok()?, file).ok()?.to_string());
+    let texts = Vec::from_iter(files.iter().filter(|file| Path::new(file).is_file()).filter_map(text_of));
+    let has = |keys: &[&str]| {
+        texts.iter().flat_map(|it| it.lines()).any(|line| keys.iter().any(|key| line.starts_with(key)))
     };
-    if let Some(file) = files.iter().find(has_manifests) {
-        return Err(compose::needs_drills(file, "validate"));
-    }
+    let are_yaml =
+        files.iter().all(|file| [".yaml", ".yml"].iter().any(|end| file.to_lowercase().ends_with(end)));
+    let is_named_compose =
+        |file: &String| file.rsplit('/').next().is_some_and(|name| name.contains("compose"));
+    let warnings = if are_yaml && has(&["apiVersion:"]) {
+        let mut config = crate::systems::kubernetes::Config::default();
+        config.files = files.to_vec();
+        let (place, hints) = config
+            .checked_hints()
+            .map_err(|why| Failure::BadInput(Vec::from_iter(why.lines().map(printable)).join("\n")))?;
+        firedrill_import::check_hints(&hints, &place).map(|()| Vec::new())?
+    } else if are_yaml && (has(&["services:", "include:", "x-"]) || files.iter().any(is_named_compose)) {
+        warnings_of_project(files)?
+    } else {
+        compose::ComposeArgs::default().drills(files, &Default::default(), None).map(|_| Vec::new())?
+    };
+    println!("{}: valid", printable(&files.join(", ")));
+    warnings.iter().for_each(|warning| eprintln!("warning: {}", printable(warning)));
+    Ok(Exit::Holds)
+}
+
+fn warnings_of_project(files: &[String]) -> Result<Vec<String>, Failure> {
     let project = firedrill_compose::load(&firedrill_compose::Request {
         files: files.iter().map(Into::into).collect(),
         variables: compose::environment(),
@@ -48,13 +69,11 @@ fn validate_project(files: &[String]) -> Result<Exit, Failure> {
     })?;
     firedrill_engine::systems::compose::check_hints(&project)
         .map_err(|why| firedrill_import::Error::BadInput(printable(&why)))?;
-    println!("{}: valid", printable(&files.join(", ")));
+    firedrill_import::check_hints(&project.hints, &format!("{}: x-firedrill", project.hints_place))
+        .map_err(|why| Failure::BadInput(project.passwords.hide(&why.to_string())))?;
     let unset =
         project.unset_variables.iter().map(|name| format!("the variable {name} is not set, so it is empty"));
-    for warning in unset.chain(project.not_honoured.iter().map(|item| format!("not simulated: {item}"))) {
-        eprintln!("warning: {}", printable(&warning));
-    }
-    Ok(Exit::Holds)
+    Ok(unset.chain(project.not_honoured.iter().map(|item| format!("not simulated: {item}"))).collect())
 }
 
 fn validate(path: &Path, print: bool) -> Result<(), Failure> {

@@ -2,13 +2,17 @@
 //! affects the verdict.
 
 use super::select::present_name;
-use crate::campaign::{Job, Runs};
+use super::{progress, signals};
+use crate::backends::activity;
+use crate::campaign::{Job, Runs, checked_replay, judge, line_of, spread};
 use crate::cli::Failure;
 use crate::files::replace;
 use crate::scenario::decode;
-use firedrill_reports::compare::{Change, Gate, compare_gated};
+use firedrill_import::detection_of_run;
+use firedrill_reports::compare::{Change, Comparison, Gate, compare_with_more};
 use firedrill_reports::json::{read_lines, write_line};
 use firedrill_reports::result::{Campaign, RunLine, Verdict};
+use firedrill_reports::text::printable;
 use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
@@ -19,8 +23,13 @@ pub(crate) const GATE: &str = "Which differences exit with 7. `auto`: any worse 
     data loss or split-brain, worsens none of the three and breaks no upper limit. `all`: any worse figure or newly failing seed. \
     A list such as rto,rpo.writes: only these figures, and newly broken upper limits";
 
+/// An undecided scenario gets this many seeds at a time, whatever the number of threads, and at most the second number.
+const MORE_SEEDS: usize = 3;
+const MORE_SEEDS_MAX: usize = 12;
+
 /// The runs of a baseline, or those of a campaign's folder. One that was cut off is refused: what is missing could hide a regression.
 pub(crate) fn read(path: &Path) -> Result<Vec<RunLine>, Failure> {
+    let of_folder = detection_of_run(&path.join(super::compose::DRILLS));
     let path = &if path.is_dir() { path.join("runs.jsonl") } else { path.to_owned() };
     let bytes = std::fs::read(path)
         .map_err(|error| Failure::Missing(format!("cannot read the baseline {}: {error}", path.display())))?;
@@ -33,15 +42,24 @@ pub(crate) fn read(path: &Path) -> Result<Vec<RunLine>, Failure> {
     match read.lines.len() {
         runs if read.torn => Err(bad(format!("is cut off in the middle of a line, after {runs} runs"))),
         0 => Err(bad("contains no runs".to_owned())),
-        _ => Ok(read.lines),
+        _ => Ok(read
+            .lines
+            .into_iter()
+            .map(|it| RunLine { detection_ms: it.detection_ms.or(of_folder), ..it })
+            .collect()),
     }
+}
+
+/// Returns the detection time of the deployment from whose files these jobs were written for this run.
+pub(crate) fn detection_of(jobs: &[Job]) -> Option<u64> {
+    detection_of_run(Path::new(&jobs.first()?.loaded.path).parent()?)
 }
 
 /// Store the runs of all jobs of a whole campaign, but for those of `new` seeds. A part of one never takes the place of what is
 /// there.
 pub(crate) fn save(
     path: &Path,
-    jobs: usize,
+    (jobs, detection_ms): (usize, Option<u64>),
     runs: &mut Runs,
     new: &Range<u64>,
     missing: usize,
@@ -52,7 +70,7 @@ pub(crate) fn save(
     }
     let written = replace(path, |out| {
         let mut write = |line: io::Result<RunLine>| {
-            let line = RunLine { cpu_seconds: None, ..line? };
+            let line = RunLine { cpu_seconds: None, detection_ms, ..line? };
             if new.contains(&line.seed.0) { Ok(()) } else { write_line(&line, out) }
         };
         (0..jobs).try_for_each(|job| runs.of(job).try_for_each(&mut write))
@@ -70,10 +88,10 @@ pub(crate) fn use_present_names(stored: &mut [RunLine], others: &[RunLine]) {
     }
 }
 
-/// With a baseline: what changed, and a verdict of its own.
+/// Adds the comparison with a baseline, which has a verdict of its own. With `threads`, it may run more seeds.
 pub(crate) fn compare_with(
     baseline: Option<Vec<RunLine>>,
-    gate: &Gate,
+    (gate, threads): (&Gate, Option<usize>),
     jobs: &[Job],
     runs: &mut Runs,
     new: &Range<u64>,
@@ -87,17 +105,80 @@ pub(crate) fn compare_with(
         }
     }
     use_present_names(&mut baseline, &lines);
-    let comparison = compare_gated(&baseline, &lines, gate);
+    accept_new_risks(&mut baseline, &lines, campaign);
+    let compare = |more: &[RunLine]| compare_with_more(&baseline, &lines, more, gate);
+    // A campaign that fails anyway needs no decision.
+    let comparison = match threads.filter(|_| campaign.verdict() == Verdict::Ok) {
+        Some(threads) => decided(&compare, (gate, threads), jobs, campaign),
+        None => compare(&[]),
+    };
     let verdict = match comparison.verdict {
         Change::Regressed => Verdict::Regressed,
         Change::Unpaired => Verdict::Inconclusive,
         Change::Improved | Change::TradeOff | Change::WithinNoise => Verdict::Ok,
     };
-    if verdict != Verdict::Ok && campaign.verdict().worst(verdict) == verdict {
+    if verdict != Verdict::Ok && campaign.exit.is_none() && campaign.verdict().worst(verdict) == verdict {
         campaign.exit = Some(verdict.exit());
     }
     campaign.comparison = Some(comparison);
     Ok(())
+}
+
+/// A drill that newly fails within an accepted risk is worse by the user's decision, so it becomes its own baseline.
+fn accept_new_risks(baseline: &mut Vec<RunLine>, now: &[RunLine], campaign: &mut Campaign) {
+    for summary in campaign.scenarios.iter_mut().map(|it| &mut it.summary).filter(|it| it.is_accepted()) {
+        let mut earlier = baseline.iter().filter(|line| line.scenario == summary.name).peekable();
+        if earlier.peek().is_some() && !earlier.any(RunLine::failed) {
+            baseline.retain(|line| line.scenario != summary.name);
+            baseline.extend(now.iter().filter(|line| line.scenario == summary.name).cloned());
+            summary.notes.push(
+                "it passed in the baseline, and its accepted risk takes the place of that comparison"
+                    .to_owned(),
+            );
+        }
+    }
+}
+
+/// Runs more seeds of one undecided scenario after the other. They are not stored, but one that fails decides the exit code.
+fn decided(
+    compare: &dyn Fn(&[RunLine]) -> Comparison,
+    (gate, threads): (&Gate, usize),
+    jobs: &[Job],
+    campaign: &mut Campaign,
+) -> Comparison {
+    let (mut more, mut made) = (Vec::new(), vec![0; jobs.len()]);
+    loop {
+        let comparison = compare(&more);
+        let open = comparison.undecided(gate).into_iter();
+        let mut open = open.filter_map(|name| jobs.iter().position(|job| job.loaded.scenario.name == name));
+        let next = open.find(|at| made[*at] < MORE_SEEDS_MAX && jobs[*at].backend.repeats());
+        let Some(at) = next.filter(|_| signals::heard().is_none() && campaign.exit.is_none()) else {
+            return comparison;
+        };
+        let (job, summary) = (&jobs[at], &mut campaign.scenarios[at].summary);
+        if made[at] == 0 {
+            progress::say(&printable(&format!(
+                "{} may differ from the baseline, so it gets more seeds",
+                summary.name
+            )));
+        }
+        let seeds =
+            Vec::from_iter((1..).filter(|seed| !job.seeds.contains(seed)).skip(made[at]).take(MORE_SEEDS));
+        made[at] += MORE_SEEDS;
+        let lines = activity::unless_stopped(|| spread(&seeds, threads.max(1), |seed| line_of(job, *seed)));
+        let Some(lines) = lines else { return comparison };
+        let failed = lines.iter().find(|line| line.failed() && !summary.is_accepted());
+        summary.notes.extend(failed.map(|line| {
+            let (broken, replay) = (line.failures.join("`, `"), checked_replay(job, line));
+            format!("seed {}, which ran only for the comparison, breaks `{broken}`: {replay}", line.seed)
+        }));
+        let alone = |line: &RunLine| {
+            judge(&Job { seeds: vec![line.seed.0], own_seeds: false, ..job.clone() }, vec![line.clone()])
+        };
+        campaign.exit =
+            failed.map(|line| alone(line).summary.verdict).filter(|it| *it != Verdict::Ok).map(Verdict::exit);
+        more.extend(lines);
+    }
 }
 
 #[cfg(test)]
@@ -127,10 +208,10 @@ mod tests {
     #[test]
     fn a_part_of_a_campaign_does_not_replace_a_whole_baseline() {
         let (_folder, path) = file("whole.json");
-        save(&path, 1, &mut campaign(30), &(0..0), 0).expect("it is written");
-        save(&path, 1, &mut campaign(4), &(0..0), 26).expect("nothing to write");
+        save(&path, (1, None), &mut campaign(30), &(0..0), 0).expect("it is written");
+        save(&path, (1, None), &mut campaign(4), &(0..0), 26).expect("nothing to write");
         assert_eq!(read(&path).expect("it is whole").len(), 30);
-        save(&path, 1, &mut campaign(4), &(0..0), 0).expect("it is replaced");
+        save(&path, (1, None), &mut campaign(4), &(0..0), 0).expect("it is replaced");
         assert_eq!(read(&path).expect("it is whole").len(), 4);
         assert!(!path.with_extension("json.new").exists());
     }
@@ -152,7 +233,7 @@ mod tests {
     #[test]
     fn a_baseline_that_an_editor_saved_is_read() {
         let (_folder, path) = file("edited.json");
-        save(&path, 1, &mut campaign(2), &(0..0), 0).expect("it is written");
+        save(&path, (1, None), &mut campaign(2), &(0..0), 0).expect("it is written");
         let text = std::fs::read_to_string(&path).expect("it is there").replace('\n', "\r\n");
         let wide: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [format!("\u{feff}{text}").into_bytes(), wide] {
@@ -164,14 +245,14 @@ mod tests {
     #[test]
     fn the_folder_of_a_campaign_is_a_baseline() {
         let (folder, runs) = file("runs.jsonl");
-        save(&runs, 1, &mut campaign(3), &(0..0), 0).expect("it is written");
+        save(&runs, (1, None), &mut campaign(3), &(0..0), 0).expect("it is written");
         assert_eq!(read(folder.path()).expect("it has runs").len(), 3);
     }
 
     #[test]
     fn a_baseline_that_is_cut_off_or_empty_is_refused() {
         let (_folder, path) = file("cut.json");
-        save(&path, 1, &mut campaign(3), &(0..0), 0).expect("it is written");
+        save(&path, (1, None), &mut campaign(3), &(0..0), 0).expect("it is written");
         let bytes = std::fs::read(&path).expect("it is there");
         std::fs::write(&path, &bytes[..bytes.len() - 20]).expect("it is written");
         let why = read(&path).expect_err("it is cut").to_string();

@@ -1,27 +1,32 @@
-//! Lets commands take Compose files and manifests in the place of scenarios, and keeps drills of containers in step with their files.
+//! Lets commands take the files of a deployment in the place of scenarios.
 
 use super::images::ImageArgs;
-use super::real::{BackendArgs, check_host, warn_once};
+use super::real::{BackendArgs, check_host};
 use crate::backends::host::{Trouble, in_file};
-use crate::campaign::Setup;
+use crate::backends::{Backend, binary};
 use crate::cli::Failure;
-use crate::scenario::{Loaded, Scenario, Span};
-use crate::systems::SystemConfig;
-use crate::systems::compose::{MODE, SHELL};
-use firedrill_import::{Error, Options, Report};
+use crate::scenario::Span;
+use firedrill_import::{ChartVersion, Error, Options, Report, ServerVersion};
+use firedrill_reports::result::RunLine;
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fmt;
+use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 /// The folder of the generated drills, below that of the results.
-const DRILLS: &str = "drills";
+pub(crate) const DRILLS: &str = "drills";
 
 /// The options from which drills are generated.
-#[derive(Debug, Default, PartialEq, clap::Args)]
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
 pub(crate) struct ImportArgs {
+    /// Server and release, such as redis-7.2, valkey-9 or memgraph-3.12, if the files do not say it.
+    #[arg(long, value_name = "VERSION", value_parser = text_of::<ServerVersion>)]
+    version: Option<String>,
+    /// Chart of a values.yaml as `helm list` shows it, such as redis-23.1.1. The drills pass only for the release that is described.
+    #[arg(long, value_name = "CHART", value_parser = text_of::<ChartVersion>)]
+    chart: Option<String>,
     /// Active profile of a Compose project. Default: COMPOSE_PROFILES.
     #[arg(long, value_name = "NAME")]
     profile: Vec<String>,
@@ -48,6 +53,10 @@ pub(crate) struct ImportArgs {
     rpo: Option<Span>,
 }
 
+fn text_of<T: std::str::FromStr>(text: &str) -> Result<String, T::Err> {
+    text.parse::<T>().map(|_| text.to_owned())
+}
+
 /// Parses a time. Zero needs no unit.
 fn time_or_zero(text: &str) -> Result<Span, String> {
     if text == "0" { Ok(Span::default()) } else { text.parse() }
@@ -56,6 +65,8 @@ fn time_or_zero(text: &str) -> Result<Span, String> {
 impl ImportArgs {
     /// Imports with these options added.
     pub(crate) fn import(&self, mut options: Options, images: &ImageArgs) -> Result<Report, Failure> {
+        options.version = self.version.as_deref().and_then(|it| it.parse().ok());
+        options.chart = self.chart.as_deref().and_then(|it| it.parse().ok());
         options.rto = self.rto.map(|time| time.0);
         options.rpo = self.rpo.map(|time| time.0);
         options.profiles.clone_from(&self.profile);
@@ -91,14 +102,16 @@ impl From<Error> for Failure {
     }
 }
 
-#[derive(Debug, Default, PartialEq, clap::Args)]
-#[command(next_help_heading = "With a Compose file or manifests")]
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
+#[command(next_help_heading = "With the files of a deployment")]
 pub(crate) struct ComposeArgs {
     #[command(flatten)]
     import: ImportArgs,
     /// Take only this standard drill, such as machine-lost. Repeat it for more.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     drill: Vec<String>,
+    #[arg(skip)]
+    least_detection_ms: u64,
 }
 
 /// The scenarios that a command line stands for.
@@ -120,17 +133,30 @@ impl ComposeArgs {
         ComposeArgs { drill: vec![drill.to_owned()], ..ComposeArgs::default() }
     }
 
-    /// Writes the standard drills below `results` if the names are the files of a Compose project. Other names stay as they are.
+    /// Lets the short faults last as long as in a baseline.
+    pub(crate) fn like(&self, baseline: &[RunLine]) -> ComposeArgs {
+        let least_detection_ms = baseline.iter().find_map(|line| line.detection_ms).unwrap_or(0);
+        ComposeArgs { least_detection_ms, ..self.clone() }
+    }
+
+    /// Returns the first name that is a file of a deployment. Only the options can tell that of a pipe.
+    pub(crate) fn first_file<'a>(&self, names: &'a [String]) -> Option<&'a String> {
+        names.iter().find(|name| {
+            is_file(name) || is_pipe(name) && (self.import != ImportArgs::default() || !self.drill.is_empty())
+        })
+    }
+
+    /// Writes the standard drills below `results` if the names are the files of a deployment. Other names stay as they are.
     pub(crate) fn drills(
         &self,
         names: &[String],
         real: &BackendArgs,
         results: Option<&Path>,
     ) -> Result<Drills, Failure> {
-        let Some(first) = names.iter().find(|name| is_file(name)) else {
+        let Some(first) = self.first_file(names) else {
             return self.among_scenarios(names).map(|names| Drills { names, temporary: None });
         };
-        check(first, names, real)?;
+        check(first, names)?;
         let (out, temporary) = match results {
             Some(results) => (results.join(DRILLS), None),
             None => {
@@ -142,8 +168,14 @@ impl ComposeArgs {
         };
         let mut options = Options::default();
         options.from = names.iter().map(PathBuf::from).collect();
-        (options.out, options.real, options.update, options.forget_options) = (out.clone(), true, true, true);
-        let report = self.import.import(options, &real.images).map_err(|failure| match failure {
+        (options.out, options.real, options.update, options.forget_options) =
+            (out.clone(), real.backend().has_programs(), true, true);
+        options.least_detection_ms = Some(self.least_detection_ms);
+        let (import, images) = (self.import.clone(), real.images.clone());
+        let import = move || import.import(options, &images);
+        let report =
+            if real.backend() == Backend::Binary { binary::keeping_survey(import) } else { import() };
+        let report = report.map_err(|failure| match failure {
             Failure::Unwritable { path, source } if temporary.is_some() => in_file(&path)(source).into(),
             other => other,
         })?;
@@ -155,13 +187,13 @@ impl ComposeArgs {
     fn among_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
         match names {
             _ if self.import != ImportArgs::default() => Err(Failure::Usage(
-                "--rto, --rpo, --check, --test, --upgrade-to, --profile, --env-file and --namespace need a Compose file or manifests\n  \
+                "--rto, --rpo, --check, --test, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
             [folder] if Path::new(folder).is_dir() => self.chosen(Path::new(folder), None),
             _ => Err(Failure::Usage(
-                "--drill needs a Compose file, manifests or one folder of drills\n  help: name the scenarios' files, and leave out --drill".to_owned(),
+                "--drill needs the files of a deployment, or one folder of drills\n  help: name the scenarios' files, and leave out --drill".to_owned(),
             )),
         }
     }
@@ -187,8 +219,11 @@ impl ComposeArgs {
 
     /// The same options for another invocation of this program.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        let ImportArgs { profile, env_file, namespace, check, test, upgrade_to, rto, rpo } = &self.import;
+        let ImportArgs { version, chart, profile, env_file, namespace, check, test, upgrade_to, rto, rpo } =
+            &self.import;
         let mut all: Vec<String> = self.drill.iter().map(|name| format!("--drill={name}")).collect();
+        all.extend(version.iter().map(|release| format!("--version={release}")));
+        all.extend(chart.iter().map(|release| format!("--chart={release}")));
         all.extend(profile.iter().map(|name| format!("--profile={name}")));
         all.extend(env_file.iter().map(|path| format!("--env-file={}", path.display())));
         all.extend(namespace.iter().map(|name| format!("--namespace={name}")));
@@ -201,186 +236,80 @@ impl ComposeArgs {
     }
 }
 
-fn check(first: &str, names: &[String], real: &BackendArgs) -> Result<(), Failure> {
+fn check(first: &str, names: &[String]) -> Result<(), Failure> {
     let file = printable(&shell_word(first));
-    if let Some(other) = names.iter().find(|name| !is_file(name)) {
+    let may_belong = |name: &str| {
+        is_file(name)
+            || is_pipe(name)
+            || Path::new(name).is_file() && crate::scenario::load(Path::new(name)).is_err()
+    };
+    if let Some(other) = names.iter().find(|name| !may_belong(name)) {
         return Err(Failure::Usage(format!(
             "{file} cannot be combined with `{}`\n  help: to take only some of its drills, name them with --drill",
             printable(other)
         )));
     }
-    if !Path::new(first).exists() {
+    if first != "-" && !Path::new(first).exists() {
         return Err(Failure::Missing(format!("cannot read {file}: no such file")));
-    }
-    if !real.backend().has_programs() {
-        return Err(Failure::Usage(format!(
-            "{file} is no scenario, and containers start only if the command line asks for them\n  \
-             help: if it is a Compose file or has manifests, add --real to test its containers in the simulation\n  \
-             help: `firedrill new --from {file} --out drills` writes drills for the models, which need no images"
-        )));
     }
     Ok(())
 }
 
-/// Whether an argument names a file in YAML. Scenarios are JSON, whatever their files are called.
-pub(crate) fn is_file(name: &str) -> bool {
-    let path = Path::new(name);
-    let is_yaml = path
-        .extension()
-        .is_some_and(|end| end.eq_ignore_ascii_case("yaml") || end.eq_ignore_ascii_case("yml"));
-    is_yaml && !path.is_dir() && crate::scenario::load(path).is_err()
+pub(crate) fn is_pipe(name: &str) -> bool {
+    name == "-" || std::fs::metadata(name).is_ok_and(|it| !it.is_file() && !it.is_dir())
 }
 
-/// Returns the error for a Compose file in a place that needs drills.
+/// Whether an argument names a file of a deployment. Scenarios are JSON, whatever their files are called.
+pub(crate) fn is_file(name: &str) -> bool {
+    const BEGINNING: u64 = 4_096;
+    let (path, mut beginning) = (Path::new(name), Vec::new());
+    let ends_in =
+        |all: &[&str]| path.extension().is_some_and(|end| all.iter().any(|it| end.eq_ignore_ascii_case(it)));
+    if ends_in(&["yaml", "yml", "conf", "cfg"]) {
+        return is_pipe(name) || !path.is_dir() && crate::scenario::load(path).is_err();
+    }
+    if name == "-" {
+        // The bytes stay in the buffer for their reader.
+        beginning.extend_from_slice(std::io::stdin().lock().fill_buf().unwrap_or_default());
+    } else if path.is_file() && !ends_in(&["gz", "capsule", "jsonl"]) {
+        _ = std::fs::File::open(path).and_then(|file| file.take(BEGINNING).read_to_end(&mut beginning));
+    }
+    let is_binary = beginning.first().is_some_and(|it| it.is_ascii_control() && !it.is_ascii_whitespace());
+    // This drops the byte-order marks and the zeros of UTF-16.
+    let text = String::from_iter(beginning.into_iter().filter(u8::is_ascii_graphic).map(char::from));
+    match text.chars().next() {
+        Some('{') => {
+            ["\"apiVersion\":", "\"services\":{"].iter().any(|key| text.contains(key))
+                && !text.contains("\"system\":")
+        }
+        None | Some('/') => false,
+        _ => !is_binary && !text.starts_with("#!") && !ends_in(&["json"]),
+    }
+}
+
+/// Returns the command that tests the deployment in the working folder, if it has one.
+pub(crate) fn command_for_this_folder() -> Option<String> {
+    let found = |names: &'static [&str]| names.iter().copied().filter(|name| Path::new(name).exists());
+    let compose =
+        found(&["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml", "patroni.yml"])
+            .next();
+    let servers = Vec::from_iter(found(&["sentinel.conf", "redis.conf", "valkey.conf", "pika.conf"]));
+    let drills = || found(&["drills/deployment.json"]).next().map(|_| format!("firedrill run {DRILLS}"));
+    match compose {
+        Some(file) => Some(format!("firedrill run {file} --real")),
+        None if !servers.is_empty() => Some(format!("firedrill run {}", servers.join(" "))),
+        None if Path::new("Chart.yaml").exists() => {
+            Some("helm template . | firedrill run - --real".to_owned())
+        }
+        None => drills(),
+    }
+}
+
+/// Returns the error for a file of a deployment in a place that needs drills.
 pub(crate) fn needs_drills(name: &str, what: &str) -> Failure {
     let file = printable(&shell_word(name));
     Failure::Usage(format!(
         "{what} needs scenarios, and {file} is none\n  help: `firedrill new --from {file} --real --out drills` writes the drills of a \
          Compose file or of manifests, and `firedrill run --out DIR` keeps them in DIR/{DRILLS}"
     ))
-}
-
-/// Returns the present digests of a scenario's files and images, and how they differ from the recorded ones. It returns `None`
-/// if they cannot be read, which the backend reports.
-pub(crate) fn changes(system: &SystemConfig) -> Option<(BTreeMap<String, String>, Vec<Change>)> {
-    let containers = system.containers()?;
-    let (earlier, now) = (containers.stored_digests().clone(), containers.read_digests().ok()?);
-    // An image that `compare` or `sweep` has exchanged is no change.
-    let differing = earlier.iter().filter(|(name, digest)| now.get(*name).is_some_and(|new| new != *digest));
-    let mut changed = Vec::from_iter(differing.map(|(name, old)| match name.strip_prefix(MODE) {
-        Some(path) => Change::Mode { path: path.to_owned(), old: old.clone(), new: now[name].clone() },
-        None => Change::Content(name.clone()),
-    }));
-    if let (SystemConfig::Compose(config), Some(at)) =
-        (system, changed.iter().position(|change| matches!(change, Change::Content(name) if name == SHELL)))
-    {
-        let named = changed_variables(&config.shell, &config.current_shell());
-        if !named.is_empty() {
-            changed.splice(at..=at, named);
-        }
-    }
-    let only_in = |one: &BTreeMap<String, String>, other: &BTreeMap<String, String>| {
-        let own = one.keys().filter(|path| path.starts_with(firedrill_servers::OWN_FOLDERS));
-        Vec::from_iter(own.filter(|path| !other.contains_key(*path)).cloned())
-    };
-    changed.extend(only_in(&now, &earlier).into_iter().map(Change::Added));
-    changed.extend(only_in(&earlier, &now).into_iter().map(Change::Removed));
-    Some((now, changed))
-}
-
-/// Lets downloaded results, which may lie anywhere, use the deployment in the working folder. The stored digests then check its files.
-pub(crate) fn find_moved_files(loaded: &mut Loaded) -> Result<(), Failure> {
-    let paths = match &mut loaded.scenario.system {
-        SystemConfig::Compose(config) => Vec::from_iter(config.files.iter_mut().chain(&mut config.env_files)),
-        SystemConfig::Kubernetes(config) => Vec::from_iter(&mut config.files),
-        _ => Vec::new(),
-    };
-    for path in paths.into_iter().filter(|it| !Path::new(it).exists()) {
-        let mut ends =
-            path.match_indices('/').map(|(at, _)| &path[at + 1..]).filter(|it| !it.contains("../"));
-        *path = ends.find(|it| Path::new(it).exists()).map(str::to_owned).ok_or_else(|| {
-            let help = "run this command in the folder of your checkout in which the original command ran";
-            Failure::Missing(format!("cannot read {}: no such file\n  help: {help}", printable(path)))
-        })?;
-    }
-    Ok(())
-}
-
-/// Names each variable that differs. Drills of earlier releases have not recorded theirs.
-fn changed_variables(earlier: &BTreeMap<String, String>, now: &BTreeMap<String, String>) -> Vec<Change> {
-    let gone = earlier.iter().filter(|(name, _)| !now.contains_key(*name));
-    let gone = gone.map(|(name, value)| Change::Unset { name: name.clone(), old: value.clone() });
-    let set = now.iter().filter(|(name, value)| earlier.get(*name) != Some(value));
-    let set = set.map(|(name, value)| Change::Set {
-        name: name.clone(),
-        old: earlier.get(name).cloned(),
-        new: value.clone(),
-    });
-    gone.chain(set).collect()
-}
-
-/// A file, an image or a variable that is no longer as the drills have recorded it.
-pub(crate) enum Change {
-    Content(String),
-    Mode { path: String, old: String, new: String },
-    Added(String),
-    Removed(String),
-    Set { name: String, old: Option<String>, new: String },
-    Unset { name: String, old: String },
-}
-
-impl fmt::Display for Change {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Change::Content(name) => write!(f, "{name} has changed"),
-            Change::Mode { path, old, new } => write!(f, "{MODE}{path} has changed from {old} to {new}"),
-            Change::Added(path) => write!(f, "{path} has been added"),
-            Change::Removed(path) => write!(f, "{path} has been removed"),
-            Change::Set { name, old: Some(old), new } => {
-                write!(f, "the variable {name} has changed from `{old}` to `{new}`")
-            }
-            Change::Set { name, old: None, new } => write!(f, "the variable {name} is set to `{new}`"),
-            Change::Unset { name, old } => write!(f, "the variable {name}, which was `{old}`, is not set"),
-        }
-    }
-}
-
-/// Refuses a replay that would make another run than the one that was asked for. `written` has the digests of the drill's file,
-/// and `now` the present ones.
-pub(crate) fn must_be_same_setup(
-    asked: Option<Setup>,
-    written: &Scenario,
-    now: &Scenario,
-) -> Result<(), Failure> {
-    let changed = || changes(&written.system).map(|(_, changed)| changed).unwrap_or_default();
-    let (reasons, help) = match asked {
-        Some(asked) => {
-            let parts = Setup::of(now).map_or(vec!["the drill"], |now| now.differences(asked));
-            let differs = |part: &&str| match &now.system {
-                SystemConfig::Compose(config) if *part == SHELL => {
-                    let names = Vec::from_iter(config.used_variables().into_keys()).join(", ");
-                    format!(
-                        "{part} differs: the report of that run names its values, and the files use {names}"
-                    )
-                }
-                _ => format!("{part} differs"),
-            };
-            let unnamed = || Vec::from_iter(parts.iter().map(differs));
-            let named = (!parts.is_empty()
-                && Setup::of(written).is_some_and(|it| it.differences(asked).is_empty()))
-            .then(|| Vec::from_iter(changed().iter().map(Change::to_string)))
-            .filter(|it| !it.is_empty());
-            (
-                named.unwrap_or_else(unnamed),
-                "restore that, or leave out --setup to run the deployment as it is now",
-            )
-        }
-        // A variable that is missing was not left out on purpose, unlike a file that was corrected.
-        None => {
-            let missing = changed().into_iter().filter(|change| matches!(change, Change::Unset { .. }));
-            (
-                missing.map(|change| change.to_string()).collect(),
-                "set it as it was, or to the value that you want to try",
-            )
-        }
-    };
-    match reasons.is_empty() {
-        true => Ok(()),
-        false => Err(Failure::BadInput(format!(
-            "this would be another run: {}\n  help: {help}",
-            printable(&reasons.join("; "))
-        ))),
-    }
-}
-
-/// Warns of changed files and images, and records their present digests. Stored runs of other files then belong to another campaign.
-pub(crate) fn renew_digests(loaded: &mut Loaded, since: &str) {
-    let Some((digests, changed)) = changes(&loaded.scenario.system) else { return };
-    changed.iter().for_each(|change| warn_once(format!("since {since}, {change}")));
-    match &mut loaded.scenario.system {
-        SystemConfig::Compose(config) if changed.is_empty() => config.digests = digests,
-        SystemConfig::Compose(config) => (config.shell, config.digests) = (config.current_shell(), digests),
-        SystemConfig::Kubernetes(config) => config.digests = digests,
-        _ => {}
-    }
 }

@@ -3,7 +3,7 @@
 
 use crate::backends::activity::{self, Activity, Phase};
 use crate::scenario::Span;
-use firedrill_reports::text::{Style, harmless, printable};
+use firedrill_reports::text::printable;
 use indicatif::{HumanDuration, ProgressStyle};
 use std::io::IsTerminal;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -194,6 +194,12 @@ impl ProgressBar {
         self.total
     }
 
+    /// Estimates the time for the remaining work from the work so far.
+    pub(crate) fn time_left(&self) -> Duration {
+        let seconds = self.began.elapsed().as_secs_f64() * (self.total - self.done) / self.done;
+        Duration::try_from_secs_f64(seconds).unwrap_or_default()
+    }
+
     /// Updates the estimate of the remaining work.
     pub(crate) fn expect(&mut self, more: f64) {
         self.total = self.done + more;
@@ -213,14 +219,6 @@ impl ProgressBar {
         let text = text();
         if let Some(status) = display().statuses.iter_mut().find(|status| status.id == self.id) {
             (status.part, status.text) = (part, text);
-        }
-    }
-
-    /// Prints a line that stays above the bar, such as a failure. This happens only on a terminal, because the final
-    /// report contains the line too.
-    pub(crate) fn keep(&self, line: &str) {
-        if std::io::stderr().is_terminal() {
-            say(&harmless(line, Style::Plain));
         }
     }
 }

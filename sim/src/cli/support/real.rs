@@ -1,7 +1,7 @@
 //! Handles `--real`, `--run PROGRAM` and `--backend`, which choose where scenarios run. A real program starts only if
 //! these flags ask for it.
 
-use super::compose;
+use super::changes;
 use super::images::ImageArgs;
 use crate::backends::{Backend, installation};
 use crate::campaign::{Capsule, backend_flags};
@@ -139,6 +139,10 @@ impl BackendArgs {
             }
         }
         self.add_companions(loaded)?;
+        // The long absence is there to show for how long a client library hangs.
+        if self.backend() == Backend::Binary && self.with.is_empty() {
+            super::fit_to_programs::shorten(loaded);
+        }
         if self.backend() == Backend::Binary && loaded.scenario.system.remove_quirks() {
             let name = printable(&loaded.scenario.name);
             eprintln!(
@@ -170,14 +174,14 @@ impl BackendArgs {
     fn renew_digests(&self, loaded: &mut Loaded, since: &str) {
         if self.backend().has_programs() {
             self.images.apply();
-            compose::renew_digests(loaded, since);
+            changes::renew_digests(loaded, since);
         }
     }
 
     /// Refuses to repeat the stored runs of containers if their files or images have changed.
     pub(crate) fn must_be_unchanged(&self, scenario: &Scenario) -> Result<(), Failure> {
         self.images.apply();
-        match compose::changes(&scenario.system).and_then(|(_, changed)| changed.into_iter().next()) {
+        match changes::changes(&scenario.system).and_then(|(_, changed)| changed.into_iter().next()) {
             Some(change) => Err(Failure::BadInput(format!(
                 "since these runs were made, {}\n  help: restore it, because the report repeats some of them",
                 printable(&change.to_string())
@@ -214,7 +218,7 @@ impl BackendArgs {
             self.must_allow(stored, &loaded.scenario, &path.display().to_string())?;
         }
         let place = BackendArgs { backend: self.chosen().or(Some(stored)), ..self.clone() };
-        compose::find_moved_files(&mut loaded)?;
+        changes::find_moved_files(&mut loaded)?;
         place.renew_digests(&mut loaded, "the capsule was made");
         place.prepare(&mut loaded)?;
         Ok((loaded, place.backend()))

@@ -108,7 +108,7 @@ pub(crate) fn jobs(
     let entropy = entropy();
     let mut jobs = jobs_without_seeds(cli, names, seeds.is_none(), backend)?;
     for job in &mut jobs {
-        job.seeds = seeds.unwrap_or(&job.loaded.scenario.seeds).list(entropy)?;
+        job.seeds = seeds.unwrap_or(&super::fit_to_programs::seeds(job)).list(entropy)?;
     }
     Ok(jobs)
 }

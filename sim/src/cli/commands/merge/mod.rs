@@ -1,5 +1,6 @@
 //! Implements `firedrill merge`, which joins the parts of a campaign that several machines ran into one folder.
 
+mod drills;
 mod other_build;
 
 use super::report::planned_jobs;
@@ -98,7 +99,8 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
         Ok(Stored { folder: folder.clone(), plan: read_plan(folder)? })
     });
     let parts = in_order(stored.collect::<Result<_, _>>()?)?;
-    let plan = Plan { part: None, ..parts[0].plan.clone() };
+    let plan = Plan { part: None, ..parts[0].plan_with_drills_in(&args.out) };
+    drills::must_be_free(&parts[0], &args.out)?;
     let jobs = planned_jobs(&plan)?;
     let is_own = plan.engine == ENGINE;
     if is_own {
@@ -115,7 +117,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     }
     let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
     let mut runs = complete(&parts)?;
-    let cover = match is_own {
+    let mut cover = match is_own {
         true => cover::of_parts(&args.parts, &jobs)?,
         false => other_build::cover(&args.parts, &jobs)?,
     };
@@ -123,9 +125,17 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
     all.join(&jobs, &mut runs).map_err(|error| store.explained(error))?;
     store.replace_earlier()?;
     drop(runs);
+    drills::copy(&parts, &args.out, &mut cover)?;
     let mut campaign = judged(&jobs, &mut all, Some(&store))?;
-    baseline::compare_with(earlier, &args.gate, &jobs, &mut all, &(0..0), &mut campaign)?;
     let threads = args.jobs.unwrap_or_else(cores);
+    baseline::compare_with(
+        earlier,
+        (&args.gate, is_own.then_some(threads)),
+        &jobs,
+        &mut all,
+        &(0..0),
+        &mut campaign,
+    )?;
     campaign.cover = cover;
     campaign.cover.advice =
         args.advise.then(|| advise::advice(&jobs, &campaign, threads, &Interrupt::new(false))).flatten();
@@ -143,7 +153,7 @@ fn merge_campaigns(args: &Args) -> Result<Exit, Failure> {
         false => other_build::conclude(&outputs, &jobs, &mut all, &mut campaign, &store, &plan.engine),
     };
     if let Some(path) = &args.save_baseline {
-        baseline::save(path, jobs.len(), &mut all, &(0..0), 0)?;
+        baseline::save(path, (jobs.len(), baseline::detection_of(&jobs)), &mut all, &(0..0), 0)?;
     }
     concluded.map(|()| Exit::of(&campaign))
 }
@@ -172,7 +182,9 @@ fn in_order(stored: Vec<Stored>) -> Result<Vec<Stored>, Failure> {
             )));
         }
         if let Some(first) = parts.values().next()
-            && (of != part.of || first.plan.jobs != next.plan.jobs)
+            && (of != part.of
+                || first.plan_with_drills_in(&next.folder).jobs
+                    != next.plan_with_drills_in(&next.folder).jobs)
         {
             return Err(Failure::BadInput(format!(
                 "{} and {folder} are parts of different campaigns\n  help: run all parts with the same arguments but \

@@ -4,6 +4,7 @@ mod original;
 
 use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
+use crate::cli::support::changes;
 use crate::cli::support::outputs::{Kind, must_be_free, warn_of_passwords};
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::{compose, select, stdout};
@@ -127,12 +128,12 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         return Err(Failure::Usage(format!("`{}` names {} scenarios; replay one", args.name, loaded.len())));
     }
     let mut loaded = loaded.remove(0);
-    compose::find_moved_files(&mut loaded)?;
+    changes::find_moved_files(&mut loaded)?;
     let written = loaded.scenario.clone();
     args.real.prepare(&mut loaded)?;
     // Modes differ between most checkouts and seldom matter, so the digest decides if there is one.
     let setup = args.setup.map(|setup| if args.digest.is_some() { setup.without_modes() } else { setup });
-    compose::must_be_same_setup(setup, &written, &loaded.scenario)?;
+    changes::must_be_same_setup(setup, &written, &loaded.scenario)?;
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend: args.real.backend() };
     replay(cli, args, &job, args.digest.as_ref().map(|digest| Original::Command(digest, &written)).as_ref())
 }

@@ -3,7 +3,7 @@
 use super::Replay;
 use crate::campaign::{Capsule, Circumstance, ENGINE, Job, RunDigest};
 use crate::cli::Exit;
-use crate::cli::support::compose::{self, Change};
+use crate::cli::support::changes::{self, Change};
 use crate::cli::support::real::warn_once;
 use crate::run::Detail;
 use crate::scenario::Scenario;
@@ -145,7 +145,7 @@ fn name_circumstance(it: Circumstance, now: &Fingerprints, written: &Scenario, f
         }
         Circumstance::ReadFiles => "a file or a folder that the programs read differs".to_owned(),
         Circumstance::Modes => {
-            let changes = compose::changes(&written.system).into_iter().flat_map(|(_, changes)| changes);
+            let changes = changes::changes(&written.system).into_iter().flat_map(|(_, changes)| changes);
             let modes = changes.filter(|it| matches!(it, Change::Mode { .. })).map(|it| it.to_string());
             modes
                 .reduce(|all, next| format!("{all}; {next}"))

@@ -69,6 +69,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         };
         cover.sources.push(format!("{what}, with the reservations below (scenarios in {place})"));
         cover.are_drills = true;
+        cover.derived_from.extend(derived.iter().filter_map(|job| import.source_of(job, folder)));
         cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
         cover.waived.extend(import.waived(folder, &Vec::from_iter(names.clone())));
@@ -132,6 +133,14 @@ impl Import {
             name => name.to_owned(),
         };
         listed(&self.from.iter().map(name).collect::<Vec<_>>())
+    }
+
+    /// Returns the name of an unedited drill, with the path of the first input from the working folder.
+    fn source_of(&self, job: &Job, folder: &str) -> Option<(String, String)> {
+        let path = Path::new(folder).join(self.from.first()?).canonicalize().ok()?;
+        let path = path.strip_prefix(std::env::current_dir().ok()?).ok()?.display().to_string();
+        let is_edited = self.is_edited(folder, Path::new(&job.loaded.path).file_name()?.to_str()?);
+        (!is_edited).then(|| (job.loaded.scenario.name.clone(), path))
     }
 
     /// Names the generated drills that are not among these files, and those whose faults or expectations were edited.

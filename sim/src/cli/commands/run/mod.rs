@@ -1,11 +1,12 @@
 //! Implements `firedrill run`, which runs scenarios with many seeds and checks their expectations.
 
+mod collector;
+
 use crate::backends::{Backend, activity};
 use crate::campaign::{
-    Interrupt, Job, Keep, MadeRuns, Part, Plan, Progress, Runs, Store, Task, cores, execute, line_of,
-    line_until_broken, line_without_digest, twins,
+    Interrupt, Job, Keep, MadeRuns, Part, Plan, Runs, Store, Task, breadth_first, cores, execute,
+    execute_by_start, line_of, line_until_broken, line_without_digest, twins,
 };
-use crate::cli::support::accept;
 use crate::cli::support::budget::Budget;
 use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::conclude::{Outputs, conclude, judged};
@@ -16,19 +17,22 @@ use crate::cli::support::progress::ProgressBar;
 use crate::cli::support::real::BackendArgs;
 use crate::cli::support::seeds::SeedArgs;
 use crate::cli::support::store::open;
-use crate::cli::support::{advise, baseline, cover, cross_check, select, signals, stdout};
+use crate::cli::support::{
+    accept, advise, baseline, changes, cover, cross_check, fit_to_programs, select, signals, stdout,
+};
 use crate::cli::{Cli, Exit, Failure};
 use crate::scenario::{Seeds, Span};
+use collector::Collector;
 use firedrill_reports::compare::Gate;
 use firedrill_reports::result::{Campaign, RunLine};
-use firedrill_reports::text::{plural, printable, shell_word};
+use firedrill_reports::text::{plural, shell_word};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 /// Arguments of `run`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, folders, files or patterns, or with --real the files of a Compose project, or manifests. Default: all but the known bugs.
+    /// Scenarios, folders, files or patterns, or the files of a deployment as `new --from` takes them. Default: all but the known bugs.
     names: Vec<String>,
     #[command(flatten)]
     seeds: SeedArgs,
@@ -99,7 +103,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         stdout::outlive_the_reader();
     }
     let seeds = args.seeds.chosen()?;
-    let mut whole = selected(cli, args, seeds.as_ref())?;
+    let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
+    let mut whole = selected(cli, args, seeds.as_ref(), earlier.as_deref().unwrap_or_default())?;
     if args.advise {
         advise::announce(&whole);
     }
@@ -114,7 +119,6 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         Some(part) => part_of(part, args, seeds.as_ref(), &whole)?,
         None => (Plan::of(&whole, None), whole),
     };
-    let earlier = args.baseline.as_deref().map(baseline::read).transpose()?;
     let (mut store, runs) = match &args.out {
         Some(folder) => open(folder, &plan, &jobs, args.resume).map(|(store, runs)| (Some(store), runs))?,
         None => (None, Runs::in_memory()),
@@ -122,12 +126,13 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let asked = signals::listen();
     let interrupt = &asked.to_end;
     let mut remaining = runs.missing(&jobs);
+    breadth_first(&jobs, &mut remaining);
     known.iter().for_each(|known| known.put_first(&jobs, &mut remaining));
     if let Some(store) = store.as_ref().filter(|_| args.resume && remaining.is_empty()) {
         // No runs remain, so the report keeps its stored date.
         cover.date = cover::stored(store.folder())?.map_or(cover.date, |stored| stored.date);
     }
-    let collector = Collector::new(&jobs, &remaining, runs, args.fail_fast);
+    let collector = Collector::new(&jobs, &remaining, runs, args.fail_fast, (store.as_ref(), &cover));
     let whole_runs = whole_runs_of(store.as_ref());
     let made = make_runs(args, &jobs, &remaining, budget.as_ref(), interrupt, &whole_runs, collector);
     let (mut runs, missing) = made.map_err(|error| match (error.downcast::<Failure>(), &store) {
@@ -151,7 +156,9 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     for (job, result) in jobs.iter().zip(&mut campaign.scenarios) {
         result.summary.notes.extend(args.real.other_release(&job.loaded.scenario));
     }
-    baseline::compare_with(earlier, &args.gate, &jobs, &mut runs, &new, &mut campaign)?;
+    // A part has too few seeds for a decision, which is left to `merge`.
+    let threads = (missing == 0 && args.partition.is_none()).then(|| args.threads());
+    baseline::compare_with(earlier, (&args.gate, threads), &jobs, &mut runs, &new, &mut campaign)?;
     compare_otherwise(args, &jobs, &mut runs, &mut campaign, interrupt)?;
     cover.advice = args.advise.then(|| advise::advice(&jobs, &campaign, args.threads(), interrupt)).flatten();
     cover.candidates = advise::candidates(&jobs, &campaign);
@@ -173,24 +180,41 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     // The baseline is saved even if printing fails with a broken pipe.
     let concluded = conclude(&outputs(args), &jobs, &mut runs, &campaign, store.as_ref());
     if let Some(path) = &args.save_baseline {
-        baseline::save(path, jobs.len(), &mut runs, &new, missing)?;
+        baseline::save(path, (jobs.len(), baseline::detection_of(&jobs)), &mut runs, &new, missing)?;
     }
     concluded?;
     Ok(asked.exit().unwrap_or_else(|| Exit::of(&campaign)))
 }
 
 /// Returns the jobs that the command line names, and that their backend can run.
-fn selected(cli: &Cli, args: &Args, seeds: Option<&Seeds>) -> Result<Vec<Job>, Failure> {
-    // All parts of a campaign must run the same files.
-    if let Some(name) = args.names.iter().find(|name| args.partition.is_some() && compose::is_file(name)) {
-        return Err(compose::needs_drills(name, "--partition"));
+fn selected(
+    cli: &Cli,
+    args: &Args,
+    seeds: Option<&Seeds>,
+    baseline: &[RunLine],
+) -> Result<Vec<Job>, Failure> {
+    let has_files = args.compose.first_file(&args.names).is_some();
+    if has_files && args.partition.is_some() && args.names.iter().any(|name| compose::is_pipe(name)) {
+        return Err(Failure::Usage("all parts of a campaign must read the same files, and a pipe is none\n  help: save it in a file, and give that".to_owned()));
     }
-    let names = args.compose.drills(&args.names, &args.real, args.out.as_deref())?.kept();
+    if let Some(command) = args.names.is_empty().then(compose::command_for_this_folder).flatten() {
+        eprintln!(
+            "note: this runs a whole gallery of scenarios. To test the deployment in this folder, run `{command}`"
+        );
+    }
+    let names = args.compose.like(baseline).drills(&args.names, &args.real, args.out.as_deref())?.kept();
     let backend = args.real.backend();
     let mut named = match args.partition {
         Some(_) => select::jobs_without_seeds(cli, &names, seeds.is_none(), backend)?,
         None => select::jobs(cli, &names, seeds, backend)?,
     };
+    if !has_files {
+        changes::must_be_current(&named)?;
+    } else if args.real.chosen().is_none() && named.iter().all(select::has_model) {
+        eprintln!(
+            "note: these drills run on a model of your deployment. With --real, they run its real programs"
+        );
+    }
     if args.names.is_empty() {
         leave_out_the_unfit(&mut named, &args.real);
     }
@@ -230,14 +254,14 @@ fn outputs(args: &Args) -> Outputs<'_> {
 
 /// Executes the remaining runs, and then new seeds if there is a time budget. Returns all results, and the number of
 /// remaining runs that were not executed.
-fn make_runs(
+fn make_runs<'a>(
     args: &Args,
     jobs: &[Job],
     remaining: &[Task],
-    budget: Option<&Budget>,
+    budget: Option<&'a Budget>,
     interrupt: &Interrupt,
     whole_runs: &MadeRuns,
-    mut collector: Collector<'_>,
+    mut collector: Collector<'a>,
 ) -> std::io::Result<(Runs, usize)> {
     let make = |job: &Job, seed: u64| match args.out {
         Some(_) if !job.backend.repeats() => whole_runs.line_of(job, seed),
@@ -246,13 +270,19 @@ fn make_runs(
         _ if !args.reads_digests() => line_without_digest(job, seed),
         _ => line_of(job, seed),
     };
-    execute(jobs, remaining, args.threads(), interrupt, &make, &mut collector)?;
+    execute_by_start(
+        jobs,
+        (remaining, collector.first_pass),
+        args.threads(),
+        interrupt,
+        &make,
+        &mut collector,
+    )?;
     let missing = remaining.len() - collector.done;
     if let Some(budget) = budget.filter(|_| missing == 0) {
         let new: Vec<Task> = budget.tasks(jobs.len()).collect();
-        let mut collector = Collector { budget: Some(budget), ..collector };
+        collector.budget = Some(budget);
         execute(jobs, &new, args.threads(), interrupt, &make, &mut collector)?;
-        return Ok((collector.finish(), missing));
     }
     Ok((collector.finish(), missing))
 }
@@ -317,7 +347,7 @@ fn part_of(
     }
     let mut plan = Plan::of(whole, Some(part));
     for (planned, job) in plan.jobs.iter_mut().zip(whole) {
-        let asked = seeds.unwrap_or(&job.loaded.scenario.seeds).resolved(0)?;
+        let asked = seeds.unwrap_or(&fit_to_programs::seeds(job)).resolved(0)?;
         planned.seeds = if job.seeds.is_empty() {
             asked
         } else {
@@ -351,87 +381,4 @@ fn compare_with_twins(args: &Args, jobs: &[Job], campaign: &mut Campaign, interr
         result.summary.notes.extend(notes);
         result.summary.twins = Some(twins);
     }
-}
-
-/// Stores results as they arrive and shows the progress.
-struct Collector<'a> {
-    runs: Runs,
-    /// The time budget of `--for`. New seeds run until it is used up.
-    budget: Option<&'a Budget>,
-    total: usize,
-    done: usize,
-    failed: usize,
-    bar: ProgressBar,
-    /// The estimated work of one run of each job.
-    work: Vec<f64>,
-    /// Whether each job has an accepted risk. Only all its runs together show whether it has failed.
-    may_fail: Vec<bool>,
-    fail_fast: bool,
-}
-
-impl Collector<'_> {
-    fn new(jobs: &[Job], remaining: &[Task], runs: Runs, fail_fast: bool) -> Self {
-        let work: Vec<f64> = jobs.iter().map(work).collect();
-        let status = format!("0 of {} runs", remaining.len());
-        let bar = ProgressBar::saying(remaining.iter().map(|task| work[task.job]).sum(), status);
-        let may_fail = jobs.iter().map(|job| accept::risk_of(job).is_some()).collect();
-        Collector {
-            runs,
-            may_fail,
-            budget: None,
-            total: remaining.len(),
-            done: 0,
-            failed: 0,
-            bar,
-            work,
-            fail_fast,
-        }
-    }
-
-    /// Returns all results. Dropping the collector removes the progress bar.
-    fn finish(self) -> Runs {
-        self.runs
-    }
-}
-
-impl Progress for Collector<'_> {
-    fn done(&mut self, task: Task, line: RunLine) -> std::io::Result<()> {
-        crate::cli::support::real::must_have_started(&line).map_err(std::io::Error::other)?;
-        self.runs.append(task.job, &line)?;
-        self.done += 1;
-        if line.failed() && !self.may_fail[task.job] {
-            self.failed += 1;
-            self.bar.keep(&failure(&line));
-        }
-        let (done, total, failed) = (self.done, self.total, self.failed);
-        let is_open = self.budget.is_some();
-        self.bar.advance(self.work[task.job], || match is_open {
-            true => format!("{done} runs, {failed} failed; new seeds until the time is up"),
-            false => format!("{done} of {total} runs, {failed} failed"),
-        });
-        Ok(())
-    }
-
-    fn enough(&self) -> bool {
-        self.fail_fast && self.failed > 0 || self.budget.is_some_and(Budget::is_over)
-    }
-
-    /// With `--fail-fast`, the set of runs before the first failure must not depend on the number of threads.
-    fn in_order(&self) -> bool {
-        self.fail_fast
-    }
-}
-
-/// Estimates the number of operations in one run of a job. The time that a run takes is nearly proportional to it.
-fn work(job: &Job) -> f64 {
-    let scenario = &job.loaded.scenario;
-    let per_second = |interval: std::time::Duration| 1.0 / interval.as_secs_f64().max(1e-3);
-    let load = per_second(scenario.workload.load().rate.interval()) + per_second(scenario.probe.every.0);
-    scenario.duration.0.as_secs_f64() * load
-}
-
-/// Formats a failed run for display while other runs are still in progress.
-fn failure(line: &RunLine) -> String {
-    let what = format!("failed  {} seed {}: {}", line.scenario, line.seed, line.failures.join("; "));
-    printable(&what)
 }
