@@ -2,7 +2,7 @@ name: Firedrill
 description: Runs failover drills on every change. Known failures come first, then new seeds until the time is up.
 inputs:
   scenarios:
-    description: Scenarios, folders of them, or a Compose file
+    description: The files of your deployment, or scenarios and folders of them
     default: drills
   for:
     description: How long to run new seeds after all others, such as 2m
@@ -11,7 +11,7 @@ inputs:
     description: Folder of the repository that keeps failures as capsules
     default: drill-failures
   arguments:
-    description: More arguments of `firedrill run`, separated by spaces, such as `--real --pull` for a Compose file
+    description: More arguments of `firedrill run`, on one line or several, such as `--real --pull --rto 30s`
     default: ""
   program:
     description: The path or the address of the program. By default it is built from the action's own source, and cached.
@@ -26,7 +26,7 @@ runs:
         USE: ${{ github.workflow }} ${{ github.job }} ${{ toJSON(matrix) }} ${{ inputs.scenarios }} ${{ inputs.arguments }}
     - id: built
       if: inputs.program == ''
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v5
       with:
         path: ${{ runner.temp }}/firedrill-${{ steps.names.outputs.source }}
         key: firedrill-program-${{ runner.os }}-${{ runner.arch }}-${{ steps.names.outputs.source }}
@@ -37,18 +37,24 @@ runs:
         ROOT: ${{ runner.temp }}/firedrill-${{ steps.names.outputs.source }}
     # The program is saved at once, because a failed drill would skip a save at the end of the job.
     - if: inputs.program == '' && steps.built.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v5
       with:
         path: ${{ runner.temp }}/firedrill-${{ steps.names.outputs.source }}
         key: firedrill-program-${{ runner.os }}-${{ runner.arch }}-${{ steps.names.outputs.source }}
     # Pull requests see what the default branch has stored.
-    - uses: actions/cache/restore@v4
+    - uses: actions/cache/restore@v5
       with:
         path: ${{ steps.names.outputs.baseline }}.jsonl
         key: ${{ steps.names.outputs.baseline }}-${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: ${{ steps.names.outputs.baseline }}-
+    - id: images
+      if: contains(inputs.arguments, '--pull')
+      uses: actions/cache/restore@v5
+      with:
+        path: ${{ runner.temp }}/firedrill-cache
+        key: ${{ steps.names.outputs.images }}-${{ hashFiles('**/*compose*.y*ml') }}
     - shell: bash
-      run: '"$GITHUB_ACTION_PATH/ci/github.sh"'
+      run: FIREDRILL_CACHE=${FIREDRILL_CACHE:-$RUNNER_TEMP/firedrill-cache} "$GITHUB_ACTION_PATH/ci/github.sh"
       env:
         SCENARIOS: ${{ inputs.scenarios }}
         FOR: ${{ inputs.for }}
@@ -57,13 +63,18 @@ runs:
         PROGRAM: ${{ inputs.program || format('{0}/firedrill-{1}/bin/firedrill', runner.temp, steps.names.outputs.source) }}
         BASELINE: ${{ steps.names.outputs.baseline }}.jsonl
         IS_BASELINE: ${{ github.ref_name == github.event.repository.default_branch }}
+    - if: always() && hashFiles('firedrill-results/runs.jsonl') != '' && steps.images.outcome == 'success' && steps.images.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v5
+      with:
+        path: ${{ runner.temp }}/firedrill-cache
+        key: ${{ steps.images.outputs.cache-primary-key }}
     - if: always() && github.ref_name == github.event.repository.default_branch
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v5
       with:
         path: ${{ steps.names.outputs.baseline }}.jsonl
         key: ${{ steps.names.outputs.baseline }}-${{ github.run_id }}-${{ github.run_attempt }}
     - if: always()
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v6
       with:
         name: ${{ steps.names.outputs.artefact }}
         path: |

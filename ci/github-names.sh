@@ -11,3 +11,5 @@ echo "source=$source"
 echo "baseline=firedrill-baseline-$(digest <<< "$USE")"
 # A workflow run cannot have two artefacts of one name.
 echo "artefact=firedrill-results-$GITHUB_JOB-$(digest <<< "$USE $$ $RANDOM")"
+# A tag such as `redis:7` moves, so the images are downloaded again each week.
+echo "images=firedrill-images-$(date -u +%G-%V)-$(digest <<< "$USE")"

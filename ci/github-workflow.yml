@@ -10,12 +10,11 @@ jobs:
   drills:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - uses: OWNER/firedrill@main
         with:
-          scenarios: drills
-          # To test the containers of a Compose file, replace the line above with these two:
-          # scenarios: compose.yaml
-          # arguments: --real --pull --rto 30s --rpo 1s
+          # Name the files of your deployment and your objectives. For a model, leave out --real --pull.
+          scenarios: compose.yaml
+          arguments: --real --pull --rto 30s --rpo 1s
           # Many more seeds at night.
           for: ${{ github.event_name == 'schedule' && '60m' || '2m' }}

@@ -10,8 +10,12 @@ case $program in
     ;;
 esac
 baseline=${BASELINE:-firedrill-baseline.jsonl}
-# Spaces separate the scenarios and the further arguments.
-read -r -a given <<< "$SCENARIOS ${ARGUMENTS:-}"
+# Spaces and line breaks separate the arguments, and quotes keep words together. Nothing is expanded.
+all="$SCENARIOS ${ARGUMENTS:-}"
+# A single apostrophe is a part of its word.
+words=$(xargs printf '%s\n' <<< "$all" 2> /dev/null) || words=$(tr -s '[:space:]' '\n' <<< "$all" | grep .)
+given=()
+while IFS= read -r word; do given+=("$word"); done <<< "$words"
 arguments=("${given[@]}" --known "$KNOWN" --for "$FOR" --out firedrill-results)
 [ ! -f "$baseline" ] || arguments+=(--baseline "$baseline")
 [ "${IS_BASELINE:-false}" != true ] || arguments+=(--save-baseline "$baseline")

@@ -1,19 +1,44 @@
 # Copy this file to .gitlab-ci.yml, and replace OWNER. The first job builds the program, and later ones find it in the cache.
 drills:
   image: rust:1
+  # GitLab's usual limit of an hour would end the nightly job before its report.
+  timeout: 3h
   variables:
+    # Name the files of your deployment and your objectives. For a model, leave out --real --pull.
+    DRILLS: compose.yaml --real --pull --rto 30s --rpo 1s
+    # Set this to 60m in the settings of a nightly schedule.
+    FOR: 2m
     FIREDRILL_REPOSITORY: https://github.com/OWNER/firedrill
     # Name a tag or a commit here. The cache keeps the first build of a branch.
     FIREDRILL_REVISION: main
-    # Set this to 60m in the settings of a nightly schedule.
-    FOR: 2m
+    FIREDRILL_CACHE: $CI_PROJECT_DIR/.firedrill/cache
+    BASELINE_POLICY: pull
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      variables: {BASELINE_POLICY: pull-push}
+    # A branch with a merge request would otherwise get two pipelines.
+    - if: $CI_COMMIT_BRANCH && $CI_OPEN_MERGE_REQUESTS && $CI_PIPELINE_SOURCE == "push"
+      when: never
+    - when: on_success
   cache:
-    key: firedrill-$FIREDRILL_REVISION
-    paths: [.firedrill/bin]
-    when: always
+    - key: firedrill-$FIREDRILL_REVISION
+      paths: [.firedrill/bin]
+      when: always
+    # The images are downloaded again when this file changes.
+    - key: {prefix: firedrill-images, files: [compose.yaml]}
+      paths: [.firedrill/cache]
+      when: always
+    # All branches read the baseline, and only the default branch writes it.
+    - key: firedrill-baseline-$CI_JOB_NAME_SLUG
+      paths: [.firedrill/baseline.jsonl]
+      policy: $BASELINE_POLICY
+      unprotect: true
+      when: always
   before_script:
     # GitLab lets everyone write the files of a checkout, and MariaDB ignores such a configuration file.
-    - chmod -R go-w .
+    - find . -name .firedrill -prune -o ! -type l -exec chmod go-w {} +
+    # skopeo downloads the images, so the job needs no Docker service.
+    - case $DRILLS in *--pull*) apt-get update -qq && apt-get install -y -qq skopeo ;; esac
     - |
       if [ ! -x .firedrill/bin/firedrill ]; then
         source=$(mktemp -d)
@@ -22,10 +47,11 @@ drills:
         cargo install --locked --path "$source/sim" --root .firedrill
       fi
   script:
-    # To test the containers of a Compose file, enable the next line, and replace `run drills` with
-    # `run compose.yaml --real --pull --rto 30s --rpo 1s`. The job needs no Docker service.
-    # - apt-get update && apt-get install -y skopeo
-    - .firedrill/bin/firedrill run drills --known drill-failures --for "$FOR" --out results $(test ! -f baseline.jsonl || echo --baseline baseline.jsonl)
+    - |
+      eval set -- $DRILLS
+      [ ! -f .firedrill/baseline.jsonl ] || set -- "$@" --baseline .firedrill/baseline.jsonl
+      [ "$CI_COMMIT_BRANCH" != "$CI_DEFAULT_BRANCH" ] || set -- "$@" --save-baseline .firedrill/baseline.jsonl
+      .firedrill/bin/firedrill run "$@" --known drill-failures --for "$FOR" --out results
   artifacts:
     when: always
     paths: [results, drill-failures]

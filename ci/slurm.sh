@@ -1,6 +1,6 @@
 #!/bin/sh
 # A campaign in 16 parts: sbatch ci/slurm.sh. Parts that are missing run again with: sbatch --array=3,7 ci/slurm.sh
-# When all are there: firedrill merge part-* --out all
+# When all are there: firedrill merge part-* --out all (with --real if $DRILLS has it)
 #SBATCH --job-name=drills
 #SBATCH --array=1-16
 #SBATCH --requeue

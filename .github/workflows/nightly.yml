@@ -17,7 +17,7 @@ jobs:
       options: --privileged --init
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The API is compared with that of an earlier release.
           fetch-depth: 0
@@ -25,5 +25,5 @@ jobs:
       # The real cluster needs cgroups v1, which these runners lack.
       - run: .ci/nightly --skip kubelet/
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with: {name: nightly-results, path: target/cases, overwrite: true}

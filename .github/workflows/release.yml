@@ -22,7 +22,7 @@ jobs:
       options: --privileged --init
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - name: The tag is the version of the program
         if: github.ref_type == 'tag'
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
@@ -30,7 +30,7 @@ jobs:
       - name: Build the static program and the wheel, and run a Compose drill with each
         run: .ci/packages
       - run: .ci/dist linux-x86_64
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with: {name: linux-x86_64, path: target/dist, if-no-files-found: error}
 
   from-source:
@@ -40,7 +40,7 @@ jobs:
       options: --privileged --init
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # Cargo clones this checkout, which must not be shallow.
           fetch-depth: 0
@@ -60,7 +60,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - name: Build the static program and the wheel
         if: runner.os == 'Linux'
         run: .ci/packages
@@ -74,7 +74,7 @@ jobs:
           mkdir -p target/packages/bin
           cp target/venv/bin/firedrill target/packages/bin/
       - run: .ci/dist ${{ matrix.platform }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.platform }}
           path: target/dist
@@ -87,7 +87,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: {name: linux-x86_64, path: dist}
       - name: Publish the files with their checksums
         working-directory: dist

@@ -6,10 +6,10 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-const CI: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../ci");
+pub(crate) const CI: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../ci");
 
 /// Run a script where `firedrill` is in the path.
-fn shell(script: &str, folder: &Path, environment: &[(&str, &str)]) -> Output {
+pub(crate) fn shell(script: &str, folder: &Path, environment: &[(&str, &str)]) -> Output {
     let program = Path::new(env!("CARGO_BIN_EXE_firedrill")).parent().expect("it is in one");
     let path = format!("{}:{}:{}", text(folder), text(program), std::env::var("PATH").unwrap_or_default());
     let mut shell = Command::new("bash");
@@ -129,6 +129,9 @@ fn printed_commands_can_be_pasted_whatever_the_path_is() {
         let found = replays(&std::fs::read_to_string(results.join(file)).expect("it is written"));
         assert!(!found.is_empty() && found.iter().all(|command| command == expected), "{file}: {found:?}");
     }
+    // Without results to store, a model computes no digest, and its command must not claim one.
+    let pasted = shell("eval \"$(firedrill run *.json --seeds 1 | sed -n 's/^next //p')\"", &folder, &[]);
+    assert_eq!(pasted.status.code(), Some(3), "{}", String::from_utf8_lossy(&pasted.stdout));
     let page = format!("{expected} --page run.html");
     let replayed = shell(&page, &folder, &[]);
     assert_eq!(replayed.status.code(), Some(3), "{}", String::from_utf8_lossy(&replayed.stderr));
@@ -184,6 +187,6 @@ fn two_uses_of_the_action_share_the_build_but_no_baseline_and_no_artefact() {
     };
     let (first, again, other) = (names("cache"), names("cache"), names("queue"));
     let equal = |a: &[String], b: &[String]| a.iter().zip(b).map(|(a, b)| a == b).collect::<Vec<_>>();
-    assert_eq!(equal(&first, &again), [true, true, false], "{first:?}");
-    assert_eq!(equal(&first, &other), [true, false, false], "{other:?}");
+    assert_eq!(equal(&first, &again), [true, true, false, true], "{first:?}");
+    assert_eq!(equal(&first, &other), [true, false, false, false], "{other:?}");
 }

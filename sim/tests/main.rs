@@ -11,6 +11,7 @@ mod campaigns;
 mod chaos_mesh;
 mod charts;
 mod ci_files;
+mod ci_life;
 mod cluster;
 mod cluster_client;
 mod compose_commands;

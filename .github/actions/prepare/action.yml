@@ -15,7 +15,7 @@ runs:
     # This saves the outside crates. The checkout is newer than the cache, so cargo compiles our own crates again. Servers and
     # images are left out, so that a script that forgets to install one fails.
     - if: inputs.cache == 'true'
-      uses: actions/cache@v4
+      uses: actions/cache@v5
       with:
         path: |
           /usr/local/cargo/registry
