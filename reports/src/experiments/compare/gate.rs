@@ -5,8 +5,17 @@ use crate::analysis::damage::only_improvement_breaks;
 use firedrill_checkers::expect::{parse, registry};
 
 /// Recovery time, data loss and split-brain: the figures that other costs may be traded for.
-pub(super) const MAIN: [&str; 5] =
-    ["rto", "rpo.writes", "rpo.span", "split_brain.ms", "split_brain.divergent_writes"];
+pub(super) const MAIN: [&str; 9] = [
+    "rto",
+    "rpo.writes",
+    "rpo.span",
+    "split_brain.ms",
+    "split_brain.divergent_writes",
+    "application.rto",
+    "application.delay",
+    "restore.rto",
+    "restore.loss",
+];
 
 /// A main figure counts as unharmed only if the sign test leaves at least this probability to chance.
 const UNHARMED: f64 = 0.1;

@@ -44,6 +44,9 @@ pub const NOISE_COUNT: f64 = 0.5;
 /// Absolute part of the noise rule for failed requests: each outage has some, more or less by chance.
 const FAILED_REQUESTS: f64 = 10.0;
 
+/// Absolute part of the noise rule for times that are measured only about once a second.
+const COARSE_MS: f64 = 1_500.0;
+
 /// Two-sided probability below which a sign test decides.
 pub const SIGN_TEST_LEVEL: f64 = 0.01;
 
@@ -97,7 +100,7 @@ struct Metric {
 pub const NEVER_MS: f64 = 1e9;
 
 /// The compared metrics.
-const METRICS: [Metric; 12] = [
+const METRICS: [Metric; 17] = [
     Metric { name: "rto", label: "recovery", floor: NOISE_MS, get: |m| span(m.rto.first) },
     Metric {
         name: "rto.stable",
@@ -164,6 +167,36 @@ const METRICS: [Metric; 12] = [
         label: "failed requests",
         floor: FAILED_REQUESTS,
         get: |m| Some(m.load.failed as f64),
+    },
+    Metric {
+        name: "whole.after",
+        label: "time until whole again",
+        floor: COARSE_MS,
+        get: |m| span(m.whole.as_ref()?.after),
+    },
+    Metric {
+        name: "application.rto",
+        label: "recovery of the application",
+        floor: COARSE_MS,
+        get: |m| span(m.application.as_ref()?.recovery),
+    },
+    Metric {
+        name: "application.delay",
+        label: "delay of the application",
+        floor: COARSE_MS,
+        get: |m| span(m.application.as_ref()?.delay),
+    },
+    Metric {
+        name: "restore.rto",
+        label: "time of a restore",
+        floor: COARSE_MS,
+        get: |m| span(m.restore.as_ref()?.total_time()),
+    },
+    Metric {
+        name: "restore.loss",
+        label: "loss of a restore",
+        floor: COARSE_MS,
+        get: |m| span(m.restore.as_ref()?.worst_loss()),
     },
 ];
 
