@@ -11,15 +11,9 @@ fn a_compose_file_starts_nothing_without_real_and_each_refusal_names_the_next_st
     folder.write("redis.conf", "appendonly yes\n");
     folder.write("values.yaml", "replicas: 3\n");
     for (line, words) in [
-        ("run compose.yaml --out results", "add --real"),
-        ("compare compose.yaml compose.yaml", "add --real"),
-        ("sweep compose.yaml --vary A=1,2", "add --real"),
         ("new --from compose.yaml --pull --out results", "add --real"),
+        ("run compose.yaml --pull --out results", "add --real"),
         ("run compose.yaml frozen --real", "--drill"),
-        (
-            "run compose.yaml --real --partition slice:1/2 --out results",
-            "firedrill new --from compose.yaml --real",
-        ),
         ("replay compose.yaml --real --seed 1", "firedrill new --from compose.yaml --real"),
         ("list compose.yaml", "firedrill new --from compose.yaml --real"),
         ("run sentinel/primary-crash --rto 5s", "need a Compose file"),
@@ -28,7 +22,14 @@ fn a_compose_file_starts_nothing_without_real_and_each_refusal_names_the_next_st
     ] {
         folder.says(line, 2, &[words]);
     }
-    folder.says("new --from compose.yaml --out results", 65, &["PostgreSQL", "add --real"]);
+    for line in [
+        "new --from compose.yaml --out results",
+        "run compose.yaml --out results",
+        "compare compose.yaml compose.yaml",
+        "sweep compose.yaml --vary A=1,2",
+    ] {
+        folder.says(line, 65, &["PostgreSQL", "add --real"]);
+    }
     assert!(!folder.0.join("results").exists());
     folder.says("new --from redis.conf --real --out drills", 0, &["firedrill run drills --real"]);
 }
@@ -46,6 +47,14 @@ fn validate_reads_a_compose_file_without_its_images() {
     folder.says("validate compose.yaml more.yaml", 65, &["more.yaml:3", "no service `store`"]);
     folder.write("more.yaml", "services:\n  db:\n    x-firedrill: {rol: data}\n");
     folder.says("validate compose.yaml more.yaml", 65, &["more.yaml:3", "x-firedrill.rol"]);
+    for (hints, code, words) in [
+        ("x-firedril: {test: db false}", 65, "write `x-firedrill`"),
+        ("x-firedrill: {drills: {failover_take: 35s}}", 65, "failover_take"),
+        ("services: {db: {x-firedrill: {port: '5432'}}}", 0, "valid"),
+    ] {
+        folder.write("more.yaml", hints);
+        folder.says("validate compose.yaml more.yaml", code, &[words]);
+    }
 }
 
 #[test]

@@ -28,7 +28,10 @@ const RUN_OPTIONS: [(&str, &[&str]); 6] = [
         "Options",
         &["real", "check", "test", "rto", "rpo", "drill", "out", "advise", "seeds", "pull", "format", "jobs"],
     ),
-    ("Where it runs", &["run", "with", "backend", "images", "profile", "env_file", "namespace"]),
+    (
+        "Where it runs",
+        &["run", "with", "backend", "images", "profile", "env_file", "namespace", "version", "chart"],
+    ),
     ("Which runs it makes", &["runs", "for", "fail_fast", "resume", "partition", "known", "upgrade_to"]),
     ("Output", &["full", "title", "keep"]),
     ("Comparisons", &["accept", "baseline", "gate", "save_baseline", "twins"]),

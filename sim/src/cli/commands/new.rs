@@ -50,11 +50,6 @@ enum Form {
 }
 
 pub(crate) fn main(args: &Args) -> Result<Exit, Failure> {
-    if !args.real && (args.images.pull || args.images.has_paths_from_command_line()) {
-        return Err(Failure::Usage(
-            "--images and --pull are for drills of containers: add --real".to_owned(),
-        ));
-    }
     let mut options = Options::default();
     options.from.clone_from(&args.from);
     options.system.clone_from(&args.system);

@@ -78,6 +78,10 @@ impl ImportArgs {
         if options.real {
             check_host()?;
             images.apply();
+        } else if images.pull || images.has_paths_from_command_line() {
+            return Err(Failure::Usage(
+                "--images and --pull are for drills of containers: add --real".to_owned(),
+            ));
         }
         if images.has_paths_from_command_line() {
             options.images.clone_from(&images.images);
