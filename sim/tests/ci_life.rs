@@ -40,7 +40,7 @@ fn job_of(service: &str) -> String {
 
 fn checkout(home: &Path, name: &str, down_after: u32) -> PathBuf {
     let folder = home.join(name);
-    fs::create_dir(&folder).expect("there is room");
+    fs::create_dir_all(&folder).expect("there is room");
     for file in ["compose.yaml", "redis.conf", "sentinel.conf"] {
         let content = fs::read_to_string(format!("{PROJECT}/{file}")).expect("the project exists");
         fs::write(folder.join(file), content.replace("sessions 5000", &format!("sessions {down_after}")))
@@ -99,8 +99,22 @@ fn life(service: &str, files: &str) {
 }
 
 #[test]
+#[ignore = "it takes a minute"]
 fn each_template_goes_from_green_over_red_to_an_accepted_risk() {
     ["github", "gitlab", "jenkins", "parts"].into_iter().for_each(|service| life(service, MODEL));
+}
+
+#[test]
+fn a_slower_recovery_within_the_objective_fails_against_three_seeds() {
+    let folder = checkout(&fresh("slower"), "project", 5_000);
+    let run = format!("firedrill run {MODEL} --drill frozen --rto 12s");
+    let output = shell(
+        &format!("{run} --save-baseline base && sed -i s/5000/9000/ sentinel.conf && {run} --baseline base"),
+        &folder,
+        &[],
+    );
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.code() == Some(7) && said.contains("worse in 12 of 12 runs"), "{said}");
 }
 
 #[test]

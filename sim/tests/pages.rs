@@ -88,7 +88,10 @@ fn printed(command: &str, folder: &Path) -> String {
         .expect("there is a shell");
     let has_worked = output.status.code().is_some_and(|code| WORKED.contains(&code));
     assert!(has_worked, "`{command}`: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).expect("the program prints text")
+    let text = String::from_utf8(output.stdout).expect("the program prints text");
+    // A digest covers the build, so it changes with every commit.
+    let digests = text.split("--digest ").skip(1).filter_map(|rest| rest.split_whitespace().next());
+    digests.fold(text.clone(), |text, digest| text.replace(digest, "DIGEST"))
 }
 
 /// The `console` blocks that need nothing but the program.
