@@ -959,7 +959,9 @@ impl Campaign {
     /// Whether the campaign fails only through a seed that ran for the comparison with a baseline.
     pub(crate) fn has_further_failure(&self) -> bool {
         let mut compared = self.comparison.iter().flat_map(|it| &it.scenarios);
-        self.verdict() == Verdict::Ok && self.exit() != 0 && compared.any(|it| !it.further_failing.is_empty())
+        self.verdict() == Verdict::Ok
+            && ![0, Verdict::Regressed.exit()].contains(&self.exit())
+            && compared.any(|it| !it.further_failing.is_empty())
     }
 
     /// The exit code of the program.

@@ -10,7 +10,7 @@ use crate::result::comparison::Outside;
 
 /// Fewer runs of the baseline show too little of its range.
 const BASELINE_MIN: usize = 3;
-pub(super) const RUNS_TO_DECIDE: u64 = 12;
+const RUNS_TO_DECIDE: u64 = 12;
 /// The margin is the width of the range, but at least this part of its end, and for times at least `MARGIN_MS`.
 const MARGIN_RATIO: f64 = 0.1;
 const MARGIN_MS: f64 = 500.0;

@@ -516,9 +516,7 @@ impl ScenarioComparison {
             self.metrics.iter().find(|m| m.leans_to_worse()).filter(|_| self.verdict != Change::Regressed)
         {
             let rule = match m.outside {
-                Some(it) if it.runs >= few_seeds::RUNS_TO_DECIDE => {
-                    "a baseline with --runs 20 can decide".to_owned()
-                }
+                Some(it) if it.runs >= PAIRS_MIN as u64 => "a baseline with --runs 20 can decide".to_owned(),
                 _ => format!("{PAIRS_MIN} such runs make it certain"),
             };
             out.push(format!("{}; {rule}  ({})", m.sentence(), self.name));

@@ -117,7 +117,10 @@ pub(crate) fn compare_with(
         Change::Unpaired => Verdict::Inconclusive,
         Change::Improved | Change::TradeOff | Change::WithinNoise => Verdict::Ok,
     };
-    if verdict != Verdict::Ok && campaign.exit.is_none() && campaign.verdict().worst(verdict) == verdict {
+    // A certain regression says more than one further seed does, unless that has broken safety.
+    let is_open =
+        campaign.exit.is_none_or(|exit| verdict == Verdict::Regressed && exit != Verdict::Safety.exit());
+    if verdict != Verdict::Ok && is_open && campaign.verdict().worst(verdict) == verdict {
         campaign.exit = Some(verdict.exit());
     }
     campaign.comparison = Some(comparison);
@@ -139,20 +142,20 @@ fn accept_new_risks(baseline: &mut Vec<RunLine>, now: &[RunLine], campaign: &mut
     }
 }
 
-/// Runs more seeds of one undecided scenario after the other. They are not stored, but one that fails decides the exit code.
+/// Runs more seeds of one undecided scenario after the other. They are not stored, but one that fails also fails the campaign.
 fn decided(
     compare: &dyn Fn(&[RunLine]) -> Comparison,
     (gate, threads): (&Gate, usize),
     jobs: &[Job],
     campaign: &mut Campaign,
 ) -> Comparison {
-    let (mut more, mut made) = (Vec::new(), vec![0; jobs.len()]);
+    let (mut more, mut made, mut worst) = (Vec::new(), vec![0; jobs.len()], Verdict::Ok);
     loop {
         let comparison = compare(&more);
         let open = comparison.undecided(gate).into_iter();
         let mut open = open.filter_map(|name| jobs.iter().position(|job| job.loaded.scenario.name == name));
         let next = open.find(|at| made[*at] < MORE_SEEDS_MAX && jobs[*at].backend.repeats());
-        let Some(at) = next.filter(|_| signals::heard().is_none() && campaign.exit.is_none()) else {
+        let Some(at) = next.filter(|_| signals::heard().is_none()) else {
             return comparison;
         };
         let (job, summary) = (&jobs[at], &mut campaign.scenarios[at].summary);
@@ -175,8 +178,9 @@ fn decided(
         let alone = |line: &RunLine| {
             judge(&Job { seeds: vec![line.seed.0], own_seeds: false, ..job.clone() }, vec![line.clone()])
         };
-        campaign.exit =
-            failed.map(|line| alone(line).summary.verdict).filter(|it| *it != Verdict::Ok).map(Verdict::exit);
+        let all_failed = lines.iter().filter(|line| failed.is_some() && line.failed());
+        worst = all_failed.map(|line| alone(line).summary.verdict).fold(worst, Verdict::worst);
+        campaign.exit = (worst != Verdict::Ok).then(|| worst.exit());
         more.extend(lines);
     }
 }
