@@ -6,9 +6,8 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from pathlib import Path
-
 import tomllib
+from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 FILES = {"model": ["sentinel.conf", "redis.conf"], "containers": ["compose.yaml", "--real"]}
