@@ -13,7 +13,7 @@ pub struct Witnessed {
     pub sees_inside: bool,
     /// The index of each cut in the journal, with each data node that a client, a proxy or an application has reached during it.
     pub reached: BTreeSet<(u32, NodeIndex)>,
-    /// Those of `reached` that got only traffic in which writes cannot be told from health checks.
+    /// The entries of `reached` that got only traffic in which writes cannot be told from health checks.
     pub unreadable: BTreeSet<(u32, NodeIndex)>,
     /// The data nodes that still have a volume on which their data first was, with its path.
     pub kept_data: BTreeSet<(NodeIndex, String)>,

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// Returns when the run may begin. An error is a sentence without its full stop, and makes the run inconclusive.
 pub type Watcher = Box<dyn FnOnce(&mut dyn Startup) -> Result<(), String>>;
 
-/// What the first half of a [`TwoWatchers`] hands to the second.
+/// The findings that the first half of a [`TwoWatchers`] hands to the second.
 #[doc(hidden)]
 pub type Seen = Box<dyn std::any::Any>;
 

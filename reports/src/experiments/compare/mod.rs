@@ -214,7 +214,7 @@ pub fn compare_gated(baseline: &[RunLine], now: &[RunLine], gate: &Gate) -> Comp
     compare_with_more(baseline, now, &[], gate)
 }
 
-/// The same with `more` runs, whose seeds the baseline lacks. They decide the scenarios that have few pairs.
+/// Compares as [`compare_gated`] does, with `more` runs whose seeds the baseline lacks. They decide the scenarios that have few pairs.
 #[doc(hidden)]
 pub fn compare_with_more(baseline: &[RunLine], now: &[RunLine], more: &[RunLine], gate: &Gate) -> Comparison {
     let (before, after) = (by_scenario(baseline), by_scenario(now));

@@ -11,7 +11,7 @@ const HUGE_PAGE: u64 = 2 << 20;
 /// The addresses for `MAP_32BIT`.
 const LOW: Range<u64> = 1 << 30..2 << 30;
 
-/// What a mapping shows, which decides whether it is aligned for huge pages.
+/// The content of a mapping, which decides whether it is aligned for huge pages.
 #[derive(Clone, Copy)]
 pub enum Backing {
     Private,
@@ -51,7 +51,7 @@ impl Area {
 pub struct AddressSpace {
     /// The end and the properties of each mapping, by its start.
     areas: BTreeMap<u64, (u64, Area)>,
-    /// The same addresses in fewer ranges, for the search for gaps.
+    /// The mapped addresses in fewer ranges, for the search for gaps.
     mapped: PageSet,
     views: u64,
 }

@@ -28,7 +28,7 @@ const USER_FLAGS: u64 = super::loops::FLAGS | CLEARED_FOR_HANDLER | 1 << 18;
 const CLEARED_FOR_HANDLER: u64 = 1 << 8 | 1 << 10;
 const ALWAYS_SET: u64 = 0x202;
 
-/// What a handler's return restores beside the registers.
+/// The state that a handler's return restores beside the registers.
 pub struct Saved {
     pub mask: u64,
     /// The `stack_t` of the alternate stack.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// Even one Redis needs about this much room, and PostgreSQL with two replicas the second figure.
 const BYTES: [u64; 2] = [16 << 20, 1 << 30];
-/// The same two figures for processes and for open files.
+/// The thresholds for processes and for open files.
 const COUNTS: [u64; 2] = [64, 1_024];
 
 #[non_exhaustive]

@@ -5,7 +5,7 @@ use super::BinaryWorld;
 use firedrill_checkers::record::NodeClass;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a data node has got so far.
+/// The traffic that a data node has got so far.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Arrivals {
     /// The bytes from the clients themselves, and the segments with values from services.

@@ -86,7 +86,7 @@ struct Start {
     findings: Rc<RefCell<Findings>>,
 }
 
-/// What a run needs to continue from a survey.
+/// The state that a run needs to continue from a survey.
 struct Seen {
     formation: Formation,
     memory: Memory,

@@ -72,7 +72,7 @@ impl Survey {
             digests: plan.digests(),
             basis: plan.basis(),
             continues_survey: true,
-            // A single database elects nobody, so another start would only repeat the application's migrations.
+            // A single database has no election, so another start would only repeat the application's migrations.
             starts: before.starts.or(before.managed.as_ref().map(|_| 1)),
             ..before.clone()
         };

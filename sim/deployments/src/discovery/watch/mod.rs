@@ -70,7 +70,7 @@ pub(crate) struct Watch<'a> {
     pub(crate) memory: Memory,
 }
 
-/// What a watch has learned and done so far.
+/// The logins that a watch has found, and the steps that it has taken.
 #[derive(Default)]
 pub(crate) struct Memory {
     /// The login that has worked at each node and port.

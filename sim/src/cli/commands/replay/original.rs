@@ -16,7 +16,7 @@ use std::io::IsTerminal;
 const FILES_SHOWN: usize = 10;
 const PROJECT: &str = "the name of the Compose project (COMPOSE_PROJECT_NAME, or else its folder)";
 
-/// What is known of the original run.
+/// The known facts about the original run.
 pub(super) enum Original<'a> {
     /// The value of `--digest`, and the scenario as its file has it.
     Command(&'a RunDigest, &'a Scenario),
@@ -184,7 +184,7 @@ fn other_entries(earlier: &Fingerprints, now: &Fingerprints) -> Vec<String> {
     changed.chain(new).chain(gone.map(|path| format!("{path} in a mount was not seen this time"))).collect()
 }
 
-/// What became of the violations of a capsule.
+/// Says whether a capsule's violations occurred again.
 fn compared(before: &[String], now: &[String]) -> String {
     match (before, now) {
         ([], []) => "the capsule names none".to_owned(),
