@@ -154,6 +154,8 @@ fn larger(a: Option<f64>, b: Option<f64>) -> Option<f64> {
 /// Acknowledged writes by shard and node, in order of invocation.
 struct Acks {
     by_node: Vec<Vec<Vec<Ack>>>,
+    /// For each shard, the writes that came through a proxy or another member, so that their primary is not known.
+    relayed: Vec<Vec<Ack>>,
 }
 
 #[derive(Clone, Copy)]
@@ -170,8 +172,9 @@ impl Acks {
     fn collect(run: &Run) -> Self {
         let nodes = run.records.topology.nodes.len();
         let mut by_node = vec![vec![Vec::new(); nodes]; run.shards];
+        let mut relayed = vec![Vec::new(); run.shards];
         for (index, operation) in run.records.history.operations.iter().enumerate() {
-            if let (Some(node), Some(completed), true) =
+            if let (node, Some(completed), true) =
                 (operation.answered_by, operation.completed, acknowledged_write(operation))
             {
                 let by_probe = is_probe(operation);
@@ -179,7 +182,8 @@ impl Acks {
                 let [lost, survived] =
                     [Survival::Vanished, Survival::Survived].map(|it| run.survival[index] == it);
                 let shard = run.shard_of(&run.records.history.operations[index]);
-                by_node[shard][node.0 as usize].push(Ack {
+                let acks = node.map_or(&mut relayed[shard], |node| &mut by_node[shard][node.0 as usize]);
+acks.push(Ack {
                     operation,
                     invoked,
                     completed,
@@ -189,17 +193,20 @@ impl Acks {
                 });
             }
         }
-        Acks { by_node }
+        Acks { by_node, relayed }
     }
 
     /// Returns the writes that `node` acknowledged and that were invoked at or after `from` and before
     /// `until`.
     fn within(&self, shard: usize, node: NodeIndex, from: SimTime, until: SimTime) -> &[Ack] {
-        let acks = &self.by_node[shard][node.0 as usize];
-        let begin = acks.partition_point(|ack| ack.invoked < from);
-        let end = acks.partition_point(|ack| ack.invoked < until);
-        &acks[begin..end.max(begin)]
+        invoked_within(&self.by_node[shard][node.0 as usize], from, until)
     }
+}
+
+fn invoked_within(acks: &[Ack], from: SimTime, until: SimTime) -> &[Ack] {
+    let begin = acks.partition_point(|ack| ack.invoked < from);
+    let end = acks.partition_point(|ack| ack.invoked < until);
+    &acks[begin..end.max(begin)]
 }
 
 fn judge(shard: usize, line: &ShardLine, acks: &Acks) -> SplitBrain {
@@ -303,7 +310,8 @@ fn is_newer(new: &PrimaryTerm, old: &PrimaryTerm) -> bool {
 
 /// Returns the acknowledged writes on a branch that did not survive. These are lost writes that were invoked
 /// while another node was also writable, or later in the same writable period, provided that the other node
-/// acknowledged writes that were not lost.
+/// acknowledged writes that were not lost. A relayed write that is kept stands for the surviving branch, and a lost one in the
+/// overlap for the other branch.
 fn divergent(shard: usize, line: &ShardLine, overlaps: &[Overlap], acks: &Acks) -> Vec<Ack> {
     let mut off_branch: Vec<Ack> = Vec::new();
     for overlap in overlaps {
@@ -311,7 +319,9 @@ fn divergent(shard: usize, line: &ShardLine, overlaps: &[Overlap], acks: &Acks) 
             let until = line.writable.iter().filter(|hold| hold.node == node && hold.from <= overlap.from);
             let until = until.map(|hold| hold.until).max().unwrap_or(overlap.until);
             let theirs = acks.within(shard, other, overlap.from, SimTime(u64::MAX));
-            if theirs.iter().any(|ack| !ack.lost) {
+            let relayed = |until| invoked_within(&acks.relayed[shard], overlap.from, until);
+            if theirs.iter().chain(relayed(SimTime(u64::MAX))).any(|ack| !ack.lost) {
+                off_branch.extend(relayed(overlap.until).iter().filter(|ack| ack.lost));
                 // A write that survives after the overlap shows that this branch has won. A later loss has another cause.
                 let own = acks.within(shard, node, overlap.from, until).iter();
                 let branch = own.take_while(|ack| ack.invoked < overlap.until || !ack.survived);

@@ -1062,6 +1062,20 @@ fn acknowledged_writes_off_the_surviving_branch_are_grade_four() {
 }
 
 #[test]
+fn writes_through_a_proxy_or_another_member_show_a_divergence_too() {
+    for relayed in [&[B][..], &[A], &[A, B]] {
+        let mut story = overlap_of(5_000);
+        let lost = [story.acked(12_000, 12_002, A), story.acked(16_200, 16_203, A)];
+        for operation in &mut story.records.history.operations {
+            operation.answered_by.take_if(|node| relayed.contains(node));
+        }
+        story.survives_all_but(&[B, C], &lost);
+        let found = story.measure().split_brain;
+        assert_eq!((found.grade, found.divergent_writes), (4, 1), "{relayed:?}");
+    }
+}
+
+#[test]
 fn a_node_that_is_writable_for_no_time_overlaps_with_nobody() {
     let mut story = RunBuilder::new(60_000);
     story.writable(15_000, B, true);
