@@ -72,8 +72,14 @@ const TIME_UNITS: [(&str, u64); 9] = [
 ];
 const BYTE_UNITS: [(&str, u64); 4] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
 
-/// Units that are read, too: thousands, and the ones of redis.conf, which mean 1024.
-const OTHER_BYTE_UNITS: [(&str, u64); 6] = [
+/// Units that are read, too: thousands, and the ones of redis.conf and Kubernetes, which mean 1024.
+const OTHER_BYTE_UNITS: [(&str, u64); 12] = [
+    ("TiB", 1 << 40),
+    ("TB", 1_000_000_000_000),
+    ("tb", 1 << 40),
+    ("Ti", 1 << 40),
+    ("Gi", 1 << 30),
+    ("Mi", 1 << 20),
     ("GB", 1_000_000_000),
     ("MB", 1_000_000),
     ("kB", 1_000),
