@@ -103,6 +103,64 @@ pub struct Measurement {
     /// The real programs of a run on the backend `binary`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub programs: Option<crate::record::programs::Programs>,
+    /// The data with which those programs were tested.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data: Option<Box<TestedData>>,
+}
+
+/// The data with which real programs were tested. All sizes are in bytes, and are those of one data node.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestedData {
+    /// The data that the server really held before the run, by its own account.
+    pub held: Option<u64>,
+    /// The size of the files that it had written by then.
+    pub files: Option<u64>,
+    /// The writes that the clients and the probes began in each second.
+    pub writes_per_second: f64,
+    /// The value of `--data-size`.
+    pub data_size: Option<u64>,
+    /// The value of `--write-rate`.
+    pub write_rate: Option<u64>,
+    /// Whether clients waited for a data node to start, which takes longer with more data.
+    pub recovery_grows: bool,
+    /// Whether the time until the deployment was whole again includes a start, or the return of a replaced primary.
+    pub whole_grows: bool,
+    /// The longest stretch of each kind of work on the declared data.
+    #[doc(hidden)]
+    pub work: Vec<crate::record::data::Work>,
+    /// The time of a full copy that the declared writes would have made necessary, although the run had none.
+    pub calculated_copy_ms: Option<f64>,
+    /// The limits that the run would have exceeded with the declared figures.
+    #[doc(hidden)]
+    pub exceeded: Vec<crate::record::data::Limit>,
+    /// The servers that computed for long in no virtual time. This depends on the host.
+    pub computed: std::collections::BTreeSet<String>,
+}
+
+impl TestedData {
+    /// Adds another run of the same scenario.
+    #[doc(hidden)]
+    pub fn add(&mut self, other: &TestedData) {
+        self.recovery_grows |= other.recovery_grows;
+        self.whole_grows |= other.whole_grows;
+        self.calculated_copy_ms = self.calculated_copy_ms.or(other.calculated_copy_ms);
+        self.computed.extend(other.computed.iter().cloned());
+        self.exceeded
+            .extend(Vec::from_iter(other.exceeded.iter().filter(|it| !self.exceeded.contains(it)).cloned()));
+        other.work.iter().for_each(|work| self.add_work(*work));
+    }
+
+    /// Keeps a stretch of work if it is the longest of its kind.
+    #[doc(hidden)]
+    pub fn add_work(&mut self, work: crate::record::data::Work) {
+        match self.work.iter_mut().find(|own| own.kind == work.kind) {
+            Some(own) if own.ms() < work.ms() => *own = work,
+            Some(_) => {}
+            None => self.work.push(work),
+        }
+    }
 }
 
 impl Measurement {

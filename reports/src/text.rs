@@ -141,6 +141,15 @@ pub fn plural(value: u64, noun: &str) -> String {
     format!("{} {noun}{ending}", count(value))
 }
 
+/// The size of a database, in the units of `--data-size`.
+#[doc(hidden)]
+pub fn data_size(bytes: u64) -> String {
+    let power = (bytes.max(1).ilog2() as usize / 10).min(4);
+    let value = bytes as f64 / (1_u64 << (10 * power)) as f64;
+    let rounded = if value < 100.0 { (value * 10.0).round() / 10.0 } else { value.round() };
+    format!("{rounded} {}", ["B", "KiB", "MiB", "GiB", "TiB"][power])
+}
+
 /// A size in bytes.
 pub fn bytes(value: u64) -> String {
     match value {

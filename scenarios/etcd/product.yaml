@@ -23,6 +23,18 @@ audit:
     - {has: '\b(?:cp|tar|rsync)\b.*member/snap/db', means: "copies the file `db`, which can be torn and lacks the newest writes. Use `etcdctl snapshot save`"}
     - {has: '\bsnapshot restore\b', unless: bump-revision, means: "restores a snapshot without `--bump-revision`, so the revision goes back and watchers miss changes"}
     - {has: 'advertise.client.urls\W+https?://(?:localhost|127\.|0\.0\.0\.0)[\w.:]*(?:[^\w.:,]|$)', means: "advertises no address for other machines, so a client that follows the list of members cannot use this one"}
+size:
+  rates: {load: 500MB/s, copy: 300MB/s}
+  settings: {quota-backend-bytes: 0, etcd-quota-backend-bytes: 0}
+  suggests: [{setting: quota-backend-bytes, bytes: quota_backend_bytes or etcd_quota_backend_bytes}]
+  logs: [/member/wal/]
+  # The server reads its file through a mapping, which no system call shows.
+  steps: [{work: load, opens: member/snap/db, bytes: data_size}]
+  limits:
+    - kind: quota
+      needs: data_size
+      has: "(quota_backend_bytes or etcd_quota_backend_bytes or 2147483648) if quota_backend_bytes + etcd_quota_backend_bytes >= 0"
+      means: "needs {needs} for its data, and refuses writes above its `quota-backend-bytes` of {has}"
 signs:
   - kind: forced-new-cluster
     log: [forcing restart of member, forcing restart member]

@@ -16,6 +16,18 @@ files:
   words: mysql mysqld mariadb galera xtradb pxc proxysql innodbcluster
   names: "*.cnf my.ini"
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
+size:
+  rates: {replay: 50MB/s, import: 30MB/s}
+  held: {ask: "select sum(data_length + index_length) from information_schema.tables where table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')"}
+  settings: {innodb_buffer_pool_size: 134217728, innodb_redo_log_capacity: 0, innodb_log_file_size: 100663296, innodb_log_files_in_group: 1}
+  suggests: [{setting: innodb_buffer_pool_size, bytes: innodb_buffer_pool_size}]
+  prepare: [{send: "flush tables {table} for export"}]
+  logs: [/ib_logfile, "/#innodb_redo/", /ibdata, .dblwr, /galera.cache]
+  # Steady writes keep the redo log up to three quarters full. MariaDB logs the first line, and MySQL the second.
+  steps:
+    - work: replay
+      logs: [Starting crash recovery from checkpoint, Starting XA crash recovery]
+      bytes: "[write_rate * 3600, 0.75 * [innodb_redo_log_capacity, innodb_log_file_size * innodb_log_files_in_group] | max] | min"
 audit:
   ask:
     settings: show global variables

@@ -148,6 +148,7 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
     Measurement {
         missing_evidence: Vec::new(),
         limits_of_evidence: Vec::new(),
+        data: None,
         strikes: crate::injections::strikes(records),
         application: application::measure(records),
         restore: restore::measure(&run),

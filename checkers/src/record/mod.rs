@@ -11,6 +11,8 @@
 
 pub mod application;
 pub mod backups;
+#[doc(hidden)]
+pub mod data;
 pub mod programs;
 pub mod roll_calls;
 pub mod runbooks;

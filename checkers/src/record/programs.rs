@@ -78,6 +78,10 @@ pub struct Programs {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub witnessed: Option<super::witnessed::Witnessed>,
+    /// Only records have this field.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<super::data::DataUse>,
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -96,7 +100,7 @@ impl Programs {
     pub(crate) fn measured(&self) -> Programs {
         let mut copy = self.clone();
         copy.fingerprints.shorten();
-        (copy.application, copy.witnessed) = (None, None);
+        (copy.application, copy.witnessed, copy.data) = (None, None, None);
         copy
     }
 }

@@ -147,6 +147,7 @@ impl<'a> Account<'a> {
             self.controls(),
             partial,
             self.other_databases(),
+            super::data_size::sentences(self.summaries()),
             self.limits_of_evidence(),
             self.caveat(),
         ];

@@ -6,6 +6,7 @@ pub mod clients;
 pub(crate) mod consistency;
 pub mod cover;
 pub mod damage;
+pub(crate) mod data_size;
 pub mod headline;
 pub(crate) mod restore;
 mod risks;

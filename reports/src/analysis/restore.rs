@@ -37,6 +37,7 @@ pub(crate) fn time(it: &Restore) -> String {
     let measured =
         it.took.map(|span| format!("{}{}", if span.censored { "at least " } else { "" }, length(span.ms)));
     match it.calculated_ms {
+        Some(0.0) => format!("{} at the size of your data", measured.unwrap_or_default()),
         Some(more) => format!("{} plus {} (calculated)", measured.unwrap_or_default(), length(more)),
         None => format!("{} for our small data set", measured.unwrap_or_default()),
     }

@@ -11,10 +11,10 @@ use crate::analysis::clients::{
 use crate::analysis::cover::advice::{paragraph, steps};
 use crate::analysis::cover::objectives::{Row, shown_gap, unnoticed_ms};
 use crate::analysis::cover::sentences::no_advice;
-use crate::analysis::damage;
 use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
 use crate::analysis::targets;
+use crate::analysis::{damage, data_size};
 use crate::result::{Campaign, FailureLine, Figure, ScenarioResult, ScenarioSummary, Verdict};
 use crate::table::{Cell, Table, wrap};
 use crate::text::{
@@ -216,6 +216,7 @@ impl Screen {
             .into_iter()
             .chain(account.without_objectives())
             .chain(account.other_databases())
+            .chain(data_size::sentences(account.summaries()))
             .chain(account.limits_of_evidence())
             .collect();
         if !sentences.is_empty() {
@@ -341,8 +342,9 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
     }
     match &s.restore {
         Some(restore) => table.row(["restore", &crate::analysis::restore::outcome(restore)]),
-        None => table.row(["recovery", &recovery(result, row)]),
+        None => table.row(["recovery", &(recovery(result, row) + data_size::mark_of_recovery(s))]),
     }
+    data_size::work(s).into_iter().for_each(|work| table.row(["at your size", &work]));
     if let Some(gap) = shown_gap(result).filter(|_| s.rto_ms.samples > 0) {
         table.row([
             "write gap",

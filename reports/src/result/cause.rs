@@ -66,7 +66,7 @@ impl Symptom {
                     "restore.rto",
                 ],
             ),
-            (Symptom::Redundancy, &["whole", "converged", "sentinels.", "crashes"]),
+            (Symptom::Redundancy, &["whole", "converged", "sentinels.", "crashes", "size."]),
             (Symptom::Application, &["application."]),
             (Symptom::SplitBrain, &["split_brain"]),
             (Symptom::Inconsistency, &["linearizable", "reads.", "stale_reads", "dirty_reads", "sessions."]),

@@ -258,6 +258,9 @@ pub struct ScenarioSummary {
     /// the simulation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub programs: Option<firedrill_checkers::record::programs::Programs>,
+    /// The data with which those programs were tested.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<Box<firedrill_checkers::measure::TestedData>>,
     /// The number of runs.
     pub runs: u64,
     /// Runs with a fault that had no effect.

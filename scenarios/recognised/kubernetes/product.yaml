@@ -1,6 +1,9 @@
 # This advice applies to all manifests.
 name: Kubernetes
 advice:
+  - change: Give the container a `startupProbe` that outlasts its start, or let the liveness probe accept a server that is loading.
+    cost: A start that hangs is then repeated later.
+    helps: [endless-start]
   - change: Keep the pods apart with `podAntiAffinity`.
     cost: A pod then stays pending if no other node has room.
     helps: [shared-machine]

@@ -12,3 +12,6 @@ advice:
   - change: Give that data node a replica on another machine.
     cost: That needs a further node.
     helps: [it was the only data node]
+  - change: Raise the memory limit of that container, or divide the data among more shards.
+    cost: That may need larger or further machines.
+    helps: [out-of-memory]

@@ -10,6 +10,7 @@ asynchronous: true
 fills_disk: true
 # A replica gives up after a number of attempts, which last 10 minutes by default in MySQL 8.4.
 long_outage: 15m
+size: {rates: {replay: 50MB/s, import: 30MB/s}}
 advice_from: mysql
 standby:
   # With a binary log, only an administrator could create triggers and functions.

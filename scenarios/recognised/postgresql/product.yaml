@@ -62,6 +62,29 @@ audit:
     - {has: '\bpg_reset(?:wal|xlog)\b', means: "runs `pg_resetwal`, which discards commits and can corrupt the database"}
     - {has: '\brm [^\n;&|]*backup_label', means: "deletes `backup_label`, without which a restored copy can be corrupt"}
     - {has: '(?:options|\bset )[^\n]*synchronous_commit(?:%3D|\W+(?:to\W+)?)(?:off|local|false)\b', means: "lowers `synchronous_commit`, so those sessions can lose commits that a drill's own clients may keep"}
+size:
+  rates: {replay: 100MB/s, copy: 300MB/s, import: 80MB/s}
+  held: {ask: "select sum(pg_database_size(oid)) from pg_database where not datistemplate"}
+  # The sizes of WAL are in MiB, and that of the buffers is in pages.
+  settings: {max_wal_size: 1024, wal_keep_size: 0, checkpoint_timeout: 300, checkpoint_completion_target: 0.9, shared_buffers: 16384, primary_slot_name: "", restore_command: ""}
+  suggests: [{setting: shared_buffers, bytes: shared_buffers * 8192}]
+  # A standby that connects again gets its whole segment once more.
+  prepare:
+    - {send: "select pg_switch_wal()", when: is_primary}
+    - {send: checkpoint, when: is_primary}
+    - {send: checkpoint, when: not is_primary}
+  logs: [/pg_wal/]
+  log_keeps: "(wal_keep_size + max_wal_size) * 1048576 if not (is_primary or primary_slot_name or restore_command)"
+  steps:
+    # The replay begins where the last complete checkpoint began.
+    - work: replay
+      logs: [database system was interrupted]
+      bytes: "[write_rate * checkpoint_timeout * (1 + checkpoint_completion_target), max_wal_size * 1048576] | min"
+    # It fetches the source's WAL, and the pages that have changed since the common checkpoint.
+    - work: rewind
+      program: pg_rewind
+      logs: [rewinding from last common checkpoint]
+      bytes: "2 * [write_rate * checkpoint_timeout * (1 + checkpoint_completion_target), max_wal_size * 1048576] | min + (wal_keep_size * 1048576 if write_rate else 0)"
 signs:
   - {kind: not-admitted, log: [no pg_hba.conf entry for replication], means: shows that pg_hba.conf does not admit a node for replication, explains: [redundancy, outage]}
   - {kind: diverged, log: [forked off current database system timeline], means: "has WAL that its new primary lacks, and was not rewound", explains: [redundancy]}
@@ -70,6 +93,9 @@ advice:
   - change: Admit every node for replication in pg_hba.conf, also the one that begins as the primary.
     cost: Each of these addresses may then copy all data.
     helps: [not-admitted]
+  - change: Lower `max_wal_size` or `checkpoint_timeout`, so that a crash leaves less to replay.
+    cost: Checkpoints then write more.
+    helps: [was replaying]
 files:
   words: postgres postgresql postgis timescaledb cnpg repmgr pgpool
   names: postgresql*.conf pg_hba.conf pg_ident.conf recovery.conf repmgr.conf pgpool.conf

@@ -50,6 +50,55 @@ audit:
     - {option: command, is: 'cmdstat_(script\|load):.*', means: "a restart or a failover loses the script, so its client must load it again after the error NOSCRIPT"}
   scripts:
     - {has: '(?s)\bbgsave\b.*\b(?:cp|tar|gzip|rsync)\b', unless: lastsave|bgsave_in_progress, means: "does not wait for the end of `BGSAVE`, so it may copy the snapshot before"}
+size:
+  rates: {load: 200MB/s, copy: 200MB/s, fork: 80GB/s}
+  in_memory: true
+  held: {ask: INFO memory, after: "used_memory:"}
+  settings:
+    appendonly: ""
+    appenddirname: ""
+    aof-use-rdb-preamble: "yes"
+    save: ""
+    maxmemory: 0
+    repl-backlog-size: 1048576
+    client-output-buffer-limit: [normal, 0, 0, 0, slave, 268435456, 67108864, 60]
+    repl-rdb-channel: "no"
+    dual-channel-replication-enabled: "no"
+    replica-full-sync-buffer-limit: 0
+  suggests: [{setting: maxmemory, bytes: maxmemory}]
+  uncovered:
+    - {when: "not appenddirname", because: "needs release 7.0 or later, and must allow the command CONFIG"}
+    - {when: "appendonly == 'yes' and aof_use_rdb_preamble == 'no'", because: "needs `aof-use-rdb-preamble yes`"}
+  # While it loads, the server answers after every 2 MB by default. That much of the sample would stand for minutes.
+  arguments: [--loading-process-events-interval-bytes, "1024"]
+  prepare:
+    - {send: CONFIG SET loading-process-events-interval-bytes 1024}
+    - {send: BGREWRITEAOF, when: "appendonly == 'yes'"}
+    - {send: SAVE, when: "save != ''"}
+  log_keeps: repl_backlog_size
+  steps: [{work: fork, bytes: data_size}]
+  limits:
+    - {kind: out-of-memory, needs: data_size, has: memory_limit if memory_limit, means: "needs {needs} for its data, and its memory limit is {has}"}
+    # A write copies a whole page, so the real need is higher still.
+    - kind: out-of-memory
+      needs: "data_size + [write_rate * copy_time, data_size] | min"
+      has: "memory_limit if memory_limit and (save or appendonly == 'yes')"
+      means: "needs at least {needs} while a fork saves its data, and its memory limit is {has}"
+    - kind: out-of-memory
+      in_full_copy: true
+      needs: "data_size + [write_rate * copy_time, data_size] | min + write_rate * copy_time"
+      has: memory_limit if memory_limit
+      means: "needs at least {needs} while it forks for a full copy, and its memory limit is {has}, so the copy never completes"
+    - {kind: maxmemory, needs: data_size, has: maxmemory if maxmemory, means: "needs {needs} for its data, and `maxmemory` is {has}"}
+    # With a second channel, the replica buffers too. A limit of 0 is none.
+    - kind: replication-buffer
+      in_full_copy: true
+      needs: write_rate * (copy_time + load_time)
+      has: >-
+        [[client_output_buffer_limit[5] or 1e18, repl_backlog_size] | max,
+        (client_output_buffer_limit[6] or 1e18) + write_rate * client_output_buffer_limit[7]] | min
+        + ((replica_full_sync_buffer_limit or client_output_buffer_limit[5] or 1e18) if 'yes' in [repl_rdb_channel, dual_channel_replication_enabled] else 0)
+      means: "must buffer {needs} of writes during a full copy, and `client-output-buffer-limit` allows {has}, so the copy begins again and never completes"
 signs:
   - kind: no-login
     log: ["replication with an error: NOAUTH", Unable to AUTH to]
@@ -102,6 +151,15 @@ advice:
   - change: Let a node without data wait for the failover, and then start as a replica.
     cost: Its start script must ask the sentinels for the primary.
     helps: [empty-volume]
+  - change: Let a primary that restarts wait for the failover before it starts its server. A server that is loading counts as alive.
+    cost: Each restart of the primary then causes a failover.
+    helps: [primary-loads]
+  - change: Raise both sizes of `client-output-buffer-limit replica` above the writes during a full copy.
+    cost: The primary needs that much more memory meanwhile.
+    helps: [replication-buffer]
+  - change: Set `appendonly yes` and `save ""`, so that a stop need not save all data.
+    cost: The servers then write to disk constantly.
+    helps: [unfinished-save]
 standby:
   shell: |
     [ -z "$FIREDRILL_PASSWORD" ] || export REDISCLI_AUTH="$FIREDRILL_PASSWORD"

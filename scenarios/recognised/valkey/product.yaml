@@ -13,6 +13,7 @@ fills_disk: true
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}
+size: {rates: {load: 200MB/s, copy: 200MB/s, fork: 80GB/s}}
 advice_from: redis
 standby:
   shell: |

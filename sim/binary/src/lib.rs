@@ -17,6 +17,8 @@ pub mod activity;
 #[doc(hidden)]
 pub mod application;
 mod container;
+#[doc(hidden)]
+pub mod data;
 mod fingerprint;
 #[doc(hidden)]
 pub mod host;
@@ -217,6 +219,8 @@ pub struct Report {
     pub durable_steps: Vec<DurableStep>,
     #[doc(hidden)]
     pub witnessed: firedrill_checkers::record::witnessed::Witnessed,
+    #[doc(hidden)]
+    pub data: firedrill_checkers::record::data::DataUse,
     /// The attempts of the application's checks.
     pub application: Option<firedrill_checkers::record::application::Application>,
 }

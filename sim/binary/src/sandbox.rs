@@ -29,8 +29,11 @@ pub struct Sandbox {
     pub mounts: Vec<Mount>,
     /// The host's user who owns the project. If it is known, files in bind mounts keep any owner other than that user and root.
     pub project_owner: Option<u32>,
-    /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. They are not enforced.
+    /// The limits that the cgroup files show, in bytes and in thousandths of a CPU. Only that of memory is enforced.
     pub memory_limit: Option<u64>,
+    /// The bytes that it may hold beyond that limit.
+    #[doc(hidden)]
+    pub swap_limit: u64,
     pub cpu_limit: Option<u32>,
     /// The names and values of kernel settings. Each must pass [`Sandbox::simulates_sysctl`].
     pub sysctls: Vec<(String, String)>,
@@ -108,6 +111,7 @@ impl Sandbox {
             mounts: Vec::new(),
             project_owner: None,
             memory_limit: None,
+            swap_limit: 0,
             cpu_limit: None,
             sysctls: Vec::new(),
             watchdogs: Vec::new(),

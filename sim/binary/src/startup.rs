@@ -119,6 +119,17 @@ pub trait Startup {
     #[doc(hidden)]
     fn set_consoles(&mut self, _consoles: Vec<crate::roll_call::Console>) {}
 
+    /// Lets data take time during the run. Returns false in real time, where a sample can stand for nothing.
+    #[doc(hidden)]
+    fn set_costs(&mut self, _costs: crate::data::Costs) -> bool {
+        false
+    }
+
+    #[doc(hidden)]
+    fn memory_limit(&self, _node: usize) -> Option<u64> {
+        None
+    }
+
     /// Does `docker restart` for a container of a Compose project, without a grace period.
     fn restart(&mut self, _node: usize) {}
 

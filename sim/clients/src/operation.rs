@@ -19,6 +19,9 @@ pub enum Request {
     /// Sends this statement to the server, and lists the rows of its answer.
     #[doc(hidden)]
     Query(Address, String),
+    /// Sends this statement to the server, and fails if that refuses it.
+    #[doc(hidden)]
+    Execute(Address, String),
 }
 
 #[derive(Clone, Debug)]

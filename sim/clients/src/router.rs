@@ -51,6 +51,9 @@ impl Router {
             Request::Query(server, statement) => {
                 crate::query::rows(&self.io, &self.settings, server, statement).await.map(Reply::List)
             }
+            Request::Execute(server, statement) => {
+                crate::query::execute(&self.io, &self.settings, server, statement).await.map(|()| Reply::Done)
+            }
             Request::Exchange(server, bytes, is_complete) => {
                 self.io.allow_answer(false);
                 let connection = self.io.connect(server, b"", &self.settings.login).await?;

@@ -152,6 +152,9 @@ pub struct Service {
     pub no_new_privileges: bool,
     /// In bytes.
     pub memory_limit: Option<u64>,
+    /// The limit of memory and swap together. It is `u64::MAX` if the swap has none.
+    #[doc(hidden)]
+    pub memory_and_swap_limit: Option<u64>,
     /// The number of processors that it may use.
     pub cpu_limit: Option<f64>,
     /// `volumes`, `tmpfs`, `configs` and `secrets`, in the order of their targets, which all differ.

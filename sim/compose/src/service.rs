@@ -12,6 +12,14 @@ use firedrill_input::{Error, Ledger, Place};
 /// The period of `cpu_quota` in microseconds, unless `cpu_period` sets another.
 const CPU_PERIOD: u32 = 100_000;
 
+fn limit_with_swap(at: Cursor<'_>) -> Result<Option<u64>, Error> {
+    parsed(
+        at,
+        "a size such as 2g, or -1",
+        |text| if text == "-1" { Some(u64::MAX) } else { values::bytes(text) },
+    )
+}
+
 /// Reads everything of a service but its references to other services.
 pub(crate) fn read(
     ledger: &Ledger,
@@ -46,6 +54,7 @@ pub(crate) fn read(
         init: flag(node.get("init"), false)?,
         tty: flag(node.get("tty"), false)?,
         stdin_open: flag(node.get("stdin_open"), false)?,
+        memory_and_swap_limit: limit_with_swap(node.get("memswap_limit"))?,
         memory_limit: size(node.at("deploy/resources/limits/memory"))?.or(size(node.get("mem_limit"))?),
         cpu_limit: cpu_limit(node)?,
         mounts: mounts::read(ledger, loader, root, node)?,

@@ -18,6 +18,8 @@ mod quoted;
 mod real_programs;
 pub mod redis_text;
 pub mod roll_call;
+#[doc(hidden)]
+pub mod size;
 mod slots;
 mod survey;
 #[doc(hidden)]

@@ -38,6 +38,7 @@ pub fn draft(
     let mut config = Config::default();
     config.profiles.clone_from(&request.profiles);
     config.tested_application = inputs.application()?;
+    config.size = Some(inputs.size());
     set_paths(&mut config, &Path::to_owned);
     let mut survey = config.surveyed().map_err(|why| not_started(&why, &project))?;
     let out = without_links(&inputs.out);

@@ -65,6 +65,8 @@ pub enum Expect {
     /// Another node has become the primary.
     #[doc(hidden)]
     Handover,
+    #[doc(hidden)]
+    SizeFits,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
@@ -144,6 +146,7 @@ impl Objectives {
                 format!("{} <= {}", RESTORE_METRICS[1], ms(rpo.unwrap_or(limit)))
             }
             (Expect::RestoreTime, _) => within(RESTORE_METRICS[0], self.assumed_recovery_ms),
+            (Expect::SizeFits, _) => "size.fits".to_owned(),
             (Expect::Whole, _) => "whole".to_owned(),
             (Expect::SentinelsAgree, _) => "sentinels.primaries <= 1".to_owned(),
         }

@@ -48,6 +48,7 @@ pub fn draft(ledger: &Ledger, files: &[(PathBuf, String)], inputs: &Request) -> 
     let mut config = Config::default();
     config.namespace.clone_from(&inputs.namespace);
     config.tested_application = inputs.application()?;
+    config.size = Some(inputs.size());
     set_paths(&mut config, staging.path(), &Path::to_owned);
     let mut survey = config.surveyed().map_err(Error::BadInput)?;
     let out = without_links(&inputs.out);

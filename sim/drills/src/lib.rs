@@ -28,6 +28,7 @@ mod report;
 mod request;
 mod reservations;
 mod servers;
+mod size;
 mod sources;
 pub mod standard;
 mod upgrade;
@@ -37,6 +38,8 @@ pub use catalog::manual_page;
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;
+#[doc(hidden)]
+pub use firedrill_deployments::size::ByteRate;
 pub use folder::{COPIES, Files};
 pub use model::{Model, NodeConfig};
 #[doc(hidden)]
@@ -83,22 +86,28 @@ fn replaced_metrics(given: &Request) -> Vec<&'static str> {
     times.into_iter().chain(given.rpo.map(|_| [&RPO_METRICS[..], &[of_loss]].concat())).flatten().collect()
 }
 
-fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
-    let earlier = if given.update { Record::read(&given.out)? } else { None };
-    let remembered = earlier.as_ref().filter(|_| !given.forget_options);
-    let options = given.completed(remembered)?;
-    let of_user = earlier.as_ref().filter(|it| !given.forget_options || it.detection_of_run_ms.is_none());
-    of_user.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
+fn draft(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Error> {
     let mut deployment = match &options.system {
         Some(system) => Server::find(system)?.into_draft()?,
-        None => read(ledger, &options)?,
+        None => read(ledger, options)?,
     };
     deployment.read_description(&options.out)?;
     if let Some(application) = options.application()?.filter(|_| options.system.is_some()) {
         deployment.test_services(application)?;
     }
     options.upgrade_to.iter().try_for_each(|release| deployment.upgrade_to(release))?;
+    deployment.check_size(options)?;
     deployment.remove_repetitions();
+    Ok(deployment)
+}
+
+fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Report, Error> {
+    let earlier = if given.update { Record::read(&given.out)? } else { None };
+    let remembered = earlier.as_ref().filter(|_| !given.forget_options);
+    let options = given.completed(remembered)?;
+    let of_user = earlier.as_ref().filter(|it| !given.forget_options || it.detection_of_run_ms.is_none());
+    of_user.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
+    let mut deployment = draft(ledger, &options, read)?;
     let runs_containers = deployment.topology.runs_containers();
     options.check_stored_checks(ledger.secrets(), runs_containers)?;
     of_user.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;

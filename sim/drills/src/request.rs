@@ -4,9 +4,11 @@ use crate::folder::record::{RECORD, Record, seen_from};
 use crate::servers;
 use firedrill_deployments::compose::TestedApplication;
 use firedrill_deployments::kubernetes::check_namespace;
+use firedrill_deployments::size::{ByteRate, Size};
 use firedrill_input::Error;
 use firedrill_input::secrets::Secrets;
 use firedrill_input::text::normalized;
+use firedrill_scenario::units::Bytes;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -40,6 +42,8 @@ pub struct Request {
     pub check: Vec<String>,
     pub test: Vec<String>,
     pub upgrade_to: Option<String>,
+    pub data_size: Option<u64>,
+    pub write_rate: Option<u64>,
     #[doc(hidden)]
     pub least_detection_ms: Option<u64>,
 }
@@ -64,6 +68,8 @@ impl Request {
         all.chart = all.chart.or_else(|| record.chart.clone());
         all.namespace = all.namespace.or_else(|| record.namespace.clone());
         all.upgrade_to = all.upgrade_to.or_else(|| record.upgrade_to.clone());
+        (all.data_size, all.write_rate) =
+            (all.data_size.or(record.data_size), all.write_rate.or(record.write_rate));
         if all.check.is_empty() && all.test.is_empty() {
             (all.check, all.test) = (record.check.clone(), record.test.clone());
         }
@@ -125,6 +131,12 @@ impl Request {
         Ok(given)
     }
 
+    pub(crate) fn size(&self) -> Size {
+        let mut size = Size::default();
+        (size.data_size, size.write_rate) = (self.data_size.map(Bytes), self.write_rate.map(ByteRate::new));
+        size
+    }
+
     /// Fails if the drills would hold a password, or would ignore the checks.
     pub(crate) fn check_stored_checks(&self, secrets: &Secrets, runs_containers: bool) -> Result<(), Error> {
         let lines = json!([self.check, self.test]);
@@ -168,6 +180,8 @@ impl Request {
             check: self.check.clone(),
             test: self.test.clone(),
             upgrade_to: self.upgrade_to.clone(),
+            data_size: self.data_size,
+            write_rate: self.write_rate,
             rto_ms: self.rto.map(millis),
             rpo_ms: self.rpo.map(millis),
             ..Record::default()

@@ -8,6 +8,8 @@ mod options;
 mod sorted;
 mod translation;
 
+#[doc(hidden)]
+pub use firedrill_drills::ByteRate;
 pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run};
 pub use firedrill_input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};

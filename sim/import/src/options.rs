@@ -78,6 +78,10 @@ pub struct Options {
     pub test: Vec<String>,
     /// The image or the program for the drills of an upgrade.
     pub upgrade_to: Option<String>,
+    /// The bytes that each data node holds in production.
+    pub data_size: Option<u64>,
+    /// The bytes that a primary adds to its log in each second.
+    pub write_rate: Option<u64>,
     /// A command that writes drills for its own run sets this, to the detection time of its baseline or else to 0. The short faults then
     /// keep their length, so that a detection which has become too eager fails.
     #[doc(hidden)]
@@ -107,6 +111,8 @@ impl Options {
             check,
             test,
             upgrade_to,
+            data_size,
+            write_rate,
             least_detection_ms,
         } = self.clone();
         request.least_detection_ms = least_detection_ms;
@@ -117,6 +123,7 @@ impl Options {
         (request.profiles, request.env_files, request.environment) = (profiles, env_files, environment);
         (request.real, request.images, request.namespace) = (real, images, namespace);
         (request.check, request.test, request.upgrade_to) = (check, test, upgrade_to);
+        (request.data_size, request.write_rate) = (data_size, write_rate);
         request
     }
 }

@@ -66,6 +66,17 @@ impl Scope {
         }
     }
 
+    /// Returns a number of bytes, or `None` for a formula without a value.
+    #[doc(hidden)]
+    pub fn bytes(&self, formula: &Formula) -> Result<Option<u64>, String> {
+        let text = self.text(formula)?;
+        match text.parse::<f64>() {
+            Ok(bytes @ 0.0..) => Ok(Some(bytes as u64)),
+            _ if text.is_empty() => Ok(None),
+            _ => Err(format!("{} is not a number of bytes", formula.0)),
+        }
+    }
+
     /// Unlike a promise, a time of the drills must have a value, and may be zero.
     pub(crate) fn time(&self, formula: &Formula) -> Result<Span, String> {
         match self.text(formula)?.parse::<f64>() {

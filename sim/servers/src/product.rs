@@ -91,6 +91,9 @@ pub struct Product {
     /// The rules for the settings of its data nodes.
     #[doc(hidden)]
     pub audit: Option<Part>,
+    /// The ways in which its times and limits depend on the size of its data.
+    #[doc(hidden)]
+    pub size: Option<Part>,
     /// For each step of a failover, the pattern of the log line that shows it.
     pub log: Option<Part>,
     /// The defaults of the settings that its formulas name, and the HTTP path at which the server tells its own.

@@ -99,6 +99,7 @@ impl Reader {
             client: fields.get("client").map(|client| self.client(client)).transpose()?,
             status: fields.get("status").map(part),
             audit: fields.get("audit").map(part),
+            size: fields.get("size").map(part),
             whole: fields.get("whole").map(part),
             log: self.log(&mut fields)?,
             settings: fields.get("settings").map(mapping).transpose()?.unwrap_or_default(),

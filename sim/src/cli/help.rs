@@ -26,13 +26,30 @@ const EXAMPLES: &str = "Examples:
 const RUN_OPTIONS: [(&str, &[&str]); 6] = [
     (
         "Options",
-        &["real", "check", "test", "rto", "rpo", "drill", "out", "advise", "seeds", "pull", "format", "jobs"],
+        &[
+            "real",
+            "check",
+            "test",
+            "rto",
+            "rpo",
+            "data_size",
+            "drill",
+            "out",
+            "advise",
+            "seeds",
+            "pull",
+            "format",
+            "jobs",
+        ],
     ),
     (
         "Where it runs",
         &["run", "with", "backend", "images", "profile", "env_file", "namespace", "version", "chart"],
     ),
-    ("Which runs it makes", &["runs", "for", "fail_fast", "resume", "partition", "known", "upgrade_to"]),
+    (
+        "Which runs it makes",
+        &["runs", "for", "fail_fast", "resume", "partition", "known", "upgrade_to", "write_rate"],
+    ),
     ("Output", &["full", "title", "keep"]),
     ("Comparisons", &["accept", "baseline", "gate", "save_baseline", "twins"]),
     ("Checks of Firedrill itself", &["cross_check", "table"]),

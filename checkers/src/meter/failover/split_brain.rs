@@ -183,14 +183,7 @@ impl Acks {
                     [Survival::Vanished, Survival::Survived].map(|it| run.survival[index] == it);
                 let shard = run.shard_of(&run.records.history.operations[index]);
                 let acks = node.map_or(&mut relayed[shard], |node| &mut by_node[shard][node.0 as usize]);
-acks.push(Ack {
-                    operation,
-                    invoked,
-                    completed,
-                    lost,
-                    survived,
-                    by_probe,
-                });
+                acks.push(Ack { operation, invoked, completed, lost, survived, by_probe });
             }
         }
         Acks { by_node, relayed }

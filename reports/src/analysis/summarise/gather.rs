@@ -84,6 +84,9 @@ impl Gatherer {
         if let Some((all, programs)) = s.programs.as_mut().zip(m.programs.as_ref()) {
             all.add_deviations_of(programs);
         }
+        if let Some(data) = &m.data {
+            s.data.get_or_insert_with(|| data.clone()).add(data);
+        }
         s.runs += 1;
         s.inert += u64::from(line.inert);
         s.rpo = add_loss(take(&mut s.rpo), m);

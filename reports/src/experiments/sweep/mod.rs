@@ -1,12 +1,14 @@
 //! Reports the results of a sweep: the figures for each combination of values, the combinations that no other
 //! one beats, and the recommended one.
 
+mod growth;
 mod layout;
 mod page;
 mod pareto;
 mod picture;
 mod target;
 
+pub use growth::{AtSize, Growth};
 pub use page::{page, picture_file};
 pub use pareto::{Grid, Runs};
 pub use target::{Closest, Target, TargetStatus};
@@ -176,6 +178,9 @@ pub struct Sweep {
     /// What the real program made of the result, if that was asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub confirmation: Option<super::confirmation::Confirmation>,
+    /// The times by the size of the data, if nothing else varies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub growth: Option<Growth>,
     #[serde(skip)]
     cells: Vec<Vec<Figures>>,
 }
@@ -524,6 +529,10 @@ impl Sweep {
     fn findings(&self) -> Vec<(&'static str, String)> {
         let mut out = Vec::new();
         out.extend(self.doubts().into_iter().map(|why| ("UNSURE", why)));
+        if let Some(growth) = &self.growth {
+            out.push(("SIZE", growth.finding.clone()));
+            out.extend(growth.redundancy().map(|text| ("WHOLE", text)));
+        }
         // Before the best, as the best of them is no good either.
         out.extend(self.target.as_ref().and_then(Target::miss).map(|miss| ("MISSED", miss)));
         if let Some(best) = &self.best {

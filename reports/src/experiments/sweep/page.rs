@@ -1,7 +1,7 @@
 //! Renders the HTML page of a sweep, with the recommendation, a chart and a table of all figures. It works
 //! offline and without scripts.
 
-use super::picture::{WIDTHS, anchor, picture};
+use super::picture::{WIDTHS, anchor};
 use super::{Figures, Point, Sweep, layout};
 use crate::analysis::headline::Mood;
 use crate::formats::html::{document, drawing_file};
@@ -24,7 +24,10 @@ pub fn page(sweep: &Sweep, about: &[String]) -> String {
             @for (class, width) in WIDTHS {
                 div class={ "chart " (class) } { (PreEscaped(picture(class, sweep, width))) } "\n"
             }
-            figcaption { (caption(sweep)) }
+            figcaption {
+                @if sweep.growth.is_some() { "Each dot is the worst run at a tested size. A time that never ended has no dot." }
+                @else { (caption(sweep)) }
+            }
         }
         "\n"
         p.soft.small { (capitalised(sweep.legend())) "." } "\n"
@@ -40,7 +43,19 @@ pub fn picture_file(sweep: &Sweep) -> String {
     drawing_file(&picture(class, sweep, width), STYLE)
 }
 
+fn picture(id: &str, sweep: &Sweep, width: f64) -> String {
+    sweep
+        .growth
+        .as_ref()
+        .map_or_else(|| super::picture::picture(id, sweep, width), |it| it.picture(id, width))
+}
+
 fn headline(sweep: &Sweep) -> (String, Vec<String>) {
+    if let Some(growth) = &sweep.growth {
+        let lines =
+            growth.redundancy().into_iter().chain(sweep.doubts()).map(|line| capitalised(&line) + ".");
+        return (capitalised(&growth.finding), lines.collect());
+    }
     let mut lines = Vec::new();
     let missed = sweep.target.as_ref().and_then(super::Target::miss);
     let title = match (&sweep.best, &sweep.worst) {

@@ -4,6 +4,7 @@
 //! state at the end, `logs` reads the lines of real programs, and `application` and `restore` the results of those drills.
 
 mod application;
+mod data_size;
 mod logs;
 mod loss;
 mod members;
@@ -84,7 +85,8 @@ pub fn clues(records: &Records, measured: &Measurement, known: &Knowledge) -> Ve
     let signs = log.signs(&scene, outage.as_ref());
     let exits = members::exits(&scene, &log, outage.as_ref(), &signs);
     let explained: Vec<String> = signs.iter().chain(&exits).map(|clue| clue.member.clone()).collect();
-    let all: [Vec<Clue>; 14] = [
+    let all: [Vec<Clue>; 15] = [
+        data_size::clues(&scene, outage.as_ref()),
         restore::clues(&scene, &log),
         application::clues(&scene, &log),
         Vec::from_iter(loss),

@@ -14,7 +14,7 @@ const ABOUT: &[Symptom] = &[Symptom::Outage];
 
 /// The longest time without an acknowledged write in one shard.
 pub(super) struct Outage {
-    shard: u16,
+    pub shard: u16,
     pub from: SimTime,
     pub until: SimTime,
     has_ended: bool,

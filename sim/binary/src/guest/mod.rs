@@ -30,6 +30,7 @@ pub mod probe;
 #[expect(unsafe_code, reason = "it calls the C library")]
 mod raw;
 mod regions;
+mod residence;
 mod seccomp;
 pub mod signal_frame;
 #[expect(unsafe_code, reason = "it is written in assembly")]

@@ -113,6 +113,15 @@ impl Buffers {
         Buffers { memory: self.memory, parts: self.parts.iter().map(rest).collect() }
     }
 
+    /// The buffers without all that follows these first bytes.
+    pub fn first(mut self, mut bytes: usize) -> Buffers {
+        for part in &mut self.parts {
+            part.len = part.len.min(bytes);
+            bytes -= part.len;
+        }
+        self
+    }
+
     /// The first bytes in the buffers, at most `limit`.
     pub fn read(&self, limit: usize) -> Result<Vec<u8>> {
         let mut bytes = vec![0; self.len().min(limit)];

@@ -22,6 +22,8 @@ pub(super) enum Alarm {
     /// A timer of a process, by its id.
     Signal(ProcessId, i32),
     TimerFile(FileId),
+    /// A connection has had time for the data that its last marks stand for.
+    Sent(FileId),
     /// The device has had time for an asynchronous request of a process.
     Aio(ProcessId, u64),
     /// The watchdog that this node has started.
@@ -240,6 +242,7 @@ impl Linux {
         match alarm {
             Alarm::Timeout(thread) => self.unblock(thread, Wake::Timer),
             Alarm::Scheduled(thread) => self.enqueue(thread),
+            Alarm::Sent(file) => self.release_connection(file),
             Alarm::Aio(process, number) => self.device_answered(process, number),
             Alarm::Watchdog(node) => {
                 self.events.extend(self.machine_of(node).has_power.then_some(Event::WatchdogExpired { node }))

@@ -76,6 +76,13 @@ pub enum Event {
         name: String,
         exit: Exit,
     },
+    /// A process is being killed, because its container holds more bytes than its limit.
+    OutOfMemory {
+        node: usize,
+        program: String,
+        used: u64,
+        limit: u64,
+    },
     /// A socket of the world's own has changed.
     Socket(Change),
     Timer(u64),
@@ -180,6 +187,8 @@ impl Linux {
             busy_loops: Vec::new(),
             new_busy_loop: None,
             false_alarms: BTreeMap::new(),
+            meter: Default::default(),
+            census: Default::default(),
             supervisor: Supervisor::new()?,
             folder,
         };

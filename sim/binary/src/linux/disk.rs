@@ -151,6 +151,11 @@ impl Linux {
         Ok(place)
     }
 
+    /// The size of the files that a node has written.
+    pub fn written_bytes(&self, node: usize) -> u64 {
+        self.stores[node].tree.written_bytes(&Vec::from_iter(self.nodes[node].disk.journals()))
+    }
+
     /// Makes all files of a node durable.
     pub fn write_back(&mut self, node: usize) {
         self.nodes[node].disk.journals().for_each(|journal| self.stores[node].tree.write_back(journal));

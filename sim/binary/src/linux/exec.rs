@@ -36,6 +36,7 @@ impl Linux {
     /// Replaces the program of a process, and returns its one new thread. The old program goes on if this fails with an errno.
     pub(super) fn exec(&mut self, id: ProcessId, mut exec: Exec, mask: u64) -> Result<ThreadId, Halt> {
         self.learn_passwords_of(&exec);
+        self.add_arguments_for_sample(self.processes[id].node, &mut exec);
         let started_as = exec.path.clone();
         let program = self.find_program(id, &mut exec)?;
         let interpreter =

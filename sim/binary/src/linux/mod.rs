@@ -12,9 +12,11 @@ mod abi;
 mod boot;
 mod busy;
 mod calls;
+mod census;
 mod clocks;
 mod container;
 mod control;
+mod costs;
 pub mod cpu;
 mod credentials;
 mod disk;
@@ -159,6 +161,8 @@ pub struct Linux {
     /// The nodes and paths of the files that containers have opened during that time, which show their libraries.
     pub opened_at_start: std::collections::BTreeSet<(usize, Vec<u8>)>,
     usage: crate::Usage,
+    meter: costs::Meter,
+    census: census::Census,
     /// The busy loops that are known, and the one that has ended this run.
     pub busy_loops: Vec<crate::KnownLoop>,
     pub new_busy_loop: Option<crate::KnownLoop>,

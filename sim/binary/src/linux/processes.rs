@@ -124,6 +124,7 @@ pub struct Thread {
     pub spin: Option<crate::guest::loops::Spin>,
     /// It has slept in a busy loop without `pause`, and has neither waited nor woken another thread since.
     pub has_spun: bool,
+    pub debt: super::costs::Debt,
     pub fast_path: fast_path::ThreadState,
 }
 
@@ -298,6 +299,7 @@ impl Linux {
             cpu_time: 0,
             busy_since: None,
             has_spun: false,
+            debt: Default::default(),
             cpu_time_at_rest: 0,
             turns: (0, 0),
             spin: None,
@@ -345,6 +347,7 @@ impl Linux {
 
     /// Ends a process with a wait status.
     pub(super) fn end_process(&mut self, id: ProcessId, status: i32) {
+        self.end_work(id);
         let Some(process) = self.processes.get_mut(id).filter(|process| process.status.is_none()) else {
             return;
         };

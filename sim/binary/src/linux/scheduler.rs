@@ -74,6 +74,7 @@ impl Linux {
             thread.cpu_time += used;
             self.processes[thread.process].cpu_time += used;
         }
+        self.take_census_if_due();
         true
     }
 
@@ -82,7 +83,10 @@ impl Linux {
             let last = self.runnable.len().checked_sub(1)? as u64;
             let at = if self.schedule.shuffles { self.schedule.random.between(0, last) } else { 0 };
             let id = self.runnable.remove(at as usize)?;
-            let Some(thread) = self.threads.get(id) else { continue };
+            if !self.threads.contains_key(id) || self.postpones(id) {
+                continue;
+            }
+            let thread = &self.threads[id];
             let node = &mut self.nodes[thread.node];
             if node.paused_by.is_empty() && !self.processes[thread.process].is_stopped {
                 return Some(id);

@@ -188,6 +188,8 @@ impl Linux {
             threads: Default::default(),
             usage: Usage::default(),
             false_alarms: BTreeMap::new(),
+            meter: self.meter.clone(),
+            census: self.census.for_copy(),
             supervisor: self.supervisor.copy()?,
             folder: RunFolder::create()?,
             ..*self

@@ -8,6 +8,7 @@ mod assembly;
 mod built_in;
 mod clients;
 mod consoles;
+mod data;
 mod dns;
 mod docker;
 mod faults;
@@ -397,6 +398,9 @@ impl BinaryWorld {
                 owner::MONITOR => self.exchange_changed(socket),
                 _ => self.answer_look_ups(HostIndex(owner & owner::INDEX)),
             },
+            Event::OutOfMemory { node, program, used, limit } => {
+                self.ran_out_of_memory(node, &program, used, limit)
+            }
             Event::Timer(number) => self.models.timer_fired(&mut self.shared, number),
             Event::Reached { node, point, subject } => self.shared.happenings.push(Happening::Reached {
                 node: NodeIndex(node as u16),
@@ -587,6 +591,7 @@ impl ProgramWorld for BinaryWorld {
             known_loop: linux.new_busy_loop.clone(),
             slept_in: linux.busy_loops.iter().filter(|it| it.is_certain).cloned().collect(),
             witnessed: self.witnessed(),
+            data: self.data_use(),
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),
             durable_steps: linux.durable_steps.clone().unwrap_or_default(),

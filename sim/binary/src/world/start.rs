@@ -81,6 +81,8 @@ impl BinaryWorld {
             && self.shared.linux.now() < limit
             && self.step_until(Some(limit))
         {}
+        self.shared.linux.take_census();
+        self.begin_costs();
         // A scenario describes a deployment that has been running, so a power loss does not take back its first start.
         self.programs.keys().for_each(|node| self.shared.linux.write_back(*node));
         for (node, real) in &mut self.programs {

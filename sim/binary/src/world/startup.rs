@@ -139,6 +139,15 @@ impl Startup for BinaryWorld {
         self.consoles = super::consoles::Consoles::new(consoles);
     }
 
+    fn set_costs(&mut self, costs: crate::data::Costs) -> bool {
+        self.shared.linux.plan_costs(costs);
+        self.shared.real_time.is_none()
+    }
+
+    fn memory_limit(&self, node: usize) -> Option<u64> {
+        self.shared.linux.memory_limit(node)
+    }
+
     fn restart(&mut self, node: usize) {
         self.restart_container(node);
     }

@@ -123,7 +123,7 @@ impl Session {
     }
 
     /// Calls a command that a server refuses with a plain `ERR` if the client's settings do not suit it.
-    async fn set_up(&self, words: &[&str]) -> Result<Frame> {
+    pub(crate) async fn set_up(&self, words: &[&str]) -> Result<Frame> {
         let is_denial = |error: &str| error.starts_with("ERR ") && !error.contains("max number of clients");
         self.call(words).await.map_err(|failure| match is_denial(&failure.reason) {
             // The error for an unknown command quotes the arguments, which may be a password.

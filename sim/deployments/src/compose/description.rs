@@ -55,6 +55,9 @@ settings! {
         /// Whether the clients use the application's database and write concern.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         follows_application: bool = false,
+        /// The data in production, and the rates at which it moves. Without this, bytes take no time.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        size: Option<crate::size::Size> = None,
         /// The time at which the clocks begin, as in `2027-03-01T12:00:00Z`. By default that is the first moment of 2026.
         #[serde(skip_serializing_if = "Option::is_none")]
         date: Option<String> = None,

@@ -34,6 +34,7 @@ fn subject_of(plan: &Plan, config: &Config) -> Result<Subject, String> {
         hints_place: plan.project.hints_place.to_string(),
         shards: config.shards.clone(),
         follows_application: config.follows_application,
+        size: config.size.clone(),
         starts_degraded: config.starts_degraded,
         application: config.tested_application.clone(),
         managed: config.managed.clone(),
@@ -126,6 +127,7 @@ impl Start {
         if single.is_none() {
             watch.compare_members(&mut formation, plan.scripts())?;
         }
+        watch.survey_size(&mut formation)?;
         findings.processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
         let mut survey = Survey::new(plan, &subject, &self.config, &formation, &findings.software);
         survey.config.managed = single.or(survey.config.managed);
@@ -165,6 +167,7 @@ impl Start {
             }
         };
         formation.application.as_ref().and_then(|it| it.doubt.clone()).map_or(Ok(()), Err)?;
+        watch.apply_size(&formation)?;
         // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
         if self.config.managed.is_none() {
             watch.observe(&formation)?;

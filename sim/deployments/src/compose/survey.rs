@@ -68,6 +68,7 @@ impl Survey {
             shell: plan.shell(),
             date: subject.date.map(crate::discovery::certificates::date_in_words),
             follows_application: formation.follows_application,
+            size: formation.size.as_ref().map(|it| it.size.clone()),
             starts_degraded: !formation.flaws.is_empty(),
             digests: plan.digests(),
             basis: plan.basis(),
@@ -176,11 +177,7 @@ fn differences(service: &Service) -> impl Iterator<Item = (&'static str, &'stati
             "no Docker engine answers at `docker.sock`, so a container that acts through it has no effect",
         ),
         (service.tty || service.stdin_open, "tty", "a container gets no terminal, and its input is empty"),
-        (
-            service.memory_limit.is_some() || service.cpu_limit.is_some(),
-            "deploy",
-            "limits of memory and CPU are not enforced",
-        ),
+        (service.cpu_limit.is_some(), "deploy", "limits of CPU are not enforced"),
         (
             service.network_mode == NetworkMode::Host,
             "network_mode",

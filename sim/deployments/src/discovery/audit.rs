@@ -116,6 +116,10 @@ impl Risk {
 }
 
 impl Audit {
+    pub(super) fn ask_only_for_settings(&mut self) {
+        self.ask.retain(|name, _| name == SETTINGS);
+    }
+
     pub(super) fn of(product: &Product) -> Result<Audit, String> {
         let Some(part) = &product.audit else { return Ok(Audit::default()) };
         Audit::deserialize(&part.value).map_err(|why| format!("{}: audit: {why}\n  help: {HELP}", part.place))

@@ -36,6 +36,10 @@ pub(crate) struct ProjectHints {
     /// The times that the Docker host needs to start a container, and to fail a look-up.
     pub(crate) start_time: Option<Span>,
     pub(crate) failed_look_up: Option<Span>,
+    /// The figures of production, unless the command line gives them.
+    pub(crate) data_size: Option<firedrill_contract::units::Bytes>,
+    pub(crate) write_rate: Option<crate::size::ByteRate>,
+    pub(crate) rates: crate::size::Rates,
     /// The fields of a `server.yaml`.
     pub(crate) drills: Map<String, Value>,
     /// The drills that may fail, as the field of that name in a `server.yaml`.
@@ -152,6 +156,13 @@ impl ProjectHints {
         let digest =
             |text: &Text| format!("{:016x}", xxhash_rust::xxh3::xxh3_64(json!(text).to_string().as_bytes()));
         client.files.iter().map(|(name, text)| (format!("the client's {name}"), digest(text))).collect()
+    }
+
+    /// Returns a digest of the hints about the size of the data, if there are any.
+    pub(crate) fn about_size(&self) -> Option<String> {
+        let all = Some(json!([self.data_size, self.write_rate, self.rates]))
+            .filter(|it| *it != json!([null, null, {}]))?;
+        Some(format!("{:016x}", xxhash_rust::xxh3::xxh3_64(all.to_string().as_bytes())))
     }
 
     pub(crate) fn built_in_client(&self) -> Option<&BuiltInClient> {

@@ -41,6 +41,9 @@ pub(crate) struct Subject {
     pub(crate) shards: Shards,
     pub(crate) starts_degraded: bool,
     pub(crate) follows_application: bool,
+    pub(crate) size: Option<crate::size::Size>,
+    /// The bytes of the largest volume that a workload claims.
+    pub(crate) largest_volume: Option<u64>,
     /// A StatefulSet starts all its pods at once.
     pub(crate) has_parallel_pods: bool,
     /// The small text files of the deployment, and the certificates in them.

@@ -278,14 +278,15 @@ pub(crate) fn quorums(subject: &Subject, formation: &Formation) -> Vec<(String, 
 }
 
 pub(crate) fn assumed(subject: &Subject, formation: &Formation) -> Vec<String> {
+    let mut assumed = formation.size.clone().unwrap_or_default().assumed;
     if let Some(ManagedDatabase { primary, standby, .. }) = &subject.managed {
         let added = standby.as_ref().map(|name| format!(", so Firedrill has added the standby {name} from the same image, and the name {primary} is their endpoint"));
-        return vec![format!(
+        assumed.insert(0, format!(
             "{primary} stands for a managed database{} (`firedrill manual application` has the hints for its times)",
             added.unwrap_or_default()
-        )];
+        ));
+        return assumed;
     }
-    let mut assumed = Vec::new();
     if formation.group.is_some() && !formation.logs_votes {
         assumed.push(
             "detection and election count as promotion, because the sentinels do not log to their output"

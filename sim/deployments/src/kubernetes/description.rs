@@ -68,6 +68,9 @@ settings! {
         /// Whether the clients use the application's database and write concern.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         follows_application: bool = false,
+        /// The data in production, and the rates at which it moves. Without this, bytes take no time.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        size: Option<crate::size::Size> = None,
         /// The fields that the first start has reported as not simulated. Any further one makes a run inconclusive.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         omissions: Vec<String> = Vec::new(),

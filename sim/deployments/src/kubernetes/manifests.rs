@@ -113,6 +113,14 @@ fn find<'a>(value: &'a Value, name: &str, found: &mut BTreeSet<&'a str>) {
 }
 
 impl Manifests {
+    pub(super) fn largest_volume(&self) -> Option<u64> {
+        let claims =
+            self.objects().flat_map(|it| it["spec"]["volumeClaimTemplates"].items().iter().chain([it]));
+        let sizes =
+            claims.filter_map(|it| it["spec"]["resources"]["requests"]["storage"].text().parse().ok());
+        sizes.map(|firedrill_contract::units::Bytes(bytes)| bytes).max()
+    }
+
     pub(super) fn read(config: &Config) -> Result<Manifests, String> {
         let ledger = Ledger::default();
         let mut manifests = Manifests { namespace: config.namespace().to_owned(), ..Manifests::default() };

@@ -49,6 +49,8 @@ pub(super) fn prepare(
         hints_place: manifests.hints.place.to_string(),
         shards: config.shards.clone(),
         follows_application: config.follows_application,
+        size: config.size.clone(),
+        largest_volume: manifests.largest_volume(),
         starts_degraded: config.starts_degraded,
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
         is_in_pods: true,
@@ -80,6 +82,7 @@ pub(super) fn prepare(
         *software = format!("{} on Kubernetes {release}", watch.software(&formation));
         if !config.is_surveyed() {
             watch.compare_members(&mut formation, manifests.scripts())?;
+            watch.survey_size(&mut formation)?;
             let survey = survey_of_pods.insert(Survey::new(
                 cluster_of(watch.world),
                 &subject,
@@ -91,6 +94,7 @@ pub(super) fn prepare(
             complete(survey, &manifests, not_ready.as_deref())?;
             return Err(SURVEYED.to_owned());
         }
+        watch.apply_size(&formation)?;
         watch.observe(&formation)?;
         watch.direct_clients(&formation);
         Ok(())

@@ -122,6 +122,7 @@ impl Survey {
             application: summary::application(formation),
             tested_application: formation.application.clone(),
             follows_application: formation.follows_application,
+            size: formation.size.as_ref().map(|it| it.size.clone()),
             starts_degraded: !formation.flaws.is_empty(),
             omissions: cluster.omissions().iter().cloned().collect(),
             ..before.clone()
@@ -217,6 +218,6 @@ fn assumed(config: &Config) -> Vec<String> {
         ),
         format!("Services follow their pods after {}, and the DNS caches an answer for {}", config.proxy_delay, config.dns_cache),
         "a lost node can take a pod of CoreDNS with it, so that some look-ups time out (the hint `dns_pods` sets their number)".to_owned(),
-        "every node has the images already, so a pod starts in about a second, and limits of memory and CPU are not enforced".to_owned(),
+        "every node has the images already, so a pod starts in about a second, and limits of CPU are not enforced".to_owned(),
     ]
 }

@@ -22,6 +22,7 @@ impl From<&Config> for Topology {
             members,
             shards: config.shards.len(),
             application: config.tested_application.clone(),
+            size: config.size.clone().unwrap_or_default(),
             managed: config.managed.clone(),
             has_primary: config.has_primary,
             warmup: config.warmup,

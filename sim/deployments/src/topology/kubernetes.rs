@@ -22,6 +22,7 @@ impl From<&Config> for Topology {
             members,
             shards: config.shards.len(),
             application: config.tested_application.clone(),
+            size: config.size.clone().unwrap_or_default(),
             warmup: config.warmup(),
             has_primary: config.has_primary,
             ..Topology::default()

@@ -22,6 +22,7 @@ pub struct Topology {
     /// The application whose checks run beside the clients.
     pub application: Option<TestedApplication>,
     pub managed: Option<ManagedDatabase>,
+    pub size: crate::size::Size,
     /// Whether a run can tell which data node is the primary.
     pub has_primary: bool,
     /// The time from the start of a run to its first operation.

@@ -32,7 +32,9 @@ fn cycle(fit: &Fit<'_>) -> Result<u64, Reason> {
 fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Result<Plan, Reason> {
     let (restore, cycle) = (fit.restore()?, cycle(fit)?);
     // A job that has stopped after its first backup must have missed two, and each seed meets another moment of the cycle.
-    let rounds = 3 + earlier.as_ref().map_or(0, |(_, lasts)| lasts.div_ceil(cycle));
+    let rounds = 3
+        + (2 * restore.backup_ms.unwrap_or(0)) / cycle
+        + earlier.as_ref().map_or(0, |(_, lasts)| lasts.div_ceil(cycle));
     let [from, until] = [cycle / 10, cycle * 9 / 10].map(|phase| fit.latest_start() + rounds * cycle + phase);
     let (at, back, loss) = match point {
         // The mistake is archived by then, so a restore of the latest state would bring it back.
@@ -51,18 +53,25 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
         cycle: restore.every,
         before_start: restore.before_start.clone(),
         commands: restore.commands.clone(),
-        calculated: restore.calculated_ms(),
+        calculated: restore.calculated_ms().or(restore.backup_ms.map(|_| 0)),
         destroy: fit.platform.destroy_command(),
         back,
         delay: None,
     };
     faults.push(disaster.at(at));
     let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
-    expect.extend(restore.calculated_ms().and(fit.objectives.rto_ms).map(|_| Expect::RestoreTime));
+    expect.extend(
+        restore.calculated_ms().or(restore.backup_ms).and(fit.objectives.rto_ms).map(|_| Expect::RestoreTime),
+    );
     // A cycle may last for hours, and about 200 writes in each are enough.
     Ok(Plan {
         load: Load::Sparse(restore.pause_ms()),
-        ..fit.plan(story, faults, until + COMMANDS_WITHIN_MS, &expect)
+        ..fit.plan(
+            story,
+            faults,
+            until + COMMANDS_WITHIN_MS + fit.rebuild() + fit.topology.size.restore_time().as_millis() as u64,
+            &expect,
+        )
     })
 }
 

@@ -68,9 +68,15 @@ impl<'a> Fit<'a> {
 
     /// The time for which a drill waits until the deployment is whole again.
     pub fn whole_within(&self) -> u64 {
-        let usual =
-            WHOLE_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins)) + self.platform.comeback();
+        let usual = WHOLE_WITHIN_MS.max(self.recovery + 2 * millis(self.profile.rejoins))
+            + self.platform.comeback()
+            + self.rebuild();
         self.profile.whole_within.map_or(usual + self.profile.lag.map_or(0, millis), millis)
+    }
+
+    /// The time that the members may need for the declared data.
+    pub fn rebuild(&self) -> u64 {
+        self.topology.size.rebuild.map_or(0, millis)
     }
 
     /// Allows this loss if replication is asynchronous.

@@ -64,9 +64,17 @@ impl Fit<'_> {
         let topology = self.topology;
         // A lost write breaks linearizability, so a drill that may lose one cannot expect it.
         let keeps_all = expect.iter().any(|it| matches!(it, Expect::Loses(Loss::None)));
-        let mut expect =
-            [expect, &[Expect::Linearizable, Expect::Converged, Expect::SentinelsAgree, Expect::Whole]]
-                .concat();
+        let mut expect = [
+            expect,
+            &[
+                Expect::Linearizable,
+                Expect::Converged,
+                Expect::SentinelsAgree,
+                Expect::Whole,
+                Expect::SizeFits,
+            ],
+        ]
+        .concat();
         expect.retain(|expect| match expect {
             Expect::NoFailover | Expect::Handover => topology.has_primary,
             Expect::Loses(_) => topology.measures_loss(),
@@ -79,6 +87,7 @@ impl Fit<'_> {
             // A queue is read only once, so its copies cannot be compared.
             Expect::Converged => topology.compares_copies() && self.profile.workload != Workload::Queue,
             Expect::SentinelsAgree => topology.asks_sentinels,
+            Expect::SizeFits => topology.size.is_declared(),
             _ => true,
         });
         Plan { story: story.to_owned(), faults, lasts, expect, ..Plan::default() }

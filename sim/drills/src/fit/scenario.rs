@@ -17,6 +17,8 @@ use serde_json::{Value, json};
 const START_WITHIN_MS: u64 = 30_000;
 /// A drill ends when the deployment has been whole for this long.
 const WHOLE_FOR_MS: u64 = 20_000;
+/// If the members may need longer for their data, a run costs ten times as much as usual, and a drill gets only one seed.
+const LONG_REBUILD_MS: u64 = 600_000;
 /// An experiment begins at this time or earlier.
 const EXPERIMENT_MS: u64 = 30_000;
 
@@ -65,7 +67,8 @@ impl Fit<'_> {
 
     fn scenario(&self, name: &str, plan: &Plan) -> Value {
         let (mut load, probe) = self.load_and_probe(plan.load);
-        let (mut heal, mut tail) = (self.latest_start() + plan.lasts + 1_000, millis(self.profile.rejoins));
+        let (mut heal, mut tail) =
+            (self.latest_start() + plan.lasts + 1_000, millis(self.profile.rejoins) + self.rebuild());
         if !plan.has_fixed_times && !plan.patches.iter().any(sets_times) {
             let waits = plan.faults.iter().filter(|fault| fault.at == At::Whole).count() as u64;
             heal += START_WITHIN_MS + waits * (self.whole_within() + 2_000);
@@ -83,7 +86,7 @@ impl Fit<'_> {
             "heal_at": ms(heal),
             "faults": plan.faults.iter().map(Fault::to_json).collect::<Vec<_>>(),
             "expect": Promises::of(self.profile).texts(&expect, self.objectives),
-            "seeds": "1..3",
+            "seeds": if self.rebuild() > LONG_REBUILD_MS { "1" } else { "1..3" },
         });
         // With the user's own faults, the drill has another story.
         if !plan.evidence.is_empty() && plan.patches.iter().all(|patch| patch.get("faults").is_none()) {

@@ -41,6 +41,10 @@ pub(crate) struct Record {
     pub test: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upgrade_to: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_size: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub write_rate: Option<u64>,
     pub rto_ms: Option<u64>,
     pub rpo_ms: Option<u64>,
     pub assumed_recovery_ms: Option<u64>,

@@ -33,6 +33,9 @@ pub(crate) struct Restore {
     pub copy_rate: Option<Bytes>,
     pub log_size: Option<Bytes>,
     pub replay_rate: Option<Bytes>,
+    /// The time that a full backup takes inside the run, if a sample stands for the real data.
+    #[serde(skip)]
+    pub backup_ms: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -97,8 +100,9 @@ impl Restore {
                 "restoring your real data takes {} longer than ours, calculated from your size and rates. Without an RPO, {limit}",
                 in_words(time)
             ),
+            None if self.backup_ms.is_some() => format!("without an RPO, {limit}"),
             None => format!(
-                "the time of a restore is not judged, because our data set is small (`size` and `copy_rate` of `restore` give yours). Without an RPO, {limit}"
+                "the time of a restore is not judged, because our data set is small (`--data-size`, or `size` and `copy_rate` of `restore`, give yours). Without an RPO, {limit}"
             ),
         }
     }
@@ -109,7 +113,7 @@ impl Restore {
     }
 
     pub(crate) fn usual_loss_ms(&self) -> u64 {
-        millis(self.every) * 5 / 4 + 5_000
+        (millis(self.every) + 2 * self.backup_ms.unwrap_or(0)) * 5 / 4 + 5_000
     }
 }
 

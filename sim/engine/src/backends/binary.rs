@@ -397,6 +397,7 @@ fn programs_in(report: &Report) -> Programs {
     let mut programs = Programs::default();
     (programs.problems, programs.hanging_clients) = (report.problems.clone(), report.hanging.clone());
     programs.application.clone_from(&report.application);
+    programs.data = Some(report.data.clone());
     programs.fingerprints = super::fingerprints::of(report);
     for found in &report.deviations {
         let names = if found.is_refusal { &mut programs.refused } else { &mut programs.approximated };

@@ -159,7 +159,8 @@ fn dimension(loaded: &[Loaded], values: &Values) -> Result<Dimension, PointsErro
         (found, _) => Ok(Dimension {
             name: values.name.clone(),
             texts,
-            is_setting: found.is_some_and(|field| field.path.starts_with("system.")),
+            is_setting: found
+                .is_some_and(|field| field.path.starts_with("system.") && !field.path.contains(".size.")),
         }),
     }
 }

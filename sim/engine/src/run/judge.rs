@@ -14,7 +14,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     if let Some(failed) = &mut programs {
         // Only records and capsules keep the fingerprints of the hundreds of files that a program may read.
         failed.fingerprints.shorten();
-        (failed.application, failed.witnessed) = (None, None);
+        (failed.application, failed.witnessed, failed.data) = (None, None, None);
         // The simulation itself may have caused what happened. The run therefore counts as one whose fault had no
         // effect, and reports no figures.
         return Measurement { programs, faults: 1, probes_apart: true, ..Measurement::default() };
@@ -30,6 +30,7 @@ pub fn measure(scenario: &Scenario, records: &Records) -> Measurement {
     }
     super::logs::measure(scenario, records, &mut measured.extra);
     super::aftermath::measure(scenario, records, &mut measured.extra);
+    super::data_size::measure(records, &mut measured);
     super::story::check(scenario, records, &mut measured);
     for crash in measured.programs.iter_mut().flat_map(|programs| &mut programs.crashes) {
         crash.is_examined = true;

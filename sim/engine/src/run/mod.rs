@@ -5,6 +5,7 @@ mod aftermath;
 mod agenda;
 mod backups;
 pub(crate) mod crashes;
+mod data_size;
 mod harness;
 mod judge;
 pub(crate) mod logs;

@@ -1,7 +1,7 @@
 //! Implements `firedrill sweep`, which tries several values of settings and names the best ones.
 
 use crate::backends::Backend;
-use crate::campaign::{ENGINE, cores};
+use crate::campaign::{ENGINE, Interrupt, cores};
 use crate::cli::support::compose::{self, ComposeArgs};
 use crate::cli::support::confirm::{self, Confirm};
 use crate::cli::support::progress::ProgressBar;
@@ -11,9 +11,10 @@ use crate::cli::support::{failing_run, outputs, select, signals, stdout, termina
 use crate::cli::{Cli, Exit, Failure};
 use crate::explore::{Call, Points, Values, race, set, tested, untested};
 use crate::scenario::{Loaded, Scenario, Seeds};
+use crate::units::Bytes;
 use clap::ValueEnum;
 use firedrill_checkers::expect;
-use firedrill_reports::sweep::{Sweep, page, picture_file};
+use firedrill_reports::sweep::{Growth, Sweep, page, picture_file};
 use firedrill_reports::text::shell_word;
 use std::path::{Path, PathBuf};
 
@@ -60,6 +61,8 @@ const EXAMPLES: &str = "Examples:
       which length of a network cut hurts most
   firedrill sweep compose.yaml --real --drill machine-lost --vary DOWN_AFTER=1000,5000
       the values of a variable of a Compose file; image=redis:7,redis:8 tries images
+  firedrill sweep compose.yaml --real --drill process-killed --rto 60s --vary data_size=1GiB,10GiB,30GiB
+      the size of the data up to which the recovery time objective holds
 Exit codes, as from `run`: 0 some values meet the target, or there is none; 3 none do (1 for a safety rule, 4 for progress);
   6 inconclusive, as with a fault that has no effect or is cut short.";
 
@@ -75,14 +78,23 @@ pub(crate) enum Format {
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let backend = args.real.for_search()?;
-    let seeds =
-        args.seeds.chosen()?.unwrap_or_else(|| default_seeds(&args.names, backend == Backend::Binary));
-    let drills = args.compose.drills(&args.names, &args.real, None)?;
+    let largest = largest_size(&args.vary);
+    // Sizes differ by far more than seeds do.
+    let few = largest.filter(|_| backend == Backend::Binary).map(|_| Seeds::new("1").expect("a seed"));
+    let seeds = args
+        .seeds
+        .chosen()?
+        .or(few)
+        .unwrap_or_else(|| default_seeds(&args.names, backend == Backend::Binary));
+    let compose =
+        args.compose.with_room_for(largest.filter(|_| args.compose.first_file(&args.names).is_some()));
+    let drills = compose.drills(&args.names, &args.real, None)?;
     let selected = select::jobs(cli, &drills.names, Some(&seeds), backend)?;
     let (mut loaded, lists): (Vec<Loaded>, Vec<Vec<u64>>) =
         selected.into_iter().map(|job| (job.loaded, job.seeds)).unzip();
     for (loaded, seeds) in loaded.iter_mut().zip(&lists) {
         args.real.prepare(loaded)?;
+        check_room(&loaded.scenario, largest)?;
         failing_run::some_seeds(seeds)?;
     }
     args.confirm.check(&loaded)?;
@@ -107,17 +119,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     let asked = signals::listen();
     let threads = args.jobs.unwrap_or_else(cores);
-    let most = points.jobs.iter().map(|job| job.seeds.len()).sum::<usize>();
-    let mut bar = ProgressBar::new(1.0);
-    let mut shown = 0.0;
-    let mut tell = |done: usize, total: usize| {
-        let part = done as f64 / total.max(1) as f64;
-        // Settings that are beaten shorten the work: the bar never goes back.
-        bar.advance((part - shown).max(0.0), || format!("{done} runs of at most {most}"));
-        shown = part.max(shown);
-    };
-    let mut sweep = race(&points, threads, &asked.to_end, &mut tell)?;
-    drop(bar);
+    let mut sweep = race_with_progress(&points, threads, &asked.to_end)?;
+    sweep.growth = growth(&sweep);
     let call = call(args, &seeds);
     sweep.tested = tested(&points, &loaded);
     sweep.untested = untested(&points, &sweep, &call);
@@ -138,6 +141,47 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     Ok(asked
         .exit()
         .unwrap_or(confirm::exit_with(sweep.confirmation.as_ref(), Exit::of_verdict(sweep.verdict()))))
+}
+
+fn race_with_progress(points: &Points, threads: usize, interrupt: &Interrupt) -> Result<Sweep, Failure> {
+    let most = points.jobs.iter().map(|job| job.seeds.len()).sum::<usize>();
+    let (mut bar, mut shown) = (ProgressBar::new(1.0), 0.0);
+    let mut tell = |done: usize, total: usize| {
+        let part = done as f64 / total.max(1) as f64;
+        // Settings that are beaten shorten the work: the bar never goes back.
+        bar.advance((part - shown).max(0.0), || format!("{done} runs of at most {most}"));
+        shown = part.max(shown);
+    };
+    Ok(race(points, threads, interrupt, &mut tell)?)
+}
+
+fn is_size(name: &str) -> bool {
+    name.replace('-', "_").rsplit('.').next() == Some("data_size")
+}
+
+/// A value may also be a range with its step, as in `1GiB..9GiB/2GiB`.
+fn largest_size(vary: &[Values]) -> Option<Bytes> {
+    let texts = vary.iter().filter(|it| is_size(&it.name)).flat_map(|it| &it.texts);
+    texts.filter_map(|text| text.split('/').next()?.rsplit("..").next()?.parse().ok()).max()
+}
+
+/// The drills of containers wait only as long as their own size needs.
+fn check_room(scenario: &Scenario, largest: Option<Bytes>) -> Result<(), Failure> {
+    let own = scenario.system.topology().unwrap_or_default().size.data_size;
+    match largest.filter(|_| scenario.system.runs_containers() && largest > own) {
+        Some(size) => Err(Failure::Usage(format!(
+            "these drills would end before {size} have been copied\n  help: name the deployment's files, or run `firedrill new --update --real --data-size {size} --out DIR`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn growth(sweep: &Sweep) -> Option<Growth> {
+    let sized = sweep.points.iter().map(|point| match &point.set.0[..] {
+        [(name, value)] if is_size(name) => Some((value.as_str()?.parse::<Bytes>().ok()?.0, point)),
+        _ => None,
+    });
+    Growth::of(sized.collect::<Option<_>>()?)
 }
 
 /// Enough to see what happens in one run of thirty, whatever a scenario needs for its own expectations. Real programs are a

@@ -6,7 +6,8 @@ use crate::backends::host::{Trouble, in_file};
 use crate::backends::{Backend, binary};
 use crate::cli::Failure;
 use crate::scenario::Span;
-use firedrill_import::{ChartVersion, Error, Options, Report, ServerVersion};
+use crate::units::Bytes;
+use firedrill_import::{ByteRate, ChartVersion, Error, Options, Report, ServerVersion};
 use firedrill_reports::result::RunLine;
 use firedrill_reports::text::{printable, shell_word};
 use std::collections::BTreeMap;
@@ -45,6 +46,12 @@ pub(crate) struct ImportArgs {
     /// Add drills that upgrade the members to this image or program, fail over while the releases are mixed, and roll back.
     #[arg(long, value_name = "IMAGE|PROGRAM")]
     upgrade_to: Option<String>,
+    /// Data that each data node holds in production, such as 100GiB. Restarts, copies and restores then take as long as they would with it.
+    #[arg(long, value_name = "SIZE")]
+    data_size: Option<Bytes>,
+    /// Writes in production, as bytes of the primary's log, such as 5MB/s. They decide what a crash replays and whether buffers overflow.
+    #[arg(long, value_name = "SIZE/s")]
+    write_rate: Option<ByteRate>,
     /// Recovery time objective, such as 10s: the longest time until a write succeeds again and is kept. Default: what the settings need.
     #[arg(long, value_name = "TIME")]
     rto: Option<Span>,
@@ -74,6 +81,8 @@ impl ImportArgs {
         options.namespace.clone_from(&self.namespace);
         (options.check, options.test) = (self.check.clone(), self.test.clone());
         options.upgrade_to.clone_from(&self.upgrade_to);
+        (options.data_size, options.write_rate) =
+            (self.data_size.map(|it| it.0), self.write_rate.map(ByteRate::bytes));
         options.environment = environment();
         if options.real {
             check_host()?;
@@ -143,6 +152,13 @@ impl ComposeArgs {
         ComposeArgs { least_detection_ms, ..self.clone() }
     }
 
+    /// Lets the drills wait as long as this much data needs.
+    pub(crate) fn with_room_for(&self, size: Option<Bytes>) -> ComposeArgs {
+        let mut all = self.clone();
+        all.import.data_size = all.import.data_size.max(size);
+        all
+    }
+
     /// Returns the first name that is a file of a deployment. Only the options can tell that of a pipe.
     pub(crate) fn first_file<'a>(&self, names: &'a [String]) -> Option<&'a String> {
         names.iter().find(|name| {
@@ -191,7 +207,7 @@ impl ComposeArgs {
     fn among_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
         match names {
             _ if self.import != ImportArgs::default() => Err(Failure::Usage(
-                "--rto, --rpo, --check, --test, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
+                "--rto, --rpo, --data-size, --write-rate, --check, --test, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
@@ -223,8 +239,20 @@ impl ComposeArgs {
 
     /// The same options for another invocation of this program.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        let ImportArgs { version, chart, profile, env_file, namespace, check, test, upgrade_to, rto, rpo } =
-            &self.import;
+        let ImportArgs {
+            version,
+            chart,
+            profile,
+            env_file,
+            namespace,
+            check,
+            test,
+            upgrade_to,
+            data_size,
+            write_rate,
+            rto,
+            rpo,
+        } = &self.import;
         let mut all: Vec<String> = self.drill.iter().map(|name| format!("--drill={name}")).collect();
         all.extend(version.iter().map(|release| format!("--version={release}")));
         all.extend(chart.iter().map(|release| format!("--chart={release}")));
@@ -234,6 +262,8 @@ impl ComposeArgs {
         all.extend(check.iter().map(|url| format!("--check={url}")));
         all.extend(test.iter().map(|line| format!("--test={line}")));
         all.extend(upgrade_to.iter().map(|release| format!("--upgrade-to={release}")));
+        all.extend(data_size.map(|size| format!("--data-size={size}")));
+        all.extend(write_rate.map(|rate| format!("--write-rate={rate}")));
         all.extend(rto.map(|time| format!("--rto={time}")));
         all.extend(rpo.map(|time| format!("--rpo={time}")));
         all

@@ -115,6 +115,7 @@ impl Linux {
         {
             self.meet(cases::LARGE_READ_OF_DEVICE);
         }
+        let buffers = self.shorten_read(call, id, buffers);
         let file = &mut self.files[id];
         let length = match &mut file.kind {
             Kind::Directory { .. } => return Err(Errno::ISDIR.into()),
@@ -133,6 +134,8 @@ impl Linux {
                 let length = self.read_regular(call.node, inode, start, &buffers)?;
                 if length > 0 {
                     self.report_use(call.node, inode, IN_ACCESS);
+                    self.charge_read(call.thread, inode, length);
+                    self.weigh_input(call, id, &buffers, length);
                 }
                 if let (Kind::Regular { offset, .. }, None) = (&mut self.files[id].kind, at) {
                     *offset += length as u64;
@@ -202,6 +205,7 @@ impl Linux {
             Kind::Output { job, is_error } => {
                 let bytes = buffers.read(CHUNK)?;
                 call.note_written(&bytes);
+                self.begin_logged_steps(call, &bytes);
                 let length = bytes.len();
                 self.events.push(Event::Output { job, is_error, bytes });
                 length
@@ -289,6 +293,8 @@ impl Linux {
         while !bytes.is_empty() {
             call.note_written(&bytes);
             self.storage(call.node).write(inode, start + call.progress as u64, &bytes)?;
+            self.charge_write(call.thread, inode, bytes.len());
+            self.weigh_output(call, id, &bytes);
             call.progress += bytes.len();
             bytes = match length - call.progress {
                 0 => Vec::new(),
@@ -345,7 +351,7 @@ impl Linux {
         }
     }
 
-    pub(super) fn length_of(&mut self, node: usize, inode: InodeId) -> u64 {
+    pub(in crate::linux) fn length_of(&mut self, node: usize, inode: InodeId) -> u64 {
         self.stores[node].tree.content(inode).map_or(0, |content| content.len())
     }
 
@@ -451,6 +457,7 @@ impl Linux {
             call.note_written(&bytes);
             call.progress += bytes.len();
             self.push_to_pipe(pipe, &bytes, files);
+            self.weigh_output(call, id, &bytes);
             if call.progress >= total {
                 return Ok(call.progress);
             }

@@ -184,6 +184,7 @@ impl Linux {
                     Err(Halt::Errno(_) | Halt::Restart) if call.progress > 0 => (0, 0, Vec::new()),
                     result => result?,
                 };
+            self.weigh_input(call, id, &buffers.skip(call.progress), length);
             let earlier = call.progress;
             call.progress += length;
             if !waits_for_all || length == 0 || !files.is_empty() || call.progress == buffers.len() {
@@ -227,6 +228,7 @@ impl Linux {
                 return Ok(length);
             }
             self.net.consume(socket, length);
+            self.weigh_input(call, id, &rest, length);
             call.progress += length;
             if flags & MSG_WAITALL == 0 || length == 0 || call.progress == buffers.len() {
                 return Ok(call.progress);
@@ -270,14 +272,15 @@ impl Linux {
     ) -> Result<usize, Halt> {
         // One byte more than there is room for lets the network know that the writer has more.
         let bytes = buffers.skip(call.progress).read(self.net.room(socket) + 1)?;
-        let sent = if flags & MSG_MORE == 0 {
-            self.net.send(socket, &bytes)
-        } else {
-            self.net.send_more(socket, &bytes)
+        let sent = match self.sendable(call, (id, socket), &bytes) {
+            0 if !bytes.is_empty() => Err(ErrorKind::WouldBlock),
+            length if flags & MSG_MORE == 0 => self.net.send(socket, &bytes[..length]),
+            length => self.net.send_more(socket, &bytes[..length]),
         };
         match sent {
             Ok(length) => {
                 call.note_written(&bytes[..length]);
+                self.weigh_sent(call, id, &bytes[..length]);
                 call.progress += length;
             }
             Err(ErrorKind::WouldBlock) => {}

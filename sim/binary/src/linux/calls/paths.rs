@@ -206,6 +206,11 @@ impl Linux {
             .as_ref()
             .map(|(directory, name)| self.path_for(call.process, *directory, Some(name)))
             .unwrap_or_default();
+        if let Some(Target::Inode(inode)) = target
+            && flags & O_ACCMODE != O_RDONLY
+        {
+            self.begin_steps_of_file(call, inode, &path);
+        }
         let is_new = target.is_none();
         let target = match (target, place) {
             (Some(_), _) if must_be_new => return Err(Errno::EXIST.into()),

@@ -52,6 +52,9 @@ impl Linux {
             if flags & CLONE_PIDFD != 0 {
                 self.pidfd_open(call, self.threads[child].tid, 0)?;
             }
+            if flags & CLONE_VM == 0 {
+                self.begin_steps_of_fork(call);
+            }
             self.threads[child].scheduling = self.threads[call.thread].scheduling;
             if flags & CLONE_THREAD == 0 {
                 self.threads[child].signal_stack = self.threads[call.thread].signal_stack;

@@ -77,13 +77,18 @@ impl Linux {
         }
         let bytes =
             self.bytes_of(call.node, inode, start, count.min(self.net.room(socket) as u64 + 1) as usize)?;
-        let length = match self.net.send(socket, &bytes) {
+        let sent = match self.sendable(call, (id, socket), &bytes) {
+            0 if !bytes.is_empty() => Err(ErrorKind::WouldBlock),
+            length => self.net.send(socket, &bytes[..length]),
+        };
+        let length = match sent {
             Ok(length) => length,
             Err(ErrorKind::WouldBlock) => return Err(self.would_block(call, id, 0, true)),
             Err(ErrorKind::BrokenPipe) => self.broken_pipe(call, 0)?,
             Err(error) => return Err(errno_of(error).into()),
         };
         call.note_written(&bytes[..length]);
+        self.weigh_sent(call, id, &bytes[..length]);
         Ok(length)
     }
 }

@@ -31,7 +31,7 @@ const DESCRIPTORS_MAX: u64 = 1 << 20;
 
 #[derive(Clone)]
 pub(super) struct Container {
-    sandbox: Rc<Sandbox>,
+    pub(super) sandbox: Rc<Sandbox>,
     /// The file system of each of the sandbox's mounts, except those in memory.
     lasting: Vec<Option<InodeId>>,
     /// The file systems that the next start discards.

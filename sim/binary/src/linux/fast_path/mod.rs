@@ -139,8 +139,10 @@ impl Linux {
     pub(super) fn offer(&mut self, id: ThreadId) {
         let (process, node) = (self.threads[id].process, self.threads[id].node);
         self.fast_path.offered.clear();
-        let is_open =
-            self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none() && !self.watches_sends();
+        let is_open = self.fast_path.is_enabled
+            && self.nodes[node].pauses_at_send.is_none()
+            && !self.watches_sends()
+            && !self.holds_sample(node);
         let descriptors = if is_open { &self.threads[id].fast_path.descriptors[..] } else { &[] };
         let (mut at, mut input) = (field::SLOTS, field::INPUT);
         for descriptor in descriptors {
@@ -221,6 +223,7 @@ impl Linux {
                     // The room was offered, so the network takes all.
                     let _ = self.net.send(socket, bytes);
                     written = xxhash_rust::xxh3::xxh3_64(bytes);
+                    self.charge_send(id, length);
                     at += length.next_multiple_of(8);
                 }
                 _ => self.replay_answer(id, call, detail, length),

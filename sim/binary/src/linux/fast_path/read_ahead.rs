@@ -62,6 +62,7 @@ impl Linux {
         if !open.can_read()
             || open.flags & O_DIRECT != 0
             || is_mapped
+            || self.has_sample()
             || faults.is_stuck()
             || faults.is_failing()
         {
@@ -82,6 +83,7 @@ impl Linux {
             *offset = offset.saturating_add(length as u64);
             let inode = *inode;
             self.report_use(self.threads[id].node, inode, IN_ACCESS);
+            self.charge_read(id, inode, length);
         }
     }
 }

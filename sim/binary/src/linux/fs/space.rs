@@ -81,6 +81,15 @@ impl Tree {
         self.spaces.get_mut(&self.inodes.get(&id)?.space_id())
     }
 
+    /// The size of the files in these journals that came with no image.
+    pub fn written_bytes(&self, journals: &[usize]) -> u64 {
+        let own = self
+            .inodes
+            .values()
+            .filter(|it| !it.is_host && !it.is_volatile && journals.contains(&it.journal));
+        own.map(|it| if let super::Body::File(content) = &it.body { content.len() } else { 0 }).sum()
+    }
+
     pub fn free_blocks(&mut self, id: InodeId) -> u64 {
         self.space(id).map_or(u64::MAX, |space| space.free())
     }

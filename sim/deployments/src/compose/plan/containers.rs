@@ -91,6 +91,8 @@ impl Plan {
         sandbox.no_new_privileges = service.no_new_privileges;
         (sandbox.has_read_only_root, sandbox.has_init) = (service.read_only, service.init);
         sandbox.memory_limit = service.memory_limit;
+        sandbox.swap_limit =
+            service.memory_and_swap_limit.unwrap_or(0).saturating_sub(service.memory_limit.unwrap_or(0));
         sandbox.cpu_limit = service.cpu_limit.map(|cpus| (cpus * 1e3).round() as u32);
         sandbox.mounts = self.mounts_of(node)?.into_values().collect();
         Ok(sandbox)

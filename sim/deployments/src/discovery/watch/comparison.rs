@@ -59,7 +59,7 @@ impl Watch<'_> {
         Ok(())
     }
 
-    fn inspect(
+    pub(super) fn inspect(
         &mut self,
         server: &Server,
         database: Option<String>,
@@ -72,7 +72,12 @@ impl Watch<'_> {
     }
 
     /// The server's own answer counts. Its files add the options that it does not show.
-    fn options_of(&mut self, server: &Server, formation: &Formation, audits: &[Audit]) -> Option<Options> {
+    pub(super) fn options_of(
+        &mut self,
+        server: &Server,
+        formation: &Formation,
+        audits: &[Audit],
+    ) -> Option<Options> {
         let texts = self.configuration_of(server).into_iter().map(|(_, text)| text);
         let written = Vec::from_iter(texts.chain([server.process.arguments.join(" ").replace(" --", "\n")]));
         let mut options = options_in(written.iter().flat_map(|text| text.lines()));

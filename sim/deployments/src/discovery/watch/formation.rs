@@ -44,6 +44,7 @@ pub(crate) struct Formation {
     pub(crate) bypassed: Vec<String>,
     /// The warnings of the survey about the settings and the data of the data nodes.
     pub(crate) risks: Vec<String>,
+    pub(crate) size: Option<crate::size::Findings>,
     /// The primary is a Redis without an append-only file, so a slow disk would have no effect.
     pub(crate) never_syncs: bool,
     /// A data node has not told the settings that limit its loss.

@@ -4,6 +4,7 @@
 //! at each server, `formation` asks them for their roles, and `route` finds the way that an application would take, from the first
 //! of the `proxies`. At the end, `observe` follows the roles during the run, `questions` prepares its roll calls, and `libraries`
 //! informs the client programs. `application` tries the checks of the user's application, whose single database gets a `standby`.
+//! A `sample` stands for the data that the deployment has in production.
 
 mod accounts;
 mod application;
@@ -18,6 +19,7 @@ mod proxies;
 mod questions;
 mod redis;
 mod route;
+mod sample;
 mod servers;
 mod software;
 mod standby;

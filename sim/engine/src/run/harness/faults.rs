@@ -293,7 +293,7 @@ impl Harness<'_> {
         let request = COMMAND_BASE + (nth as u64 * COMMANDS_APART) + struck as u64;
         self.commands.insert(request, struck);
         let op = Op::Command { node: self.view.address(target), words };
-        world.request(self.operator, RequestId(request), op, Command::PATIENCE);
+        world.request(self.operator, RequestId(request), op, Command::PATIENCE + self.time_for_data());
     }
 
     /// Heals all faults at `heal_at`. A process whose restart is planned for later stays down until then.

@@ -33,6 +33,13 @@ fn with_restore_time(seconds_ago: u64) -> String {
 }
 
 impl Harness<'_> {
+    /// A command may move the declared data itself, or wait for a server that loads it.
+    pub(super) fn time_for_data(&self) -> Duration {
+        let system = Some(&self.scenario.system).filter(|it| it.runs_containers());
+        let size = system.and_then(|it| it.topology()).unwrap_or_default().size;
+        size.restore_time() + size.rebuild.unwrap_or_default().0
+    }
+
     pub(super) fn begin_runbook(&mut self, struck: usize, steps: &[Step], world: &mut dyn World) {
         if steps.is_empty() {
             return;
@@ -68,7 +75,7 @@ impl Harness<'_> {
                         self.operator,
                         RequestId(REQUEST_BASE + at as u64),
                         op,
-                        COMMAND_WITHIN,
+                        COMMAND_WITHIN + self.time_for_data(),
                     );
                 }
                 Step::Act(action) => world.act(self.struck[struck].id, &action),
@@ -97,10 +104,11 @@ impl Harness<'_> {
         else {
             return false;
         };
+        let patience = REPEATS[1] + self.time_for_data().as_micros() as u64;
         let (now, refusal, runbook) = (world.now(), self.refusal.take(), &mut self.runbooks[at]);
         self.struck[runbook.struck].seen += 1;
         match (outcome, runbook.steps.front()) {
-            (Outcome::Fail(_), Some(Step::Run(..))) if now.0 < runbook.since.0 + REPEATS[1] => {
+            (Outcome::Fail(_), Some(Step::Run(..))) if now.0 < runbook.since.0 + patience => {
                 world.alarm(SimTime(now.0 + REPEATS[0]), Alarm::Runbook(at).tag());
                 return true;
             }

@@ -17,6 +17,7 @@ pub(crate) mod redundancy;
 pub(crate) mod releases;
 mod renamed_commands;
 mod sentinels;
+mod size;
 pub(crate) mod tls;
 pub(crate) mod topics;
 pub(crate) mod topology;

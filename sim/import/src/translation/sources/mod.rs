@@ -47,10 +47,11 @@ pub(crate) fn draft(ledger: &Ledger, request: &Request, sorted: Sorted) -> Resul
         profiles: &request.profiles,
         environment: &request.environment,
     };
-    let deployment = match sorted.documents.patroni.is_empty() {
+    let mut deployment = match sorted.documents.patroni.is_empty() {
         true => read_for_models(ledger, inputs, sorted)?,
         false => sorted.documents.read_patroni(ledger, inputs, sorted.texts, sorted.env_files)?,
     };
+    deployment.set_size(request)?;
     Ok(deployment.into_draft(&ledger.account()))
 }
 

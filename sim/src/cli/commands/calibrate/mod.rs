@@ -4,6 +4,7 @@
 //! of the model's runs. The settings come from the scenario tagged `set:ID`, in any folder. If there is no such
 //! scenario, they come from the set's own description.
 
+mod rates;
 mod table;
 
 use crate::backends::Backend;
@@ -45,6 +46,9 @@ pub(crate) struct Args {
     /// As --real, with this installation of the server.
     #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["kernel_only", "table"])]
     run: Option<String>,
+    /// Measure the rates of `--data-size` for the named server, such as redis or postgresql. This runs its programs from the PATH in real time, with this much data in TMPDIR.
+    #[arg(long, value_name = "SIZE", num_args = 0..=1, default_missing_value = "512MiB", conflicts_with_all = ["real", "run", "measured", "save", "table"])]
+    rates: Option<crate::units::Bytes>,
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
@@ -61,6 +65,9 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
+    if let Some(size) = args.rates {
+        return rates::main(&args.names, size);
+    }
     if args.table.is_some() || args.save.is_some() {
         crate::cli::support::stdout::outlive_the_reader();
     }

@@ -84,6 +84,11 @@ fn clients(job: &Job) -> String {
     }
 }
 
+fn has_data_size(scenario: &Scenario) -> bool {
+    let config = &scenario.to_value()["system"][scenario.system.name()];
+    ["/size/data_size", "/data/data_size", "/load/data"].iter().any(|path| config.pointer(path).is_some())
+}
+
 pub(super) fn untested(jobs: &[Job]) -> Vec<String> {
     let scenarios = || jobs.iter().map(|job| &job.loaded.scenario);
     let application = match scenarios().all(super::containers::tests_application) {
@@ -94,10 +99,15 @@ pub(super) fn untested(jobs: &[Job]) -> Vec<String> {
             "Your application's own reaction to errors, your monitoring, and other combinations of failures."
         }
     };
-    let others = [
-        "Performance and large data sets. The data set is small, so copying or loading your data may take longer than here.",
-        application,
-    ];
+    let size = match scenarios().all(has_data_size) {
+        true => {
+            "Performance, and the shape of your data. Loading and copying take the time that the assumed rates give."
+        }
+        false => {
+            "Performance and large data sets. The data set is small, so copying or loading your data may take longer than here."
+        }
+    };
+    let others = [size, application];
     let has_backups = |scenario: &Scenario| {
         !scenario.to_value()["system"]["agent"]["backup"].is_null()
             || scenario.faults.iter().any(|it| matches!(it, Fault::Restore(_)))

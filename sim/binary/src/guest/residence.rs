@@ -1,0 +1,47 @@
+//! Counts the memory that a guest uses.
+
+use super::Memory;
+use std::fs::File;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+
+const PAGE: usize = 4_096;
+/// The pages that one read of the host's page map covers.
+const BATCH: usize = 512;
+/// The bits in the last byte of an entry of that map for a page that is resident or swapped.
+const EXISTS: u8 = 0xc0;
+
+impl Memory {
+    /// The bytes that the host holds for it outside files, in memory or in swap.
+    pub fn anonymous_bytes(self) -> u64 {
+        let status =
+            String::from_utf8_lossy(&std::fs::read(format!("/proc/{}/status", self.0)).unwrap_or_default())
+                .into_owned();
+        let size = |name| {
+            status
+                .lines()
+                .find_map(|line| line.strip_prefix(name)?.trim_end_matches("kB").trim().parse::<u64>().ok())
+        };
+        (size("RssAnon:").or_else(|| size("VmRSS:")).unwrap_or(0) + size("VmSwap:").unwrap_or(0)) << 10
+    }
+
+    /// The size of the pages in a range that hold anything but zeros. The host's page map only saves the reading of untouched ones.
+    pub fn bytes_in_use(self, range: Range<u64>) -> u64 {
+        let map = File::open(format!("/proc/{}/pagemap", self.0));
+        let in_batch = |start: u64| {
+            let count = BATCH.min((range.end - start) as usize / PAGE);
+            let entries = &mut [0; 8 * BATCH][..8 * count];
+            let is_known =
+                map.as_ref().is_ok_and(|map| map.read_exact_at(entries, start / PAGE as u64 * 8).is_ok());
+            if is_known && entries.chunks(8).all(|entry| entry[7] & EXISTS == 0) {
+                return 0;
+            }
+            self.read(start, count * PAGE)
+                .unwrap_or_default()
+                .chunks(PAGE)
+                .filter(|page| **page != [0; PAGE])
+                .count()
+        };
+        (range.clone().step_by(BATCH * PAGE).map(in_batch).sum::<usize>() * PAGE) as u64
+    }
+}

@@ -1,0 +1,217 @@
+//! Writes the sample that stands for the declared data, and tells the world what its bytes cost.
+
+use super::{Formation, ROUND, Route, Server, Watch};
+use crate::discovery::NodeRole;
+use crate::discovery::audit::Audit;
+use crate::size::{Estimate, Folder, NodeSettings, Size};
+use firedrill_binary::activity::{self, Phase};
+use firedrill_binary::data::sample_value;
+use firedrill_clients::{Action, Operation, Protocol, Reply, Request, Settings, slot_of};
+
+/// A request is tried in this many rounds, because a server may still be busy with the one before.
+const ATTEMPTS: usize = 5;
+
+fn not_covered(why: &str) -> String {
+    format!(
+        "size is not covered here: {why}\n  help: leave out --data-size, --write-rate and their hints. `firedrill manual data-size` lists the servers"
+    )
+}
+
+fn name_of(path: &str) -> String {
+    path.rsplit('/').next().unwrap_or_default().to_owned()
+}
+
+impl Watch<'_> {
+    fn folder_for_size(&self, server: &Server, size: &Size) -> Result<Folder, String> {
+        // An unknown server borrows the folder of a known one with its protocol, but not its programs.
+        let is_known = !server.product.programs.is_empty() && server.protocol().is_some();
+        match Folder::of(&self.subject.catalog, &server.product)?.filter(|_| is_known) {
+            None if size.is_declared() => Err(not_covered(&format!(
+                "Firedrill has no rates for the server in {}",
+                self.name(server.node)
+            ))),
+            folder => Ok(folder.unwrap_or_default()),
+        }
+    }
+
+    fn settings_for_size(
+        &mut self,
+        data: &[Server],
+        formation: &Formation,
+    ) -> Result<Vec<NodeSettings>, String> {
+        let mut audits: Vec<Audit> =
+            self.subject.catalog.with_advisor(&data[0].product).map(Audit::of).collect::<Result<_, _>>()?;
+        audits.iter_mut().for_each(Audit::ask_only_for_settings);
+        let of_server = |server: &Server| {
+            let variables = server
+                .process
+                .environment
+                .iter()
+                .map(|(name, value)| (name.to_lowercase().replace('_', "-"), value.clone()));
+            let options = self.options_of(server, formation, &audits).unwrap_or_default().into_iter();
+            let options = options.filter_map(|(name, mut values)| {
+                Some((name.trim_end_matches(':').to_owned(), values.pop_last()?))
+            });
+            NodeSettings {
+                name: self.name(server.node).to_owned(),
+                settings: variables.chain(options).collect(),
+                is_primary: server.node == formation.first_target(),
+                memory_limit: self.world.memory_limit(server.node),
+            }
+        };
+        Ok(data.iter().map(of_server).collect())
+    }
+
+    /// Completes the declared figures with the hints and the server's folder, in the survey.
+    pub(crate) fn survey_size(&mut self, formation: &mut Formation) -> Result<(), String> {
+        let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
+        let (data, hints) = (formation.with_role(NodeRole::Data), &self.subject.hints);
+        (size.data_size, size.write_rate) =
+            (size.data_size.or(hints.data_size), size.write_rate.or(hints.write_rate));
+        let folder = self.folder_for_size(&data[0], &size)?;
+        (size.rates, size.basis) = (hints.rates.or(&folder.rates), hints.about_size());
+        let nodes = self.settings_for_size(&data, formation)?;
+        let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
+        if let Some(why) = estimate.exception()?.filter(|_| size.is_declared()) {
+            return Err(not_covered(&why));
+        }
+        let replicas = data.len().div_ceil(formation.shards.len().max(1)) - 1;
+        let found = estimate.findings(self.subject.wording(), replicas, self.subject.largest_volume)?;
+        formation.risks.extend_from_slice(&found.warnings);
+        formation.size = Some(found);
+        Ok(())
+    }
+
+    /// Prepares a run. The drills of earlier releases have no size, and their bytes take no time.
+    pub(crate) fn apply_size(&mut self, formation: &Formation) -> Result<(), String> {
+        if self.subject.size.as_ref().and_then(|it| it.basis.clone()) != self.subject.hints.about_size() {
+            return Err(format!(
+                "the hint `data_size`, `write_rate` or `rates` has changed: {}",
+                crate::discovery::HOW_TO_UPDATE
+            ));
+        }
+        let Some(mut size) = self.subject.size.clone() else { return Ok(()) };
+        let data = formation.with_role(NodeRole::Data);
+        let folder = self.folder_for_size(&data[0], &size)?;
+        size.rates = size.rates.or(&folder.rates);
+        let nodes = if size.is_declared() { self.settings_for_size(&data, formation)? } else { Vec::new() };
+        let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
+        estimate.exception()?.map_or(Ok(()), |why| Err(not_covered(&why)))?;
+        let mut costs = estimate.costs(data.iter().filter_map(|it| self.held_by(it, &folder)).max())?;
+        let product = &data[0].product;
+        costs.programs = [product.programs.clone(), product.poses_as.clone()].concat();
+        costs
+            .programs
+            .extend(data.iter().filter_map(|it| it.process.arguments.first()).map(|it| name_of(it)));
+        costs.other_nodes = formation
+            .servers
+            .iter()
+            .map(|it| it.node)
+            .filter(|node| data.iter().all(|it| it.node != *node))
+            .collect();
+        costs.is_encrypted = self.account(&data[0]).login().tls.is_some();
+        if !self.world.set_costs(costs) && size.is_declared() {
+            return Err(not_covered(
+                "a sample stands for more data only in virtual time, which `--real` selects",
+            ));
+        }
+        if estimate.values()? > 0 {
+            activity::enter(Phase::Starting(vec!["the sample of the data".to_owned()]));
+            self.write_sample(&data, formation, estimate.values()?)?;
+            self.store_sample(&data, formation, &estimate)?;
+        }
+        Ok(())
+    }
+
+    fn held_by(&mut self, server: &Server, folder: &Folder) -> Option<u64> {
+        let held = folder.held.as_ref()?;
+        let Reply::List(rows) =
+            self.inspect(server, None, |address| Request::Query(address, held.ask.clone()))?
+        else {
+            return None;
+        };
+        rows.iter().find_map(|row| row.strip_prefix(&held.after)?.trim().parse().ok())
+    }
+
+    /// Returns the login of the survey at one server, with the database of the workload.
+    fn direct_client(&self, server: &Server, formation: &Formation) -> Settings {
+        let own =
+            self.account(server).settings(server.protocol().expect("a server with a size has a protocol"));
+        let workload = formation.client.as_ref().filter(|_| formation.route != Route::Application);
+        let database = workload.map_or(own.database, |it| it.database.clone());
+        Settings { servers: vec![self.address(server)], database, ..own }
+    }
+
+    fn insist(&mut self, client: &Settings, request: &Request) -> Result<(), String> {
+        let mut reason = String::new();
+        for _ in 0..ATTEMPTS {
+            reason = match self.world.request_exactly(self.clients.start, client.clone(), request.clone()) {
+                Ok(Reply::Value(None)) => "the value has not arrived".to_owned(),
+                Ok(_) => return Ok(()),
+                Err(failure) => failure.reason,
+            };
+            self.world.wait(ROUND);
+        }
+        Err(reason)
+    }
+
+    fn write_sample(&mut self, data: &[Server], formation: &Formation, values: u64) -> Result<(), String> {
+        let primary = data.iter().find(|it| it.node == formation.first_target()).unwrap_or(&data[0]);
+        let (mut client, shards) = (self.direct_client(primary, formation), &formation.shards);
+        if !shards.is_empty() {
+            client.protocol = Protocol::RedisCluster;
+        }
+        for shard in
+            (0..shards.len().max(1)).filter(|at| shards.get(*at).is_none_or(|ranges| !ranges.is_empty()))
+        {
+            let is_own = |tag: &String| {
+                shards.is_empty()
+                    || crate::slots::shard_with(shards, slot_of(tag))
+                        .is_some_and(|it| usize::from(it.0) == shard)
+            };
+            let tag =
+                (0_u32..).map(|number| number.to_string()).find(is_own).expect("some key has each slot");
+            let on = |number: u64, action| Operation {
+                key: format!("firedrill-sample-{{{tag}}}-{number:04}"),
+                action,
+            };
+            for number in 0..values {
+                self.insist(&client, &Request::Perform(on(number, Action::Write(sample_value(number)))))
+                    .map_err(|why| format!("the database does not take the sample for --data-size: {why}"))?;
+            }
+            let follows = |it: &&Server| formation.flaws.iter().all(|(node, _)| *node != it.node);
+            for copy in data.iter().filter(follows).filter(|_| shards.is_empty()) {
+                self.insist(
+                    &self.direct_client(copy, formation),
+                    &Request::ReadAt(self.address(copy), on(values - 1, Action::Read)),
+                )
+                .map_err(|why| {
+                    format!("{} does not get the sample for --data-size: {why}", self.name(copy.node))
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves the sample from the servers' logs into their files of data, where old data would be.
+    fn store_sample(
+        &mut self,
+        data: &[Server],
+        formation: &Formation,
+        estimate: &Estimate<'_>,
+    ) -> Result<(), String> {
+        self.world.wait(ROUND);
+        for statement in &estimate.folder.prepare {
+            for (server, node) in data.iter().zip(estimate.nodes) {
+                if statement.when.as_ref().map_or(Ok(true), |it| estimate.holds(node, it))? {
+                    let (name, words) = (&node.name, &statement.send);
+                    self.insist(&self.direct_client(server, formation), &Request::Execute(self.address(server), words.clone())).map_err(|why| {
+                        format!("--data-size needs the statement `{words}`, which {name} refuses: {why}. Give an administrator's login with the hints `user` and `password`")
+                    })?;
+                }
+            }
+            self.world.wait(ROUND);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,255 @@
+//! Calculates what a sample cannot show, from the declared figures and the settings of the data nodes.
+
+use super::{Folder, Size};
+use firedrill_binary::data::{Costs, MARKS_PER_VALUE, Step, Trigger, VALUES_MAX};
+use firedrill_checkers::record::SimTime;
+use firedrill_checkers::record::data::{Limit, WorkKind};
+use firedrill_reports::text::{data_size, ms};
+use firedrill_servers::formula::{Formula, Scope};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A server that loads answers its clients after each mark. The sample grows to keep the first time between two marks, and a size is
+/// refused that would need more than the second.
+const STEPS: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(500)];
+const VALUES_MIN: u64 = 64;
+/// A run in which the members need longer would take hours itself.
+const REBUILD_MAX: Duration = Duration::from_secs(24 * 3_600);
+
+/// One data node. The names of its settings have small letters and hyphens.
+#[derive(Default)]
+pub(crate) struct NodeSettings {
+    pub name: String,
+    pub settings: BTreeMap<String, String>,
+    pub is_primary: bool,
+    pub memory_limit: Option<u64>,
+}
+
+pub(crate) struct Estimate<'a> {
+    pub folder: &'a Folder,
+    pub size: &'a Size,
+    pub nodes: &'a [NodeSettings],
+}
+
+/// Gives the text of a setting the type of its default.
+fn like(default: &Value, text: &str) -> Value {
+    let number = |word: &str| word.parse::<f64>().ok().map(Value::from);
+    match default {
+        Value::Number(_) => number(text).unwrap_or_else(|| default.clone()),
+        Value::Array(_) => text.split_whitespace().map(|word| number(word).unwrap_or(word.into())).collect(),
+        _ => text.into(),
+    }
+}
+
+impl Estimate<'_> {
+    fn scope(&self, node: &NodeSettings) -> Scope {
+        let mut variables = json!({
+            "data_size": self.size.data_size.map_or(0.0, |it| it.0 as f64),
+            "write_rate": self.size.write_rate.map_or(0.0, |it| it.0 as f64),
+            "copy_time": self.size.copy_time().as_secs_f64(),
+            "load_time": self.size.load_time().as_secs_f64(),
+            "memory_limit": node.memory_limit.unwrap_or(0),
+            "is_primary": node.is_primary,
+        });
+        for (name, default) in &self.folder.settings {
+            variables[name] = node
+                .settings
+                .get(&name.replace('_', "-"))
+                .map_or_else(|| default.clone(), |text| like(default, text));
+        }
+        Scope::new(&variables)
+    }
+
+    pub fn holds(&self, node: &NodeSettings, formula: &Formula) -> Result<bool, String> {
+        self.scope(node).holds(formula).map_err(|why| format!("{}: size: {why}", self.folder.place))
+    }
+
+    /// Returns the value of a formula on each node.
+    pub fn bytes(&self, formula: &Formula) -> Result<Vec<Option<u64>>, String> {
+        let all = self.nodes.iter().map(|node| self.scope(node).bytes(formula));
+        all.collect::<Result<_, _>>().map_err(|why| format!("{}: size: {why}", self.folder.place))
+    }
+
+    /// Returns the reason why no sample can stand for the data with these settings.
+    pub fn exception(&self) -> Result<Option<String>, String> {
+        for (exception, node) in
+            self.folder.uncovered.iter().flat_map(|it| self.nodes.iter().map(move |node| (it, node)))
+        {
+            if self.holds(node, &exception.when)? {
+                return Ok(Some(format!("{} {}", node.name, exception.because)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the number of values in the sample of each shard.
+    pub fn values(&self) -> Result<u64, String> {
+        let Some(size) = self.size.data_size.filter(|it| it.0 > 0) else { return Ok(0) };
+        let longest = self.size.copy_time().max(self.size.load_time());
+        let [wanted, needed] =
+            STEPS.map(|step| (longest.div_duration_f64(step) / MARKS_PER_VALUE as f64).ceil() as u64);
+        if needed > VALUES_MAX {
+            let limit = data_size(size.0 / needed * VALUES_MAX);
+            return Err(format!(
+                "at these rates, a sample can stand for at most {limit}. Test two smaller sizes with `sweep`, because the times grow in proportion"
+            ));
+        }
+        Ok(wanted.clamp(VALUES_MIN, VALUES_MAX))
+    }
+
+    pub fn steps(&self) -> Result<Vec<Step>, String> {
+        let (rates, mut all) = (&self.size.rates, Vec::new());
+        for step in &self.folder.steps {
+            let bytes = self.bytes(&step.bytes)?.into_iter().flatten().max().unwrap_or(0);
+            let rate = match step.work {
+                WorkKind::Load => rates.with_disk(rates.load),
+                WorkKind::Replay => rates.with_disk(rates.replay),
+                WorkKind::Import => rates.with_disk(rates.import),
+                WorkKind::Fork => rates.fork.map_or(u64::MAX, |it| it.0),
+                _ => rates.of_copy(),
+            };
+            let triggers =
+                step.logs.iter().cloned().map(Trigger::Logs).chain(step.opens.clone().map(Trigger::Opens));
+            let triggers =
+                triggers.chain((step.work == WorkKind::Fork).then_some(Trigger::Forks)).filter(|_| bytes > 0);
+            all.extend(triggers.map(|begins| Step {
+                kind: step.work,
+                begins,
+                program: step.program.clone(),
+                bytes,
+                rate,
+            }));
+        }
+        Ok(all)
+    }
+
+    /// Returns the limits that are too small, each with its first node. Of several with one kind, only the first counts.
+    pub fn limits(&self) -> Result<Vec<Limit>, String> {
+        let mut found = Vec::<Limit>::new();
+        for rule in &self.folder.limits {
+            let mut pairs = self.bytes(&rule.needs)?.into_iter().zip(self.bytes(&rule.has)?).zip(self.nodes);
+            let first = pairs.find_map(|((needs, has), node)| {
+                Some((needs?, has?, node)).filter(|(needs, has, _)| needs > has)
+            });
+            let Some((needs, has, node)) = first.filter(|_| found.iter().all(|it| it.kind != rule.kind))
+            else {
+                continue;
+            };
+            let (mut limit, means) = (
+                Limit::default(),
+                rule.means.replace("{needs}", &data_size(needs)).replace("{has}", &data_size(has)),
+            );
+            limit.text = format!("{} {means} (calculated)", node.name);
+            (limit.kind, limit.member, limit.in_full_copy) =
+                (rule.kind.clone(), node.name.clone(), rule.in_full_copy);
+            found.push(limit);
+        }
+        Ok(found)
+    }
+
+    /// Returns the time in which a member restarts, and this many replicas then get a full copy, one after the other.
+    pub fn rebuild(&self, replicas: usize) -> Result<Duration, String> {
+        let steps = BTreeMap::from_iter(
+            self.steps()?.into_iter().map(|it| (it.kind, it.bytes as f64 / it.rate as f64)),
+        );
+        let loading = if self.folder.in_memory { self.size.load_time() } else { Duration::ZERO };
+        let start = steps.values().sum::<f64>() + loading.as_secs_f64();
+        // A copy may first be saved, and a replica may execute its primary's whole log in the place of one.
+        let copy = (2 * self.size.copy_time())
+            .max(self.size.time_at(self.size.rates.with_disk(self.size.rates.import)));
+        let seconds = 1.1 * (start + replicas as f64 * (copy.as_secs_f64() + start));
+        match seconds <= REBUILD_MAX.as_secs_f64() {
+            true => Ok(Duration::from_secs(seconds.ceil() as u64)),
+            false => Err(format!(
+                "at this size, the members may need {} for their data, and a drill waits for at most 24 hours. Test a smaller size",
+                ms(seconds * 1e3)
+            )),
+        }
+    }
+
+    /// Returns the costs for a server that really holds this much. The caller adds what concerns its processes.
+    pub fn costs(&self, held: Option<u64>) -> Result<Costs, String> {
+        let (Size { data_size, write_rate, rates, .. }, mut costs) = (self.size, Costs::default());
+        (costs.disk, costs.link) = (rates.with_disk(None), rates.of_link());
+        [costs.copy, costs.load, costs.import] =
+            [rates.copy, rates.load.filter(|_| self.folder.in_memory), rates.import]
+                .map(|rate| rate.map(|it| it.0));
+        let marks = self.values()? * MARKS_PER_VALUE;
+        if let Some(size) = data_size.filter(|_| marks > 0) {
+            costs.weight = size.0.saturating_sub(held.unwrap_or(0)).div_ceil(marks);
+            (costs.arguments, costs.logs) = (self.folder.arguments.clone(), self.folder.logs.clone());
+        }
+        costs.steps = self.steps()?;
+        let known = &mut costs.known;
+        (known.held, known.data_size, known.write_rate) =
+            (held, data_size.map(|it| it.0), write_rate.map(|it| it.0));
+        (known.limits, known.log_keeps) =
+            (self.limits()?, self.bytes(&self.folder.log_keeps)?.into_iter().flatten().min());
+        known.full_copy = SimTime((self.size.copy_time() + self.size.load_time()).as_micros() as u64);
+        Ok(costs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use firedrill_servers::Catalog;
+
+    fn costs(
+        server: &str,
+        size: Value,
+        settings: &[(&str, &str)],
+        memory_limit: Option<u64>,
+    ) -> Result<Costs, String> {
+        let catalog = Catalog::built_in();
+        let folder = Folder::of(catalog, catalog.by_id(server).unwrap())?.unwrap();
+        let mut size: Size = serde_json::from_value(size).unwrap();
+        size.rates = size.rates.or(&folder.rates);
+        let settings = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        Estimate {
+            folder: &folder,
+            size: &size,
+            nodes: &[NodeSettings { settings, memory_limit, ..NodeSettings::default() }],
+        }
+        .costs(None)
+    }
+
+    #[test]
+    fn every_built_in_folder_calculates_a_step_and_has_room_for_little_data() {
+        for product in Catalog::built_in().products().iter().filter(|it| it.size.is_some()) {
+            let costs = costs(
+                product.id(),
+                json!({"data_size": "1GiB", "write_rate": "100kB/s"}),
+                &[],
+                Some(4 << 30),
+            )
+            .unwrap();
+            assert!(!costs.steps.is_empty() && costs.known.limits.is_empty(), "{costs:?}");
+        }
+    }
+
+    #[test]
+    fn the_writes_during_a_full_copy_must_fit_the_buffer_and_the_memory() {
+        // The copy and the loading each take 100 s.
+        let size = json!({"data_size": "10GB", "write_rate": "2MB/s", "rates": {"copy": "100MB/s", "load": "100MB/s"}});
+        let broken = |buffer: &str, memory: u64| {
+            let limits = format!("normal 0 0 0 slave {buffer} pubsub 1 1 1");
+            let costs =
+                costs("redis", size.clone(), &[("client-output-buffer-limit", &limits)], Some(memory));
+            Vec::from_iter(costs.unwrap().known.limits.into_iter().map(|it| it.kind))
+        };
+        assert!(
+            broken("400000000 0 0", 11_000_000_000).is_empty() && broken("0 0 0", 11_000_000_000).is_empty()
+        );
+        assert_eq!(broken("399000000 0 0", 11_000_000_000), ["replication-buffer"]);
+        assert_eq!(broken("0 200000000 60", 11_000_000_000), ["replication-buffer"]);
+        assert_eq!(broken("0 0 0", 10_100_000_000), ["out-of-memory"]);
+    }
+
+    #[test]
+    fn a_size_that_would_make_the_steps_coarse_is_refused() {
+        assert!(costs("redis", json!({"data_size": "1TiB"}), &[], None).is_ok());
+        assert!(costs("redis", json!({"data_size": "100TiB"}), &[], None).unwrap_err().contains("at most"));
+    }
+}

@@ -1,0 +1,102 @@
+//! Reads the field `size` of a server's folder. The manual's page `folders` explains its parts.
+
+use super::Rates;
+use firedrill_checkers::record::data::WorkKind;
+use firedrill_servers::formula::Formula;
+use firedrill_servers::{Catalog, HELP, Product};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Folder {
+    #[serde(skip)]
+    pub place: String,
+    pub rates: Rates,
+    pub in_memory: bool,
+    pub held: Option<Held>,
+    /// The defaults of the settings that its formulas name.
+    pub settings: Map<String, Value>,
+    pub suggests: Vec<Suggestion>,
+    pub uncovered: Vec<Exception>,
+    pub arguments: Vec<String>,
+    pub prepare: Vec<Statement>,
+    pub logs: Vec<String>,
+    pub log_keeps: Formula,
+    pub steps: Vec<Step>,
+    pub limits: Vec<Limit>,
+}
+
+/// The statement that tells the size of the data, and the beginning of the row that has it.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Held {
+    pub ask: String,
+    #[serde(default)]
+    pub after: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Suggestion {
+    pub setting: String,
+    pub bytes: Formula,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Exception {
+    pub when: Formula,
+    pub because: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Statement {
+    pub send: String,
+    pub when: Option<Formula>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Step {
+    pub work: WorkKind,
+    #[serde(default)]
+    pub logs: Vec<String>,
+    pub opens: Option<String>,
+    pub program: Option<String>,
+    pub bytes: Formula,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Limit {
+    pub kind: String,
+    pub needs: Formula,
+    pub has: Formula,
+    #[serde(default)]
+    pub in_full_copy: bool,
+    pub means: String,
+}
+
+impl Folder {
+    /// The server's own parts replace those of the folder that its `advice_from` names. A server without any is not covered.
+    pub fn of(catalog: &Catalog, product: &Product) -> Result<Option<Folder>, String> {
+        let Some(own) = &product.size else { return Ok(None) };
+        let mistake = |why: &dyn std::fmt::Display| format!("{}: size: {why}\n  help: {HELP}", own.place);
+        let mut fields = own.value.as_object().cloned().ok_or_else(|| mistake(&"expected fields"))?;
+        for (name, value) in
+            catalog.with_advisor(product).filter_map(|it| it.size.as_ref()?.value.as_object()).flatten()
+        {
+            fields.entry(name).or_insert_with(|| value.clone());
+        }
+        let folder = Folder::deserialize(Value::from(fields)).map_err(|why| mistake(&why))?;
+        if folder.steps.iter().any(|it| it.logs.is_empty() && it.opens.is_none() && it.work != WorkKind::Fork)
+        {
+            return Err(mistake(&"a step needs `logs` or `opens`"));
+        } else if folder.in_memory && folder.rates.load.is_none() {
+            return Err(mistake(&"`in_memory` needs the rate `load`"));
+        }
+        Ok(Some(Folder { place: own.place.clone(), ..folder }))
+    }
+}

@@ -1,0 +1,38 @@
+//! Checks that the drills of a deployment can honour `--data-size` and `--write-rate`.
+
+use crate::{Draft, Request};
+use firedrill_input::Error;
+use firedrill_reports::text::ms;
+
+impl Draft {
+    pub(crate) fn check_size(&mut self, options: &Request) -> Result<(), Error> {
+        if options.size().is_declared()
+            && !self.topology.runs_containers()
+            && (self.model.is_none() || options.real)
+        {
+            let help = "give a Compose file or manifests with --real";
+            return Err(Error::Usage(format!(
+                "with real programs, --data-size and --write-rate need containers\n  help: {help}"
+            )));
+        }
+        let size = &self.topology.size;
+        let Some(restore) = self.profile.restore.as_mut().filter(|_| size.data_size.is_some()) else {
+            return Ok(());
+        };
+        if restore.size.is_some() {
+            let help = "remove the sizes and rates from `restore`, and give your rates in the hint `rates`";
+            return Err(Error::Usage(format!(
+                "--data-size and `size` of `restore` would both count the data\n  help: {help}"
+            )));
+        }
+        let backup = *restore.backup_ms.insert(size.copy_time().as_millis() as u64);
+        if size.copy_time() > restore.every.0 {
+            self.warnings.push(format!(
+                "at this size, a full backup takes {}, which is longer than the {} between two backups",
+                ms(backup as f64),
+                restore.every
+            ));
+        }
+        Ok(())
+    }
+}
