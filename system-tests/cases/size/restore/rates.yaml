@@ -1,0 +1,3 @@
+x-firedrill:
+  rates: {load: 100MB/s, copy: 200MB/s}
+services: {}
