@@ -52,6 +52,7 @@ type Shared = Arc<Mutex<Activity>>;
 static IS_STOPPED: AtomicBool = AtomicBool::new(false);
 static ALL: Mutex<Vec<Shared>> = Mutex::new(Vec::new());
 static LISTENER: OnceLock<fn(Option<&Activity>)> = OnceLock::new();
+static OF_COMPUTATIONS: OnceLock<fn(&str)> = OnceLock::new();
 
 thread_local! {
     static OWN: RefCell<Option<Shared>> = const { RefCell::new(None) };
@@ -99,6 +100,20 @@ pub fn all() -> Vec<Activity> {
 /// Has `listener` called at the end of each activity. It gets the last state of those that were stopped.
 pub fn listen(listener: fn(Option<&Activity>)) {
     let _ = LISTENER.set(listener);
+}
+
+/// Has `listener` called with a sentence about each program that computes for long, while it still does.
+#[doc(hidden)]
+pub fn listen_for_computations(listener: fn(&str)) {
+    let _ = OF_COMPUTATIONS.set(listener);
+}
+
+pub(crate) fn announce_computation(program: &str, place: &str) {
+    let text = format!(
+        "{program} has computed for about 15 s without a system call, at {place}. Simulated time stands still meanwhile, so a loop \
+         that times its own work may never end"
+    );
+    OF_COMPUTATIONS.get().inspect(|listener| listener(&mask(&text)));
 }
 
 /// Lists an activity of this thread until it is dropped.

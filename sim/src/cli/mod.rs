@@ -151,6 +151,7 @@ pub fn main() -> std::process::ExitCode {
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     log::begin(cli.verbose);
     support::trouble::listen();
+    progress::name_long_computations();
     let work = || {
         if cli.command.runs_scenarios() {
             signals::take();

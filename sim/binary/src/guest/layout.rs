@@ -92,8 +92,14 @@ pub mod field {
     pub const PIPE_INPUT: usize = 4_136;
     pub const BYTE_TO_READ: usize = 4_144;
     pub const QUIET_AFTER_READ: usize = 4_152;
+    /// The nanoseconds that a reading of the clock takes, and the number of readings in a row from which it takes longer.
+    pub const READING: usize = 4_160;
+    pub const LONG_ROW: usize = 4_168;
+    /// The number of readings in a row, and their mark, which changes with the stack pointer and with each system call.
+    pub const ROW: usize = 4_176;
+    pub const ROW_MARK: usize = 4_184;
     /// The futexes that have waiters, each as its address and their number.
-    pub const FUTEXES: usize = 4_160;
+    pub const FUTEXES: usize = 4_192;
     /// Bytes that native calls point to, or the output of a call.
     pub const NATIVE_DATA: usize = 8_192;
     /// The bytes that wait to be read.

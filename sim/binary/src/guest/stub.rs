@@ -49,8 +49,26 @@ firedrill_stub:
     lea rcx, [rip + 2f - 2]
     mov [r11 + {saved} + 8], rcx
     jmp .Lstop
-2:  mov rax, [r8 + {now}]
-    add rax, {reading_nanos}
+2:  mov rax, [r8 + {calls_left}]
+    shl rax, 48
+    xor rax, rsp
+    xor ecx, ecx
+    cmp rax, [r8 + {row_mark}]
+    cmove rcx, [r8 + {row}]
+    mov [r8 + {row_mark}], rax
+    inc ecx
+    mov [r8 + {row}], rcx
+    mov rax, [r8 + {reading}]
+    sub rcx, [r8 + {long_row}]
+    jb 5f
+    // The time doubles with each pair of readings, and begins anew after ten pairs.
+    shr ecx, 1
+    cmp ecx, 10
+    jb 6f
+    sub qword ptr [r8 + {row}], 20
+    xor ecx, ecx
+6:  shl rax, cl
+5:  add rax, [r8 + {now}]
     mov [r8 + {now}], rax
     add rax, [r8 + r9]
     mov rcx, rax
@@ -563,7 +581,10 @@ firedrill_stub:
     shared_size = const layout::SHARED_SIZE,
     call_yield = const layout::CALL_YIELD,
     call_nanos = const layout::CALL_NANOS,
-    reading_nanos = const layout::READING_NANOS,
+    reading = const field::READING,
+    long_row = const field::LONG_ROW,
+    row = const field::ROW,
+    row_mark = const field::ROW_MARK,
     timer_slack = const layout::TIMER_SLACK,
     now = const field::NOW,
     closable = const field::CLOSABLE,
@@ -619,7 +640,7 @@ firedrill_stub:
     record_time = const record::TIME,
 );
 
-const CODE_SIZE: usize = 3_072;
+const CODE_SIZE: usize = 3_584;
 
 // SAFETY: the assembly above defines this symbol as exactly `CODE_SIZE` bytes of read-only data.
 unsafe extern "C" {

@@ -29,6 +29,8 @@ use std::sync::{Mutex, PoisonError};
 const STEPS: usize = 4_000;
 /// The watchdog's alarms, about four in a CPU second, at which a loop that only counts is taken to wait.
 const COUNTING_ALARMS: RangeInclusive<u32> = 4..=6;
+/// The user is told about a thread that is still computing at this alarm.
+const LONG_ALARMS: u32 = 60;
 /// No server computes this long without a system call, so the thread must wait in a way that was not recognised.
 const COMPUTES_FOR: u64 = 600 * SECOND;
 /// A thread that passes a remembered place this often, with no time passing, either waits there or loses the breakpoint.
@@ -122,6 +124,12 @@ impl Linux {
         let (alarms, process) = (stretch.alarms, self.threads[id].process);
         let address = self.threads[id].tracee.registers().rip;
         tracing::debug!("a thread is busy at {}, alarm {alarms}", self.describe_address(process, address));
+        if alarms == LONG_ALARMS {
+            let (program, node) =
+                (String::from_utf8_lossy(&self.processes[process].name), self.threads[id].node);
+            let who = format!("{program} on {}", self.nodes[node].name);
+            crate::activity::announce_computation(&who, &self.describe_address(process, address));
+        }
         // Following a thread is slow, and must not hold up a long computation.
         if alarms > *COUNTING_ALARMS.end() && !alarms.is_multiple_of(16) {
             return Ok(false);

@@ -108,6 +108,7 @@ impl Linux {
             .filter(|action| action.handler != IGNORE)
             .for_each(|action| *action = Action::default());
         process.code.clear();
+        process.is_hasty = false;
         process.traps.clear();
     }
 
@@ -170,6 +171,7 @@ impl Linux {
         path: &[u8],
         real: &std::path::Path,
     ) -> std::io::Result<()> {
+        self.processes[self.threads[thread].process].is_hasty |= super::calibration::is_hasty(path);
         let code = &mut self.processes[self.threads[thread].process].code;
         code.retain(|(other_start, other_end, ..)| *other_end <= start || end <= *other_start);
         code.push((start, end, offset, path.to_vec()));

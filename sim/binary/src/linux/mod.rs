@@ -11,6 +11,7 @@
 mod abi;
 mod boot;
 mod busy;
+mod calibration;
 mod calls;
 mod census;
 mod clocks;

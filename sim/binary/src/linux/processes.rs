@@ -74,6 +74,8 @@ pub struct Process {
     pub shared_mappings: Vec<SharedMapping>,
     /// The mapped files that hold code: start, end, offset in the file, and path.
     pub code: Vec<(u64, u64, u64, Vec<u8>)>,
+    /// Whether one of them needs slow readings of the clock. `calibration` explains that.
+    pub is_hasty: bool,
     /// The breakpoints in that code, by their addresses.
     pub traps: BTreeMap<u64, super::traps::Trap>,
     pub aio: super::calls::AioContexts,
@@ -171,6 +173,7 @@ impl Process {
             memory: MemoryId::default(),
             shared_mappings: Vec::new(),
             code: Vec::new(),
+            is_hasty: false,
             traps: BTreeMap::new(),
             aio: Default::default(),
             fast_path: fast_path::ProcessState::default(),
@@ -186,6 +189,7 @@ impl Process {
             name: self.name.clone(),
             shared_mappings: self.shared_mappings.clone(),
             code: self.code.clone(),
+            is_hasty: self.is_hasty,
             traps: self.traps.clone(),
             fast_path: self.fast_path.clone(),
             group: self.group,

@@ -60,6 +60,7 @@ impl Linux {
         let Some(id) = self.next_thread() else { return false };
         let (node, started) = (self.threads[id].node, self.now);
         self.begin_slice(node);
+        self.time_readings(id);
         self.allow_naps(id, until);
         self.threads[id].busy_since.get_or_insert(started);
         if let Err(error) = self.run_thread(id) {

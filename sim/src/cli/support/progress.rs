@@ -129,6 +129,10 @@ fn activity_ended(stopped: Option<&Activity>) {
     }
 }
 
+pub(crate) fn name_long_computations() {
+    activity::listen_for_computations(|text| say(&format!("progress: {}", printable(text))));
+}
+
 /// Prints a line to stderr without disturbing the bar.
 pub(crate) fn say(line: &str) {
     let mut display = display();
