@@ -220,6 +220,12 @@ pub struct Application {
     /// The reason why the checks that passed at the end prove nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
+    /// Whether the times are those of a container that had exited or waited on a dead connection, and not those of a check.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_stall: bool,
+    /// The number of the answers that broke an invariant. It is `None` without an invariant.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub violations: Option<u64>,
 }
 
 impl Application {

@@ -24,7 +24,7 @@ audit:
     - {has: '\bsnapshot restore\b', unless: bump-revision, means: "restores a snapshot without `--bump-revision`, so the revision goes back and watchers miss changes"}
     - {has: 'advertise.client.urls\W+https?://(?:localhost|127\.|0\.0\.0\.0)[\w.:]*(?:[^\w.:,]|$)', means: "advertises no address for other machines, so a client that follows the list of members cannot use this one"}
 size:
-  rates: {load: 500MB/s, copy: 300MB/s}
+  rates: {load: 120MB/s, copy: 620MB/s}
   settings: {quota-backend-bytes: 0, etcd-quota-backend-bytes: 0}
   suggests: [{setting: quota-backend-bytes, bytes: quota_backend_bytes or etcd_quota_backend_bytes}]
   logs: [/member/wal/]

@@ -17,7 +17,7 @@ files:
   names: "*.cnf my.ini"
   keys: "[mysqld] [mariadb] [galera] innodb_* wsrep_* gtid_mode binlog_format MYSQL_* MARIADB_* auth.replicationUser secondary"
 size:
-  rates: {replay: 50MB/s, import: 30MB/s}
+  rates: {import: 11MB/s, replay: 32MB/s}
   held: {ask: "select sum(data_length + index_length) from information_schema.tables where table_schema not in ('information_schema', 'mysql', 'performance_schema', 'sys')"}
   settings: {innodb_buffer_pool_size: 134217728, innodb_redo_log_capacity: 0, innodb_log_file_size: 100663296, innodb_log_files_in_group: 1}
   suggests: [{setting: innodb_buffer_pool_size, bytes: innodb_buffer_pool_size}]
@@ -86,18 +86,32 @@ advice:
     cost: The primary must still have those binary logs.
     helps: [torn-relay-log]
 # These statements need MySQL 8.0.26 or later.
+# These statements need MySQL 8.0.26 or later.
 standby:
+  # No application can depend on a random password, so a known one can take its place.
+  variables:
+    MYSQL_RANDOM_ROOT_PASSWORD: {MYSQL_RANDOM_ROOT_PASSWORD: "", MYSQL_ROOT_PASSWORD_FILE: "", MYSQL_ROOT_PASSWORD: Not-random-4242}
   shell: |
     password=${MYSQL_ROOT_PASSWORD:-$(cat "${MYSQL_ROOT_PASSWORD_FILE:-/dev/null}")}
-    sql() { MYSQL_PWD=$password mysql --user root --skip-column-names "$@"; }
-  prepare: sql -e "SET sql_log_bin = 0; CREATE USER IF NOT EXISTS standby@'$FIREDRILL_STANDBY'; GRANT ALL ON *.* TO standby@'$FIREDRILL_STANDBY'"
-  follow: |
     unset MYSQL_PWD
-    from="--host $FIREDRILL_PRIMARY --port $FIREDRILL_PORT --user standby"
+    unsupported() { echo "unsupported: $1" && exit 1; }
+    # Options override the host and the password that variables or files name for the application.
+    sql() { mysql $own --user root --password="$password" --skip-column-names "$@"; }
+    own='--host localhost --protocol socket'
+    # The client does not know a socket that only the server's options name.
+    sql -e 'DO 0' 2> /dev/null || own="--host 127.0.0.1 --protocol tcp --port $FIREDRILL_PORT"
+  prepare: |
+    has_log=$(sql -e 'SELECT @@log_bin' 2> /dev/null) ||
+      { echo "root cannot log in with MYSQL_ROOT_PASSWORD: $(sql -e 'DO 0' 2>&1 | tail -n 1)" && exit 1; }
+    [ "$has_log" = 1 ] || unsupported 'a standby needs the binary log, which skip-log-bin or disable-log-bin turns off'
+    sql -e "SET sql_log_bin = 0; CREATE USER IF NOT EXISTS standby@'$FIREDRILL_STANDBY'; GRANT ALL ON *.* TO standby@'$FIREDRILL_STANDBY'"
+  follow: |
+    tls=$(sql -e 'SELECT @@require_secure_transport')
+    from="--no-defaults --host $FIREDRILL_PRIMARY --port $FIREDRILL_PORT --user standby"
     names=$(mysql $from -Ne "SHOW DATABASES WHERE \`Database\` NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')")
     mysqldump $from --source-data --single-transaction --routines --set-gtid-purged=OFF --databases ${names:-mysql} > /tmp/standby.sql
     sql -e "STOP REPLICA; SET GLOBAL server_id = 4242, GLOBAL read_only = ON;
-      CHANGE REPLICATION SOURCE TO source_host = '$FIREDRILL_PRIMARY', source_port = $FIREDRILL_PORT, source_user = 'standby'"
+      CHANGE REPLICATION SOURCE TO source_host = '$FIREDRILL_PRIMARY', source_port = $FIREDRILL_PORT, source_user = 'standby', source_ssl = $tls"
     sql < /tmp/standby.sql
     mysqldump $from --no-create-info --insert-ignore --skip-add-locks --set-gtid-purged=OFF mysql user db tables_priv global_grants | sql mysql
     sql -e 'FLUSH PRIVILEGES; START REPLICA'

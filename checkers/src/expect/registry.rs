@@ -240,6 +240,8 @@ pub const METRICS: &[Metric] = &[
         "the same from the return of the database or the name server, or from the end of a quiet time"),
     metric("application.recovers", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(!m.application.as_ref()?.recovery?.censored),
         "the checks of the application pass again at the end"),
+    metric("application.violations", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.application.as_ref()?.violations),
+        "answers of the application that broke one of its invariants"),
     metric("runbook.succeeds", &[], Flag, NoProgress, Inconclusive, EachRun, |m| m.runbooks_succeed.and_then(count),
         "every command of the faults `runbook` and `restore` has succeeded"),
     metric("restore.loss", &[], Time, Target, Inconclusive, EachRun, |m| span(m.restore.as_ref()?.worst_loss()),

@@ -2,7 +2,7 @@
 
 use super::ms;
 use crate::measure::{Application, Span};
-use crate::record::application::{Attempt, Check};
+use crate::record::application::{Attempt, Check, Finding};
 use crate::record::{NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
 use std::ops::Range;
 
@@ -10,6 +10,10 @@ use std::ops::Range;
 const EVIDENCE_MICROS: u64 = 12_000_000;
 /// A probe that waits longer has met an outage.
 const LATE_PROBE_MICROS: u64 = 1_000_000;
+/// A rate limit that hides the application for longer than this makes its recovery time unknown.
+const HIDDEN_MICROS: u64 = 10_000_000;
+/// Containers are looked at each second, so a stall must exceed the delay of the checks by this many ms to count instead.
+const STALL_MARGIN_MS: f64 = 2_000.0;
 
 /// A request, with the times at which it began and ended.
 #[derive(Clone, Copy)]
@@ -91,12 +95,25 @@ fn has_missed(check: &Check, period: &Range<SimTime>, back: SimTime) -> bool {
     own.clone().any(|it| is_within(&it)) && own.all(|it| it.error.is_none() && !it.is_late)
 }
 
-fn of_period(
-    records: &Records,
-    check: &Check,
-    database: Option<&[Try]>,
-    period: &Range<SimTime>,
-) -> Application {
+/// Returns the time from which the application could have worked.
+fn possible_from(records: &Records, database: Option<Return>, period: &Range<SimTime>) -> SimTime {
+    // The probes do not notice a fault of the application's own name server or gateway.
+    let faults = records.journal.faults.iter().filter(|it| period.contains(&it.began.at));
+    let unnoticed = faults.filter(|it| database.is_none() || ["dns", "idle"].contains(&&*it.kind));
+    let healed = unnoticed.filter_map(|it| Some(it.healed?.at));
+    healed.chain(database.map(|it| it.at)).max().unwrap_or(period.start)
+}
+
+/// Returns the beginning of a long time in which the application may have been back, while its rate limit refused the check.
+fn hidden_from(check: &Check, possible: SimTime, period: &Range<SimTime>) -> Option<SimTime> {
+    let failures = check.attempts.iter().filter(|it| period.contains(&it.began) && it.error.is_some());
+    let from = failures.map(|it| it.began).fold(possible, SimTime::max);
+    let first = *check.limited.iter().find(|at| **at > from)?;
+    let next = check.attempts.iter().map(|it| it.began).filter(|at| *at > from).min();
+    (next.or(check.limited.last().copied())?.0 > first.0 + HIDDEN_MICROS).then_some(from)
+}
+
+fn return_of(check: &Check, period: &Range<SimTime>) -> Return {
     let of_attempt = |it: &Attempt| Try {
         began: it.began,
         // The time that a test needs anyway is no part of an outage.
@@ -108,13 +125,25 @@ fn of_period(
         has_failed: it.error.is_some(),
         is_late: it.is_late,
     };
-    let back = end_of_outage(&Vec::from_iter(check.attempts.iter().map(of_attempt)), period);
+    end_of_outage(&Vec::from_iter(check.attempts.iter().map(of_attempt)), period)
+}
+
+fn of_period(
+    records: &Records,
+    check: &Check,
+    database: Option<&[Try]>,
+    period: &Range<SimTime>,
+) -> Application {
     let database = database.map(|probes| end_of_outage(probes, period));
-    // The probes do not notice a fault of the application's own name server or gateway.
-    let faults = records.journal.faults.iter().filter(|it| period.contains(&it.began.at));
-    let unnoticed = faults.filter(|it| database.is_none() || ["dns", "idle"].contains(&&*it.kind));
-    let healed = unnoticed.filter_map(|it| Some(it.healed?.at));
-    let possible = healed.chain(database.map(|it| it.at)).max().unwrap_or(period.start);
+    let possible = possible_from(records, database, period);
+    let hidden = hidden_from(check, possible, period);
+    let back = hidden.map_or_else(|| return_of(check, period), |at| Return { at, is_open: false });
+    let hidden = hidden.map(|_| {
+        format!(
+            "the rate limit of {} hid when it was back. Raise that limit, or slow the check down, as with `curl --rate 30/m URL`",
+            check.service
+        )
+    });
     let since = |start: SimTime, end: Return| Span {
         ms: ms(end.at.0.saturating_sub(start.0)),
         censored: end.is_open,
@@ -141,20 +170,61 @@ fn of_period(
         possible_ms: possible.as_ms(),
         late_failures: late_failures.count() as u64,
         error: typical.and_then(|it| it.error.clone()).unwrap_or_default(),
-        doubt: doubt(check).filter(|_| !back.is_open).or(missed),
+        doubt: hidden.or(doubt(check).filter(|_| !back.is_open)).or(missed),
         ..Application::default()
     }
 }
 
-/// Returns the figures of the check and the fault with the longest recovery. Its `delay` is the longest of all.
+/// Returns the figures of a stall, if it delays the application more than the checks of its period show.
+fn of_stall(
+    records: &Records,
+    checks: &[Application],
+    stall: &Finding,
+    is_open: bool,
+) -> Option<Application> {
+    let begun = checks.iter().filter(|it| it.began_ms <= stall.from.as_ms());
+    let period = begun.max_by(|a, b| a.began_ms.total_cmp(&b.began_ms))?;
+    let own = checks.iter().filter(|it| it.began_ms == period.began_ms);
+    let shown = own.filter_map(|it| it.delay).reduce(Span::longer).filter(|it| !it.censored)?;
+    // A container cannot work while a fault strikes it, and a worker that has been idle is late only from its first try.
+    let is_own = |node: &NodeIndex| records.topology.nodes[usize::from(node.0)].name == stall.member;
+    let faults =
+        records.journal.faults.iter().filter(|it| it.began.at <= stall.from && it.targets.iter().any(is_own));
+    let from = faults.filter_map(|it| Some(it.healed?.at)).fold(stall.from, SimTime::max);
+    let late = (stall.until.as_ms() - from.as_ms().max(period.possible_ms)).max(0.0);
+    // A wait that has only begun when the run ends may still have a timeout.
+    let censored = is_open && (stall.kind == "stays-down" || late > ms(EVIDENCE_MICROS));
+    (censored || late > shown.ms + STALL_MARGIN_MS).then(|| Application {
+        service: stall.member.clone(),
+        recovery: Some(Span { ms: period.possible_ms - period.began_ms + late, censored }),
+        delay: Some(Span { ms: late, censored }),
+        late_failures: 0,
+        error: String::new(),
+        is_stall: true,
+        ..period.clone()
+    })
+}
+
+/// Returns the figures of the check or the stall with the longest recovery. Its `delay` is the longest of all.
 pub(super) fn measure(records: &Records) -> Option<Application> {
     let recorded = records.programs.as_ref()?.application.as_ref()?;
     let (probes, periods) = ((!recorded.hides_database).then(|| probes(records)), periods(records));
     let all = recorded.checks.iter().flat_map(|check| periods.iter().map(move |period| (check, period)));
-    let all = Vec::from_iter(all.map(|(check, period)| of_period(records, check, probes.as_deref(), period)));
+    let mut all = Vec::from_iter(all.map(|(check, period)| {
+        let mut own = of_period(records, check, probes.as_deref(), period);
+        // An invariant need not use the database if another check does.
+        own.doubt.take_if(|_| check.is_invariant && recorded.checks.iter().any(|it| !it.is_invariant));
+        own
+    }));
+    let stalls =
+        recorded.stalls.iter().map(|it| (it, false)).chain(recorded.open_stalls.iter().map(|it| (it, true)));
+    all.extend(Vec::from_iter(stalls.filter_map(|(stall, is_open)| of_stall(records, &all, stall, is_open))));
+    let invariants = recorded.checks.iter().filter(|it| it.is_invariant);
+    let violations = invariants.map(|check| check.attempts.iter().filter(|it| it.is_wrong).count() as u64);
     let worst = all.iter().reduce(|worst, other| if other.is_worse_than(worst) { other } else { worst })?;
     Some(Application {
         is_managed: recorded.is_managed,
+        violations: violations.reduce(|all, more| all + more),
         delay: worst.delay.and(all.iter().filter_map(|it| it.delay).reduce(Span::longer)),
         doubt: all
             .iter()
@@ -186,6 +256,19 @@ mod tests {
     fn an_outage_lasts_until_no_request_fails_or_waits_any_more() {
         let all = [".....", "x....", "..xx..", "..x..x..", "..xl..", "..x..x"].map(back);
         assert_eq!(all, [(2, false), (2, false), (4, false), (6, false), (8, false), (5, true)]);
+    }
+
+    #[test]
+    fn a_rate_limit_hides_the_return_only_if_it_lasts_from_the_last_failure_on() {
+        let hidden = |limited: Range<u64>, failure: u64, success: u64| {
+            let at = |second: u64| SimTime(second * SECOND);
+            let attempt = |second, error| Attempt { began: at(second), error, ..Attempt::default() };
+            let attempts = vec![attempt(failure, Some(String::new())), attempt(success, None)];
+            let check = Check { attempts, limited: limited.map(at).collect(), ..Check::default() };
+            hidden_from(&check, at(4), &(at(0)..at(99))).is_some()
+        };
+        let all = [hidden(6..40, 5, 40), hidden(6..9, 5, 9), hidden(7..40, 5, 6), hidden(6..40, 40, 41)];
+        assert_eq!(all, [true, false, false, false]);
     }
 
     #[test]

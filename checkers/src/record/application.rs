@@ -16,6 +16,18 @@ pub struct Application {
     pub is_managed: bool,
     /// Whether the probes go through the application too, and so do not show when the database was back.
     pub hides_database: bool,
+    /// The periods in which a container had exited, or did nothing with the database but wait on a dead connection.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stalls: Vec<Finding>,
+    /// The stalls that had not ended with the run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub open_stalls: Vec<Finding>,
+    /// The other containers that depended on a dead connection at the end.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hanging: Vec<Finding>,
+    /// The times at which it confirmed a write of the load, although nothing had reached the database since the request.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unsent: Vec<SimTime>,
 }
 
 /// One URL or one command.
@@ -29,6 +41,12 @@ pub struct Check {
     pub usual: SimTime,
     /// The attempts, in the order in which they ended.
     pub attempts: Vec<Attempt>,
+    /// The times at which a rate limit refused it. Those are no attempts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub limited: Vec<SimTime>,
+    /// Whether a wrong answer breaks safety.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_invariant: bool,
 }
 
 /// One request, or one run of a command.
@@ -43,6 +61,9 @@ pub struct Attempt {
     /// The reason why it failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// Whether it failed because the answer was wrong, and not for the lack of one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_wrong: bool,
     /// Whether it took much longer than before the run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_late: bool,

@@ -67,9 +67,19 @@ impl Symptom {
                 ],
             ),
             (Symptom::Redundancy, &["whole", "converged", "sentinels.", "crashes", "size."]),
-            (Symptom::Application, &["application."]),
             (Symptom::SplitBrain, &["split_brain"]),
-            (Symptom::Inconsistency, &["linearizable", "reads.", "stale_reads", "dirty_reads", "sessions."]),
+            (
+                Symptom::Inconsistency,
+                &[
+                    "linearizable",
+                    "reads.",
+                    "stale_reads",
+                    "dirty_reads",
+                    "sessions.",
+                    "application.violations",
+                ],
+            ),
+            (Symptom::Application, &["application."]),
             (
                 Symptom::Failover,
                 &["failover", "false_failovers", "needless_failovers", "unwanted_failovers", "flaps"],

@@ -1,4 +1,4 @@
-# This advice applies to an application in which no client library was recognised.
+# This advice applies to an application unless one of its client libraries has advice for the same clues.
 name: Application
 advice:
   - change: "Give the database's client a timeout for connecting, and one for each query or `TCP_USER_TIMEOUT`."
@@ -13,3 +13,6 @@ advice:
   - change: "Open a new connection after an error."
     cost: A transaction that was open must then be repeated.
     helps: [no-reconnect]
+  - change: "Confirm a write only after the database has, and answer with an error otherwise."
+    cost: Users then see the outage.
+    helps: [confirmed-unsent]

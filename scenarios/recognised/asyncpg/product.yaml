@@ -1,5 +1,5 @@
 name: asyncpg
-library: {files: [/asyncpg/]}
+library: {files: [/asyncpg/], protocols: [postgresql]}
 advice:
   - change: "Give asyncpg's connections a `timeout` and a `command_timeout`."
     cost: A query that takes longer then fails too.

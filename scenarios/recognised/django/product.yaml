@@ -1,5 +1,5 @@
 name: Django
-library: {files: [/django/db/]}
+library: {files: [/django/db/], protocols: [postgresql, mysql]}
 advice:
   - change: "Call `django.db.close_old_connections()` before each task of a worker, and set `CONN_HEALTH_CHECKS` for requests."
     cost: A connection is then checked or opened more often.

@@ -1,5 +1,5 @@
 name: go-sql-driver/mysql
-library: {texts: [github.com/go-sql-driver/mysql]}
+library: {texts: [github.com/go-sql-driver/mysql], protocols: [mysql]}
 advice:
   - change: "Add `rejectReadOnly=true` to the data source name of go-sql-driver/mysql."
     cost: A write in a read-only transaction is then repeated on new connections before it fails.

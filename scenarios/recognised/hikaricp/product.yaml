@@ -1,5 +1,5 @@
 name: HikariCP
-library: {texts: [com/zaxxer/hikari, HikariCP-]}
+library: {texts: [com/zaxxer/hikari, HikariCP-], protocols: [postgresql, mysql]}
 advice:
   - change: "Give HikariCP a `connectionTestQuery` that needs the primary, such as `select 1 from TABLE where 1=2 for update`, and set the property `com.zaxxer.hikari.aliveBypassWindowMs` to 0."
     cost: Each use of a connection then costs another query.

@@ -1,5 +1,5 @@
 name: ioredis
-library: {files: [node_modules/ioredis/]}
+library: {files: [node_modules/ioredis/], protocols: [redis]}
 advice:
   - change: "Give ioredis a `reconnectOnError` that returns 2 for `READONLY`."
     cost: The failed command is then sent again.

@@ -10,26 +10,49 @@ asynchronous: true
 fills_disk: true
 # A replica gives up after a number of attempts, which last 10 minutes by default in MySQL 8.4.
 long_outage: 15m
-size: {rates: {replay: 50MB/s, import: 30MB/s}}
+size: {rates: {import: 17MB/s, replay: 110MB/s}}
 advice_from: mysql
 standby:
   # With a binary log, only an administrator could create triggers and functions.
   arguments: [--log-bin, --log-bin-trust-function-creators]
+  # No application can depend on a random password, so a known one can take its place.
+  variables:
+    MARIADB_RANDOM_ROOT_PASSWORD: &known
+      MARIADB_RANDOM_ROOT_PASSWORD: ""
+      MYSQL_RANDOM_ROOT_PASSWORD: ""
+      MARIADB_ROOT_PASSWORD_FILE: ""
+      MARIADB_ROOT_PASSWORD: Not-random-4242
+    MYSQL_RANDOM_ROOT_PASSWORD: *known
   shell: |
-    file=${MARIADB_ROOT_PASSWORD_FILE:-${MYSQL_ROOT_PASSWORD_FILE:-/dev/null}}
-    password=${MARIADB_ROOT_PASSWORD:-${MYSQL_ROOT_PASSWORD:-$(cat "$file")}}
+    password=${MARIADB_ROOT_PASSWORD:-$(cat "${MARIADB_ROOT_PASSWORD_FILE:-/dev/null}")}
+    password=${password:-${MYSQL_ROOT_PASSWORD:-$(cat "${MYSQL_ROOT_PASSWORD_FILE:-/dev/null}")}}
     client=$(command -v mariadb || command -v mysql) dump=$(command -v mariadb-dump || command -v mysqldump)
-    sql() { MYSQL_PWD=$password "$client" --user root --skip-column-names "$@"; }
-  prepare: sql -e "SET sql_log_bin = 0; CREATE USER IF NOT EXISTS standby@'$FIREDRILL_STANDBY'; GRANT ALL ON *.* TO standby@'$FIREDRILL_STANDBY'"
-  follow: |
     unset MYSQL_PWD
-    from="--host $FIREDRILL_PRIMARY --port $FIREDRILL_PORT --user standby --skip-ssl"
+    unsupported() { echo "unsupported: $1" && exit 1; }
+    # Options override the host and the password that variables or files name for the application.
+    sql() { "$client" $own --user root --password="$password" --skip-column-names "$@"; }
+    own='--host localhost --protocol socket'
+    # The client does not know a socket that only the server's options name.
+    sql -e 'DO 0' 2> /dev/null || own="--host 127.0.0.1 --protocol tcp --port $FIREDRILL_PORT"
+  prepare: |
+    [ -z "${MARIADB_ROOT_PASSWORD_HASH:-}${MARIADB_ROOT_PASSWORD_HASH_FILE:-}" ] ||
+      unsupported 'a standby needs MARIADB_ROOT_PASSWORD in the place of MARIADB_ROOT_PASSWORD_HASH'
+    has_log=$(sql -e 'SELECT @@log_bin' 2> /dev/null) ||
+      { echo "root cannot log in with MARIADB_ROOT_PASSWORD: $(sql -e 'DO 0' 2>&1 | tail -n 1)" && exit 1; }
+    [ "$has_log" = 1 ] || unsupported 'the script that starts the server must give it --log-bin'
+    sql -e "SET sql_log_bin = 0; CREATE USER IF NOT EXISTS standby@'$FIREDRILL_STANDBY'; GRANT ALL ON *.* TO standby@'$FIREDRILL_STANDBY'"
+  follow: |
+    tls=$(sql -e "SHOW VARIABLES LIKE 'require_secure_transport'")
+    case $tls in *ON) tls=1 ;; *) tls=0 ;; esac
+    from="--no-defaults --host $FIREDRILL_PRIMARY --port $FIREDRILL_PORT --user standby --skip-ssl-verify-server-cert --ssl=$tls"
     names=$("$client" $from -Ne "SHOW DATABASES WHERE \`Database\` NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')")
-    "$dump" $from --master-data --single-transaction --routines --databases ${names:-mysql} > /tmp/standby.sql
+    "$dump" $from --master-data --single-transaction --routines --databases ${names:-mysql --ignore-table mysql.global_priv} > /tmp/standby.sql
     sql -e "STOP SLAVE; SET GLOBAL server_id = 4242, read_only = ON;
-      CHANGE MASTER TO master_host = '$FIREDRILL_PRIMARY', master_port = $FIREDRILL_PORT, master_user = 'standby', master_ssl = 0"
+      CHANGE MASTER TO master_host = '$FIREDRILL_PRIMARY', master_port = $FIREDRILL_PORT, master_user = 'standby',
+      master_ssl = $tls, master_ssl_verify_server_cert = 0"
     sql < /tmp/standby.sql
-    "$dump" $from --system=users --insert-ignore | sql --force || true
+    # The image gives `healthcheck` another password in each container.
+    "$dump" $from --system=users --insert-ignore | grep -av '`healthcheck`@' | sql --force || true
     sql -e 'START SLAVE'
   promote: sql -e 'STOP SLAVE; RESET SLAVE ALL; SET GLOBAL read_only = OFF'
   # `read_only` does not stop `root`, whose new sessions the second setting does stop.

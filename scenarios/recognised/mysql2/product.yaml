@@ -1,5 +1,5 @@
 name: mysql2
-library: {files: [node_modules/mysql2/]}
+library: {files: [node_modules/mysql2/], protocols: [mysql]}
 advice:
   - change: "Upgrade mysql2 to 3.17.2 or later, whose pool drops a connection after a read-only error."
     cost: The query that meets the error still fails.

@@ -1,9 +1,14 @@
 name: node-postgres
-library: {files: [node_modules/pg/]}
+library: {files: [node_modules/pg/], protocols: [postgresql]}
 advice:
   - change: "Give the pool of node-postgres a listener for `error`, without which an idle connection that breaks ends the process."
     cost: Such errors must then be logged by your listener.
-    helps: [stays-down, back-off]
+    helps:
+      - "stays-down: terminat"
+      - "stays-down: ECONNRESET"
+      - "back-off: terminat"
+      - "back-off: ECONNRESET"
+      - "Unhandled 'error' event"
   - change: "Give node-postgres a `query_timeout` and a `connectionTimeoutMillis`, and release a client with its error."
     cost: A query that takes longer then fails too.
     helps: [dead-connection, dropped-connection, slow-connect]

@@ -1,5 +1,5 @@
 name: pgx or lib/pq
-library: {texts: [github.com/jackc/pgx, github.com/lib/pq]}
+library: {texts: [github.com/jackc/pgx, github.com/lib/pq], protocols: [postgresql]}
 advice:
   - change: "Limit the lifetime of pooled connections to less than your RTO, with `SetConnMaxLifetime` or `MaxConnLifetime`."
     cost: Each connection is then opened anew that often.

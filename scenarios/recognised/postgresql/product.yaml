@@ -63,7 +63,7 @@ audit:
     - {has: '\brm [^\n;&|]*backup_label', means: "deletes `backup_label`, without which a restored copy can be corrupt"}
     - {has: '(?:options|\bset )[^\n]*synchronous_commit(?:%3D|\W+(?:to\W+)?)(?:off|local|false)\b', means: "lowers `synchronous_commit`, so those sessions can lose commits that a drill's own clients may keep"}
 size:
-  rates: {replay: 100MB/s, copy: 300MB/s, import: 80MB/s}
+  rates: {replay: 150MB/s, copy: 230MB/s, import: 81MB/s}
   held: {ask: "select sum(pg_database_size(oid)) from pg_database where not datistemplate"}
   # The sizes of WAL are in MiB, and that of the buffers is in pages.
   settings: {max_wal_size: 1024, wal_keep_size: 0, checkpoint_timeout: 300, checkpoint_completion_target: 0.9, shared_buffers: 16384, primary_slot_name: "", restore_command: ""}
@@ -109,14 +109,35 @@ standby:
     export PGUSER="${POSTGRES_USER:-postgres}" PGPASSWORD="${POSTGRES_PASSWORD:-}" PGPORT="$FIREDRILL_PORT"
     [ -z "${POSTGRES_USER_FILE:-}" ] || PGUSER=$(cat "$POSTGRES_USER_FILE")
     [ -z "${POSTGRES_PASSWORD_FILE:-}" ] || PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE")
-    sql() { psql -XAtw -v ON_ERROR_STOP=1 -d postgres -c "$1"; }
+    # An `env_file` that the application shares would send the standby's commands to the primary.
+    unset PGHOST PGHOSTADDR
+    unsupported() { echo "unsupported: $1" && exit 1; }
+    ask() { psql -XAtw -v ON_ERROR_STOP=1 -d postgres "$@"; }
+    # The socket may be elsewhere, or admit only the server's own user.
+    sql() { ask -c "$1" 2> /dev/null || ask -h 127.0.0.1 -c "$1"; }
   prepare: |
+    unfit=$(sql "SELECT string_agg(name || '=' || setting, ' and ') FROM pg_settings WHERE name || '=' || setting IN
+      ('wal_level=minimal', 'max_wal_senders=0', 'max_wal_senders=1', 'hot_standby=off', 'allow_alter_system=off')")
+    [ -z "$unfit" ] || unsupported "a failover does not work with $unfit"
+    folder=$(sql 'SHOW data_directory')
+    [ "$folder" -ef "${PGDATA:-}" ] || unsupported "PGDATA must name the data folder, $folder"
     rules=$(sql 'SHOW hba_file')
-    printf '\nhost replication all %s/32 trust\n' "$FIREDRILL_STANDBY" >> "$rules"
+    printf '\nhost replication all %s/32 trust\n' "$FIREDRILL_STANDBY" >> "$rules" ||
+      ask -h "$FIREDRILL_PRIMARY" -d replication=true -c IDENTIFY_SYSTEM ||
+      unsupported "the hba_file $rules is read-only, and lacks a line such as: host replication all all scram-sha-256"
     sql 'SELECT pg_reload_conf()'
   before_start: |
-    until [ -s "${PGDATA:?the image must name its data folder}/PG_VERSION" ]; do
-      pg_basebackup -w -h "$FIREDRILL_PRIMARY" -D "$PGDATA" --checkpoint fast --write-recovery-conf --no-sync || sleep 1
+    # `pg_basebackup` would create missing parents that only root can enter.
+    mkdir -p "${PGDATA:?the image must name its data folder}"
+    until [ -s "$PGDATA/PG_VERSION" ]; do
+      error=$(LC_ALL=C pg_basebackup -w -h "$FIREDRILL_PRIMARY" -D "$PGDATA" --checkpoint fast --write-recovery-conf --no-sync 2>&1) && break
+      echo "$error"
+      case $error in *'is not empty'*) unsupported "PGDATA has a mount inside it, or a tablespace is on another volume" ;; esac
+      sleep 1
+    done
+    # The entry point changes the owner only within PGDATA.
+    for space in "$PGDATA"/pg_tblspc/*/; do
+      [ ! -d "$space" ] || [ "$(id -u)" != 0 ] || chown -R postgres "$space"
     done
   promote: test "$(sql 'SELECT pg_promote()')" = t
   demote: sql 'ALTER SYSTEM SET default_transaction_read_only = on'; sql 'SELECT pg_reload_conf()'

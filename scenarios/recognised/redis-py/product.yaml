@@ -1,5 +1,5 @@
 name: redis-py
-library: {files: [/redis/connection.py, /redis/__pycache__/connection.]}
+library: {files: [/redis/connection.py, /redis/__pycache__/connection.], protocols: [redis]}
 advice:
   - change: "Give redis-py a `socket_timeout` and a `socket_connect_timeout`."
     cost: A blocking command must then wait for less than that.

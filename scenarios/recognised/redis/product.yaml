@@ -51,7 +51,7 @@ audit:
   scripts:
     - {has: '(?s)\bbgsave\b.*\b(?:cp|tar|gzip|rsync)\b', unless: lastsave|bgsave_in_progress, means: "does not wait for the end of `BGSAVE`, so it may copy the snapshot before"}
 size:
-  rates: {load: 200MB/s, copy: 200MB/s, fork: 80GB/s}
+  rates: {load: 170MB/s, copy: 110MB/s, fork: 48GB/s}
   in_memory: true
   held: {ask: INFO memory, after: "used_memory:"}
   settings:
@@ -164,8 +164,15 @@ standby:
   shell: |
     [ -z "$FIREDRILL_PASSWORD" ] || export REDISCLI_AUTH="$FIREDRILL_PASSWORD"
     ask() {
-      reply=$(redis-cli -p "$FIREDRILL_PORT" ${FIREDRILL_USER:+--user "$FIREDRILL_USER"} "$@")
-      case $reply in OK*) ;; *) echo "$reply" && false ;; esac
+      reply=$(redis-cli -p "$FIREDRILL_PORT" ${FIREDRILL_USER:+--user "$FIREDRILL_USER"} "$@" 2>&1 | grep . | tail -n 1)
+      case $reply in
+        OK*) return ;;
+        *'unknown command'*) echo "unsupported: a standby needs the command $1, which rename-command has removed" ;;
+        NOPERM*) echo "unsupported: a standby needs the command $1, which the ACL denies to the user ${FIREDRILL_USER:-default}" ;;
+        *'reset by peer'* | *'closed the connection'*) echo "$reply; a standby cannot use a tls-port" ;;
+        *) echo "$reply" ;;
+      esac
+      false
     }
     follow() {
       [ -z "$FIREDRILL_USER" ] || ask config set masteruser "$FIREDRILL_USER"

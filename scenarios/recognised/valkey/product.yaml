@@ -13,14 +13,21 @@ fills_disk: true
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
   - {redis: INFO persistence, lacks: '(?:aof_last_write|rdb_last_bgsave)_status:err', flaw: cannot save its data}
-size: {rates: {load: 200MB/s, copy: 200MB/s, fork: 80GB/s}}
+size: {rates: {load: 100MB/s, copy: 100MB/s, fork: 14GB/s}}
 advice_from: redis
 standby:
   shell: |
     [ -z "$FIREDRILL_PASSWORD" ] || export REDISCLI_AUTH="$FIREDRILL_PASSWORD"
     ask() {
-      reply=$(valkey-cli -p "$FIREDRILL_PORT" ${FIREDRILL_USER:+--user "$FIREDRILL_USER"} "$@")
-      case $reply in OK*) ;; *) echo "$reply" && false ;; esac
+      reply=$(valkey-cli -p "$FIREDRILL_PORT" ${FIREDRILL_USER:+--user "$FIREDRILL_USER"} "$@" 2>&1 | grep . | tail -n 1)
+      case $reply in
+        OK*) return ;;
+        *'unknown command'*) echo "unsupported: a standby needs the command $1, which rename-command has removed" ;;
+        NOPERM*) echo "unsupported: a standby needs the command $1, which the ACL denies to the user ${FIREDRILL_USER:-default}" ;;
+        *'reset by peer'* | *'closed the connection'*) echo "$reply; a standby cannot use a tls-port" ;;
+        *) echo "$reply" ;;
+      esac
+      false
     }
     follow() {
       [ -z "$FIREDRILL_USER" ] || ask config set masteruser "$FIREDRILL_USER"

@@ -1,6 +1,7 @@
 //! Defines what a client can be asked, and what it replies.
 
 use crate::Address;
+use crate::http::script::{Outcome, Session, Visitor};
 
 #[derive(Clone, Debug)]
 pub enum Request {
@@ -22,6 +23,9 @@ pub enum Request {
     /// Sends this statement to the server, and fails if that refuses it.
     #[doc(hidden)]
     Execute(Address, String),
+    /// Sends the requests of a check, with this text as its `value`.
+    #[doc(hidden)]
+    Visit(Box<Visitor>, String),
 }
 
 #[derive(Clone, Debug)]
@@ -90,6 +94,9 @@ pub enum Reply {
     /// The number of entries in each part of the data, such as `the table shop.orders`, and the checksum of each table.
     #[doc(hidden)]
     Inventory(std::collections::BTreeMap<String, u64>, std::collections::BTreeMap<String, String>),
+    /// The outcome of a check, and the session for its next attempt.
+    #[doc(hidden)]
+    Visited(Outcome, Box<Session>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

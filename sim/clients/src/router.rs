@@ -54,6 +54,7 @@ impl Router {
             Request::Execute(server, statement) => {
                 crate::query::execute(&self.io, &self.settings, server, statement).await.map(|()| Reply::Done)
             }
+            Request::Visit(visitor, value) => Ok(visitor.visit(&self.io, value).await),
             Request::Exchange(server, bytes, is_complete) => {
                 self.io.allow_answer(false);
                 let connection = self.io.connect(server, b"", &self.settings.login).await?;

@@ -67,6 +67,8 @@ pub enum Expect {
     Handover,
     #[doc(hidden)]
     SizeFits,
+    #[doc(hidden)]
+    InvariantsHold,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
@@ -146,6 +148,7 @@ impl Objectives {
                 format!("{} <= {}", RESTORE_METRICS[1], ms(rpo.unwrap_or(limit)))
             }
             (Expect::RestoreTime, _) => within(RESTORE_METRICS[0], self.assumed_recovery_ms),
+            (Expect::InvariantsHold, _) => "application.violations == 0".to_owned(),
             (Expect::SizeFits, _) => "size.fits".to_owned(),
             (Expect::Whole, _) => "whole".to_owned(),
             (Expect::SentinelsAgree, _) => "sentinels.primaries <= 1".to_owned(),

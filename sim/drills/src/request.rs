@@ -41,6 +41,7 @@ pub struct Request {
     pub namespace: Option<String>,
     pub check: Vec<String>,
     pub test: Vec<String>,
+    pub invariant: Vec<String>,
     pub upgrade_to: Option<String>,
     pub data_size: Option<u64>,
     pub write_rate: Option<u64>,
@@ -71,7 +72,11 @@ impl Request {
         (all.data_size, all.write_rate) =
             (all.data_size.or(record.data_size), all.write_rate.or(record.write_rate));
         if all.check.is_empty() && all.test.is_empty() {
-            (all.check, all.test) = (record.check.clone(), record.test.clone());
+            (all.check, all.test) =
+                (moved_files(&record.check, |path| normalized(&self.out.join(path))), record.test.clone());
+        }
+        if all.invariant.is_empty() {
+            all.invariant = moved_files(&record.invariant, |path| normalized(&self.out.join(path)));
         }
         if all.profiles.is_empty() {
             all.profiles.clone_from(&record.profiles);
@@ -124,7 +129,11 @@ impl Request {
 
     /// Returns the application that `--check` and `--test` test, if they are given.
     pub(crate) fn application(&self) -> Result<Option<TestedApplication>, Error> {
-        let given = TestedApplication::of_options(&self.check, &self.test).map_err(Error::Usage)?;
+        let is_yaml = |path: &&PathBuf| path.extension().is_some_and(|it| it == "yaml" || it == "yml");
+        let folder = self.from.first().filter(is_yaml).map(|first| first.with_file_name("."));
+        let stored = |path: &Path| Some(seen_from(folder.as_ref()?, path));
+        let given = TestedApplication::of_all_options([&self.check, &self.test, &self.invariant], &stored)
+            .map_err(Error::Usage)?;
         if given.is_some() && !self.real && self.system.is_none() {
             return Err(Error::Usage(NEEDS_APPLICATION.to_owned()));
         }
@@ -139,12 +148,12 @@ impl Request {
 
     /// Fails if the drills would hold a password, or would ignore the checks.
     pub(crate) fn check_stored_checks(&self, secrets: &Secrets, runs_containers: bool) -> Result<(), Error> {
-        let lines = json!([self.check, self.test]);
+        let lines = json!([self.check, self.test, self.invariant]);
         let mut hidden = lines.clone();
         secrets.hide_in_file(&mut hidden);
         match self.application()? {
             Some(_) if !runs_containers && self.system.is_none() => Err(Error::Usage(NEEDS_APPLICATION.to_owned())),
-            Some(_) if hidden != lines || self.check.iter().chain(&self.test).any(|line| has_login(line)) => Err(Error::Usage(
+            Some(_) if hidden != lines => Err(Error::Usage(
                 "--check or --test would write a password into the drills\n  help: let the command read a variable of its container, or use the hint `check` or `test`".to_owned(),
             )),
             _ => Ok(()),
@@ -177,7 +186,8 @@ impl Request {
             env_files: self.env_files.iter().map(|path| seen_from(&self.out, path)).collect(),
             images: self.images.iter().map(|path| seen_from(&self.out, path)).collect(),
             namespace: self.namespace.clone(),
-            check: self.check.clone(),
+            check: moved_files(&self.check, |path| seen_from(&self.out, path)),
+            invariant: moved_files(&self.invariant, |path| seen_from(&self.out, path)),
             test: self.test.clone(),
             upgrade_to: self.upgrade_to.clone(),
             data_size: self.data_size,
@@ -189,17 +199,13 @@ impl Request {
     }
 }
 
-/// Whether a line has a URL with a password, or a parameter such as `token=`, whose value does not come from a variable.
-fn has_login(line: &str) -> bool {
-    let is_literal = |value: &str| value.starts_with(|it: char| !"$& \"'".contains(it));
-    let logins = line
-        .split("://")
-        .skip(1)
-        .filter_map(|rest| rest.split(['/', ' ']).next()?.split_once('@')?.0.split_once(':'));
-    let lower = line.to_lowercase();
-    let mut values =
-        ["password=", "token=", "secret=", "api_key="].into_iter().flat_map(|name| lower.split(name).skip(1));
-    logins.map(|(_, password)| password).any(is_literal) || values.any(is_literal)
+/// Changes the checks that are paths.
+fn moved_files(checks: &[String], change: impl Fn(&Path) -> PathBuf) -> Vec<String> {
+    let moved = |check: &String| match TestedApplication::names_file(check) {
+        true => change(Path::new(check)).display().to_string(),
+        false => check.clone(),
+    };
+    checks.iter().map(moved).collect()
 }
 
 /// Changes the value of `--system` if it is a path.
@@ -211,18 +217,4 @@ fn moved(system: &str, change: impl Fn(&Path) -> PathBuf) -> String {
 pub(crate) fn is_pipe(path: &Path) -> bool {
     path == Path::new("-")
         || ["/dev/stdin", "/dev/fd", "/proc/self/fd"].iter().any(|start| path.starts_with(start))
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_login_may_stand_in_a_check_only_as_a_variable() {
-        let lines = [
-            "web curl http://u:p@web/",
-            "http://web/?Token=a",
-            "web curl http://u:$P@web/?token=$T",
-            "http://web:80/a@b",
-        ];
-        assert_eq!(lines.map(super::has_login), [true, true, false, false]);
-    }
 }

@@ -76,6 +76,8 @@ pub struct Options {
     pub check: Vec<String>,
     /// See `check`.
     pub test: Vec<String>,
+    /// The checks and tests whose wrong answers break safety, as `--invariant` takes them.
+    pub invariant: Vec<String>,
     /// The image or the program for the drills of an upgrade.
     pub upgrade_to: Option<String>,
     /// The bytes that each data node holds in production.
@@ -110,6 +112,7 @@ impl Options {
             namespace,
             check,
             test,
+            invariant,
             upgrade_to,
             data_size,
             write_rate,
@@ -123,6 +126,7 @@ impl Options {
         (request.profiles, request.env_files, request.environment) = (profiles, env_files, environment);
         (request.real, request.images, request.namespace) = (real, images, namespace);
         (request.check, request.test, request.upgrade_to) = (check, test, upgrade_to);
+        request.invariant = invariant;
         (request.data_size, request.write_rate) = (data_size, write_rate);
         request
     }

@@ -156,6 +156,37 @@ pub struct Standby {
     pub follow: String,
     pub promote: String,
     pub demote: String,
+    /// For a variable that would prevent a standby, the variables that both servers get if it is set.
+    pub variables: std::collections::BTreeMap<String, std::collections::BTreeMap<String, String>>,
+}
+
+impl Standby {
+    /// Returns the words with which the primary starts.
+    #[doc(hidden)]
+    pub fn words_of_primary(&self, original: &[String]) -> Vec<String> {
+        // A script in the place of the server would not pass the options on.
+        let is_script = original.iter().any(|word| ["-c", "-ec", "-ce"].contains(&word.as_str()));
+        [original, if is_script { &[] } else { &self.arguments }].concat()
+    }
+
+    /// Returns the words that come before the standby's entry point.
+    #[doc(hidden)]
+    pub fn wrapper(&self, primary: &str, port: u16) -> Vec<String> {
+        let Standby { shell, before_start, .. } = self;
+        let script = format!(
+            "(set -e; FIREDRILL_PRIMARY={primary} FIREDRILL_PORT={port}\n{shell}\n{before_start}\n) && exec \"$@\""
+        );
+        if before_start.is_empty() {
+            Vec::new()
+        } else {
+            ["/bin/sh", "-c", &script, "sh"].map(str::to_owned).into()
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn changed_variables(&self, is_set: &dyn Fn(&str) -> bool) -> Vec<(&String, &String)> {
+        self.variables.iter().filter(|(name, _)| is_set(name)).flat_map(|(_, changes)| changes).collect()
+    }
 }
 
 /// The signs that an application uses a client library. A server has none.
@@ -166,6 +197,8 @@ pub struct Library {
     pub files: Vec<String>,
     /// Texts in a compiled program or a Java archive that contains it.
     pub texts: Vec<String>,
+    /// The protocols of the databases to which its advice applies. Without any, it applies to all.
+    pub protocols: Vec<Protocol>,
 }
 
 /// A field whose format belongs to another crate, which also checks it.

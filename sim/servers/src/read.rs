@@ -307,7 +307,10 @@ fn logins(mapping: Option<Cursor<'_>>) -> Result<Logins, Error> {
 
 fn standby(mapping: Cursor<'_>) -> Result<Standby, Error> {
     let mut fields = Fields::of(Some(mapping))?;
+    let variables = fields.get("variables").map(|it| serde_json::from_value(part(it).value)).transpose();
+    let form = |_| fields.error("variables", "write each entry as `NAME: {OTHER_NAME: text}`");
     let standby = Standby {
+        variables: variables.map_err(form)?.unwrap_or_default(),
         arguments: fields.texts("arguments")?,
         shell: fields.text("shell")?.unwrap_or_default(),
         prepare: fields.text("prepare")?.unwrap_or_default(),
@@ -321,7 +324,12 @@ fn standby(mapping: Cursor<'_>) -> Result<Standby, Error> {
 
 fn library(mapping: Option<Cursor<'_>>) -> Result<Library, Error> {
     let mut fields = Fields::of(mapping)?;
-    let library = Library { files: fields.texts("files")?, texts: fields.texts("texts")? };
+    let known = |name: &String| PROTOCOLS.iter().find(|it| it.0 == name).map(|it| it.1);
+    let protocols: Option<_> = fields.texts("protocols")?.iter().map(known).collect();
+    let unknown =
+        || fields.error("protocols", &format!("choose from {}", PROTOCOLS.map(|it| it.0).join(", ")));
+    let protocols = protocols.ok_or_else(unknown)?;
+    let library = Library { files: fields.texts("files")?, texts: fields.texts("texts")?, protocols };
     fields.finish().map(|()| library)
 }
 

@@ -48,7 +48,17 @@ const RUN_OPTIONS: [(&str, &[&str]); 6] = [
     ),
     (
         "Which runs it makes",
-        &["runs", "for", "fail_fast", "resume", "partition", "known", "upgrade_to", "write_rate"],
+        &[
+            "runs",
+            "for",
+            "fail_fast",
+            "resume",
+            "partition",
+            "known",
+            "upgrade_to",
+            "write_rate",
+            "invariant",
+        ],
     ),
     ("Output", &["full", "title", "keep"]),
     ("Comparisons", &["accept", "baseline", "gate", "save_baseline", "twins"]),

@@ -80,11 +80,15 @@ pub fn advice(system: &SystemConfig) -> Vec<Advice> {
     let application = tested_application(system);
     let libraries = application.iter().flat_map(|it| &it.libraries).filter_map(|name| catalog.by_name(name));
     let has_one_replica = system.topology().is_some_and(|topology| topology.replicas() == 1);
-    let for_any_library =
-        catalog.by_id("application").filter(|_| application.is_some_and(|it| it.libraries.is_empty()));
-    libraries
-        .chain(for_any_library)
-        .flat_map(|it| catalog.advice_for(it))
+    let of_libraries = Vec::from_iter(libraries.flat_map(|it| catalog.advice_for(it)));
+    let is_covered = |advice: &Advice| {
+        of_libraries.iter().any(|it| advice.helps.iter().all(|kind| it.helps.contains(kind)))
+    };
+    let general = catalog.by_id("application").filter(|_| application.is_some());
+    of_libraries
+        .iter()
+        .copied()
+        .chain(general.into_iter().flat_map(|it| catalog.advice_for(it)).filter(|it| !is_covered(it)))
         .chain(own)
         .chain(catalog.general_advice(system.name()).filter(|_| system.needs_real_programs()))
         .cloned()

@@ -56,6 +56,7 @@ pub struct Gatherer {
 fn add_application(earlier: Option<Application>, run: Option<&Application>) -> Option<Application> {
     let (Some(earlier), Some(run)) = (&earlier, run) else { return earlier.or(run.cloned()) };
     let mut worst = if run.is_worse_than(earlier) { run } else { earlier }.clone();
+    worst.violations = earlier.violations.max(run.violations);
     let delays = earlier.delay.into_iter().chain(run.delay);
     worst.delay = delays.max_by(|a, b| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)));
     Some(worst)

@@ -5,7 +5,7 @@ use super::{Scene, clue, time};
 use crate::result::cause::{Clue, Symptom};
 use crate::text::plural;
 use firedrill_checkers::record::SimTime;
-use firedrill_checkers::record::application::Finding;
+use firedrill_checkers::record::application::{Check, Finding};
 
 const ABOUT: &[Symptom] = &[Symptom::Application];
 
@@ -16,6 +16,21 @@ fn at(ms: f64) -> SimTime {
     SimTime((ms * 1e3) as u64)
 }
 
+fn longest_state(findings: &[Finding], from: SimTime, until: SimTime) -> Option<&Finding> {
+    let overlap = |it: &Finding| it.until.min(until).0.saturating_sub(it.from.max(from).0);
+    let total = |it: &Finding| -> u64 {
+        findings
+            .iter()
+            .filter(|other| (&other.kind, &other.member) == (&it.kind, &it.member))
+            .map(overlap)
+            .sum()
+    };
+    // A container that only sends nothing is the weakest evidence, because it may wait for another.
+    let lasting =
+        findings.iter().filter(|it| overlap(it) > 0 && 4 * total(it) > until.0.saturating_sub(from.0));
+    lasting.max_by_key(|it| (it.kind != "idle-connection", total(it), overlap(it)))
+}
+
 /// Returns the state that lasted longest, and the error of the checks. There are none if the application followed its database closely.
 pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     let (programs, measured) = (scene.records.programs.as_ref(), scene.measured.application.as_ref());
@@ -24,21 +39,10 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
     };
     let (from, until) =
         (at(measured.possible_ms), at(measured.began_ms + measured.recovery.map_or(0.0, |it| it.ms)));
-    let overlap = |it: &Finding| it.until.min(until).0.saturating_sub(it.from.max(from).0);
-    let total = |it: &Finding| -> u64 {
-        recorded
-            .findings
-            .iter()
-            .filter(|other| (&other.kind, &other.member) == (&it.kind, &it.member))
-            .map(overlap)
-            .sum()
-    };
-    // A container that only sends nothing is the weakest evidence, because it may wait for another.
-    let lasting = recorded
-        .findings
-        .iter()
-        .filter(|it| overlap(it) > 0 && 4 * total(it) > until.0.saturating_sub(from.0));
-    let longest = lasting.max_by_key(|it| (it.kind != "idle-connection", total(it), overlap(it)));
+    let stalls =
+        recorded.stalls.iter().chain(&recorded.open_stalls).filter(|it| it.member == measured.service);
+    let stall = stalls.max_by_key(|it| (it.kind == "stays-down", it.until.0 - it.from.0));
+    let longest = stall.filter(|_| measured.is_stall).or(longest_state(&recorded.findings, from, until));
     let node = |member: &str| scene.lanes.lanes.iter().find(|lane| lane.name == member).map(|lane| lane.node);
     let state = longest.map(|it| {
         let (since, name) = (it.from.max(from), &it.member);
@@ -72,7 +76,48 @@ pub(super) fn clues(scene: &Scene, log: &Log) -> Vec<Clue> {
         }
     });
     let remarks = recorded.findings.iter().filter(|it| it.kind == "no-bursts").map(remark);
-    state.into_iter().chain(errors).chain(remarks).chain(still_hanging(scene, &recorded.findings)).collect()
+    let (broken, wrong): (Vec<_>, Vec<_>) = recorded
+        .checks
+        .iter()
+        .filter_map(|it| wrong_answers(it, from))
+        .partition(|it| !it.explains.is_empty());
+    let limits = recorded.checks.iter().filter_map(rate_limit);
+    let has_recovered = measured.recovery.is_some_and(|it| !it.censored);
+    let hanging =
+        recorded.hanging.iter().chain(&recorded.open_stalls).filter(|_| has_recovered).map(still_hanging);
+    broken
+        .into_iter()
+        .chain(state)
+        .chain(errors)
+        .chain(wrong)
+        .chain(hanging)
+        .chain(remarks)
+        .chain(limits)
+        .collect()
+}
+
+/// Quotes the answers that broke an invariant, or the wrong answers of another check while the database was back.
+fn wrong_answers(check: &Check, back: SimTime) -> Option<Clue> {
+    let mut all = check.attempts.iter().filter(|it| it.is_wrong && (check.is_invariant || it.began >= back));
+    let (count, first) = (all.clone().count() as u64, all.next()?);
+    let (name, since) = (&check.service, time(first.ended));
+    let found = if check.is_invariant {
+        let text = format!("From {since} on, {} of {name} broke its invariant", plural(count, "answer"));
+        clue("broken-invariant", name, first.ended, text, &[Symptom::Inconsistency, Symptom::Application])
+    } else {
+        let answers = plural(count, "wrong answer");
+        let text = format!(
+            "From {since} on, {name} gave {answers} although its database was back, which only --invariant forbids"
+        );
+        Clue { is_trouble: true, ..clue("wrong-answer", name, first.ended, text, &[]) }
+    };
+    Some(Clue { line: first.error.clone()?, ..found })
+}
+
+fn rate_limit(check: &Check) -> Option<Clue> {
+    let (name, first) = (&check.service, *check.limited.first()?);
+    let text = format!("The rate limit of {name} slowed its check down from {} on", time(first));
+    Some(Clue { is_trouble: true, ..clue("rate-limit", name, first, text, &[]) })
 }
 
 fn remark(it: &Finding) -> Clue {
@@ -83,13 +128,7 @@ fn remark(it: &Finding) -> Clue {
 }
 
 /// An application can pass its checks on new connections, while the requests that met the fault still hang.
-fn still_hanging(scene: &Scene, findings: &[Finding]) -> Option<Clue> {
-    const LONG_MICROS: u64 = 15_000_000;
-    let (last, end) = (findings.iter().max_by_key(|it| it.until)?, scene.records.end);
-    let has_recovered = !scene.measured.application.as_ref()?.recovery?.censored;
-    let is_dead = ["dead-connection", "dropped-connection"].contains(&&*last.kind)
-        && last.until.0 + LONG_MICROS > end.0;
-    let text = format!("Although its checks passed at the end, {} {}", last.member, last.text);
-    (has_recovered && is_dead)
-        .then(|| Clue { is_trouble: true, ..clue(&last.kind, &last.member, last.from, text, &[]) })
+fn still_hanging(it: &Finding) -> Clue {
+    let text = format!("Although the checks passed at the end, {} {}", it.member, it.text);
+    Clue { is_trouble: true, ..clue(&it.kind, &it.member, it.from, text, &[]) }
 }

@@ -28,7 +28,7 @@ pub(super) fn clue(scene: &Scene) -> Option<Clue> {
     let times = Vec::from_iter(BTreeSet::from_iter(all.filter(|(_, own)| *own == shard).map(|(at, _)| at)));
     let series = times.chunk_by(|a, b| b.0 - a.0 < APART_US).max_by_key(|series| series.len())?;
     let lost = Lost { shard, first: series[0], last: series[series.len() - 1] };
-    if let Some(clue) = lost.to_old_primary(scene) {
+    if let Some(clue) = lost.in_application(scene, series).or_else(|| lost.to_old_primary(scene)) {
         return Some(clue);
     }
     let by_failover =
@@ -45,6 +45,17 @@ impl Lost {
             (first, last) if first == last => format!("at {first}"),
             (first, last) => format!("from {first} to {last}"),
         }
+    }
+
+    /// Finds an application that has confirmed most of these writes without passing them on.
+    fn in_application(&self, scene: &Scene, confirmed: &[SimTime]) -> Option<Clue> {
+        let recorded = scene.records.programs.as_ref()?.application.as_ref()?;
+        let unsent = confirmed.iter().filter(|at| recorded.unsent.binary_search(at).is_ok()).count();
+        let text = format!(
+            "The application confirmed writes {}, although they had not reached a database that could store them",
+            self.period()
+        );
+        (2 * unsent > confirmed.len()).then(|| super::clue("confirmed-unsent", "", self.first, text, &[Loss]))
     }
 
     /// Finds a replaced primary that has outlasted its successor, without having followed it in between.

@@ -128,6 +128,7 @@ impl BinaryWorld {
         {
             let Some((name, kind, end)) = question(&query) else { continue };
             if self.shared.pods.is_some() {
+                self.see_look_up(host, &name, None);
                 if let Some((code, records, took)) = self.shared.cluster_records(host, &name, kind) {
                     let bytes = reply(&query[..end], code, &records, TTL);
                     self.plan_after(took, Task::Answer(Answer { host, to, bytes }));

@@ -32,6 +32,10 @@ impl Response {
         self.headers.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 
+    pub(super) fn all(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.headers.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
     /// The status and the beginning of the body, on one line.
     pub(crate) fn summary(&self) -> String {
         let body: String = self.body.chars().take(120).collect();

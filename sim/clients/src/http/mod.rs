@@ -2,6 +2,8 @@
 
 mod api;
 mod link;
+#[doc(hidden)]
+pub mod script;
 pub mod wire;
 
 pub use api::{Api, Endpoint, Extraction, Meaning, Pattern, Render};

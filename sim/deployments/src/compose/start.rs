@@ -101,7 +101,12 @@ impl Start {
     fn identity(&self) -> String {
         let (plan, Config { profiles, variables, replace_images, upgrade_to, managed, .. }) =
             (&self.plan, &self.config);
-        let clients = (&plan.hints.check, &plan.hints.test, watch::has_client_program(&self.subject));
+        let clients = (
+            &plan.hints.check,
+            &plan.hints.test,
+            &plan.hints.invariant,
+            watch::has_client_program(&self.subject),
+        );
         let options = (profiles, variables, replace_images, upgrade_to, managed);
         format!("{:?}", (&plan.project.name, &self.findings.borrow().digests, clients, options))
     }

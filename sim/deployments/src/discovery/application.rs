@@ -3,11 +3,13 @@
 use super::HOW_TO_UPDATE;
 use super::Wording;
 use super::hints::ProjectHints;
-use crate::programs::application::{TestedApplication, client_of};
+use crate::programs::application::notation::{Requests, content_of, is_file};
+use crate::programs::application::{Line, TestedApplication, client_of, has_written_secret, lines};
 use crate::programs::description::ClientProgram;
 use firedrill_contract::settings;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
 
 settings! {
     /// A single database that stands for a managed one.
@@ -24,6 +26,9 @@ settings! {
         port: u16 = 0,
         /// The folder of its data, which the standby does not share.
         data_folder: String = String::new(),
+        /// In Kubernetes, the workload of which the standby is a copy, such as `statefulset/db`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        workload: Option<String> = None,
     }
 }
 
@@ -35,9 +40,17 @@ pub(super) fn one_or_more<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Stri
     serde_json::from_value(list).map_err(|_| serde::de::Error::custom("write a text, or a list of texts"))
 }
 
-pub(super) fn check_test(line: &str, wording: Wording) -> Result<(), String> {
-    let form = || format!("write {} and then its command, as in `web pytest -q`", wording.member());
-    line.trim().contains(char::is_whitespace).then_some(()).ok_or_else(form)
+impl Line<'_> {
+    /// The error begins with the name of the option. A file is checked when it is read.
+    pub(super) fn check_form(&self, wording: Wording) -> Result<(), String> {
+        let checked = match self.is_request {
+            true if is_file(self.text) => Ok(()),
+            true => Requests::read(self.text).map(drop),
+            false if self.text.trim().contains(char::is_whitespace) => Ok(()),
+            false => Err(format!("write {} and then its command, as in `web pytest -q`", wording.member())),
+        };
+        checked.map_err(|why| format!("{}: {why}", self.option))
+    }
 }
 
 impl TestedApplication {
@@ -47,23 +60,83 @@ impl TestedApplication {
     /// A value has the wrong form.
     #[doc(hidden)]
     pub fn of_options(check: &[String], test: &[String]) -> Result<Option<TestedApplication>, String> {
-        check.iter().try_for_each(|it| client_of(it).map(drop)).map_err(|why| format!("--check: {why}"))?;
-        test.iter()
-            .try_for_each(|it| check_test(it, Wording::Compose))
-            .map_err(|why| format!("--test: {why}"))?;
-        let given =
-            TestedApplication { check: check.to_vec(), test: test.to_vec(), ..TestedApplication::default() };
+        TestedApplication::of_all_options([check, test, &[]], &|_| None)
+    }
+
+    /// Takes the values of `--invariant` too. `stored` returns the path of a file as it is seen from the deployment's first file.
+    /// Without such a path, the content of the file is stored.
+    ///
+    /// # Errors
+    /// A value has the wrong form, or holds a secret.
+    #[doc(hidden)]
+    pub fn of_all_options(
+        options: [&[String]; 3],
+        stored: &dyn Fn(&Path) -> Option<PathBuf>,
+    ) -> Result<Option<TestedApplication>, String> {
+        let mut given = TestedApplication::default();
+        for line in lines(options) {
+            line.check_form(Wording::Compose).map_err(|why| format!("--{why}"))?;
+            let (option, mut text) = (line.option, line.text.to_owned());
+            if line.is_request && is_file(&text) {
+                let content = content_of(Path::new(&text)).map_err(|why| format!("--{option}: {why}"))?;
+                text = stored(Path::new(&text)).map_or(content, |path| path.display().to_string());
+            }
+            let requests = Requests::read(&text).ok().filter(|_| line.is_request);
+            if requests.as_ref().map_or(has_written_secret(&text), Requests::has_written_secret) {
+                let variable = if line.is_request {
+                    "`{{ NAME }}`, from your shell or a service"
+                } else {
+                    "of its container"
+                };
+                return Err(format!(
+                    "--{option} would write a password or a token into the drills\n  help: use a variable {variable}, or the hint `{option}`"
+                ));
+            }
+            given.titles.push(requests.map_or_else(|| text.clone(), |it| it.title()));
+            given.has_invariant |= line.is_invariant();
+            match option {
+                "check" => given.check.push(text),
+                "test" => given.test.push(text),
+                _ => given.invariant.push(text),
+            }
+        }
         Ok(Some(given).filter(TestedApplication::has_options))
     }
 
+    /// Whether a value of `--check` or `--invariant` is a path.
+    #[doc(hidden)]
+    pub fn names_file(check: &str) -> bool {
+        is_file(check)
+    }
+
     fn has_options(&self) -> bool {
-        !self.check.is_empty() || !self.test.is_empty()
+        self.lines().next().is_some()
     }
 }
 
 impl ProjectHints {
+    pub(crate) fn lines(&self) -> impl Iterator<Item = Line<'_>> {
+        lines([&self.check, &self.test, &self.invariant])
+    }
+
     pub(crate) fn tests_application(&self) -> bool {
-        !self.check.is_empty() || !self.test.is_empty()
+        self.lines().next().is_some()
+    }
+
+    /// Reads the files that the checks name. Their paths begin beside the first of these files.
+    pub(crate) fn read_scripts(&mut self, files: &[String]) -> Result<(), String> {
+        let read = |name: &str| {
+            let path = Path::new(files.first().map_or("", String::as_str)).with_file_name(name);
+            content_of(&path).map(|content| (name.to_owned(), (path, content)))
+        };
+        let names = self.lines().filter(|it| it.is_request && is_file(it.text));
+        self.scripts = names.map(|it| read(it.text)).collect::<Result<_, _>>()?;
+        Ok(())
+    }
+
+    pub(crate) fn digests_of_scripts(&self) -> impl Iterator<Item = (String, String)> {
+        let digest = |text: &str| format!("{:016x}", xxhash_rust::xxh3::xxh3_64(text.as_bytes()));
+        self.scripts.iter().map(move |(name, (_, text))| (format!("the check {name}"), digest(text)))
     }
 
     /// Applies what the drills have stored. `is_surveyed` is false while they are being written.
@@ -72,10 +145,16 @@ impl ProjectHints {
         stored: Option<&TestedApplication>,
         is_surveyed: bool,
     ) -> Result<(), String> {
+        if is_surveyed && !self.invariant.is_empty() && stored.is_none_or(|it| !it.has_invariant) {
+            return Err(format!(
+                "the hint `invariant` was added after the drills were written: {HOW_TO_UPDATE}"
+            ));
+        }
         match (stored, &self.check[..]) {
             (Some(stored), _) if stored.has_options() => {
                 self.check.extend(stored.check.iter().cloned());
                 self.test.extend(stored.test.iter().cloned());
+                self.invariant.extend(stored.invariant.iter().cloned());
             }
             _ if !is_surveyed || stored.is_some() == self.tests_application() => {}
             // In drills without `tested_application`, the check takes the place of the database's client.

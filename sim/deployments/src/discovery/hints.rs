@@ -1,9 +1,8 @@
 //! Reads `x-firedrill`, with which a Compose file overrides what Firedrill would find by itself.
 
-use super::application::{check_test, one_or_more};
+use super::application::one_or_more;
 use super::products::catalog_beside;
 use super::{NodeRole, Wording};
-use crate::programs::application::client_of;
 use crate::programs::description::{BuiltInClient, ClientProgram, Event, Protocol, Status, Text};
 use firedrill_compose::{Place, Project};
 use firedrill_contract::units::Span;
@@ -22,6 +21,12 @@ pub(crate) struct ProjectHints {
     pub(crate) check: Vec<String>,
     #[serde(deserialize_with = "one_or_more")]
     pub(crate) test: Vec<String>,
+    /// The requests and commands whose wrong answers break safety.
+    #[serde(deserialize_with = "one_or_more")]
+    pub(crate) invariant: Vec<String>,
+    /// The path and the content of each file that one of them names.
+    #[serde(skip)]
+    pub(crate) scripts: BTreeMap<String, (std::path::PathBuf, String)>,
     /// Whether `client` has been made from `check`, and so cannot read anything back.
     #[serde(skip)]
     pub(crate) is_client_a_check: bool,
@@ -91,7 +96,11 @@ pub fn check_hints(project: &Project) -> Result<(), String> {
         })
     };
     ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose)
-        .and_then(|mut hints| hints.read_files(&files, &project.hints_place, Wording::Compose))
+        .and_then(|mut hints| {
+            hints
+                .read_files(&files, &project.hints_place, Wording::Compose)
+                .and_then(|()| hints.read_scripts(&files))
+        })
         .and_then(of_services)
         .and_then(|()| catalog_beside(&files).map(drop))
         .map_err(|why| project.passwords.hide(&why))
@@ -117,15 +126,9 @@ impl ProjectHints {
             ));
         }
         hints
-            .check
-            .iter()
-            .try_for_each(|it| client_of(it).map(drop))
-            .map_err(|why| format!("{place}: {key}.check: {why}"))?;
-        hints
-            .test
-            .iter()
-            .try_for_each(|it| check_test(it, wording))
-            .map_err(|why| format!("{place}: {key}.test: {why}"))?;
+            .lines()
+            .try_for_each(|it| it.check_form(wording))
+            .map_err(|why| format!("{place}: {key}.{why}"))?;
         Ok(hints)
     }
 

@@ -55,6 +55,10 @@ pub(crate) struct Subject {
     pub(crate) is_in_pods: bool,
     pub(crate) application: Option<TestedApplication>,
     pub(crate) managed: Option<application::ManagedDatabase>,
+    /// The full name of each Service of a managed database, with that of its copy for the standby.
+    pub(crate) services_of_pair: Vec<(String, String)>,
+    /// The address of each container's pod.
+    pub(crate) pod_addresses: BTreeMap<usize, Ipv4Addr>,
 }
 
 #[derive(Clone)]

@@ -1,5 +1,6 @@
 //! Defines how a scenario refers to manifests, and describes the cluster in which they run.
 
+use crate::discovery::application::ManagedDatabase;
 use crate::discovery::nodes::{Node, NodeRole};
 use crate::programs::application::TestedApplication;
 use firedrill_contract::settings;
@@ -62,6 +63,9 @@ settings! {
         /// The application whose checks are the workload beside the clients of the database.
         #[serde(skip_serializing_if = "Option::is_none")]
         tested_application: Option<TestedApplication> = None,
+        /// The single database that gets a standby, in the drills that fail it over.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        managed: Option<ManagedDatabase> = None,
         /// Whether a run may begin although the cluster is incomplete, for example because a pod is not ready.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         starts_degraded: bool = false,

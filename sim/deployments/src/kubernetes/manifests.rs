@@ -11,7 +11,7 @@ use firedrill_kubelet::object::{Object, data_of};
 use firedrill_kubelet::storage_class;
 use firedrill_servers::Catalog;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// The objects that the API server accepts, but on which nothing acts in this cluster.
@@ -31,6 +31,10 @@ pub(super) struct Manifests {
     pub(super) passwords: Passwords,
     /// A sentence for each object that is left out or has no effect.
     pub(super) left_out: Vec<String>,
+    /// The names that move to the standby of a managed database.
+    pub(super) services_of_pair: Vec<(String, String)>,
+    /// The texts that are applied in the place of some documents, by their positions.
+    replacements: BTreeMap<usize, String>,
 }
 
 struct Document {
@@ -130,6 +134,8 @@ impl Manifests {
         manifests.catalog = catalog_beside(&config.files)?;
         let Hints { project, place, .. } = &mut manifests.hints;
         project.read_files(&config.files, place, Wording::Manifests)?;
+        project.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
+        project.read_scripts(&config.files)?;
         Ok(manifests)
     }
 
@@ -212,6 +218,12 @@ impl Manifests {
         self.objects().any(|it| it["metadata"]["annotations"]["helm.sh/hook"].is_string())
     }
 
+    /// Lets these objects take the place of each chosen one. The digest stays that of the user's files.
+    pub(super) fn apply_instead(&mut self, is_chosen: &dyn Fn(&Value) -> bool, objects: &[Value]) {
+        let chosen = self.documents.iter().enumerate().filter(|(_, it)| is_chosen(&it.object));
+        self.replacements.extend(chosen.map(|(at, _)| (at, as_text(objects.iter().cloned()))));
+    }
+
     /// Returns the text for `kubectl apply`. It begins with the namespaces and classes that the manifests expect in a cluster.
     pub(super) fn applied_text(&self) -> String {
         let is_defined =
@@ -242,7 +254,8 @@ impl Manifests {
             if it.is_secret() { 0 } else { 2 - u8::from(it.object["kind"] == "NetworkPolicy") }
         };
         for turn in 0..3 {
-            text.extend(self.documents.iter().filter(|it| rank(it) == turn).map(|it| &*it.text));
+            let own = self.documents.iter().enumerate().filter(|(_, it)| rank(it) == turn);
+            text.extend(own.map(|(at, it)| self.replacements.get(&at).unwrap_or(&it.text).as_str()));
         }
         text
     }

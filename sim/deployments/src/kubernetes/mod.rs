@@ -2,7 +2,7 @@
 //!
 //! Every run reads the `manifests` again. `programs` joins the `control_plane` and the images, and `firedrill-kubelet` runs the pods.
 //! At their `start`, the module `discovery` finds the servers, and `services` the way of the clients. The `description` lists the
-//! containers that a first start, the `survey`, has shown.
+//! containers that a first start, the `survey`, has shown. A single database can get a `standby`.
 
 mod control_plane;
 mod description;
@@ -12,6 +12,7 @@ mod namespace;
 mod node_labels;
 mod programs;
 mod services;
+mod standby;
 mod start;
 mod survey;
 
@@ -51,7 +52,7 @@ impl Config {
         let mut config = manifests.hints.applied_to(self)?;
         config.check_size()?;
         config.node_labels = node_labels::chosen(&config, manifests.objects())?;
-        Ok(Config { containers: Vec::new(), shards: Vec::new(), service: None, ..config })
+        Ok(Config { containers: Vec::new(), shards: Vec::new(), service: None, managed: None, ..config })
     }
 
     fn namespace(&self) -> &str {
@@ -168,8 +169,9 @@ impl RealSystem for Config {
     }
 
     fn programs(&self, layout: &Layout<NoModel>) -> Result<RealPrograms, String> {
-        let manifests = Manifests::read(self)?;
+        let mut manifests = Manifests::read(self)?;
         programs::check_images(self, &manifests)?;
+        manifests.services_of_pair = standby::add(self, &mut manifests)?;
         let mut real = programs::of(self, &manifests)?;
         let clients = real.deployment.programs.len()..layout.processes.len();
         start::prepare(manifests, self, clients, &mut real)?;

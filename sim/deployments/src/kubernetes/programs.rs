@@ -78,6 +78,7 @@ pub(super) fn digests(config: &Config, manifests: &Manifests) -> Result<BTreeMap
         .map(|name| Ok((format!("image {}", replaced(config, name)), find(name)?.digest.clone())));
     of_images
         .chain([Ok(("a manifest".to_owned(), manifests.digest()))])
+        .chain(manifests.hints.project.digests_of_scripts().map(Ok))
         .chain(manifests.catalog.digests().map(Ok))
         .collect()
 }

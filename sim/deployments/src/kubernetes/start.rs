@@ -1,7 +1,9 @@
 //! Waits until the pods are ready, and then lets the discovery find their servers.
 
 use super::manifests::Manifests;
-use super::{Config, Container, Survey, hints, identity_of, namespace, node_labels, programs, services};
+use super::{
+    Config, Container, Survey, hints, identity_of, namespace, node_labels, programs, services, standby,
+};
 use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
@@ -34,14 +36,8 @@ pub(super) fn cluster_of(world: &dyn Startup) -> &Cluster {
         .expect("this system has given the world a cluster")
 }
 
-/// Adds the clients and the watcher to the programs.
-pub(super) fn prepare(
-    manifests: Manifests,
-    config: &Config,
-    clients: Range<usize>,
-    real: &mut RealPrograms,
-) -> Result<(), String> {
-    let mut subject = Subject {
+fn subject_of(manifests: &Manifests, config: &Config) -> Result<Subject, String> {
+    Subject {
         instances: Vec::new(),
         nodes: config.containers.iter().map(Container::as_node).collect(),
         hints: manifests.hints.project.clone(),
@@ -55,10 +51,21 @@ pub(super) fn prepare(
         has_parallel_pods: manifests.workloads().any(|it| it["spec"]["podManagementPolicy"] == "Parallel"),
         is_in_pods: true,
         application: config.tested_application.clone(),
+        managed: config.managed.clone(),
+        services_of_pair: manifests.services_of_pair.clone(),
         ..Subject::default()
     }
-    .with_texts(manifests.texts(), config.date.as_deref())?;
-    subject.hints.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
+    .with_texts(manifests.texts(), config.date.as_deref())
+}
+
+/// Adds the clients and the watcher to the programs.
+pub(super) fn prepare(
+    manifests: Manifests,
+    config: &Config,
+    clients: Range<usize>,
+    real: &mut RealPrograms,
+) -> Result<(), String> {
+    let mut subject = subject_of(&manifests, config)?;
     real.deployment.date = subject.date;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
         .map_err(|why| manifests.passwords.hide(&why))?;
@@ -92,10 +99,15 @@ pub(super) fn prepare(
             ));
             survey.warnings.splice(0..0, blocked_traffic(cluster_of(watch.world), &[false]));
             complete(survey, &manifests, not_ready.as_deref())?;
+            let seen = (cluster_of(watch.world), &manifests);
+            survey.with_standby =
+                watch.single_database(&formation).and_then(|it| standby::planned(&survey.config, it, seen));
             return Err(SURVEYED.to_owned());
         }
         watch.apply_size(&formation)?;
-        watch.observe(&formation)?;
+        if config.managed.is_none() {
+            watch.observe(&formation)?;
+        }
         watch.direct_clients(&formation);
         Ok(())
     };
@@ -256,6 +268,9 @@ fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String>
         for (at, container) in containers_of(&slot.pod).enumerate() {
             let node = slot.first_node + at;
             subject.instances[node] = instance(cluster, slot, (at, container), is_live)?;
+            subject.pod_addresses.extend(
+                slot.pod["status"]["podIP"].text().parse::<std::net::Ipv4Addr>().map(|ip| (node, ip)),
+            );
             if !is_surveyed {
                 let Instance { name, image, .. } = subject.instances[node].clone();
                 subject.nodes[node] = Node {

@@ -45,6 +45,9 @@ pub struct Survey {
     pub compares_copies: bool,
     /// Whether runs measure `sentinels.primaries`.
     pub asks_sentinels: bool,
+    /// The system in which its single database has a standby.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub with_standby: Option<Config>,
 }
 
 /// The settings of the data pods on which the drills depend. Each time is the longest among those pods.
@@ -151,6 +154,7 @@ impl Survey {
             quorums: summary::quorums(subject, formation),
             primary: formation.primary.map(|node| nodes[node].name.clone()),
             has_primary: config.has_primary,
+            with_standby: None,
             measures_loss: true,
             compares_copies: formation.route != Route::Application,
             asks_sentinels: summary::asks_sentinels(subject, formation),

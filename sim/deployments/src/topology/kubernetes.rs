@@ -22,6 +22,7 @@ impl From<&Config> for Topology {
             members,
             shards: config.shards.len(),
             application: config.tested_application.clone(),
+            managed: config.managed.clone(),
             size: config.size.clone().unwrap_or_default(),
             warmup: config.warmup(),
             has_primary: config.has_primary,
@@ -37,6 +38,7 @@ impl From<Survey> for FirstStart {
         FirstStart {
             topology: Topology {
                 platform: PlatformKind::Kubernetes(survey.pods),
+                with_standby: survey.with_standby.map(Box::new),
                 alike: survey.alike,
                 first_primary: survey.primary,
                 asks_sentinels: survey.asks_sentinels,

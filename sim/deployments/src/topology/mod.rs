@@ -22,6 +22,8 @@ pub struct Topology {
     /// The application whose checks run beside the clients.
     pub application: Option<TestedApplication>,
     pub managed: Option<ManagedDatabase>,
+    /// In Kubernetes, the system of the drills that fail a single database over. Only a first start shows it.
+    pub with_standby: Option<Box<crate::kubernetes::Config>>,
     pub size: crate::size::Size,
     /// Whether a run can tell which data node is the primary.
     pub has_primary: bool,

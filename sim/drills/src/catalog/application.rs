@@ -5,12 +5,14 @@ use super::{Drill, Group, Need};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{Action, Fault, Restart, Target};
-use crate::fit::{Fit, Plan};
+use crate::fit::{Fit, Load, Plan};
 use crate::platform::Reason;
 use crate::profile::millis;
 use crate::standard::{RESTART_MS, in_words};
 use firedrill_deployments::compose::NodeRole;
+use firedrill_deployments::topology::Route;
 use firedrill_scenario::faults::{DnsHarm, OldPrimary};
+use serde_json::json;
 
 /// This client meets each fault of the application's network too. The fault then has an effect even on an application that is immune.
 const WITNESS: &str = "client-1";
@@ -27,7 +29,7 @@ pub(super) const OF_ANY_DATABASE: Group = Group {
 pub(super) const OF_MANAGED_DATABASE: Group = Group {
     title: "A managed database",
     about: "The single database of an application stands for one that a cloud provider runs.",
-    needs: &[Need::Application, Need::ManagedDatabase],
+    needs: &[Need::Application],
     drills: &[
         CONNECTIONS_RESET,
         DATABASE_RESTART,
@@ -74,11 +76,24 @@ fn stop(fit: &Fit<'_>, down: u64) -> Result<(Action, u64), Reason> {
 
 /// Returns the failover of the database, with its length.
 fn failover(fit: &Fit<'_>, old_primary: OldPrimary) -> Result<(Action, u64), Reason> {
-    let takes = millis(fit.profile.failover_takes);
-    Ok((
-        Action::Failover { target: database(fit)?, to: fit.standby()?.to_owned(), old_primary, takes },
-        takes,
-    ))
+    let (takes, (primary, standby)) = (millis(fit.profile.failover_takes), fit.standby()?);
+    let target = Target::named(primary);
+    Ok((Action::Failover { target, to: standby.to_owned(), old_primary, takes }, takes))
+}
+
+/// Gives a drill of manifests the standby, which their other drills lack.
+fn with_standby(fit: &Fit<'_>, mut plan: Plan) -> Plan {
+    if let Some(it) = &fit.topology.with_standby {
+        let changes =
+            json!({ "containers": it.containers, "managed": it.managed, "has_primary": it.has_primary });
+        plan.patches.push(json!({ "system": { "kubernetes": changes } }));
+        let measures_loss = matches!(fit.topology.route, Route::Application(_));
+        plan.expect.retain(|it| {
+            matches!(it, Expect::ApplicationDelay) || measures_loss && matches!(it, Expect::Loses(_))
+        });
+        plan.load = if measures_loss { Load::Usual } else { Load::Sparse(1_000) };
+    }
+    plan
 }
 
 const IDLE_DROPPED: Drill = Drill {
@@ -126,7 +141,7 @@ const CONNECTIONS_RESET: Drill = Drill {
     name: "connections-reset",
     title: "All connections are reset",
     about: "The address stays, as when a proxy fails over.",
-    needs: &[],
+    needs: &[Need::ManagedDatabase],
     evidence: &[],
     plan: One(|fit| {
         let story = "All connections to the database are reset, as when a proxy fails over.";
@@ -138,7 +153,7 @@ const DATABASE_RESTART: Drill = Drill {
     name: "database-restart",
     title: "The database restarts",
     about: "It is stopped for 2 s.",
-    needs: &[],
+    needs: &[Need::ManagedDatabase],
     evidence: &[],
     plan: One(|fit| {
         let (stop, grace) = stop(fit, RESTART_MS)?;
@@ -151,7 +166,7 @@ const DATABASE_AWAY: Drill = Drill {
     name: "database-away",
     title: "The database is away",
     about: "It is stopped for a minute.",
-    needs: &[],
+    needs: &[Need::ManagedDatabase],
     evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
@@ -165,7 +180,7 @@ const START_WHILE_AWAY: Drill = Drill {
     name: "start-while-away",
     title: "The application starts without its database",
     about: "The database is stopped for a minute, and the application is restarted meanwhile.",
-    needs: &[],
+    needs: &[Need::ManagedDatabase],
     evidence: &[],
     plan: One(|fit| {
         let away = millis(fit.profile.away_for);
@@ -192,7 +207,7 @@ const PRIMARY_SILENT: Drill = Drill {
             in_words(takes)
         );
         // The standby may lack the last writes, for which the application is not to blame.
-        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::Failures(1)))
+        Ok(with_standby(fit, plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::Failures(1))))
     }),
 };
 
@@ -208,7 +223,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
             "The primary stays up but turns read-only, and its name moves to the standby {} later.",
             in_words(takes)
         );
-        Ok(plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::None))
+        Ok(with_standby(fit, plan(fit, &story, vec![failover.at(fit.start())], takes, Loss::None)))
     }),
 };
 
@@ -216,7 +231,7 @@ const OLD_ANSWER: Drill = Drill {
     name: "old-answer",
     title: "The name server gives the old address",
     about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
-    needs: &[Need::Standby],
+    needs: &[Need::ManagedDatabase, Need::Standby],
     evidence: &[],
     plan: One(|fit| {
         let (failover, takes) = failover(fit, OldPrimary::ReadOnly)?;

@@ -102,7 +102,7 @@ impl Need {
             Need::Kubernetes => [false, true, false],
             Need::NoKubernetes => [true, false, true],
             Need::NoContainers => [false, false, true],
-            Need::Renewal => [true, true, false],
+            Need::Renewal | Need::Standby => [true, true, false],
             Need::ManagedDatabase | Need::DockerNames => [true, false, false],
             _ => [true; 3],
         }
@@ -226,8 +226,12 @@ impl Fit<'_> {
             .ok_or("only a single database in a Compose file stands for a managed one")
     }
 
-    pub(super) fn standby(&self) -> Result<&str, Reason> {
-        self.managed()?.standby.as_deref().ok_or("the database has no standby")
+    /// Returns the primary of a managed database, and its standby.
+    pub(super) fn standby(&self) -> Result<(&str, &str), Reason> {
+        let of_variant = self.topology.with_standby.as_ref().and_then(|it| it.managed.as_ref());
+        let managed =
+            self.topology.managed.as_ref().or(of_variant).ok_or("only a single database gets a standby")?;
+        Ok((&managed.primary, managed.standby.as_deref().ok_or("the database has no standby")?))
     }
 
     pub(super) fn restore(&self) -> Result<&Restore, Reason> {

@@ -139,15 +139,16 @@ impl Fit<'_> {
 
     /// Returns the expectations about the application, in a drill that has these about the database.
     fn of_application(&self, expect: &[Expect]) -> Vec<Expect> {
-        if self.topology.application.is_none() {
-            return Vec::new();
-        }
+        let Some(application) = &self.topology.application else { return Vec::new() };
+        let always = [Expect::ApplicationRecovers]
+            .into_iter()
+            .chain(application.has_invariant.then_some(Expect::InvariantsHold));
         if expect.iter().any(|expect| matches!(expect, Expect::ApplicationDelay)) {
-            return vec![Expect::ApplicationRecovers];
+            return always.collect();
         }
         let sets_outage = self.names(NodeRole::Data).len() == 1
             || expect.iter().any(|expect| matches!(expect, Expect::WriteGapAfter(_) | Expect::RestoredState));
         let time = if sets_outage { Expect::ApplicationDelay } else { Expect::ApplicationRecovery };
-        vec![time, Expect::ApplicationRecovers]
+        [time].into_iter().chain(always).collect()
     }
 }

@@ -39,6 +39,8 @@ pub(crate) struct Record {
     pub check: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub test: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub invariant: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upgrade_to: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -6,9 +6,7 @@ use crate::faults::{DnsHarm, Fault, Keeps, Shape};
 use firedrill_systems::SystemConfig;
 
 pub(super) fn check(scenario: &Scenario) -> Checked {
-    if !matches!(scenario.system, SystemConfig::Kubernetes(_)) {
-        return Ok(());
-    }
+    let SystemConfig::Kubernetes(config) = &scenario.system else { return Ok(()) };
     let Scenario { machines, racks, zones, .. } = scenario;
     for (field, count) in [("machines", machines.len()), ("racks", racks.len()), ("zones", zones.len())] {
         refuse_if(count > 0, || {
@@ -17,7 +15,8 @@ pub(super) fn check(scenario: &Scenario) -> Checked {
         })?;
     }
     for (at, fault) in scenario.faults.iter().enumerate() {
-        if let Some((what, help)) = unsupported(fault) {
+        let has_standby = matches!(fault, Fault::Failover(_)) && config.managed.is_some();
+        if let Some((what, help)) = unsupported(fault).filter(|_| !has_standby) {
             return Err(Invalid::new(
                 format!("faults[{at}].{}", fault.kind()),
                 format!("{what} is not simulated in Kubernetes"),

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 fault! {
     /// The primary of a managed database stops taking writes. Its standby is then promoted, and gets its host names. It needs a
-    /// Compose project to which `--check` or `--test` has added that standby.
+    /// deployment to which `--check` or `--test` has added that standby.
     #[non_exhaustive]
     pub struct Failover {
         /// The primary.
@@ -49,7 +49,10 @@ impl FaultKind for Failover {
         };
         let (actions, how) = match self.old_primary {
             OldPrimary::Silent => {
-                (view.hosts_of(&[primary]).into_iter().map(Action::LoseHost).collect(), "falls silent")
+                // A pod falls silent without its node, and the kill keeps the kubelet from starting it again.
+                let hosts = view.hosts_meant("pod:", &[primary]);
+                let kill = (hosts != view.hosts_of(&[primary])).then_some(Action::Kill(primary));
+                (hosts.into_iter().map(Action::LoseHost).chain(kill).collect(), "falls silent")
             }
             OldPrimary::ReadOnly => (vec![Action::Demote(primary)], "turns read-only"),
         };

@@ -37,12 +37,15 @@ pub(crate) struct ImportArgs {
     /// Namespace of the objects of manifests that name none, as in `helm install --namespace`. Default: default.
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
-    /// Test your application with this request, such as http://web:8000/orders or 'POST URL BODY'. It must use the database, and get a status of 2xx.
+    /// Test your application with this request, which must use the database: a URL, 'POST URL BODY', 'curl ...' or FILE.hurl.
     #[arg(long, value_name = "URL")]
     check: Vec<String>,
     /// Test your application with a command in one of its services, such as 'web pytest -q tests/smoke'. Its exit code counts.
     #[arg(long, value_name = "SERVICE COMMAND")]
     test: Vec<String>,
+    /// A rule of your application that must always hold, written as a check or a test. A wrong answer, or the exit code 99, breaks safety.
+    #[arg(long, value_name = "CHECK|TEST")]
+    invariant: Vec<String>,
     /// Add drills that upgrade the members to this image or program, fail over while the releases are mixed, and roll back.
     #[arg(long, value_name = "IMAGE|PROGRAM")]
     upgrade_to: Option<String>,
@@ -80,6 +83,7 @@ impl ImportArgs {
         options.env_files.clone_from(&self.env_file);
         options.namespace.clone_from(&self.namespace);
         (options.check, options.test) = (self.check.clone(), self.test.clone());
+        options.invariant.clone_from(&self.invariant);
         options.upgrade_to.clone_from(&self.upgrade_to);
         (options.data_size, options.write_rate) =
             (self.data_size.map(|it| it.0), self.write_rate.map(ByteRate::bytes));
@@ -207,7 +211,7 @@ impl ComposeArgs {
     fn among_scenarios(&self, names: &[String]) -> Result<Vec<String>, Failure> {
         match names {
             _ if self.import != ImportArgs::default() => Err(Failure::Usage(
-                "--rto, --rpo, --data-size, --write-rate, --check, --test, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
+                "--rto, --rpo, --data-size, --write-rate, --check, --test, --invariant, --upgrade-to, --version, --chart, --profile, --env-file and --namespace need a Compose file or other files of a deployment\n  \
                  help: to change the objectives of existing drills, run `firedrill new --update --rto TIME --out DIR`".to_owned(),
             )),
             _ if self.drill.is_empty() => Ok(names.to_vec()),
@@ -247,6 +251,7 @@ impl ComposeArgs {
             namespace,
             check,
             test,
+            invariant,
             upgrade_to,
             data_size,
             write_rate,
@@ -261,6 +266,7 @@ impl ComposeArgs {
         all.extend(namespace.iter().map(|name| format!("--namespace={name}")));
         all.extend(check.iter().map(|url| format!("--check={url}")));
         all.extend(test.iter().map(|line| format!("--test={line}")));
+        all.extend(invariant.iter().map(|line| format!("--invariant={line}")));
         all.extend(upgrade_to.iter().map(|release| format!("--upgrade-to={release}")));
         all.extend(data_size.map(|size| format!("--data-size={size}")));
         all.extend(write_rate.map(|rate| format!("--write-rate={rate}")));

@@ -40,6 +40,12 @@ spec:
             - node
             - -e
             - |
-              const db = new (require("/node_modules/ioredis"))({host: "db", password: "first-secret"});
-              const count = (_, response) => db.incr("visits").catch(() => response.statusCode = 500).then(() => response.end());
+              const open = options => new (require("/node_modules/ioredis"))({host: "db", password: "first-secret", ...options});
+              let kept;
+              const count = async (request, response) => {
+                const db = request.url == "/new" ? open({connectTimeout: 500, commandTimeout: 500, retryStrategy: null}) : kept ??= open();
+                await db.incr("visits").catch(() => response.statusCode = 500);
+                if (db != kept) db.disconnect();
+                response.end();
+              };
               require("http").createServer(count).listen(8000);

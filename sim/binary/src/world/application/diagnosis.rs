@@ -13,7 +13,7 @@ use firedrill_simulator::shared::net::Health;
 const FINDINGS_MAX: usize = 400;
 
 /// The kind of a finding, and the words that follow the name of its member.
-type Found = (&'static str, String);
+pub(super) type Found = (&'static str, String);
 
 fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
@@ -48,8 +48,7 @@ impl BinaryWorld {
         let proxies =
             Vec::from_iter(proxies.filter(|it| self.shared.members[*it].class == NodeClass::Service));
         for member in plan.members.iter().chain(&proxies).copied() {
-            let node =
-                self.successors_of(member).into_iter().find(|it| self.takes_commands(*it)).unwrap_or(member);
+            let node = self.running_successor(member);
             let sent = self.bytes_between(&[node], &database);
             let is_mute =
                 self.application.examined.1.insert(node, sent) == Some(sent) && !proxies.contains(&member);
@@ -83,7 +82,7 @@ impl BinaryWorld {
         }
     }
 
-    fn absence_of_member(&self, node: usize) -> Found {
+    pub(super) fn absence_of_member(&self, node: usize) -> Found {
         let is_finished = self.is_container(node) && self.container_state(node).is_finished;
         match self.programs[&node].exit {
             Some(exit) if is_finished => {
@@ -134,13 +133,18 @@ impl BinaryWorld {
         }
     }
 
-    /// `is_mute` says that the node has sent the database nothing since it was last looked at.
-    fn state_of_connections(&self, node: usize, is_mute: bool) -> Option<Found> {
+    pub(super) fn connections_to_database(&self, node: usize) -> Vec<Held> {
         let (plan, mut all) = (&self.application.plan, self.shared.linux.connections_of(node));
         let ports = Vec::from_iter(plan.servers.iter().map(|(_, port)| port).chain(&plan.other_ports));
         all.retain(|it| {
             ports.contains(&&it.connection.remote.port()) && !it.connection.remote.ip().is_loopback()
         });
+        all
+    }
+
+    /// `is_mute` says that the node has sent the database nothing since it was last looked at.
+    pub(super) fn state_of_connections(&self, node: usize, is_mute: bool) -> Option<Found> {
+        let all = self.connections_to_database(node);
         let is_misled = |it: &&Held| self.server_of(it).is_some_and(|server| self.is_no_primary(server));
         let with = |health| Vec::from_iter(all.iter().filter(move |it| it.connection.health == health));
         let held = |some: &[&Held]| {

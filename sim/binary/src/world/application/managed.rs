@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Endpoint {
     /// The time at which the name has moved.
     pub(super) moved_at: Option<u64>,
+    /// The old primary, once it refuses writes.
+    pub(super) demoted: Option<usize>,
     /// The time at which each machine has last looked it up, and the address that it has got.
     pub(super) look_ups: BTreeMap<HostIndex, (u64, Option<std::net::Ipv4Addr>)>,
     /// The commands that run, each with its output.
@@ -30,13 +32,10 @@ impl BinaryWorld {
         name: &str,
         address: Option<std::net::Ipv4Addr>,
     ) {
-        if self
-            .application
-            .plan
-            .managed
-            .as_ref()
-            .is_some_and(|it| self.shared.is_called(it.primary, name, host))
-        {
+        if self.application.plan.managed.as_ref().is_some_and(|it| match self.shared.pods {
+            Some(_) => it.services.iter().any(|(own, _)| name.ends_with(own)),
+            None => self.shared.is_called(it.primary, name, host),
+        }) {
             self.application.endpoint.look_ups.insert(host, (self.shared.linux.now(), address));
         }
     }
@@ -81,11 +80,15 @@ impl BinaryWorld {
         }
         self.shared.linux.count_effect(fault);
         if !promotes {
+            self.application.endpoint.demoted = Some(node);
             return self.announce(node, Shard(0), Observation::Note("refuses writes from now on".to_owned()));
         }
         let (name, address) = (self.shared.members[primary].name.clone(), self.shared.ip_of(node));
         for zone in BTreeSet::from_iter(self.shared.hosts.iter().map(|host| host.zone.clone())) {
             self.shared.names.change(fault, &zone, &name, Resolution::Ip(address));
+        }
+        if let Some((pods, managed)) = self.shared.pods.as_mut().zip(self.application.plan.managed.as_ref()) {
+            pods.moved_names.clone_from(&managed.services);
         }
         self.application.endpoint.moved_at = Some(self.shared.linux.now());
         self.announce(

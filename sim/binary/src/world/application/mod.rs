@@ -1,4 +1,5 @@
 //! Makes the user's application a workload. This module repeats its checks, `diagnosis` looks at its connections while they fail,
+//! `stalls` judges the containers whether or not a check reaches them, `unsent` notes the writes that it keeps from its database,
 //! and `managed` fails its database over.
 //!
 //! Requests come at a steady rate, whether or not earlier ones were answered. Bursts make a pool open several connections, and later
@@ -6,26 +7,32 @@
 
 mod diagnosis;
 mod managed;
+mod stalls;
+mod unsent;
 
 use super::built_in::User;
 use super::last_lines::LastLines;
 use super::{BinaryWorld, Purpose, Task};
 use crate::Exit;
-use crate::application::{Application, Check, Way};
+use crate::application::{Application, Check, Work};
 use crate::linux::{JobId, SECOND};
 use firedrill_checkers::record::application as record;
 use firedrill_checkers::record::{Sentence, SimTime};
-use firedrill_clients::{Action, Operation, Request};
+use firedrill_clients::http::script::Outcome;
+use firedrill_clients::{Failure, Reply};
 use firedrill_contract::{Observation, Shard};
 use firedrill_simulator::world::{FaultId, Happening};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::Duration;
 
 const BURST: usize = 6;
 const BURST_EVERY: u64 = 10 * SECOND;
 /// The first rounds are all bursts, so that the pools are warm before the first fault.
 const FIRST_BURSTS: u32 = 3;
 const ERROR_MAX: usize = 200;
+/// The command of an invariant says with this code that the invariant is broken. Other codes say that it could not tell.
+const BROKEN: Exit = Exit::Code(99);
 
 #[derive(Clone, Default)]
 pub(super) struct Tested {
@@ -39,12 +46,16 @@ pub(super) struct Tested {
     endpoint: managed::Endpoint,
     /// The time at which the connections were last looked at, and the bytes that each member had sent to the database by then.
     examined: (u64, BTreeMap<usize, u64>),
+    watched: BTreeMap<usize, stalls::Watched>,
+    /// The traffic that had reached the database when each client began its request.
+    arrived: BTreeMap<usize, u64>,
 }
 
 /// The state of one check. Times are in nanoseconds.
 #[derive(Clone, Default)]
 struct Repeater {
     rounds: u32,
+    last_round: u64,
     next_burst: u64,
     /// A burst has failed or was late before any fault, so the application cannot take one.
     avoids_bursts: bool,
@@ -80,6 +91,7 @@ pub(super) enum Step {
     Round(usize),
     Late(u64),
     GiveUp(u64),
+    Watch,
 }
 
 impl Check {
@@ -87,7 +99,7 @@ impl Check {
     fn limits(&self) -> (u64, u64) {
         let usual = self.usual.as_nanos() as u64;
         let late = SECOND + usual + usual.min(SECOND + usual / 10);
-        (late, late + if matches!(self.way, Way::Request(_)) { 9 * SECOND } else { 29 * SECOND })
+        (late, late + if self.is_command() { 29 * SECOND } else { 9 * SECOND })
     }
 }
 
@@ -106,6 +118,7 @@ impl BinaryWorld {
         for check in &plan.checks {
             let mut own = record::Check::default();
             (own.service, own.usual) = (check.service.clone(), SimTime(check.usual.as_micros() as u64));
+            own.is_invariant = check.is_invariant;
             record.checks.push(own);
         }
         let repeaters = vec![Repeater::default(); plan.checks.len()];
@@ -117,6 +130,9 @@ impl BinaryWorld {
             self.plan(self.shared.linux.origin + SECOND / 2, Task::Check(Step::Round(check)));
             self.shared.happenings.push(Happening::Checked { passed_at: None });
         }
+        if !self.application.plan.watched.is_empty() {
+            self.plan(self.shared.linux.origin + SECOND / 2, Task::Check(Step::Watch));
+        }
     }
 
     /// Returns the records. An attempt that is late counts as failed.
@@ -127,7 +143,8 @@ impl BinaryWorld {
         {
             record.checks[open.check].attempts.push(self.attempt_of(open, Some("no answer".to_owned())));
         }
-        (!record.checks.is_empty()).then_some(record)
+        self.record_last_states(&mut record);
+        (!record.checks.is_empty() || !record.unsent.is_empty()).then_some(record)
     }
 
     pub(super) fn pause_checks(&mut self, fault: FaultId) {
@@ -179,22 +196,27 @@ impl BinaryWorld {
                     self.see_result(check, began, false);
                 }
             }
-            Step::GiveUp(number) => self.end_attempt(number, Some("no answer in time".to_owned())),
+            Step::GiveUp(number) => self.end_attempt(number, Outcome::Failed("no answer in time".to_owned())),
+            Step::Watch => self.watch_containers(),
         }
     }
 
     fn begin_round(&mut self, check: usize) {
         let (now, traffic, tested) =
             (self.shared.linux.now(), self.traffic_of_members(), &mut self.application);
-        let (is_request, own) =
-            (matches!(tested.plan.checks[check].way, Way::Request(_)), &mut tested.repeaters[check]);
+        let (plan, own) = (&tested.plan.checks[check], &mut tested.repeaters[check]);
+        let allowed_at = plan.pace.next_after(Duration::from_nanos(own.last_round)).as_nanos() as u64;
+        if now < allowed_at {
+            return self.plan(allowed_at, Task::Check(Step::Round(check)));
+        }
+        let is_request = !plan.is_command();
         // A long outage is measured to a small part of its length. Otherwise requests would pile up, and commands cost much CPU time.
         let failing = own.failing_since.map_or(0, |since| now - since);
-        let pause = if is_request { (failing / 60).max(SECOND / 2) } else { (failing / 30).max(SECOND) };
-        let is_running =
-            |it: &Open| it.check == check && now - it.began <= tested.plan.checks[check].limits().0;
+        let usual = plan.pace.pause.map_or(SECOND / 2, |it| it.as_nanos() as u64);
+        let pause = if is_request { (failing / 60).max(usual) } else { (failing / 30).max(SECOND) };
+        let is_running = |it: &Open| it.check == check && now - it.began <= plan.limits().0;
         let is_due = tested.quiet.is_empty() && (is_request || !tested.open.values().any(is_running));
-        let is_burst = is_request
+        let is_burst = plan.can_burst()
             && !own.avoids_bursts
             && failing == 0
             && (own.rounds < FIRST_BURSTS || now >= own.next_burst);
@@ -202,6 +224,7 @@ impl BinaryWorld {
         if is_due {
             (own.rounds, own.next_burst) =
                 (own.rounds + 1, if is_burst { now + BURST_EVERY } else { own.next_burst });
+            own.last_round = now;
             // An application may reach its database only after it has answered.
             let before = std::mem::replace(&mut own.traffic, traffic);
             for _ in 0..if is_burst { BURST } else { 1 } {
@@ -224,18 +247,17 @@ impl BinaryWorld {
 
     fn begin_attempt(&mut self, open: Open) {
         self.application.attempts += 1;
-        let (number, check) = (self.application.attempts, self.application.plan.checks[open.check].clone());
+        let (number, check) = (self.application.attempts, &self.application.plan.checks[open.check]);
+        let work = check.work(number);
         let [late, deadline] = <[u64; 2]>::from(check.limits()).map(|limit| open.began + limit);
         self.application.open.insert(number, open);
         self.plan(late, Task::Check(Step::Late(number)));
         self.plan(deadline, Task::Check(Step::GiveUp(number)));
-        match check.way {
-            Way::Request(settings) => {
-                let operation =
-                    Operation { key: "check".to_owned(), action: Action::Append(number.to_string()) };
-                self.request_for_check(number, settings, Request::Perform(operation), deadline + SECOND);
+        match work {
+            Work::Request(settings, request) => {
+                self.request_for_check(number, settings, request, deadline + SECOND)
             }
-            Way::Command(node, command) => {
+            Work::Command(node, command) => {
                 let running = self.successors_of(node).into_iter().find(|it| self.takes_commands(*it));
                 let started = running.map(|node| (node, self.on_node(node, command)));
                 match started
@@ -248,8 +270,10 @@ impl BinaryWorld {
                             .entry(number)
                             .and_modify(|open| open.command = Some((node, job)));
                     }
-                    Some(Err(error)) => self.end_attempt(number, Some(error.to_string())),
-                    None => self.end_attempt(number, Some("the container is not running".to_owned())),
+                    Some(Err(error)) => self.end_attempt(number, Outcome::Failed(error.to_string())),
+                    None => {
+                        self.end_attempt(number, Outcome::Failed("the container is not running".to_owned()))
+                    }
                 }
             }
         }
@@ -271,7 +295,20 @@ impl BinaryWorld {
         let lines = lines.lines();
         let line = lines.iter().rfind(|it| it.to_ascii_lowercase().contains("error")).or(lines.last());
         let error = format!("{exit}{}", line.map(|line| format!(": {line}")).unwrap_or_default());
-        self.end_attempt(number, (exit != Exit::Code(0)).then_some(error));
+        let outcome = match exit {
+            Exit::Code(0) => Outcome::Passed,
+            BROKEN => Outcome::Wrong(error),
+            _ => Outcome::Failed(error),
+        };
+        self.end_attempt(number, outcome);
+    }
+
+    pub(super) fn check_answered(&mut self, number: u64, answer: Result<Reply, Failure>) {
+        let Some(open) = self.application.open.get(&number) else { return };
+        let check = &mut Rc::make_mut(&mut self.application.plan).checks[open.check];
+        let outcome = check.take_answer(answer);
+        check.pace.see(&outcome, Duration::from_nanos(self.shared.linux.now()));
+        self.end_attempt(number, outcome);
     }
 
     fn time_of_run(&self, nanoseconds: u64) -> SimTime {
@@ -293,15 +330,22 @@ impl BinaryWorld {
         attempt
     }
 
-    pub(super) fn end_attempt(&mut self, number: u64, error: Option<String>) {
+    fn end_attempt(&mut self, number: u64, outcome: Outcome) {
         let Some(open) = self.application.open.remove(&number) else { return };
         self.stop_built_in(User::Check(number));
         if let Some((node, job)) = open.command {
             self.jobs.remove(&job);
             self.shared.linux.kill(node, Some(job));
         }
+        let is_wrong = matches!(outcome, Outcome::Wrong(_));
+        let error = match outcome {
+            Outcome::Passed => None,
+            Outcome::Failed(why) | Outcome::Wrong(why) => Some(why),
+            Outcome::Limited(_) => return self.see_limit(&open),
+        };
         self.shared.trace("check", open.check, &error);
-        let (attempt, now) = (self.attempt_of(&open, error), self.shared.linux.now());
+        let (mut attempt, now) = (self.attempt_of(&open, error), self.shared.linux.now());
+        attempt.is_wrong = is_wrong;
         let (own, service) =
             (&mut self.application.repeaters[open.check], &self.application.plan.checks[open.check].service);
         let note = match (&attempt.error, own.failing_since) {
@@ -331,6 +375,12 @@ impl BinaryWorld {
         self.application.record.checks[open.check].attempts.push(attempt);
     }
 
+    /// A refusal by a rate limit says nothing about the application's health, so it counts neither for nor against it.
+    fn see_limit(&mut self, open: &Open) {
+        self.shared.trace("limited", open.check, &None::<String>);
+        self.application.record.checks[open.check].limited.push(self.shared.now());
+    }
+
     fn avoid_bursts(&mut self, check: usize) {
         if !std::mem::replace(&mut self.application.repeaters[check].avoids_bursts, true) {
             let text = format!(
@@ -347,13 +397,16 @@ impl BinaryWorld {
             true => {}
             false => (own.last_bad, own.passed_at) = (own.last_bad.max(began), None),
         }
-        let passed_at = self.application.repeaters.iter().map(|it| it.passed_at).min().flatten();
-        self.shared
-            .happenings
-            .push(Happening::Checked { passed_at: passed_at.map(|at| self.time_of_run(at)) });
+        self.announce_checks();
         if !has_passed {
             self.examine_members();
         }
+    }
+
+    fn announce_checks(&mut self) {
+        let passed_at = self.application.repeaters.iter().map(|it| it.passed_at).min().flatten();
+        let passed_at = passed_at.filter(|_| !self.awaits_container()).map(|at| self.time_of_run(at));
+        self.shared.happenings.push(Happening::Checked { passed_at });
     }
 }
 

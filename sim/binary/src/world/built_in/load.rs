@@ -42,7 +42,7 @@ fn outcome_of(reply: Reply) -> Result<Outcome, String> {
         Reply::Mismatch => Outcome::Fail(contract::Failure::Rejected),
         Reply::Value(value) => Outcome::Value(value.map(number).transpose()?),
         Reply::List(values) => Outcome::List(values.into_iter().map(number).collect::<Result<_, _>>()?),
-        Reply::Role(..) | Reply::FirstOfGroup | Reply::Inventory(..) => {
+        Reply::Role(..) | Reply::FirstOfGroup | Reply::Inventory(..) | Reply::Visited(..) => {
             unreachable!("the load asks only for operations")
         }
     })
@@ -113,6 +113,7 @@ impl BinaryWorld {
             }
             _ => Request::Perform(operation),
         };
+        self.see_request_to_application(node);
         self.begin_request(User::Load(node), request, deadline);
     }
 
@@ -126,6 +127,9 @@ impl BinaryWorld {
         let (outcome, reason, is_ok) = match answer.map(outcome_of) {
             Ok(Ok(outcome)) => {
                 self.built_in.denials.0.insert(name, None);
+                if user == User::Load(node) && op.is_write() {
+                    self.see_write_confirmed(node);
+                }
                 (outcome, String::new(), true)
             }
             Ok(Err(text)) => {

@@ -22,8 +22,10 @@ const PURPOSE_NONCES: u16 = 71;
 const PAUSE_STEP: u64 = 10_000_000;
 
 const SINGLE_REQUEST_WITHIN: u64 = 2 * crate::linux::SECOND;
+/// A check may consist of several requests, and some applications delay a login on purpose.
+const VISIT_WITHIN: u64 = 10 * crate::linux::SECOND;
 
-/// What a client works for.
+/// The purpose for which a client works.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum User {
     /// The client is this node of the layout.
@@ -137,7 +139,8 @@ impl BinaryWorld {
             Settings { keeps_sessions: false, ..settings },
             (node, owner::MONITOR),
         );
-        self.begin_request(User::Single, request, self.shared.linux.now() + SINGLE_REQUEST_WITHIN);
+        let within = if matches!(request, Request::Visit(..)) { VISIT_WITHIN } else { SINGLE_REQUEST_WITHIN };
+        self.begin_request(User::Single, request, self.shared.linux.now() + within);
         let answer = self.run_until(|world| world.built_in.single_answer.take());
         self.stop_built_in(User::Single);
         answer
@@ -214,7 +217,7 @@ impl BinaryWorld {
                     answer.map(|_| String::new()).map_err(|failure| failure.reason),
                 );
             }
-            (User::Check(number), Some(answer)) => self.end_attempt(number, answer.err().map(|it| it.reason)),
+            (User::Check(number), Some(answer)) => self.check_answered(number, answer),
             (User::Leaving, _) | (_, None) => {}
         }
     }

@@ -43,6 +43,8 @@ pub(super) struct Pods {
     struck_alone: BTreeSet<(HostIndex, FaultId)>,
     translations: BTreeMap<HostIndex, Translations>,
     power_losses: BTreeMap<HostIndex, u32>,
+    /// The Services that a failover has moved, each with the name whose records it has now.
+    pub(super) moved_names: Vec<(String, String)>,
     transfers: BTreeMap<Handle, transfers::Open>,
     last_handle: u64,
     /// The first node that the layout lacks.
@@ -167,6 +169,7 @@ impl BinaryWorld {
             struck_alone: BTreeSet::new(),
             translations: BTreeMap::new(),
             power_losses: BTreeMap::new(),
+            moved_names: Vec::new(),
             transfers: BTreeMap::new(),
             last_handle: 0,
             first_added: usize::MAX,

@@ -53,6 +53,9 @@ impl Shared {
             return Some((SERVER_FAILURE, Vec::new(), took));
         }
         let now = Duration::from_nanos(self.linux.now());
+        let is_within =
+            |own: &str| name.strip_suffix(own).is_some_and(|pod| pod.is_empty() || pod.ends_with('.'));
+        let name = pods.moved_names.iter().find(|(own, _)| is_within(own)).map_or(name, |(_, new)| new);
         let Some(mut records) = pods.orchestrator.as_mut()?.look_up(name, now, machine != asker) else {
             return Some((NO_SUCH_NAME, Vec::new(), took));
         };

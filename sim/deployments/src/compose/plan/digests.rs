@@ -69,7 +69,13 @@ impl Plan {
         let mounts = self.instances.iter().flat_map(|instance| &instance.service.mounts);
         let bound = mounts
             .filter_map(|mount| if let Source::Bind { path } = &mount.source { Some(path) } else { None });
-        self.project.files.iter().chain(bound).cloned().collect()
+        self.project
+            .files
+            .iter()
+            .chain(bound)
+            .chain(self.hints.scripts.values().map(|(path, _)| path))
+            .cloned()
+            .collect()
     }
 
     /// The modes of the mounted files, and of the mounted folders within the project. Containers see them, and a checkout decides them.
@@ -112,6 +118,7 @@ impl Plan {
             .chain([shell])
             .chain(self.modes().into_iter().map(|(name, mode)| (format!("{MODE}{name}"), mode)))
             .chain(self.hints.digests())
+            .chain(self.hints.digests_of_scripts())
             .chain(self.catalog.digests())
             .collect()
     }

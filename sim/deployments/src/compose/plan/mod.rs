@@ -135,6 +135,7 @@ impl Plan {
             ProjectHints::read(&project.hints, &project.hints_place, Wording::Compose).map_err(hide)?;
         hints.read_files(&config.files, &project.hints_place, Wording::Compose)?;
         hints.settle_checks(config.tested_application.as_ref(), config.is_surveyed())?;
+        hints.read_scripts(&config.files)?;
         let catalog = catalog_beside(&config.files).map_err(hide)?;
         let store = crate::images::store(&config.images.iter().map(PathBuf::from).collect::<Vec<_>>());
         let (mut instances, mut missing) = (Vec::new(), BTreeMap::new());

@@ -89,23 +89,19 @@ impl Plan {
         let (Some(commands), Some(at), Some(_)) = (&product.standby, at, &managed.standby) else {
             return Ok(());
         };
-        let primary = &mut self.instances[at];
-        let original = primary.main_command()?.words;
-        // A script in the place of the server would not pass the options on.
-        if original.iter().all(|word| word != "-c") {
-            (primary.service.entrypoint, primary.service.command) =
-                (Some(original.clone()), Some(commands.arguments.clone()));
-        }
-        if !commands.before_start.is_empty() {
-            let variables = format!("FIREDRILL_PRIMARY={} FIREDRILL_PORT={}", primary.address, managed.port);
-            let script = format!(
-                "(set -e; {variables}\n{}\n{}\n) && exec \"$@\"",
-                commands.shell, commands.before_start
-            );
-            let words =
-                ["/bin/sh".to_owned(), "-c".to_owned(), script, "sh".to_owned()].into_iter().chain(original);
-            let standby = self.instances.last_mut().expect("the standby has been added");
-            (standby.service.entrypoint, standby.service.command) = (Some(words.collect()), None);
+        let (primary, last) = (&self.instances[at], self.instances.len() - 1);
+        let original = primary.main_command()?;
+        let changes = commands
+            .changed_variables(&|name| original.environment.get(name).is_some_and(|it| !it.is_empty()));
+        let wrapper = commands.wrapper(&primary.address.to_string(), managed.port);
+        for (node, words) in
+            [(at, commands.words_of_primary(&original.words)), (last, [wrapper, original.words].concat())]
+        {
+            let service = &mut self.instances[node].service;
+            (service.entrypoint, service.command) = (Some(words), None);
+            service
+                .environment
+                .extend(changes.iter().map(|(name, value)| ((*name).clone(), (*value).clone())));
         }
         Ok(())
     }

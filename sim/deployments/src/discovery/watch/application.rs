@@ -2,20 +2,29 @@
 
 use super::{Formation, Obstacle, Route, Watch};
 use crate::discovery::NodeRole;
-use crate::programs::application::{Trial, client_of};
+use crate::programs::application::notation::Requests;
+use crate::programs::application::{TestedApplication, Trial};
 use firedrill_binary::Exit;
+use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::application::{Application, Check, Way};
 use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
-use firedrill_secrets::run::mask;
+use firedrill_secrets::run::{mask, with_passwords};
 use firedrill_servers::Purpose;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// An application that fails its check for this long is restarted.
 const RESTARTS_AFTER: Duration = Duration::from_secs(30);
-const HOW_TO_MIGRATE: &str = "If it needs a command first, such as its migrations, add";
 /// Programs with these beginnings are interpreters, and so contain no client library.
 const INTERPRETERS: [&str; 7] = ["python", "node", "java", "ruby", "php", "sh", "bash"];
+
+/// A check that is ready for its trial.
+struct Prepared {
+    check: Check,
+    /// The container that it addresses, if that is known.
+    target: Option<usize>,
+    title: String,
+}
 
 impl Watch<'_> {
     fn database_nodes(formation: &Formation) -> Vec<usize> {
@@ -47,31 +56,66 @@ impl Watch<'_> {
         }
     }
 
-    /// Returns each check, with the container that it addresses if that is known.
-    fn checks(&mut self) -> Result<Vec<(Check, Option<usize>)>, String> {
-        let (subject, mut checks) = (self.subject, Vec::new());
-        for url in &subject.hints.check {
-            let settings = client_of(url)?.settings(&Default::default()).map_err(String::from)?;
-            let host = settings.servers[0].host.to_ascii_lowercase();
-            let node = subject.watched().find(|it| subject.instances[*it].host_names.contains(&host));
-            let is_name = host != "localhost" && host.parse::<std::net::IpAddr>().is_err();
-            let service = host.split('.').next().filter(|_| is_name).unwrap_or_default().to_owned();
-            checks.push((Check::new(service, Way::Request(settings)), node));
+    fn prepare_requests(&mut self, text: &str) -> Result<Prepared, String> {
+        let subject = self.subject;
+        let mut requests =
+            Requests::read(subject.hints.scripts.get(text).map_or(text, |(_, content)| content))?;
+        let title = requests.title();
+        let mut instances = Vec::from_iter(subject.watched().map(|node| &subject.instances[node]));
+        instances.sort_by_key(|it| !it.host_names.iter().any(|name| title.contains(&format!("://{name}"))));
+        let secrets =
+            requests.resolve(&|name| instances.iter().find_map(|it| it.environment.get(name).cloned()))?;
+        with_passwords(|all| secrets.iter().for_each(|secret| all.learn(secret)));
+        self.passwords.extend(secrets.into_iter().filter(|it| firedrill_secrets::is_password(it)));
+        let mut check = requests.into_check()?;
+        let host = std::mem::take(&mut check.service);
+        let is_name = host != "localhost" && host.parse::<std::net::IpAddr>().is_err();
+        check.service = host.split('.').next().filter(|_| is_name).unwrap_or_default().to_owned();
+        let target = subject.watched().find(|it| subject.instances[*it].host_names.contains(&host));
+        Ok(Prepared { check, target, title })
+    }
+
+    fn prepare_command(&mut self, line: &str) -> Result<Prepared, String> {
+        let subject = self.subject;
+        let (node, words) =
+            subject.target_of(line).map_err(|why| format!("the test `{}`: {why}", mask(line)))?;
+        let words = match self.world.read_file(node, "/bin/sh") {
+            Some(_) => ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec(),
+            None => words.replace("{{ value }}", "{{value}}").split_whitespace().map(str::to_owned).collect(),
+        };
+        let first = Vec::from_iter(line.split_whitespace().take(2).take_while(|it| !it.contains('=')));
+        // The arguments in a hint may hold a password.
+        let is_option =
+            subject.application.iter().flat_map(TestedApplication::lines).any(|it| it.text == line);
+        Ok(Prepared {
+            check: Check::new(
+                first[0].to_owned(),
+                Way::Command(node, subject.instances[node].command(words)),
+            ),
+            target: Some(node),
+            title: if is_option { line.to_owned() } else { first.join(" ") },
+        })
+    }
+
+    fn checks(&mut self) -> Result<Vec<Prepared>, String> {
+        let mut all = Vec::new();
+        for line in self.subject.hints.lines() {
+            let mut own = if line.is_request {
+                self.prepare_requests(line.text)
+            } else {
+                self.prepare_command(line.text)
+            }?;
+            own.check.is_invariant = line.is_invariant();
+            all.push(own);
         }
-        for line in &subject.hints.test {
-            let (node, words) =
-                subject.target_of(line).map_err(|why| format!("the test `{}`: {why}", mask(line)))?;
-            let words = match self.world.read_file(node, "/bin/sh") {
-                Some(_) => ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec(),
-                None => words.split_whitespace().map(str::to_owned).collect(),
-            };
-            let service = line.split_whitespace().next().unwrap_or_default().to_owned();
-            checks.push((
-                Check::new(service, Way::Command(node, subject.instances[node].command(words))),
-                Some(node),
-            ));
-        }
-        Ok(checks)
+        Ok(all)
+    }
+
+    /// Fails for a missing variable before the application has started. The first start of a project may lack some containers.
+    pub(super) fn check_form_of_checks(&mut self) -> Result<(), String> {
+        let is_complete = !self.subject.is_in_pods && self.subject.managed.is_some();
+        let mut requests = self.subject.hints.lines().filter(|it| it.is_request && is_complete);
+        requests.try_for_each(|it| self.prepare_requests(it.text).map(drop))
     }
 
     /// Waits until a check has passed several times in a row, and returns the containers that used the database during it.
@@ -82,16 +126,17 @@ impl Watch<'_> {
         formation: &Formation,
     ) -> Result<Vec<usize>, String> {
         let mut trial = Trial::new(self.world, self.clients.start, Self::database_nodes(formation));
+        let name = target.map_or("the application", |node| self.name(node));
+        activity::enter(Phase::Starting(vec![format!("the check of {name}")]));
         while !trial.is_complete() {
             let others = self.other_containers(formation);
             let Err(why) = trial.attempt(self.world, check, &others) else { continue };
-            self.restart(if trial.age > RESTARTS_AFTER { others } else { Vec::new() });
+            self.restart(if trial.age > RESTARTS_AFTER && !trial.is_limited() { others } else { Vec::new() });
             let broken = self.check_containers().err().filter(|it| it.is_final);
             if trial.is_hopeless() || broken.is_some() {
-                let what = format!(
-                    "the check of the application does not pass without any fault ({why}). {HOW_TO_MIGRATE} {set_up}",
-                    set_up = self.subject.wording().set_up_hint()
-                );
+                let help = trial.help(&self.subject.wording().set_up_hint().to_string());
+                let what =
+                    format!("the check of the application does not pass without any fault ({why}). {help}");
                 return Err(
                     self.failed_start(broken.unwrap_or(Obstacle { node: target, ..Obstacle::new(what) }))
                 );
@@ -118,12 +163,15 @@ impl Watch<'_> {
                 .collect(),
         );
         tested.doubt = tested.doubt.filter(|_| !is_visible);
-        for (mut check, target) in self.checks()? {
+        (tested.titles, tested.has_invariant) = (Vec::new(), !self.subject.hints.invariant.is_empty());
+        for Prepared { mut check, target, title } in self.checks()? {
+            tested.titles.push(title);
             let users = self.await_check(&mut check, target, formation)?;
             if check.service.is_empty() {
                 check.service = users.first().map_or("the application", |it| self.name(*it)).to_owned();
             }
-            if users.is_empty() && is_visible {
+            // The invariants come last, and need not use the database if another check does.
+            if users.is_empty() && is_visible && (!check.is_invariant || members.is_empty()) {
                 tested.doubt = Some(format!(
                     "the check of {} passes, but never reaches the database in {}. Choose one that uses it each time, or choose another database with {hint}",
                     check.service,
@@ -143,14 +191,30 @@ impl Watch<'_> {
             return Err(doubt);
         }
         plan.members = members.into_iter().collect();
-        tested.members = plan.members.iter().map(|it| self.name(*it).to_owned()).collect();
-        if !self.subject.is_surveyed() {
-            tested.libraries = self.libraries_in(&plan.members);
-        }
+        self.find_workers(&mut plan, &mut tested, formation);
         self.connect(&mut plan, formation);
         formation.application = Some(tested);
         self.world.set_application(plan);
         Ok(())
+    }
+
+    /// Adds the containers that use the database, although no check reaches them.
+    fn find_workers(
+        &mut self,
+        plan: &mut Application,
+        tested: &mut TestedApplication,
+        formation: &Formation,
+    ) {
+        let (database, others) = (Self::database_nodes(formation), self.other_containers(formation));
+        let workers = others.iter().filter(|it| self.world.bytes_sent(&[**it], &database) > Some(0));
+        let all = Vec::from_iter(BTreeSet::from_iter(workers.chain(&plan.members).copied()));
+        tested.members = all.iter().map(|it| self.name(*it).to_owned()).collect();
+        if !self.subject.is_surveyed() {
+            let stores =
+                Vec::from_iter(formation.with_role(NodeRole::Data).iter().map(|it| it.product.purpose));
+            tested.libraries = self.libraries_in(&all, &stores);
+        }
+        plan.watched = if self.world.bytes_sent(&[], &[]).is_some() { others } else { all };
     }
 
     /// Tells the plan where the database is, and the formation which containers belong to the application.
@@ -170,7 +234,11 @@ impl Watch<'_> {
             .map(|it| it.port)
             .collect();
         plan.managed = self.hand_over_endpoint(formation);
-        formation.silent.retain(|node| !plan.members.contains(node) && !self.memory.restarted.contains(node));
+        let database = Self::database_nodes(formation);
+        let is_user = |node: &usize| {
+            plan.members.contains(node) || self.world.bytes_sent(&[*node], &database) > Some(0)
+        };
+        formation.silent.retain(|node| !is_user(node) && !self.memory.restarted.contains(node));
         formation.bypassed.extend((!self.memory.restarted.is_empty()).then(|| {
             let names = listed(&Vec::from_iter(self.memory.restarted.iter().map(|it| self.name(*it))));
             format!("the application worked only after a restart of {names}, so it probably must not start before its database is ready")
@@ -180,7 +248,7 @@ impl Watch<'_> {
         );
     }
 
-    fn libraries_in(&mut self, nodes: &[usize]) -> Vec<String> {
+    fn libraries_in(&mut self, nodes: &[usize], stores: &[Purpose]) -> Vec<String> {
         let (mut paths, mut contents) = (Vec::new(), Vec::new());
         for node in nodes.iter().copied() {
             let opened = self.world.opened_files(node);
@@ -206,6 +274,10 @@ impl Watch<'_> {
             .catalog
             .products()
             .iter()
+            .filter(|it| {
+                it.library.protocols.is_empty()
+                    || it.library.protocols.iter().any(|own| stores.contains(&Purpose::Store(*own)))
+            })
             .filter(|it| is_used(&it.library))
             .map(|it| it.name.clone())
             .collect()

@@ -126,6 +126,7 @@ impl Watch<'_> {
     }
 
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
+        self.check_form_of_checks()?;
         let limit = self.world.now() + START_WITHIN;
         let (mut seen, mut progress_at, mut stable) = (BTreeSet::new(), Duration::ZERO, None);
         activity::enter(Phase::Starting(vec!["the containers".to_owned()]));
@@ -146,6 +147,12 @@ impl Watch<'_> {
                         return Ok(self.completed(formation));
                     }
                     stable = Some((state, since));
+                    let awaited = Vec::from_iter(formation.silent.iter().map(|it| self.name(*it).to_owned()));
+                    activity::enter(Phase::Starting(if awaited.is_empty() {
+                        vec!["the cluster".to_owned()]
+                    } else {
+                        awaited
+                    }));
                 }
                 Err(Obstacle { node, what, is_final }) => {
                     stable = None;
@@ -187,12 +194,29 @@ impl Watch<'_> {
     }
 
     fn failed_start(&mut self, last: Obstacle) -> String {
-        let Obstacle { node, what, .. } = self.crash_loop().filter(|_| !last.is_final).unwrap_or(last);
+        let last = self.crash_loop().filter(|_| !last.is_final).unwrap_or(last);
+        let Obstacle { node, what, .. } = last.node.and_then(|it| self.earlier_failure(it)).unwrap_or(last);
         let log = node.map(|node| self.world.explanation(node)).unwrap_or_default();
         let (first, rest) = what.split_at(what.find(". ").unwrap_or(what.len()));
         let (others, seconds) = (self.also_failing(node), self.world.now().as_secs());
         let note = self.subject.certificates.objection_to(self.subject.date()).unwrap_or_default();
         format!("{first}, {seconds} s after the start of the containers{others}{rest}{log}{note}")
+    }
+
+    /// Finds the container whose failure has ended this one, as that of an application ends its proxy. It has failed first, and
+    /// the last lines of this one name it.
+    fn earlier_failure(&mut self, node: usize) -> Option<Obstacle> {
+        let (ended_at, lines) =
+            (self.world.state(node).ended_at?.1, self.world.last_start_lines(node, 10).join(" "));
+        let words = Vec::from_iter(lines.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)));
+        let (first, _, exit) = self.failing().into_iter().find(|(other, state, _)| {
+            let is_named = self.subject.instances[*other].host_names.iter().any(|it| words.contains(&&**it));
+            *other != node && is_named && state.ended_at.is_some_and(|(first, _)| first <= ended_at)
+        })?;
+        let is_server = self.memory.have_served.contains(&node) && !self.subject.hints.tests_application();
+        (!is_server).then(|| {
+            self.obstacle(first, &format!("has ended with {exit}, and {} needs it", self.name(node)))
+        })
     }
 
     /// Returns the containers that have failed and not recovered, with the likeliest cause first. That is the one that failed first,

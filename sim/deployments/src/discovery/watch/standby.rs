@@ -14,7 +14,8 @@ const COMMAND_WITHIN: Duration = Duration::from_secs(180);
 const DENIALS_MAX: u32 = 15;
 /// A standby that has failed so often will not start.
 const STARTS_MAX: u32 = 9;
-const HOW_TO_DO_WITHOUT: &str = "To test without a standby, give the project `x-firedrill: {standby: false}`";
+/// A command begins its last line with this if trying again cannot help.
+const UNSUPPORTED: &str = "unsupported: ";
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
@@ -44,7 +45,9 @@ impl<'a> Watch<'a> {
             self.subject.instances[node].command(words.into()),
             primary.map(|it| self.account(it)).unwrap_or_default(),
         );
-        let [primary, standby] = nodes.map(|it| self.subject.instances[it].address.to_string());
+        let [primary, standby] = nodes.map(|it| {
+            self.subject.pod_addresses.get(&it).unwrap_or(&self.subject.instances[it].address).to_string()
+        });
         let port = self.subject.managed.as_ref().map_or(0, |it| it.port).to_string();
         let variables = [
             ("PRIMARY", primary),
@@ -65,13 +68,33 @@ impl<'a> Watch<'a> {
         };
         self.memory.denials +=
             u32::from(["denied", "authentication failed"].iter().any(|it| failure.contains(it)));
-        let what = format!("cannot be set up for a failover ({failure}). {HOW_TO_DO_WITHOUT}");
-        Err(Obstacle { is_final: self.memory.denials >= DENIALS_MAX, ..self.obstacle(node, &what) })
+        Err(self.failed_step(node, &failure))
+    }
+
+    fn failed_step(&self, node: usize, line: &str) -> Obstacle {
+        let (why, help) = (line.trim_start_matches(UNSUPPORTED), self.how_to_do_without());
+        let is_final = why != line || self.memory.denials >= DENIALS_MAX;
+        Obstacle {
+            is_final,
+            ..self.obstacle(node, &format!("cannot be set up for a failover ({why}). {help}"))
+        }
+    }
+
+    fn how_to_do_without(&self) -> String {
+        format!(
+            "To test without a standby, give the project {}",
+            self.subject.wording().hint("standby: false")
+        )
     }
 
     /// Lets the primary admit the standby, once its entry point has started the real server.
     pub(super) fn admit_standby(&mut self) -> Result<(), Obstacle> {
         let Some(([primary, standby], commands)) = self.pair() else { return Ok(()) };
+        if let Some(line) =
+            self.world.last_start_lines(standby, 1).pop().filter(|it| it.starts_with(UNSUPPORTED))
+        {
+            return Err(self.failed_step(standby, &line));
+        }
         let mut listens = |node| {
             self.world.running(node).iter().flat_map(|it| &it.listens).any(|it| !it.ip().is_loopback())
         };
@@ -83,8 +106,10 @@ impl<'a> Watch<'a> {
         match is_standby_up || !is_primary_up {
             true => Ok(()),
             false => {
-                let (state, what) =
-                    (self.world.state(standby), format!("does not start as a standby. {HOW_TO_DO_WITHOUT}"));
+                let (state, what) = (
+                    self.world.state(standby),
+                    format!("does not start as a standby. {}", self.how_to_do_without()),
+                );
                 let is_final = state.is_finished || state.starts >= STARTS_MAX && !state.is_running;
                 Err(Obstacle { is_final, ..self.obstacle(standby, &what) })
             }
@@ -103,7 +128,10 @@ impl<'a> Watch<'a> {
             self.run_step(standby, &commands.follow, server)?;
             self.memory.standby = Stage::Following;
         }
-        Err(self.obstacle(standby, &format!("does not follow {}. {HOW_TO_DO_WITHOUT}", self.name(primary))))
+        Err(self.obstacle(
+            standby,
+            &format!("does not follow {}. {}", self.name(primary), self.how_to_do_without()),
+        ))
     }
 
     /// Describes the database if it is a single one that an application's drills treat as managed.
@@ -120,6 +148,7 @@ impl<'a> Watch<'a> {
                 product: server.product.name.clone(),
                 port: server.port,
                 data_folder: server.process.working_directory.clone(),
+                workload: None,
             }
         })
     }
@@ -131,7 +160,7 @@ impl<'a> Watch<'a> {
             .servers
             .iter()
             .find(|it| it.role == NodeRole::Data && self.name(it.node) == described.primary)?;
-        managed.primary = primary.node;
+        (managed.primary, managed.services) = (primary.node, self.subject.services_of_pair.clone());
         if let Some(([_, standby], commands)) = self.pair() {
             managed.demote = self.command_on(primary.node, &commands.demote, Some(primary));
             managed.promote = self.command_on(standby, &commands.promote, Some(primary));

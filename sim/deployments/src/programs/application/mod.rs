@@ -1,16 +1,18 @@
-//! Tests an application that runs among the services of a description. Containers use its `checks` and its `trial` too.
+//! Tests an application that runs among the services of a description. Containers use its `checks`, their `notation` and its `trial` too.
 
 mod checks;
+pub(crate) mod notation;
 mod trial;
 
 pub use checks::TestedApplication;
-pub(crate) use checks::client_of;
+pub(crate) use checks::{Line, client_of, has_written_secret, lines};
 pub(crate) use trial::{Trial, on_test_key};
 
 use super::description::ProcessRole;
 use super::{Config, Mistake};
 use firedrill_binary::application::{Application, Check, Way};
 use firedrill_binary::{Command, Deployment, Startup};
+use firedrill_secrets::run::with_passwords;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The variables of each process's commands.
@@ -49,17 +51,26 @@ impl Config {
         let others =
             self.instances().into_iter().enumerate().filter(|(node, _)| !plan.members.contains(node));
         plan.servers = others.filter_map(|(node, instance)| Some((node, instance.process.port?))).collect();
-        for url in &tested.check {
-            let settings = client_of(url)?.settings(&Default::default()).map_err(String::from)?;
-            plan.checks.push(Check::new(settings.servers[0].host.clone(), Way::Request(settings)));
-        }
-        for line in &tested.test {
-            let (name, words) =
-                line.trim().split_once(char::is_whitespace).ok_or("write each test as `SERVICE COMMAND`")?;
-            let node = self.application_node(tested, name)?;
-            let words = ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec();
-            let command = Command { environment: environments[node].clone(), ..Command::new(words) };
-            plan.checks.push(Check::new(name.to_owned(), Way::Command(node, command)));
+        for line in tested.lines() {
+            let mut check = if line.is_request {
+                let mut requests = notation::Requests::read(line.text)?;
+                let secrets =
+                    requests.resolve(&|name| environments.iter().find_map(|it| it.get(name).cloned()))?;
+                with_passwords(|all| secrets.iter().for_each(|secret| all.learn(secret)));
+                requests.into_check()?
+            } else {
+                let (name, words) = line
+                    .text
+                    .trim()
+                    .split_once(char::is_whitespace)
+                    .ok_or("write each test as `SERVICE COMMAND`")?;
+                let node = self.application_node(tested, name)?;
+                let words = ["/bin/sh", "-c", &format!("exec 2>&1; {words}")].map(str::to_owned).to_vec();
+                let command = Command { environment: environments[node].clone(), ..Command::new(words) };
+                Check::new(name.to_owned(), Way::Command(node, command))
+            };
+            check.is_invariant = line.is_invariant();
+            plan.checks.push(check);
         }
         match plan.checks.is_empty() || plan.members.is_empty() {
             true => Err("an application needs `members`, and `check` or `test`".to_owned()),
@@ -75,21 +86,21 @@ pub(super) fn add_to(deployment: &mut Deployment, plan: Application, client: usi
 }
 
 fn try_checks(world: &mut dyn Startup, mut plan: Application, client: usize) -> Result<(), String> {
-    let mut users = BTreeSet::new();
+    let (mut users, has_check) = (BTreeSet::new(), plan.checks.iter().any(|it| !it.is_invariant));
     for check in &mut plan.checks {
         let mut trial = Trial::new(world, client, plan.servers.iter().map(|(node, _)| *node).collect());
         while !trial.is_complete() {
             if let Err(why) = trial.attempt(world, check, &plan.members)
                 && trial.is_hopeless()
             {
+                let help = trial.help("that to `once`");
                 return Err(format!(
-                    "the check of {} does not pass without any fault ({why}). If it needs a command first, such as its \
-                     migrations, add that to `once`",
+                    "the check of {} does not pass without any fault ({why}). {help}",
                     check.service
                 ));
             }
         }
-        if trial.users().is_empty() {
+        if trial.users().is_empty() && !(check.is_invariant && has_check) {
             return Err(format!(
                 "the check of {} passes, but never reaches the database. Choose one that uses it each time",
                 check.service
@@ -97,7 +108,7 @@ fn try_checks(world: &mut dyn Startup, mut plan: Application, client: usize) -> 
         }
         users.extend(trial.users());
     }
-    plan.members = users.into_iter().collect();
+    plan.watched = std::mem::replace(&mut plan.members, users.into_iter().collect());
     world.set_application(plan);
     Ok(())
 }

@@ -1,8 +1,9 @@
 //! Repeats a check of the application before the run, until it has passed several times in a row.
 
 use firedrill_binary::Startup;
-use firedrill_binary::application::{Check, Way};
-use firedrill_clients::{Action, Operation, Request};
+use firedrill_binary::application::{Check, Work};
+use firedrill_clients::http::script::Outcome;
+use firedrill_clients::{Action, Operation};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -27,6 +28,7 @@ pub(crate) struct Trial {
     /// The time from the beginning to the end of the last attempt.
     pub(crate) age: Duration,
     has_world_ended: bool,
+    last: Outcome,
     /// For each attempt since the last failure, the nodes that have used the database.
     users: Vec<Vec<usize>>,
 }
@@ -39,6 +41,7 @@ impl Trial {
             began: world.now(),
             age: Duration::ZERO,
             has_world_ended: false,
+            last: Outcome::Passed,
             users: Vec::new(),
         }
     }
@@ -61,18 +64,51 @@ impl Trial {
         let sent = |world: &dyn Startup, node: usize| world.bytes_sent(&[node], &self.database);
         let (before, start) =
             (Vec::from_iter(candidates.iter().map(|node| (*node, sent(world, *node)))), world.now());
-        let (result, now) = (self.carry_out(world, check), world.now());
-        // The first attempt may have to connect, or to fill a cache.
+        let (outcome, now) = (self.carry_out(world, check), world.now());
+        // The first attempt may have to connect, to log in, or to fill a cache.
         check.usual = if self.users.len() > 1 { check.usual.max(now - start) } else { now - start };
+        check.pace.see(&outcome, now);
         self.age = now - self.began;
         self.has_world_ended =
-            !world.wait(if result.is_ok() { AFTERMATH } else { RETRIES_AFTER.max(self.age / 4) });
+            !world.wait(if outcome == Outcome::Passed { AFTERMATH } else { RETRIES_AFTER.max(self.age / 4) });
         let users = before.into_iter().filter(|(node, bytes)| sent(world, *node) != *bytes);
-        match result {
-            Ok(()) => self.users.push(users.map(|(node, _)| node).collect()),
-            Err(_) => self.users.clear(),
+        let result = match &outcome {
+            Outcome::Passed => {
+                self.users.push(users.map(|(node, _)| node).collect());
+                Ok(())
+            }
+            Outcome::Limited(_) => Err("status 429, too many requests".to_owned()),
+            Outcome::Failed(why) | Outcome::Wrong(why) => {
+                self.users.clear();
+                Err(why.clone())
+            }
+        };
+        if let Some(rest) = check.pace.next_after(start).checked_sub(world.now()) {
+            self.has_world_ended |= !world.wait(rest);
         }
+        self.last = outcome;
         result
+    }
+
+    pub(crate) fn is_limited(&self) -> bool {
+        matches!(self.last, Outcome::Limited(_))
+    }
+
+    /// Returns the next step after the last failure. `set_up` says where a command is added.
+    pub(crate) fn help(&self, set_up: &str) -> String {
+        let is_refusal = |why: &str| ["status 401", "status 403", "login"].iter().any(|it| why.contains(it));
+        match &self.last {
+            Outcome::Limited(_) => "Raise the application's rate limit for the test".to_owned(),
+            Outcome::Failed(why) if is_refusal(why) => format!(
+                "`firedrill manual checks` shows how a check logs in. If a command must create the account first, add {set_up}"
+            ),
+            Outcome::Wrong(_) => {
+                format!(
+                    "Correct the request or the expected answer. If a command must create its data first, add {set_up}"
+                )
+            }
+            _ => format!("If it needs a command first, such as its migrations, add {set_up}"),
+        }
     }
 
     /// Returns the nodes that have used the database. There are none unless the check reaches it reliably.
@@ -83,25 +119,25 @@ impl Trial {
         Vec::from_iter(BTreeSet::from_iter(counted.flatten().copied().filter(|_| reaches)))
     }
 
-    fn carry_out(&self, world: &mut dyn Startup, check: &Check) -> Result<(), String> {
-        match check.way.clone() {
-            Way::Request(settings) => {
-                // The attempts of the run count from 1, and a body with `{{ value }}` must never repeat.
-                let value = world.now().as_micros().to_string();
-                let request = Request::Perform(on_test_key(Action::Append(value)));
-                world.request(self.client, settings, request).map(drop).map_err(|it| it.reason)
+    fn carry_out(&self, world: &mut dyn Startup, check: &mut Check) -> Outcome {
+        // The attempts of the run count from 1, and a body with `{{ value }}` must never repeat.
+        let value = world.now().as_micros() as u64;
+        let (node, command) = match check.work(value) {
+            Work::Request(settings, request) => {
+                return check.take_answer(world.request(self.client, settings, request));
             }
-            Way::Command(node, command) => match world.run(node, command, COMMAND_WITHIN) {
-                Some((true, _)) => Ok(()),
-                Some((false, output)) => {
-                    Err(format!("it fails with `{}`", output.trim().lines().last().unwrap_or_default()))
-                }
-                None => Err(format!(
-                    "its container does not run it, or it takes more than {} s",
-                    COMMAND_WITHIN.as_secs()
-                )),
-            },
-            _ => unreachable!("no deployment makes another check"),
+            Work::Command(node, command) => (node, command),
+        };
+        match world.run(node, command, COMMAND_WITHIN) {
+            Some((true, _)) => Outcome::Passed,
+            Some((false, output)) => Outcome::Failed(format!(
+                "it fails with `{}`",
+                output.trim().lines().last().unwrap_or_default()
+            )),
+            None => Outcome::Failed(format!(
+                "its container does not run it, or it takes more than {} s",
+                COMMAND_WITHIN.as_secs()
+            )),
         }
     }
 }

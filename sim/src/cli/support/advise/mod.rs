@@ -48,6 +48,9 @@ impl Candidate {
 fn fits(advice: &firedrill_servers::Advice, clue: &Clue) -> bool {
     advice.helps.iter().any(|word| {
         *word == clue.kind
+            || word
+                .split_once(": ")
+                .is_some_and(|(kind, text)| kind == clue.kind && clue.sentence().contains(text))
             || word.contains(|c: char| c == ' ' || c.is_uppercase()) && clue.sentence().contains(word)
     })
 }

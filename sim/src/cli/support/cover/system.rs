@@ -86,6 +86,15 @@ pub(super) fn describe(scenario: &Scenario) -> Description {
     if let Some(program) = scenario.system.program() {
         description.software = program.to_owned();
     }
+    let titles =
+        crate::systems::servers::tested_application(&scenario.system).map_or(&[][..], |it| &it.titles);
+    if !titles.is_empty() {
+        let all = listed(&Vec::from_iter(titles.iter().map(|title| format!("`{title}`"))));
+        description.topology = format!(
+            "{}. The application was checked with {all}.",
+            description.topology.trim_end_matches('.')
+        );
+    }
     description
 }
 

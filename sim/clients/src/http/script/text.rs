@@ -1,0 +1,118 @@
+//! Fills variables into the parts of a request.
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use std::collections::BTreeMap;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
+
+pub type Variables = BTreeMap<String, String>;
+
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+#[derive(Clone, Default)]
+pub struct Text(pub Vec<Part>);
+
+#[derive(Clone)]
+#[non_exhaustive]
+pub enum Part {
+    Literal(String),
+    Variable(String, Encoding),
+    /// A function of the variable `value`.
+    Computed(Arc<dyn Fn(&str) -> String + Send + Sync + RefUnwindSafe>),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Encoding {
+    None,
+    Url,
+    /// The text stands inside a string of JSON.
+    Json,
+}
+
+impl Encoding {
+    pub fn apply(self, text: &str) -> String {
+        match self {
+            Encoding::None => text.to_owned(),
+            Encoding::Url => utf8_percent_encode(text, RESERVED).to_string(),
+            Encoding::Json => {
+                let quoted = serde_json::Value::from(text).to_string();
+                quoted[1..quoted.len() - 1].to_owned()
+            }
+        }
+    }
+}
+
+impl Text {
+    pub fn literal(text: &str) -> Text {
+        Text(vec![Part::Literal(text.to_owned())])
+    }
+
+    /// Reads a text in which `{{ name }}` is a variable. `encoding` applies to the values of the variables.
+    ///
+    /// # Errors
+    /// The braces hold something else than a name.
+    pub fn parse(mut text: &str, encoding: Encoding) -> Result<Text, String> {
+        let mut parts = Vec::new();
+        while let Some((before, rest)) = text.split_once("{{") {
+            let is_name = |name: &str| {
+                !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it))
+            };
+            let found = rest.split_once("}}").filter(|(name, _)| is_name(name.trim()));
+            let (name, after) = found.ok_or("only the name of a variable can stand between `{{` and `}}`")?;
+            parts
+                .extend([Part::Literal(before.to_owned()), Part::Variable(name.trim().to_owned(), encoding)]);
+            text = after;
+        }
+        parts.push(Part::Literal(text.to_owned()));
+        Ok(Text(parts))
+    }
+
+    /// Reads a text that is encoded for a URL as a whole.
+    ///
+    /// # Errors
+    /// See [`Text::parse`].
+    pub fn parse_encoded(text: &str) -> Result<Text, String> {
+        let encoded = |part| match part {
+            Part::Literal(text) => Part::Literal(Encoding::Url.apply(&text)),
+            other => other,
+        };
+        Ok(Text(Text::parse(text, Encoding::Url)?.0.into_iter().map(encoded).collect()))
+    }
+
+    /// Appends a text, with the separator before it unless this one is empty.
+    pub fn append(&mut self, separator: &str, other: Text) {
+        self.0.extend((!self.0.is_empty()).then(|| Part::Literal(separator.to_owned())));
+        self.0.extend(other.0);
+    }
+
+    pub fn variables(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter_map(|part| if let Part::Variable(name, _) = part { Some(&**name) } else { None })
+    }
+
+    /// A variable without a value stays as it was written.
+    pub fn fill(&self, variables: &Variables) -> String {
+        let fill = |part: &Part| match part {
+            Part::Literal(text) => text.clone(),
+            Part::Variable(name, encoding) => {
+                variables.get(name).map_or_else(|| format!("{{{{{name}}}}}"), |value| encoding.apply(value))
+            }
+            Part::Computed(compute) => compute(variables.get("value").map_or("1", String::as_str)),
+        };
+        self.0.iter().map(fill).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_variable_is_encoded_for_its_place() {
+        let variables = Variables::from([("a".to_owned(), "x&\"y".to_owned())]);
+        let json = Text::parse(r#"{"b":{"c":"{{ a }}"}}"#, Encoding::Json).unwrap();
+        assert_eq!(json.fill(&variables), r#"{"b":{"c":"x&\"y"}}"#);
+        assert_eq!(Text::parse_encoded("1 {{a}}").unwrap().fill(&variables), "1%20x%26%22y");
+        assert!(Text::parse("{{ a | upper }}", Encoding::None).is_err());
+    }
+}

@@ -1,0 +1,94 @@
+//! Reads the address of a request, and resolves the target of a redirect.
+
+use crate::Address;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+
+const UNPRINTABLE: &AsciiSet = &CONTROLS.add(b' ');
+
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Url {
+    pub is_secure: bool,
+    pub server: Address,
+    /// The host and the port as they were written, which the header `Host` repeats.
+    pub(super) authority: String,
+    /// The path with its query.
+    pub(super) target: String,
+}
+
+impl Url {
+    pub fn parse(text: &str) -> Option<Url> {
+        let (scheme, rest) = text.split('#').next()?.split_once("://")?;
+        let is_secure = ["http", "https"].iter().position(|it| scheme.eq_ignore_ascii_case(it))? == 1;
+        let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let with_port = || format!("{authority}:{}", if is_secure { 443 } else { 80 }).parse().ok();
+        Some(Url {
+            is_secure,
+            server: authority.parse().ok().or_else(with_port)?,
+            authority: authority.to_owned(),
+            target: format!(
+                "/{}",
+                utf8_percent_encode(target.strip_prefix('/').unwrap_or(target), UNPRINTABLE)
+            ),
+        })
+    }
+
+    fn scheme(&self) -> &'static str {
+        if self.is_secure { "https" } else { "http" }
+    }
+
+    pub(super) fn origin(&self) -> String {
+        format!("{}://{}", self.scheme(), self.authority)
+    }
+
+    pub(super) fn path(&self) -> &str {
+        self.target.split('?').next().unwrap_or_default()
+    }
+
+    pub(super) fn join(&self, location: &str) -> Option<Url> {
+        if location.split(['/', '?']).next()?.contains(':') {
+            return Url::parse(location);
+        }
+        let (mut folder, mut rest) = (self.path().rsplit_once('/')?.0, location.trim_start_matches("./"));
+        while let Some(after) = rest.strip_prefix("../") {
+            (folder, rest) = (folder.rsplit_once('/').map_or("", |it| it.0), after);
+        }
+        Url::parse(&match location.as_bytes() {
+            [b'/', b'/', ..] => format!("{}:{location}", self.scheme()),
+            [b'/', ..] => format!("{}{location}", self.origin()),
+            [] | [b'?' | b'#', ..] => format!("{}{}{location}", self.origin(), self.path()),
+            _ => format!("{}{folder}/{rest}", self.origin()),
+        })
+    }
+
+    /// Whether the path has one of these words, with or without a sign between their parts.
+    pub(super) fn mentions(&self, words: &[&str]) -> bool {
+        let path = self.path().to_ascii_lowercase();
+        let parts = Vec::from_iter(path.split(|it: char| !it.is_ascii_alphabetic()));
+        parts.iter().any(|it| words.contains(it)) || parts.windows(2).any(|it| words.contains(&&*it.concat()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_location_is_resolved_as_in_a_browser() {
+        let base = Url::parse("http://web:8000/a/b/c?d").unwrap();
+        let joined = |location| base.join(location).map(|it| format!("{}{}", it.server, it.target)).unwrap();
+        assert_eq!(
+            ["/x?to=http://y", "x y#top", "../x", "?e", "//other/x", "https://other"].map(joined),
+            [
+                "web:8000/x?to=http://y",
+                "web:8000/a/b/x%20y",
+                "web:8000/a/x",
+                "web:8000/a/b/c?e",
+                "other:80/x",
+                "other:443/"
+            ]
+        );
+        let is_login = |path| base.join(path).unwrap().mentions(&["login", "signin"]);
+        assert_eq!(["/wp-login.php", "/users/sign_in", "/bloginfo"].map(is_login), [true, true, false]);
+    }
+}

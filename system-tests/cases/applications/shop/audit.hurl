@@ -1,0 +1,4 @@
+GET http://web:8000/audit
+HTTP 200
+[Asserts]
+jsonpath "$.holders" <= 1
