@@ -86,7 +86,6 @@ advice:
     cost: The primary must still have those binary logs.
     helps: [torn-relay-log]
 # These statements need MySQL 8.0.26 or later.
-# These statements need MySQL 8.0.26 or later.
 standby:
   # No application can depend on a random password, so a known one can take its place.
   variables:
@@ -102,7 +101,7 @@ standby:
     sql -e 'DO 0' 2> /dev/null || own="--host 127.0.0.1 --protocol tcp --port $FIREDRILL_PORT"
   prepare: |
     has_log=$(sql -e 'SELECT @@log_bin' 2> /dev/null) ||
-      { echo "root cannot log in with MYSQL_ROOT_PASSWORD: $(sql -e 'DO 0' 2>&1 | tail -n 1)" && exit 1; }
+      { echo "$(sql -e 'DO 0' 2>&1 | tail -n 1), with MYSQL_ROOT_PASSWORD" && exit 1; }
     [ "$has_log" = 1 ] || unsupported 'a standby needs the binary log, which skip-log-bin or disable-log-bin turns off'
     sql -e "SET sql_log_bin = 0; CREATE USER IF NOT EXISTS standby@'$FIREDRILL_STANDBY'; GRANT ALL ON *.* TO standby@'$FIREDRILL_STANDBY'"
   follow: |

@@ -130,7 +130,7 @@ fn return_of(check: &Check, period: &Range<SimTime>) -> Return {
 
 fn of_period(
     records: &Records,
-    check: &Check,
+    (check, needs_database): (&Check, bool),
     database: Option<&[Try]>,
     period: &Range<SimTime>,
 ) -> Application {
@@ -170,7 +170,7 @@ fn of_period(
         possible_ms: possible.as_ms(),
         late_failures: late_failures.count() as u64,
         error: typical.and_then(|it| it.error.clone()).unwrap_or_default(),
-        doubt: hidden.or(doubt(check).filter(|_| !back.is_open)).or(missed),
+        doubt: hidden.or(doubt(check).filter(|_| !back.is_open).or(missed).filter(|_| needs_database)),
         ..Application::default()
     }
 }
@@ -211,10 +211,9 @@ pub(super) fn measure(records: &Records) -> Option<Application> {
     let (probes, periods) = ((!recorded.hides_database).then(|| probes(records)), periods(records));
     let all = recorded.checks.iter().flat_map(|check| periods.iter().map(move |period| (check, period)));
     let mut all = Vec::from_iter(all.map(|(check, period)| {
-        let mut own = of_period(records, check, probes.as_deref(), period);
         // An invariant need not use the database if another check does.
-        own.doubt.take_if(|_| check.is_invariant && recorded.checks.iter().any(|it| !it.is_invariant));
-        own
+        let needs_database = !check.is_invariant || recorded.checks.iter().all(|it| it.is_invariant);
+        of_period(records, (check, needs_database), probes.as_deref(), period)
     }));
     let stalls =
         recorded.stalls.iter().map(|it| (it, false)).chain(recorded.open_stalls.iter().map(|it| (it, true)));

@@ -38,7 +38,7 @@ standby:
     [ -z "${MARIADB_ROOT_PASSWORD_HASH:-}${MARIADB_ROOT_PASSWORD_HASH_FILE:-}" ] ||
       unsupported 'a standby needs MARIADB_ROOT_PASSWORD in the place of MARIADB_ROOT_PASSWORD_HASH'
     has_log=$(sql -e 'SELECT @@log_bin' 2> /dev/null) ||
-      { echo "root cannot log in with MARIADB_ROOT_PASSWORD: $(sql -e 'DO 0' 2>&1 | tail -n 1)" && exit 1; }
+      { echo "$(sql -e 'DO 0' 2>&1 | tail -n 1), with MARIADB_ROOT_PASSWORD" && exit 1; }
     [ "$has_log" = 1 ] || unsupported 'the script that starts the server must give it --log-bin'
     sql -e "SET sql_log_bin = 0; CREATE USER IF NOT EXISTS standby@'$FIREDRILL_STANDBY'; GRANT ALL ON *.* TO standby@'$FIREDRILL_STANDBY'"
   follow: |

@@ -167,7 +167,7 @@ standby:
       reply=$(redis-cli -p "$FIREDRILL_PORT" ${FIREDRILL_USER:+--user "$FIREDRILL_USER"} "$@" 2>&1 | grep . | tail -n 1)
       case $reply in
         OK*) return ;;
-        *'unknown command'*) echo "unsupported: a standby needs the command $1, which rename-command has removed" ;;
+        *'unknown command'*) echo "unsupported: a standby needs the command $1, which is hidden by rename-command" ;;
         NOPERM*) echo "unsupported: a standby needs the command $1, which the ACL denies to the user ${FIREDRILL_USER:-default}" ;;
         *'reset by peer'* | *'closed the connection'*) echo "$reply; a standby cannot use a tls-port" ;;
         *) echo "$reply" ;;

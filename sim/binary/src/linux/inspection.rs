@@ -13,6 +13,8 @@ pub struct Held {
     pub connection: Connection,
     /// A thread waits for it, and no timer will wake that thread.
     pub waits_without_timeout: bool,
+    /// A thread waits for it in a call that names it. An event loop also watches idle connections, and so does not count.
+    pub is_awaited: bool,
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -41,9 +43,10 @@ impl Linux {
             files.filter_map(|kind| if let Kind::Tcp(socket) = kind { Some(*socket) } else { None });
         let held = |socket| {
             let mut waiters = self.waiters.get(&Channel::Socket(socket)).into_iter().flatten();
+            let is_awaited = waiters.clone().next().is_some();
             let waits_without_timeout =
                 waiters.any(|it| self.threads.get(*it).is_some_and(|it| it.timer.is_none()));
-            Some(Held { connection: self.net.connection(socket)?, waits_without_timeout })
+            Some(Held { connection: self.net.connection(socket)?, waits_without_timeout, is_awaited })
         };
         BTreeSet::from_iter(sockets).into_iter().filter_map(held).collect()
     }

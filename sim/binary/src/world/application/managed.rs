@@ -81,6 +81,11 @@ impl BinaryWorld {
         self.shared.linux.count_effect(fault);
         if !promotes {
             self.application.endpoint.demoted = Some(node);
+            // MariaDB lets the open sessions of `root` write on, and our own clients may have no other login.
+            let (all, server) = (&self.shared.members, self.shared.members[node].host);
+            let clients = all.iter().filter(|it| it.class.is_client());
+            let pairs = Vec::from_iter(clients.flat_map(|it| [(it.host, server), (server, it.host)]));
+            self.shared.linux.net.reset(fault, &pairs);
             return self.announce(node, Shard(0), Observation::Note("refuses writes from now on".to_owned()));
         }
         let (name, address) = (self.shared.members[primary].name.clone(), self.shared.ip_of(node));

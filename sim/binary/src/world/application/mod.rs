@@ -47,8 +47,8 @@ pub(super) struct Tested {
     /// The time at which the connections were last looked at, and the bytes that each member had sent to the database by then.
     examined: (u64, BTreeMap<usize, u64>),
     watched: BTreeMap<usize, stalls::Watched>,
-    /// The traffic that had reached the database when each client began its request.
-    arrived: BTreeMap<usize, u64>,
+    /// The traffic that had reached the database when each open write began, by its key and its value.
+    arrived: BTreeMap<(firedrill_contract::Key, u64), u64>,
 }
 
 /// The state of one check. Times are in nanoseconds.
@@ -346,13 +346,14 @@ impl BinaryWorld {
         self.shared.trace("check", open.check, &error);
         let (mut attempt, now) = (self.attempt_of(&open, error), self.shared.linux.now());
         attempt.is_wrong = is_wrong;
+        let is_violation = is_wrong && self.application.plan.checks[open.check].is_invariant;
         let (own, service) =
             (&mut self.application.repeaters[open.check], &self.application.plan.checks[open.check].service);
         let note = match (&attempt.error, own.failing_since) {
             (error, _) if (error.is_some() || attempt.is_late) && open.is_in_burst && !self.has_had_fault => {
                 return self.avoid_bursts(open.check);
             }
-            (Some(error), _) if !self.has_had_fault => {
+            (Some(error), _) if !self.has_had_fault && !is_violation => {
                 self.is_over = true;
                 return self
                     .shared

@@ -59,14 +59,18 @@ impl BinaryWorld {
     fn watch_container(&mut self, node: usize, own: &mut Watched, has_heard: bool) {
         let now = self.shared.linux.now();
         let ended_at = self.programs.get(&node).and_then(|it| it.ended_at).map(|(_, last)| last);
-        let has_ended = std::mem::replace(&mut own.ended_at, ended_at) != ended_at;
+        let has_succeeded = self.programs.get(&node).is_some_and(|it| it.exit == Some(Exit::Code(0)));
+        let has_ended = own.ended_at != ended_at;
+        // A container that has failed before the first fault counts from then on.
+        if self.has_had_fault || has_succeeded || self.takes_commands(node) {
+            own.ended_at = ended_at;
+        }
         let found = match self.takes_commands(node) {
             _ if !self.has_had_fault => None,
             true if self.shared.real_time.is_some() => None,
             true => self.wait_of(node, own, has_heard),
             false => {
                 // A job that its policy repeats ends with success between its turns.
-                let has_succeeded = self.programs.get(&node).is_some_and(|it| it.exit == Some(Exit::Code(0)));
                 let found = (has_ended || own.stall.is_some()).then(|| self.absence_of_member(node));
                 found.filter(|(kind, _)| !has_succeeded || *kind == "stays-down")
             }
@@ -87,8 +91,7 @@ impl BinaryWorld {
         let is_broken =
             !has_heard && !all.is_empty() && all.iter().all(|it| it.connection.health != Health::Working);
         own.broken_since = is_broken.then(|| own.broken_since.unwrap_or(self.shared.linux.now()));
-        let waits =
-            all.iter().any(|it| is_dead(it) && (it.connection.retransmits || it.waits_without_timeout));
+        let waits = all.iter().any(|it| is_dead(it) && (it.connection.retransmits || it.is_awaited));
         own.works_beside = waits && (own.works_beside || has_heard && own.stall.is_some());
         (waits && !own.works_beside).then(|| self.state_of_connections(node, false))?
     }

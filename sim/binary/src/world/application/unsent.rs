@@ -1,6 +1,7 @@
 //! Notes the writes that an application confirms while nothing reaches its database. If they are lost, the database is not to blame.
 
 use crate::world::BinaryWorld;
+use firedrill_contract::{Key, Op};
 
 impl BinaryWorld {
     /// Counts the traffic of writers at the data nodes that can store it. It is `None` unless the load goes through an application.
@@ -11,15 +12,23 @@ impl BinaryWorld {
         Some(storing.map(|(_, it)| it.certain + it.unreadable).sum())
     }
 
-    pub(in crate::world) fn see_request_to_application(&mut self, client: usize) {
-        let arrived = self.arrivals_through_application();
-        self.application.arrived.extend(arrived.map(|count| (client, count)));
+    pub(in crate::world) fn see_request_to_application(&mut self, op: &Op) {
+        let arrived = value_of(op).and_then(|value| Some((value, self.arrivals_through_application()?)));
+        self.application.arrived.extend(arrived);
     }
 
-    pub(in crate::world) fn see_write_confirmed(&mut self, client: usize) {
-        let before = self.application.arrived.remove(&client);
-        if before.is_some() && before == self.arrivals_through_application() {
+    pub(in crate::world) fn see_answer_of_application(&mut self, op: &Op, is_confirmed: bool) {
+        let before = value_of(op).and_then(|value| self.application.arrived.remove(&value));
+        if is_confirmed && before.is_some() && before == self.arrivals_through_application() {
             self.application.record.unsent.push(self.shared.now());
         }
+    }
+}
+
+fn value_of(op: &Op) -> Option<(Key, u64)> {
+    if let Op::Append { key, value, .. } | Op::Write { key, value, .. } = op {
+        Some((*key, *value))
+    } else {
+        None
     }
 }

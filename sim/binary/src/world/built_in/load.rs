@@ -113,7 +113,7 @@ impl BinaryWorld {
             }
             _ => Request::Perform(operation),
         };
-        self.see_request_to_application(node);
+        self.see_request_to_application(op);
         self.begin_request(User::Load(node), request, deadline);
     }
 
@@ -123,13 +123,11 @@ impl BinaryWorld {
             _ => self.open_operation(node),
         };
         let Some(op) = op else { return };
+        self.see_answer_of_application(&op, answer.is_ok());
         let name = self.values.operation(&op).action.name();
         let (outcome, reason, is_ok) = match answer.map(outcome_of) {
             Ok(Ok(outcome)) => {
                 self.built_in.denials.0.insert(name, None);
-                if user == User::Load(node) && op.is_write() {
-                    self.see_write_confirmed(node);
-                }
                 (outcome, String::new(), true)
             }
             Ok(Err(text)) => {

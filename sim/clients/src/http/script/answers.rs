@@ -174,23 +174,26 @@ impl Predicate {
         }
     }
 
-    pub(super) fn holds(&self, value: &Value, variables: &Variables) -> bool {
-        let operand = self.operand().map(|it| it.fill(variables)).unwrap_or_default();
-        // A variable without quotes may hold a text.
-        let operand: Value = serde_json::from_str(&operand).unwrap_or_else(|_| operand.into());
-        match (self, value) {
+    /// Returns `None` for a value of a type to which it does not apply.
+    pub(super) fn holds(&self, value: &Value, variables: &Variables) -> Option<bool> {
+        let text = self.operand().map(|it| it.fill(variables)).unwrap_or_default();
+        // A variable without quotes takes the type of the value.
+        let is_bare =
+            !text.starts_with('"') && self.operand().is_some_and(|it| it.variables().next().is_some());
+        let operand: Option<Value> =
+            serde_json::from_str(&text).ok().filter(|_| !is_bare || !value.is_string());
+        let operand = operand.unwrap_or_else(|| text.into());
+        Some(match (self, value) {
             (Predicate::Exists, _) => true,
             (Predicate::IsEmpty, _) => ["\"\"", "[]", "{}"].contains(&&*value.to_string()),
-            (Predicate::Compares(wanted, _), _) => {
-                order(value, &operand).is_some_and(|it| wanted.contains(&it))
-            }
+            (Predicate::Compares([Ordering::Equal], _), _) => order(value, &operand) == Some(Ordering::Equal),
+            (Predicate::Compares(wanted, _), _) => wanted.contains(&order(value, &operand)?),
             (Predicate::Contains(_), Value::Array(items)) => items.contains(&operand),
-            (Predicate::Contains(_), Value::String(text)) => text.contains(&plain(&operand)),
-            (Predicate::StartsWith(_), Value::String(text)) => text.starts_with(&plain(&operand)),
-            (Predicate::EndsWith(_), Value::String(text)) => text.ends_with(&plain(&operand)),
-            (Predicate::Matches(pattern), Value::String(text)) => pattern.is_match(text),
-            _ => false,
-        }
+            (Predicate::Contains(_), _) => value.as_str()?.contains(&plain(&operand)),
+            (Predicate::StartsWith(_), _) => value.as_str()?.starts_with(&plain(&operand)),
+            (Predicate::EndsWith(_), _) => value.as_str()?.ends_with(&plain(&operand)),
+            (Predicate::Matches(pattern), _) => pattern.is_match(value.as_str()?),
+        })
     }
 }
 
@@ -217,6 +220,6 @@ mod tests {
         let at_most_one = Predicate::Compares(&[Ordering::Less, Ordering::Equal], Text::literal("1"));
         let held =
             [json!(1), json!(0.5), json!(2), json!("1")].map(|it| at_most_one.holds(&it, &Variables::new()));
-        assert_eq!(held, [true, true, false, false]);
+        assert_eq!(held, [Some(true), Some(true), Some(false), None]);
     }
 }

@@ -1,7 +1,7 @@
 //! Makes one attempt of a check: logs in if necessary, sends the requests, and judges their answers.
 
 use super::answers::{cookie_in, plain};
-use super::{Outcome, Session, Step, Url, Variables, Visitor};
+use super::{Assert, Outcome, Session, Source, Step, Url, Variables, Visitor};
 use crate::http::link::{Link, Message, Response};
 use crate::io::Io;
 use crate::tls::Tls;
@@ -9,6 +9,9 @@ use crate::{Login, Reply};
 use base64::prelude::{BASE64_STANDARD as BASE64, Engine};
 use std::time::Duration;
 
+const EXCERPT_MAX: usize = 120;
+/// A shorter value of a variable may be an ordinary word or number.
+const SECRET_MIN: usize = 12;
 const REDIRECTS_MAX: usize = 10;
 const REDIRECTS: [u16; 5] = [301, 302, 303, 307, 308];
 /// These statuses say that the application does not know the visitor. Laravel uses 419 for a session that has expired.
@@ -23,24 +26,37 @@ struct Attempt<'a> {
     given: &'a Variables,
     /// Whether the application has asked for a login.
     is_refused: bool,
+    is_logging_in: bool,
 }
 
 impl Visitor {
     pub(crate) async fn visit(&self, io: &Io, value: &str) -> Reply {
         let (script, mut given) = (&self.script, self.script.variables.clone());
         given.insert("value".to_owned(), value.to_owned());
-        let mut attempt = Attempt { io, session: self.session.clone(), given: &given, is_refused: false };
+        let mut attempt = Attempt {
+            io,
+            session: self.session.clone(),
+            given: &given,
+            is_refused: false,
+            is_logging_in: false,
+        };
         let mut result = None;
         if attempt.session.is_logged_in {
             result = Some(attempt.take_all(&script.repeated).await);
         }
         let may_be_forgotten = attempt.is_refused || matches!(result, Some(Err(Outcome::Wrong(_))));
         if result.is_none() || may_be_forgotten {
-            let mut fresh = Attempt { io, session: Session::default(), given: &given, is_refused: false };
+            let mut fresh = Attempt {
+                io,
+                session: Session::default(),
+                given: &given,
+                is_refused: false,
+                is_logging_in: true,
+            };
             // An application without its database may refuse everyone, so the old session stays until there is a new one.
             match fresh.take_all(&script.login).await {
                 Ok(()) => {
-                    fresh.session.is_logged_in = !script.login.is_empty();
+                    (fresh.session.is_logged_in, fresh.is_logging_in) = (!script.login.is_empty(), false);
                     // A second try must not hide a wrong answer.
                     if result.is_none() || attempt.is_refused {
                         result = Some(fresh.take_all(&script.repeated).await);
@@ -50,6 +66,7 @@ impl Visitor {
                 Err(Outcome::Wrong(why) | Outcome::Failed(why)) => {
                     result.get_or_insert(Err(Outcome::Failed(format!("the login: {why}"))));
                 }
+                Err(limited) if attempt.is_refused => result = Some(Err(limited)),
                 Err(other) => _ = result.get_or_insert(Err(other)),
             }
         }
@@ -103,14 +120,17 @@ impl Attempt<'_> {
         let invalid = || Outcome::Failed("a variable or a redirect gives no valid URL".to_owned());
         let mut url = Url::parse(&step.url.fill(variables)).ok_or_else(invalid)?;
         let mut message = message_of(step, variables)?;
-        let is_open_to_all = !self.session.is_logged_in && !step.captures.is_empty();
+        let names_target = |it: &Assert| matches!(&it.query.source, Source::Header(name) if name.eq_ignore_ascii_case("location"));
+        let is_open_to_all = self.is_logging_in
+            || !self.session.is_logged_in && !step.captures.is_empty()
+            || step.asserts.iter().any(names_target);
         let may_see_login = is_open_to_all || url.mentions(&LOGIN_PAGES) || url.mentions(&LOGOUT_PAGES);
         for _ in 0..REDIRECTS_MAX {
             let response = self.exchange(&url, message.clone(), step).await?;
             let location = response.header("location").filter(|_| REDIRECTS.contains(&response.status));
             let Some(next) = location.and_then(|it| url.join(it)) else { return Ok((url, response)) };
             // A form that has stored nothing answers with the same status as one that has.
-            if next.mentions(&LOGIN_PAGES) && !may_see_login && step.status != Some(0..=u16::MAX) {
+            if next.mentions(&LOGIN_PAGES) && !may_see_login {
                 self.is_refused = true;
                 return Err(Outcome::Failed(format!(
                     "{} leads to the login page {}",
@@ -157,23 +177,35 @@ impl Attempt<'_> {
         Ok(response)
     }
 
+    /// Returns the beginning of a text on one line. A secret that is cut in two could not be masked later.
+    fn excerpt(&self, text: &str) -> String {
+        let secrets =
+            self.given.values().chain(self.session.captured.values()).filter(|it| it.len() >= SECRET_MIN);
+        let text = secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
+        Vec::from_iter(String::from_iter(text.chars().take(EXCERPT_MAX)).split_whitespace()).join(" ")
+    }
+
+    fn summary(&self, response: &Response) -> String {
+        format!("status {} `{}`", response.status, self.excerpt(&response.body))
+    }
+
     fn judge_status(&mut self, step: &Step, response: &Response, place: &str) -> Result<(), Outcome> {
         let (status, expected) = (response.status, step.status.clone().unwrap_or(200..=399));
         let target =
             response.header("location").map(|it| format!(" to {}", it.split('?').next().unwrap_or(it)));
-        let why = || format!("{place}: {}{}", response.summary(), target.unwrap_or_default());
+        let why = format!("{place}: {}{}", self.summary(response), target.unwrap_or_default());
         let is_named = expected == (status..=status);
         Err(match status {
             429 if !is_named => Outcome::Limited(
                 response.header("retry-after").and_then(|it| it.parse().ok()).map(Duration::from_secs),
             ),
-            408 | 500.. if !is_named => Outcome::Failed(why()),
+            408 | 500.. if !is_named => Outcome::Failed(why),
             _ if expected.contains(&status) => return Ok(()),
             _ if REFUSALS.contains(&status) => {
                 self.is_refused = true;
-                Outcome::Failed(why())
+                Outcome::Failed(why)
             }
-            _ => Outcome::Wrong(why()),
+            _ => Outcome::Wrong(why),
         })
     }
 
@@ -185,20 +217,18 @@ impl Attempt<'_> {
         mut variables: Variables,
     ) -> Result<(), String> {
         for (name, query) in &step.captures {
-            let missing = || format!("the capture `{name}` finds nothing in {}", response.summary());
-            self.session
-                .captured
-                .insert(name.clone(), plain(&query.find(url, response).ok_or_else(missing)?));
+            let missing = || format!("the capture `{name}` finds nothing in {}", self.summary(response));
+            let value = query.find(url, response).ok_or_else(missing)?;
+            self.session.captured.insert(name.clone(), plain(&value));
         }
         variables.extend(self.session.captured.clone());
         for assert in &step.asserts {
             let value = assert.query.find(url, response);
             // A value that is missing is not unequal to another, because the query may just be wrong.
             let is_about_existence = matches!(assert.predicate, super::Predicate::Exists);
-            let holds = value.as_ref().map(|it| assert.predicate.holds(it, &variables));
+            let holds = value.as_ref().and_then(|it| assert.predicate.holds(it, &variables));
             if holds.or(is_about_existence.then_some(false)) != Some(!assert.is_negated) {
-                let found =
-                    value.map_or("nothing".to_owned(), |it| it.to_string().chars().take(80).collect());
+                let found = value.map_or("nothing".to_owned(), |it| self.excerpt(&it.to_string()));
                 return Err(format!("`{}` does not hold for {found}", assert.written));
             }
         }

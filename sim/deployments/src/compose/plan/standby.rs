@@ -23,9 +23,13 @@ impl Plan {
     /// database of a tested application.
     pub(in crate::compose) fn only_databases(mut self) -> Option<Plan> {
         let database = |instance: &Instance| {
-            // The first word may be an entry point.
+            // An init and an entry point may come first.
             let words = instance.main_command().ok()?.words;
-            let found = words.iter().take(2).find_map(|word| self.catalog.by_process(word, &[]));
+            let found = words
+                .iter()
+                .skip_while(|it| it.ends_with("tini") || *it == "--")
+                .take(2)
+                .find_map(|word| self.catalog.by_process(word, &[]));
             found.filter(|it| matches!(it.purpose, Purpose::Store(_)))
         };
         let is_alone = |it: &Instance| {

@@ -36,7 +36,16 @@ impl Watch<'_> {
         let (database, instances) = (Self::database_nodes(formation), &self.subject.instances);
         let is_other =
             |node: &usize| !database.contains(node) && !instances[*node].image.contains("exporter");
-        self.subject.watched().filter(is_other).filter(|node| self.world.state(*node).is_running).collect()
+        self.subject
+            .watched()
+            .filter(is_other)
+            .filter(|node| self.world.state(*node).is_running || self.restarts_soon(*node))
+            .collect()
+    }
+
+    fn restarts_soon(&self, node: usize) -> bool {
+        let state = self.world.state(node);
+        self.subject.hints.tests_application() && state.exit.is_some() && !state.is_finished
     }
 
     /// Many applications fail if they start before their database is ready. In production it is there already, so they get another start.

@@ -87,7 +87,9 @@ impl Parts {
 }
 
 pub(super) fn parts_of(check: &str) -> Result<Parts, String> {
-    let check = &check.replace("{{ value }}", "{{value}}");
+    // A space ends the URL, unless it only pads the name of a variable.
+    let padded = regex_lite::Regex::new(r"\{\{\s*(\w+)\s*\}\}").expect("the pattern is valid");
+    let check = &padded.replace_all(check, "{{${1}}}");
     let first_word = |text: &'_ str| {
         let (word, rest) = text.trim().split_once(char::is_whitespace).unwrap_or((text.trim(), ""));
         (word.to_owned(), rest.trim().to_owned())
@@ -116,11 +118,13 @@ pub(super) fn parts_of(check: &str) -> Result<Parts, String> {
 
 /// Whether a text has a URL with a password, or a field such as `token`, whose value does not come from a variable.
 pub(crate) fn has_written_secret(text: &str) -> bool {
-    const NAME: &str = r"(?:password|passwd|\bpwd|\bpass|token|secret|api_?key)";
+    const NAME: &str = r"(?:pass(?:word|wd|phrase)(?:\d|_?confirm\w*)?|\bpwd|\bpass|token|secret|(?:api|secret|access)[-_]?key)";
     const LITERAL: &str = r#"[^$&\s"'{\\]"#;
     // The name is that of a parameter, of a key in JSON, or of a part of a form.
     let after_name = r#"(?:(?:\]|%5D)?=|\\?"\s*:\s*\\?"|"\r\n\r\n)"#;
-    let pattern = format!(r"(?i){NAME}{after_name}{LITERAL}|://[^/\s:@]*:{LITERAL}[^/\s@]*@");
+    let of_curl = r#"\bcurl\b.*\s(?:-[a-z]*u|--user)\s*["']?[\w.@-]+:"#;
+    let pattern =
+        format!(r"(?i){of_curl}{LITERAL}|{NAME}{after_name}{LITERAL}|://[^/\s:@]*:{LITERAL}[^/\s@]*@");
     regex_lite::Regex::new(&pattern).expect("the pattern is valid").is_match(text)
 }
 

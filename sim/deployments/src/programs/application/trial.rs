@@ -29,6 +29,8 @@ pub(crate) struct Trial {
     pub(crate) age: Duration,
     has_world_ended: bool,
     last: Outcome,
+    /// Whether an invariant has held and was then broken, which no later success makes good.
+    is_broken: bool,
     /// For each attempt since the last failure, the nodes that have used the database.
     users: Vec<Vec<usize>>,
 }
@@ -42,6 +44,7 @@ impl Trial {
             age: Duration::ZERO,
             has_world_ended: false,
             last: Outcome::Passed,
+            is_broken: false,
             users: Vec::new(),
         }
     }
@@ -51,7 +54,7 @@ impl Trial {
     }
 
     pub(crate) fn is_hopeless(&self) -> bool {
-        self.has_world_ended || self.age > GIVES_UP_AFTER
+        self.has_world_ended || self.is_broken || self.age > GIVES_UP_AFTER
     }
 
     /// Tries the check once, and learns its usual time. Any of `candidates` may use the database meanwhile.
@@ -79,6 +82,8 @@ impl Trial {
             }
             Outcome::Limited(_) => Err("status 429, too many requests".to_owned()),
             Outcome::Failed(why) | Outcome::Wrong(why) => {
+                self.is_broken =
+                    check.is_invariant && matches!(outcome, Outcome::Wrong(_)) && !self.users.is_empty();
                 self.users.clear();
                 Err(why.clone())
             }
@@ -98,6 +103,9 @@ impl Trial {
     pub(crate) fn help(&self, set_up: &str) -> String {
         let is_refusal = |why: &str| ["status 401", "status 403", "login"].iter().any(|it| why.contains(it));
         match &self.last {
+            _ if self.is_broken => {
+                "The invariant had held before, so the application breaks it by itself".to_owned()
+            }
             Outcome::Limited(_) => "Raise the application's rate limit for the test".to_owned(),
             Outcome::Failed(why) if is_refusal(why) => format!(
                 "`firedrill manual checks` shows how a check logs in. If a command must create the account first, add {set_up}"

@@ -116,8 +116,9 @@ fn options(words: Vec<String>) -> Result<Vec<(&'static str, String)>, String> {
 }
 
 fn add_data(step: &mut Step, name: &str, value: &str) -> Result<(), String> {
+    let names_file = name == "data-urlencode" && value.contains('@') && !value.contains('=');
     let text = match (name, value.split_once('=')) {
-        _ if name != "data-raw" && value.starts_with('@') => {
+        _ if names_file || name != "data-raw" && value.starts_with('@') => {
             return Err(format!("--{name} cannot read a file here: write its content"));
         }
         ("data-urlencode", Some((field, value))) if !field.is_empty() => {
@@ -160,9 +161,12 @@ fn step_of(options: &[(&str, String)], has_jar: bool, pause: &mut Option<Duratio
                 );
             }
             "form" | "form-string" => {
-                let field =
-                    value.split_once('=').filter(|it| *name != "form" || !it.1.starts_with(['@', '<']));
-                let (field, value) = field.ok_or("--form can only send a text here, as `name=text`")?;
+                let field = value
+                    .split_once('=')
+                    .filter(|it| *name != "form" || !it.1.starts_with(['@', '<']) && !it.1.contains(';'));
+                let (field, value) = field.ok_or(
+                    "--form can only send a text here, as `name=text`. A text with `;` needs --form-string",
+                )?;
                 parts.push((field.to_owned(), value.to_owned()));
             }
             "location" => step.follows_redirects = true,
@@ -189,6 +193,8 @@ fn complete(step: &mut Step, has: &dyn Fn(&str) -> bool, parts: &[(String, Strin
         default_header(step, "Content-Type", FORM);
     }
     finish(step, parts)?;
+    // A header without a value only removes the one that curl would send.
+    step.headers.retain(|(_, value)| !value.fill(&Default::default()).is_empty());
     if step.method.is_empty() {
         step.method = if step.body.0.is_empty() { "GET" } else { "POST" }.to_owned();
     }

@@ -170,6 +170,11 @@ impl Reader {
         while !line.starts_with('`') && !is_complete(&body) {
             body.extend(["\n", next()?]);
         }
+        if let Some((json, _)) =
+            body.rsplit_once('#').filter(|it| !line.starts_with('`') && is_complete(it.0))
+        {
+            body = json.trim_end().to_owned();
+        }
         self.step.body =
             Text::parse(&body, if line.starts_with('`') { Encoding::None } else { Encoding::Json })?;
         kind.iter().for_each(|kind| default_header(&mut self.step, "Content-Type", kind));

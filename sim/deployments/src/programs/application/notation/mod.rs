@@ -27,7 +27,11 @@ pub(crate) struct Requests {
 
 /// Whether a check is the path of a file.
 pub fn is_file(check: &str) -> bool {
-    check.to_ascii_lowercase().ends_with(".hurl") && !check.contains("://") && !check.contains('\n')
+    let runs_hurl = check.split_whitespace().any(|word| word.rsplit('/').next() == Some("hurl"));
+    check.to_ascii_lowercase().ends_with(".hurl")
+        && !runs_hurl
+        && !check.contains("://")
+        && !check.contains('\n')
 }
 
 /// Whether an invariant is written as a check, and not as a test.
@@ -112,8 +116,9 @@ impl Requests {
 
     /// Whether a login, a header or a form has a secret that comes from no variable.
     pub(crate) fn has_written_secret(&self) -> bool {
-        let is_literal = |text: &Text| text.variables().next().is_none();
         let none = Variables::new();
+        let is_literal =
+            |text: &Text| text.fill(&none).split(';').any(|it| !it.trim().is_empty() && !it.contains("{{"));
         self.steps().any(|step| {
             let password =
                 step.user.as_ref().and_then(|it| Some(it.fill(&none).split_once(':')?.1.to_owned()));
