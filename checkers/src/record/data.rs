@@ -25,6 +25,8 @@ pub struct DataUse {
     pub out_of_memory: Vec<Limit>,
     /// A replica that misses more writes than these needs a full copy.
     pub log_keeps: Option<u64>,
+    /// Whether the replica gets that copy by itself.
+    pub recopies: bool,
     /// The time that such a copy takes.
     pub full_copy: SimTime,
     /// The nodes that computed for long in no virtual time. This depends on the host, so no verdict may.
@@ -72,6 +74,10 @@ pub struct Work {
     pub is_calculated: bool,
     /// Whether its process ended before it was done.
     pub is_interrupted: bool,
+    /// Whether it only reads a copy from a disk, which does not show where that goes.
+    pub is_only_read: bool,
+    /// Whether it is a copy between two data nodes, and so no backup.
+    pub is_replication: bool,
 }
 
 impl Work {

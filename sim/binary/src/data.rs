@@ -48,6 +48,7 @@ pub struct Costs {
     /// The names with which the server is started, and the nodes that are known to hold none of its data.
     pub programs: Vec<String>,
     pub other_nodes: BTreeSet<usize>,
+    pub data_nodes: BTreeSet<usize>,
     /// The arguments that the server gets in addition to its own.
     pub arguments: Vec<String>,
     /// Parts of the paths of its logs. A real log holds only recent writes, so the marks in it cost nothing.

@@ -25,8 +25,9 @@ impl Memory {
         (size("RssAnon:").or_else(|| size("VmRSS:")).unwrap_or(0) + size("VmSwap:").unwrap_or(0)) << 10
     }
 
-    /// The size of the pages in a range that hold anything but zeros. The host's page map only saves the reading of untouched ones.
-    pub fn bytes_in_use(self, range: Range<u64>) -> u64 {
+    /// Returns a digest of the address and the content of each page that holds anything but zeros.
+    /// The host's page map only saves the reading of untouched ones.
+    pub fn pages_in_use(self, range: Range<u64>) -> Vec<u64> {
         let map = File::open(format!("/proc/{}/pagemap", self.0));
         let in_batch = |start: u64| {
             let count = BATCH.min((range.end - start) as usize / PAGE);
@@ -34,14 +35,16 @@ impl Memory {
             let is_known =
                 map.as_ref().is_ok_and(|map| map.read_exact_at(entries, start / PAGE as u64 * 8).is_ok());
             if is_known && entries.chunks(8).all(|entry| entry[7] & EXISTS == 0) {
-                return 0;
+                return Vec::new();
             }
             self.read(start, count * PAGE)
                 .unwrap_or_default()
                 .chunks(PAGE)
-                .filter(|page| **page != [0; PAGE])
-                .count()
+                .zip((start..).step_by(PAGE))
+                .filter(|(page, _)| **page != [0; PAGE])
+                .map(|(page, address)| xxhash_rust::xxh3::xxh3_64(page) ^ address)
+                .collect()
         };
-        (range.clone().step_by(BATCH * PAGE).map(in_batch).sum::<usize>() * PAGE) as u64
+        range.clone().step_by(BATCH * PAGE).flat_map(in_batch).collect()
     }
 }

@@ -48,38 +48,35 @@ impl Linux {
         (0..self.nodes.len()).for_each(|node| self.enforce_memory_limit(node));
     }
 
-    /// Returns the memory that a container may use without swap.
+    /// Returns the memory that a container may use, with its swap.
     pub fn memory_limit(&self, node: usize) -> Option<u64> {
-        self.nodes[node].container.as_ref()?.sandbox.memory_limit.filter(|limit| *limit > 0)
+        let sandbox = &self.nodes[node].container.as_ref()?.sandbox;
+        sandbox.memory_limit.filter(|limit| *limit > 0).map(|limit| limit.saturating_add(sandbox.swap_limit))
     }
 
     /// Kills the largest process of a container that holds more than its limit. The resident size depends on the host, so only the
     /// private pages with a content count. Those are the same in each repetition, and are never more than Linux would count.
     fn enforce_memory_limit(&mut self, node: usize) {
         let Some(limit) = self.memory_limit(node) else { return };
-        let limit =
-            limit.saturating_add(self.nodes[node].container.as_ref().map_or(0, |it| it.sandbox.swap_limit));
         let own = Vec::from_iter(
             self.nodes[node].processes.values().filter_map(|id| Some((*id, self.memory_of(*id)?))),
         );
         if own.iter().map(|(_, memory)| memory.anonymous_bytes()).sum::<u64>() <= limit {
             return;
         }
-        // Processes that stem from one `exec` may share all their pages, so only the largest of them counts.
-        let mut families = BTreeMap::new();
+        // Processes that stem from one `exec` may share each page that they have in common, so it counts once.
+        let (mut families, mut largest) = (BTreeMap::<_, BTreeSet<u64>>::new(), None);
         for (id, memory) in own {
             let process = &self.processes[id];
             let areas = self.memories.get(process.memory).into_iter().flat_map(|it| it.space.areas());
             let private =
                 areas.filter(|(_, it)| it.view.is_none() && !it.is_shared && it.protection & PROT_WRITE != 0);
-            let found = (private.map(|(range, _)| memory.bytes_in_use(range)).sum::<u64>(), id);
-            families
-                .entry(Rc::as_ptr(&process.started_with))
-                .and_modify(|it| *it = found.max(*it))
-                .or_insert(found);
+            let pages = Vec::from_iter(private.flat_map(|(range, _)| memory.pages_in_use(range)));
+            largest = largest.max(Some((pages.len(), id)));
+            families.entry(Rc::as_ptr(&process.started_with)).or_default().extend(pages);
         }
-        let used: u64 = families.values().map(|(bytes, _)| bytes).sum();
-        if let Some((_, largest)) = families.into_values().max().filter(|_| used > limit) {
+        let used = families.values().map(|pages| pages.len() as u64 * crate::guest::layout::PAGE_SIZE).sum();
+        if let Some((_, largest)) = largest.filter(|_| used > limit) {
             let program = String::from_utf8_lossy(&self.processes[largest].name).into_owned();
             self.events.push(Event::OutOfMemory { node, program, used, limit });
             self.end_process(largest, SIGKILL as i32);

@@ -34,6 +34,7 @@ pub(crate) struct Estimate<'a> {
 
 /// Gives the text of a setting the type of its default.
 fn like(default: &Value, text: &str) -> Value {
+    let text = text.split(" #").next().unwrap_or(text).trim_matches([' ', '"', '\'']);
     let number = |word: &str| word.parse::<f64>().ok().map(Value::from);
     match default {
         Value::Number(_) => number(text).unwrap_or_else(|| default.clone()),
@@ -53,6 +54,9 @@ impl Estimate<'_> {
             "is_primary": node.is_primary,
         });
         for (name, default) in &self.folder.settings {
+            // The reader of YAML keeps a fraction as it is written.
+            let fraction = default.as_str().and_then(|it| it.parse::<f64>().ok()).map(Value::from);
+            let default = fraction.as_ref().unwrap_or(default);
             variables[name] = node
                 .settings
                 .get(&name.replace('_', "-"))
@@ -156,11 +160,11 @@ impl Estimate<'_> {
         let loading = if self.folder.in_memory { self.size.load_time() } else { Duration::ZERO };
         let start = steps.values().sum::<f64>() + loading.as_secs_f64();
         // A copy may first be saved, and a replica may execute its primary's whole log in the place of one.
-        let copy = (2 * self.size.copy_time())
-            .max(self.size.time_at(self.size.rates.with_disk(self.size.rates.import)));
-        let seconds = 1.1 * (start + replicas as f64 * (copy.as_secs_f64() + start));
+        let total = |copy: Duration| 1.1 * (start + replicas as f64 * (copy.as_secs_f64() + start));
+        let seconds = total(2 * self.size.copy_time());
+        let with_log = total(self.size.time_at(self.size.rates.with_disk(self.size.rates.import)));
         match seconds <= REBUILD_MAX.as_secs_f64() {
-            true => Ok(Duration::from_secs(seconds.ceil() as u64)),
+            true => Ok(Duration::from_secs(seconds.max(with_log).ceil() as u64).min(REBUILD_MAX)),
             false => Err(format!(
                 "at this size, the members may need {} for their data, and a drill waits for at most 24 hours. Test a smaller size",
                 ms(seconds * 1e3)
@@ -186,6 +190,7 @@ impl Estimate<'_> {
             (held, data_size.map(|it| it.0), write_rate.map(|it| it.0));
         (known.limits, known.log_keeps) =
             (self.limits()?, self.bytes(&self.folder.log_keeps)?.into_iter().flatten().min());
+        known.recopies = self.folder.in_memory;
         known.full_copy = SimTime((self.size.copy_time() + self.size.load_time()).as_micros() as u64);
         Ok(costs)
     }

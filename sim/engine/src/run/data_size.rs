@@ -1,7 +1,7 @@
 //! Finds the figures of a run that depend on the size of the data, and applies the limits that were calculated for the declared size.
 
 use firedrill_checkers::measure::{Measurement, TestedData};
-use firedrill_checkers::record::data::{DataUse, WorkKind};
+use firedrill_checkers::record::data::{DataUse, Limit, WorkKind};
 use firedrill_checkers::record::{
     Fact, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records, Role, Sentence, SimTime,
 };
@@ -21,11 +21,13 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
     data.recovery_grows = measured.restore.is_some() || measured.rto.outage && has_awaited_start(records);
     data.whole_grows = measured.failover.count > 0 || starts(records).next().is_some();
     used.work.iter().for_each(|work| data.add_work(*work));
-    let has_copied = used.work.iter().any(|it| it.kind == WorkKind::Copy);
-    data.calculated_copy_ms = (!has_copied && has_outrun_log(records, used)).then(|| used.full_copy.as_ms());
+    let has_copied = used.work.iter().any(|it| it.is_replication);
+    let outrun = outrun_replica(records, used).filter(|_| !has_copied);
+    data.calculated_copy_ms = outrun.filter(|_| used.recopies).map(|_| used.full_copy.as_ms());
     let needs_copy = has_copied || data.calculated_copy_ms.is_some();
     data.exceeded = used.limits.iter().filter(|it| needs_copy || !it.in_full_copy).cloned().collect();
     data.exceeded.extend(used.out_of_memory.iter().cloned());
+    data.exceeded.extend(outrun.filter(|_| !used.recopies).map(|node| lost_log(records, node)));
     // The restart after a kill can look like a recovery, so even a drill without `size.fits` must not pass.
     measured.missing_evidence.extend(
         used.out_of_memory.iter().map(|it| format!("a memory limit has disturbed the drill. {}", it.text)),
@@ -35,15 +37,37 @@ pub(super) fn measure(records: &Records, measured: &mut Measurement) {
         .filter(|it| [NodeClass::Data, NodeClass::Arbiter].contains(&it.class))
         .map(|it| it.name.clone())
         .collect();
-
-    let is_wiped = measured.restore.is_some()
-        || records.journal.faults.iter().any(|it| Sentence::VolumeLost.occurs_in(&it.label));
-    let seen =
-        used.work.iter().filter(|it| !it.is_calculated).fold(0_u64, |sum, it| sum.saturating_add(it.bytes));
-    if is_wiped && used.data_size.is_some_and(|size| seen < size.saturating_sub(used.held.unwrap_or(0)) / 2) {
+    if has_unseen_copy(records, used, measured.restore.is_some()) {
         measured.missing_evidence.push(UNSEEN_COPY.to_owned());
     }
     measured.data = Some(data.into());
+}
+
+fn lost_log(records: &Records, node: NodeIndex) -> Limit {
+    let mut limit = Limit::default();
+    (limit.kind, limit.member) =
+        ("log-outrun".to_owned(), records.topology.nodes[usize::from(node.0)].name.clone());
+    limit.text = format!(
+        "{} would have missed more writes than its primary's log keeps without a slot or an archive, and would never catch up (calculated)",
+        limit.member
+    );
+    limit
+}
+
+/// Whether an empty volume was filled in no time. A backup that runs meanwhile must not count as that work.
+fn has_unseen_copy(records: &Records, used: &DataUse, is_restore: bool) -> bool {
+    let wipes = |it: &&FaultRecord| match is_restore {
+        true => it.kind == "restore",
+        false => Sentence::VolumeLost.occurs_in(&it.label) || it.label.contains("its data wiped"),
+    };
+    let Some((fault, size)) = records.journal.faults.iter().find(wipes).zip(used.data_size) else {
+        return false;
+    };
+    let later =
+        used.work.iter().filter(|it| !it.is_calculated && !it.is_only_read && it.until > fault.began.at);
+    let own =
+        later.filter(|it| is_restore || it.is_replication || fault.targets.contains(&NodeIndex(it.node)));
+    own.fold(0_u64, |sum, it| sum.saturating_add(it.bytes)) < size.saturating_sub(used.held.unwrap_or(0)) / 2
 }
 
 fn writes(records: &Records) -> impl DoubleEndedIterator<Item = &Operation> {
@@ -96,9 +120,9 @@ fn has_awaited_start(records: &Records) -> bool {
     })
 }
 
-/// Whether a data node has missed more of the declared writes than the log of its primary keeps.
-fn has_outrun_log(records: &Records, used: &DataUse) -> bool {
-    let Some((rate, kept)) = used.write_rate.zip(used.log_keeps) else { return false };
+/// Finds a data node that has missed more of the declared writes than the log of its primary keeps.
+fn outrun_replica(records: &Records, used: &DataUse) -> Option<NodeIndex> {
+    let (rate, kept) = used.write_rate.zip(used.log_keeps)?;
     let missed = |fault: &FaultRecord, node: NodeIndex| {
         let healed = fault.healed?.at;
         let load = used
@@ -116,7 +140,11 @@ fn has_outrun_log(records: &Records, used: &DataUse) -> bool {
         Some((elsewhere.next_back()?.invoked.at.as_ms() - first.as_ms()) / 1e3 * rate as f64)
     };
     let mut faults = records.journal.faults.iter().filter(|it| ABSENCES.contains(&&*it.kind));
-    faults.any(|fault| {
-        fault.targets.iter().any(|node| is_data(records, *node) && missed(fault, *node) > Some(kept as f64))
+    faults.find_map(|fault| {
+        fault
+            .targets
+            .iter()
+            .copied()
+            .find(|node| is_data(records, *node) && missed(fault, *node) > Some(kept as f64))
     })
 }

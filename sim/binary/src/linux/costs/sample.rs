@@ -110,7 +110,8 @@ impl Linux {
                 let from = debt.read_at.max(self.now);
                 debt.read_at = from + nanos(count * costs.weight, costs.disk);
                 let time = from..debt.read_at;
-                self.note_work(call.process, (WorkKind::Copy, false), count * costs.weight, time);
+                self.note_work(call.process, (WorkKind::Copy, false), count * costs.weight, time)
+                    .is_only_read = true;
                 return self.hold_until(call.thread, from);
             }
         };
@@ -138,8 +139,15 @@ impl Linux {
         if bytes == 0 {
             return;
         }
+        // A tool that has a connection and has read no sample from a file gets it over the network, which TLS may hide.
+        let mut files =
+            self.processes[call.process].descriptors.open().map(|(_, it)| &self.files[it.file].kind);
+        let is_fetched = !is_server
+            && self.threads[call.thread].debt.read_at == 0
+            && files.any(|it| matches!(it, Kind::Tcp(_)));
+        drop(files);
         let rate = match costs.copy.filter(|_| is_server) {
-            _ if costs.is_encrypted => costs.rate_of_sends(),
+            _ if costs.is_encrypted || is_fetched => costs.rate_of_sends(),
             own => costs.disk.min(own.unwrap_or(u64::MAX)),
         };
         let (cost, debt, busy) = (nanos(bytes, rate), &mut self.threads[call.thread].debt, &self.meter.busy);
@@ -150,7 +158,8 @@ impl Linux {
         debt.written_at = from + cost;
         self.hold_until(call.thread, from + cost);
         let kind = if is_from_memory { WorkKind::Save } else { WorkKind::Copy };
-        self.note_work(call.process, (kind, true), bytes, from..from + cost);
+        self.note_work(call.process, (kind, true), bytes, from..from + cost).is_replication |=
+            is_server && !is_from_memory;
     }
 
     /// Returns how many of these bytes a connection takes now.
@@ -186,7 +195,14 @@ impl Linux {
             let cost = nanos(bytes, costs.rate_of_sends());
             (self.threads[call.thread].debt.undecided, self.files[id].passage.is_held) = (0, true);
             self.set_timer(call.node, self.monotonic(call.node) + cost, Alarm::Sent(id));
-            self.note_work(call.process, (WorkKind::Copy, true), bytes, self.now..self.now + cost);
+            let peer =
+                if let Kind::Tcp(socket) = self.files[id].kind { self.net.connection(socket) } else { None };
+            let is_peer = |node: &usize| {
+                *node != call.node && peer.and_then(|it| it.peer) == Some(self.nodes[*node].host)
+            };
+            let is_replication = costs.data_nodes.iter().any(is_peer);
+            self.note_work(call.process, (WorkKind::Copy, true), bytes, self.now..self.now + cost)
+                .is_replication |= is_replication;
         }
     }
 

@@ -38,6 +38,7 @@ impl Watch<'_> {
         &mut self,
         data: &[Server],
         formation: &Formation,
+        size: &Size,
     ) -> Result<Vec<NodeSettings>, String> {
         let mut audits: Vec<Audit> =
             self.subject.catalog.with_advisor(&data[0].product).map(Audit::of).collect::<Result<_, _>>()?;
@@ -48,18 +49,25 @@ impl Watch<'_> {
                 .environment
                 .iter()
                 .map(|(name, value)| (name.to_lowercase().replace('_', "-"), value.clone()));
-            let options = self.options_of(server, formation, &audits).unwrap_or_default().into_iter();
+            let options = self
+                .options_of(server, formation, &audits)
+                .or_else(|| (!size.is_declared()).then(Default::default));
+            let options = options
+                .ok_or_else(|| {
+                    not_covered(&format!("{} does not tell its settings", self.name(server.node)))
+                })?
+                .into_iter();
             let options = options.filter_map(|(name, mut values)| {
                 Some((name.trim_end_matches(':').to_owned(), values.pop_last()?))
             });
-            NodeSettings {
+            Ok(NodeSettings {
                 name: self.name(server.node).to_owned(),
                 settings: variables.chain(options).collect(),
                 is_primary: server.node == formation.first_target(),
                 memory_limit: self.world.memory_limit(server.node),
-            }
+            })
         };
-        Ok(data.iter().map(of_server).collect())
+        data.iter().map(of_server).collect()
     }
 
     /// Completes the declared figures with the hints and the server's folder, in the survey.
@@ -70,7 +78,7 @@ impl Watch<'_> {
             (size.data_size.or(hints.data_size), size.write_rate.or(hints.write_rate));
         let folder = self.folder_for_size(&data[0], &size)?;
         (size.rates, size.basis) = (hints.rates.or(&folder.rates), hints.about_size());
-        let nodes = self.settings_for_size(&data, formation)?;
+        let nodes = self.settings_for_size(&data, formation, &size)?;
         let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
         if let Some(why) = estimate.exception()?.filter(|_| size.is_declared()) {
             return Err(not_covered(&why));
@@ -94,7 +102,8 @@ impl Watch<'_> {
         let data = formation.with_role(NodeRole::Data);
         let folder = self.folder_for_size(&data[0], &size)?;
         size.rates = size.rates.or(&folder.rates);
-        let nodes = if size.is_declared() { self.settings_for_size(&data, formation)? } else { Vec::new() };
+        let nodes =
+            if size.is_declared() { self.settings_for_size(&data, formation, &size)? } else { Vec::new() };
         let estimate = Estimate { folder: &folder, size: &size, nodes: &nodes };
         estimate.exception()?.map_or(Ok(()), |why| Err(not_covered(&why)))?;
         let mut costs = estimate.costs(data.iter().filter_map(|it| self.held_by(it, &folder)).max())?;
@@ -109,6 +118,7 @@ impl Watch<'_> {
             .map(|it| it.node)
             .filter(|node| data.iter().all(|it| it.node != *node))
             .collect();
+        costs.data_nodes = data.iter().map(|it| it.node).collect();
         costs.is_encrypted = self.account(&data[0]).login().tls.is_some();
         if !self.world.set_costs(costs) && size.is_declared() {
             return Err(not_covered(
