@@ -55,5 +55,14 @@ standby:
     "$dump" $from --system=users --insert-ignore | grep -av '`healthcheck`@' | sql --force || true
     sql -e 'START SLAVE'
   promote: sql -e 'STOP SLAVE; RESET SLAVE ALL; SET GLOBAL read_only = OFF'
-  # `read_only` does not stop `root`, whose new sessions the second setting does stop.
-  demote: sql -e 'SET GLOBAL read_only = ON; SET GLOBAL TRANSACTION READ ONLY'
+  # `read_only` does not stop `root`. The second setting stops its new sessions, and triggers stop those that are open.
+  demote: |
+    sql -e 'SET GLOBAL read_only = ON; SET GLOBAL TRANSACTION READ ONLY'
+    refusal='SIGNAL SQLSTATE "HY000" SET MYSQL_ERRNO = 1290, MESSAGE_TEXT = "The MariaDB server is running with the --read-only option";'
+    { echo "SET SESSION TRANSACTION READ WRITE; SET sql_log_bin = 0, lock_wait_timeout = 1, sql_mode = '';"
+      sql -e "SELECT CONCAT('CREATE TRIGGER \`', table_schema, '\`.firedrill_', verb, MD5(table_name), ' BEFORE ', verb,
+          ' ON \`', table_schema, '\`.\`', table_name, '\` FOR EACH ROW $refusal')
+        FROM information_schema.tables, (SELECT 'INSERT' verb UNION SELECT 'UPDATE' UNION SELECT 'DELETE') verbs
+        WHERE table_type = 'BASE TABLE' AND table_schema <> 'mysql'
+          AND table_schema IN (SELECT db FROM information_schema.processlist WHERE user = 'root')"
+    } | sql --force || true

@@ -140,4 +140,17 @@ standby:
       [ ! -d "$space" ] || [ "$(id -u)" != 0 ] || chown -R postgres "$space"
     done
   promote: test "$(sql 'SELECT pg_promote()')" = t
-  demote: sql 'ALTER SYSTEM SET default_transaction_read_only = on'; sql 'SELECT pg_reload_conf()'
+  # `BEGIN READ WRITE` overrides the setting, so each table gets a trigger. The standby has another start time, and ignores it.
+  demote: |
+    sql 'ALTER SYSTEM SET default_transaction_read_only = on'; sql 'SELECT pg_reload_conf()'
+    triggers="SET TRANSACTION READ WRITE; SET lock_timeout = 50; CREATE SCHEMA firedrill_standby;
+      CREATE FUNCTION firedrill_standby.refuse() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN
+        RAISE read_only_sql_transaction USING MESSAGE = 'cannot execute ' || TG_OP || ' in a read-only transaction'; END \$\$;
+      DO \$\$ DECLARE own regclass; BEGIN
+        FOR own IN SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND oid >= 16384 AND relpersistence <> 't' LOOP BEGIN
+          EXECUTE format('CREATE TRIGGER firedrill_read_only BEFORE INSERT OR UPDATE OR DELETE ON %s
+            WHEN (pg_postmaster_start_time() = %L) EXECUTE FUNCTION firedrill_standby.refuse()', own, pg_postmaster_start_time());
+        EXCEPTION WHEN lock_not_available OR feature_not_supported THEN END; END LOOP; END \$\$"
+    sql 'SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate' | while read -r name; do
+      ask -d "$name" -c "$triggers" 2> /dev/null || ask -h 127.0.0.1 -d "$name" -c "$triggers"
+    done

@@ -109,7 +109,7 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     of_user.iter().filter(|_| !options.real).try_for_each(|record| record.check_kind(&options.out, false))?;
     let mut deployment = draft(ledger, &options, read)?;
     let runs_containers = deployment.topology.runs_containers();
-    options.check_stored_checks(ledger.secrets(), runs_containers)?;
+    options.check_stored_checks(ledger.secrets(), &deployment.topology)?;
     of_user.iter().try_for_each(|record| record.check_kind(&options.out, runs_containers))?;
     // Earlier releases wrote drills of containers for a run without marking them.
     if of_user.is_some() && given.least_detection_ms.is_some() && !runs_containers {

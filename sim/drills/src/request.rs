@@ -5,6 +5,7 @@ use crate::servers;
 use firedrill_deployments::compose::TestedApplication;
 use firedrill_deployments::kubernetes::check_namespace;
 use firedrill_deployments::size::{ByteRate, Size};
+use firedrill_deployments::topology::Topology;
 use firedrill_input::Error;
 use firedrill_input::secrets::Secrets;
 use firedrill_input::text::normalized;
@@ -147,8 +148,13 @@ impl Request {
     }
 
     /// Fails if the drills would hold a password, or would ignore the checks.
-    pub(crate) fn check_stored_checks(&self, secrets: &Secrets, runs_containers: bool) -> Result<(), Error> {
-        let lines = json!([self.check, self.test, self.invariant]);
+    pub(crate) fn check_stored_checks(&self, secrets: &Secrets, topology: &Topology) -> Result<(), Error> {
+        let (runs_containers, passwords) = (topology.runs_containers(), secrets.passwords());
+        // Many projects use the name of a service as a password, and the drills hold that name anyway.
+        let names =
+            passwords.iter().filter(|it| topology.members.iter().any(|member| member.name.contains(it)));
+        let lines = [&self.check[..], &self.test, &self.invariant].concat().join("\n");
+        let lines = json!(names.fold(lines, |lines, name| lines.replace(name, "")));
         let mut hidden = lines.clone();
         secrets.hide_in_file(&mut hidden);
         match self.application()? {

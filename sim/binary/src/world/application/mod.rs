@@ -147,8 +147,12 @@ impl BinaryWorld {
         (!record.checks.is_empty() || !record.unsent.is_empty()).then_some(record)
     }
 
+    pub(super) fn has_checks(&self) -> bool {
+        !self.application.repeaters.is_empty()
+    }
+
     pub(super) fn pause_checks(&mut self, fault: FaultId) {
-        if !self.application.repeaters.is_empty() {
+        if self.has_checks() {
             // An application that keeps its connections alive has met the fault too.
             self.shared.linux.count_effect(fault);
             self.application.quiet.insert(fault);

@@ -5,7 +5,7 @@ use crate::Values;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, Task, owner};
 use firedrill_checkers::record::NodeClass;
-use firedrill_clients::{Action, Address, Failure, Operation, Reply, Request, Settings};
+use firedrill_clients::{Action, Address, Failure, Operation, Protocol, Reply, Request, Settings};
 use firedrill_contract::{self as contract, Key, Op, Outcome};
 use std::collections::BTreeMap;
 
@@ -104,7 +104,17 @@ impl BinaryWorld {
     }
 
     pub(in crate::world) fn begin_operation(&mut self, node: usize, op: &Op, deadline: u64) {
-        let operation = self.values.operation(op);
+        let mut operation = self.values.operation(op);
+        let protocol = self.built_in.drivers.get(&User::Load(node)).map(|it| &it.client.settings().protocol);
+        // Redis has no table that would keep our keys from those of a check. The braces keep a key in its slot.
+        if self.has_checks()
+            && matches!(
+                protocol,
+                Some(Protocol::Redis | Protocol::RedisSentinel { .. } | Protocol::RedisCluster)
+            )
+        {
+            operation.key = format!("firedrill-{{{}}}", operation.key);
+        }
         let request = match op {
             Op::ReadAt { node: address, .. } if self.built_in.reads_copies => {
                 let name = self.shared.member_at(*address).map(|at| self.shared.members[at].name.clone());
