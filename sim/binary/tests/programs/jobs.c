@@ -55,17 +55,19 @@ static void stops(void) {
     }
 }
 
-static void robust_mutexes(void) {
+static void robust_mutexes(int protocol) {
     pthread_mutexattr_t kind;
     pthread_t thread;
     int ends[2];
     mutex = mmap(0, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0), pipe(ends);
     pthread_mutexattr_init(&kind), pthread_mutexattr_setpshared(&kind, PTHREAD_PROCESS_SHARED);
+    T(pthread_mutexattr_setprotocol(&kind, protocol));
     pthread_mutexattr_setrobust(&kind, PTHREAD_MUTEX_ROBUST), pthread_mutex_init(mutex, &kind);
-    for (int way = 0; way < 3; way++) {
+    for (int way = 0; way < 4; way++) {
         if (!fork()) {
             pthread_mutex_lock(mutex), write(ends[1], "x", 1), usleep(20000);
             if (way == 0) raise(SIGKILL);
+            if (way == 3) pthread_mutex_unlock(mutex);
             if (way == 1) execl("/bin/true", "true", NULL);
             _exit(0);
         }
@@ -95,7 +97,7 @@ static void priorities(void) {
 }
 
 int main(void) {
-    stops(), robust_mutexes(), priorities();
+    stops(), robust_mutexes(PTHREAD_PRIO_NONE), robust_mutexes(PTHREAD_PRIO_INHERIT), priorities();
     int from = open("from", O_CREAT | O_RDWR, 0600), to = open("to", O_CREAT | O_RDWR | O_DSYNC, 0600);
     off_t offset = 2;
     write(from, "abcdef", 6), lseek(from, 1, SEEK_SET);

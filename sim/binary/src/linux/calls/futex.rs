@@ -50,6 +50,10 @@ impl Linux {
             FUTEX_WAIT_BITSET => self.futex_wait(call, word, other, time, Timeout::Monotonic),
             FUTEX_WAKE => Ok(self.futex_wake(key, count, u32::MAX)),
             FUTEX_WAKE_BITSET => Ok(self.futex_wake(key, count, other)),
+            FUTEX_LOCK_PI2 if operation & FUTEX_CLOCK_REALTIME == 0 => self.futex_lock(call, (key, address), time, Timeout::Monotonic),
+            FUTEX_LOCK_PI | FUTEX_LOCK_PI2 => self.futex_lock(call, (key, address), time, Timeout::Wall),
+            FUTEX_TRYLOCK_PI => self.futex_try_lock(call, address)?.then_some(0).ok_or(Errno::AGAIN.into()),
+            FUTEX_UNLOCK_PI => self.futex_unlock(call, key, address),
             FUTEX_CMP_REQUEUE if call.memory.read_u32(address)? != other => Err(Errno::AGAIN.into()),
             _ => {
                 let woken = self.futex_wake(key, (value as i32).max(0) as usize, u32::MAX);
@@ -84,6 +88,46 @@ impl Linux {
         call.futex_bits = bits;
         self.wait(call, &[key], timeout, if time == 0 { OnSignal::Restart } else { OnSignal::Fail })?;
         Err(Halt::Errno(Errno::TIMEDOUT))
+    }
+
+    /// Takes a futex with priority inheritance, whose value is the id of its owner, or else makes that owner call us to unlock it.
+    fn futex_try_lock(&mut self, call: &Call, address: u64) -> Result<bool, Halt> {
+        let (word, own) = (call.memory.read_u32(address)?, self.threads[call.thread].tid as u32);
+        let owner = word & FUTEX_TID_MASK;
+        if owner == own {
+            // A thread that has waited has been handed the lock.
+            return if call.timeout.is_some() { Ok(true) } else { Err(Errno::DEADLK.into()) };
+        }
+        call.memory.write(address, &(word | if owner == 0 { own } else { FUTEX_WAITERS }).to_le_bytes())?;
+        Ok(owner == 0)
+    }
+
+    fn futex_lock(&mut self, call: &mut Call, (key, address): (Channel, u64), time: u64, timeout_of: fn(u64) -> Timeout) -> Reply {
+        if self.futex_try_lock(call, address)? {
+            return Ok(0);
+        }
+        let timeout = call.timeout(|| match time {
+            0 => Ok(Timeout::Never),
+            _ => read_timespec(call.memory, time).map(timeout_of),
+        })?;
+        call.futex_bits = u32::MAX;
+        Err(match self.wait(call, &[key], timeout, OnSignal::Restart) {
+            Ok(()) => Halt::Errno(Errno::TIMEDOUT),
+            // Linux repeats this call even after a handler without SA_RESTART.
+            Err(Halt::Errno(Errno::INTR)) => Halt::Restart,
+            Err(other) => other,
+        })
+    }
+
+    fn futex_unlock(&mut self, call: &Call, key: Channel, address: u64) -> Reply {
+        if call.memory.read_u32(address)? & FUTEX_TID_MASK != self.threads[call.thread].tid as u32 {
+            return Err(Errno::PERM.into());
+        }
+        let next = self.waiters.get(&key).and_then(|all| all.first());
+        let word = next.map_or(0, |thread| self.threads[*thread].tid as u32 | FUTEX_WAITERS);
+        call.memory.write(address, &word.to_le_bytes())?;
+        self.futex_wake(key, 1, u32::MAX);
+        Ok(0)
     }
 
     pub(in crate::linux) fn futex_wake(&mut self, key: Channel, limit: usize, bits: u32) -> u64 {
