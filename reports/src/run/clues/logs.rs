@@ -283,6 +283,10 @@ impl<'a> Log<'a> {
         if lines.is_empty() {
             lines = crash.last_lines.iter().map(String::as_str).collect();
         }
+        // Node.js points at the statement whose error was not caught. The errors before it were handled.
+        if lines.last().is_some_and(|line| line.starts_with("Node.js v")) {
+            lines.drain(..lines.iter().rposition(|line| line.trim() == "^").unwrap_or(0));
+        }
         // Python names the exception at the end of its dump, and other languages at the beginning.
         let is_python = lines.iter().any(|line| line.contains("Traceback (most recent call last)"));
         let first_with = |words: &[&str]| lines.iter().find(|line| has_any(line, words) && !is_python);

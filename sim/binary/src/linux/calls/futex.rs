@@ -50,7 +50,9 @@ impl Linux {
             FUTEX_WAIT_BITSET => self.futex_wait(call, word, other, time, Timeout::Monotonic),
             FUTEX_WAKE => Ok(self.futex_wake(key, count, u32::MAX)),
             FUTEX_WAKE_BITSET => Ok(self.futex_wake(key, count, other)),
-            FUTEX_LOCK_PI2 if operation & FUTEX_CLOCK_REALTIME == 0 => self.futex_lock(call, (key, address), time, Timeout::Monotonic),
+            FUTEX_LOCK_PI2 if operation & FUTEX_CLOCK_REALTIME == 0 => {
+                self.futex_lock(call, (key, address), time, Timeout::Monotonic)
+            }
             FUTEX_LOCK_PI | FUTEX_LOCK_PI2 => self.futex_lock(call, (key, address), time, Timeout::Wall),
             FUTEX_TRYLOCK_PI => self.futex_try_lock(call, address)?.then_some(0).ok_or(Errno::AGAIN.into()),
             FUTEX_UNLOCK_PI => self.futex_unlock(call, key, address),
@@ -102,7 +104,13 @@ impl Linux {
         Ok(owner == 0)
     }
 
-    fn futex_lock(&mut self, call: &mut Call, (key, address): (Channel, u64), time: u64, timeout_of: fn(u64) -> Timeout) -> Reply {
+    fn futex_lock(
+        &mut self,
+        call: &mut Call,
+        (key, address): (Channel, u64),
+        time: u64,
+        timeout_of: fn(u64) -> Timeout,
+    ) -> Reply {
         if self.futex_try_lock(call, address)? {
             return Ok(0);
         }

@@ -228,7 +228,7 @@ impl Attempt<'_> {
             let is_about_existence = matches!(assert.predicate, super::Predicate::Exists);
             let holds = value.as_ref().and_then(|it| assert.predicate.holds(it, &variables));
             if holds.or(is_about_existence.then_some(false)) != Some(!assert.is_negated) {
-                let found = value.map_or("nothing".to_owned(), |it| self.excerpt(&it.to_string()));
+                let found = value.map_or_else(|| self.summary(response), |it| self.excerpt(&it.to_string()));
                 return Err(format!("`{}` does not hold for {found}", assert.written));
             }
         }

@@ -1,0 +1,18 @@
+# The application keeps one session of root, which `read_only` would not stop.
+x-firedrill:
+  drills: {failover_takes: 5s, application_within: 30s}
+  test: app echo 'insert into orders values (1);' >> /tmp/input; sleep 0.5; ! grep ERROR /tmp/output
+services:
+  db:
+    image: mariadb:10
+    environment: {MARIADB_ROOT_PASSWORD: made-up-word, MARIADB_DATABASE: shop}
+  app:
+    image: mariadb:10
+    environment: {MYSQL_PWD: made-up-word, MYSQL_HOST: db}
+    entrypoint:
+      - sh
+      - -c
+      - |
+        until mariadb shop -e 'create table orders (id int)'; do sleep 1; done
+        touch /tmp/input; tail -s 0.1 -f /tmp/input | mariadb --force shop > /tmp/output 2>&1
+    x-firedrill: {role: service}
