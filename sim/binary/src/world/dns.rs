@@ -62,6 +62,10 @@ impl NameServers {
     pub(super) fn open(&mut self, net: &mut Net, host: HostIndex) {
         let socket = net.udp_socket(host, owner::NAME_SERVER | host.0);
         let address = if self.docker_hosts.contains(&host) { docker::NAME_SERVER } else { NAME_SERVER };
+        // Docker's name server really listens elsewhere, so a container can have one of its own.
+        let mut options = net.options(socket);
+        options.is_forwarded = true;
+        net.set_options(socket, options);
         net.bind(socket, address.into()).expect("nothing runs on the machine yet");
         self.sockets[usize::from(host.0)] = socket;
     }

@@ -63,7 +63,8 @@ const ALWAYS_TRIED: [&str; 6] =
 /// The names by which a scenario can accept a refusal: all of Linux's calls, and the options and situations that are missing.
 pub fn refusal_names() -> Vec<&'static str> {
     let options = options::ALL.iter().flat_map(|options| options.rows).map(|(_, row)| row);
-    let missing = options.chain(cases::ALL).filter(|row| row.support.state == State::Missing);
+    // A stored scenario may name an option that was missing in its release.
+    let missing = options.chain(cases::ALL).filter(|row| row.support.state != State::Exact);
     syscalls::Sysno::iter().map(|call| call.name()).chain(missing.map(|row| row.name)).collect()
 }
 

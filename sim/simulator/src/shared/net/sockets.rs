@@ -61,6 +61,9 @@ pub struct Options {
     pub cork: bool,
     pub reuse_address: bool,
     pub reuse_port: bool,
+    /// Its address is only forwarded to it, so another socket can take the same port.
+    #[doc(hidden)]
+    pub is_forwarded: bool,
     /// `SO_LINGER` with a time of zero: closing the socket resets the connection.
     pub abort_on_close: bool,
     /// `SO_LINGER` with a time above zero. See [`Net::linger`].
@@ -86,6 +89,7 @@ impl Default for Options {
             cork: false,
             reuse_address: false,
             reuse_port: false,
+            is_forwarded: false,
             abort_on_close: false,
             linger: None,
             fin_timeout: Some(Duration::from_secs(60)),
@@ -355,7 +359,7 @@ impl Net {
             let overlaps = other.would_cover(ip, wanted.ip()) || socket.would_cover(wanted.ip(), ip);
             let shares = reuse_address && other.options.reuse_address && !other.is_listening()
                 || reuse_port && other.options.reuse_port;
-            overlaps && !shares
+            overlaps && !shares && !other.options.is_forwarded
         };
         let users = self.host(socket.host).ports.get(&(socket.protocol(), wanted.port()));
         let mut others = users.into_iter().flatten().filter(|other| **other != id);
