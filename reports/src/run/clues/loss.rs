@@ -47,15 +47,16 @@ impl Lost {
         }
     }
 
-    /// Finds an application that has confirmed most of these writes without passing them on.
+    /// Finds an application that has confirmed some of these writes without passing them on.
     fn in_application(&self, scene: &Scene, confirmed: &[SimTime]) -> Option<Clue> {
         let recorded = scene.records.programs.as_ref()?.application.as_ref()?;
-        let unsent = confirmed.iter().filter(|at| recorded.unsent.binary_search(at).is_ok()).count();
+        let unsent = confirmed.iter().filter(|at| recorded.unsent.binary_search(at).is_ok());
+        let own = Lost { first: *unsent.clone().next()?, last: *unsent.max()?, ..*self };
         let text = format!(
             "The application confirmed writes {}, although they had not reached a database that could store them",
-            self.period()
+            own.period()
         );
-        (2 * unsent > confirmed.len()).then(|| super::clue("confirmed-unsent", "", self.first, text, &[Loss]))
+        Some(super::clue("confirmed-unsent", "", own.first, text, &[Loss]))
     }
 
     /// Finds a replaced primary that has outlasted its successor, without having followed it in between.
