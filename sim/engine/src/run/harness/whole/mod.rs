@@ -19,6 +19,8 @@ use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 const TICK: u64 = 500_000;
 /// The time from one roll call to the next while the deployment is whole, and while it is not.
 const PAUSES: [u64; 2] = [3_000_000, 1_000_000];
+/// Members may load or copy their data for hours. A flaw that has lasted this long is measured only to a hundredth of its length.
+const LONG_FLAW: u64 = 180_000_000;
 
 /// The state of a run that has roll calls.
 #[derive(Clone, Default)]
@@ -96,6 +98,8 @@ impl Wholeness {
         if let Some(calm) = self.calm_since.filter(|_| flaws.is_empty() && self.application.is_awaited()) {
             // An application may need a quarter of an hour, in which roll calls would cost more than the deployment does.
             self.next_call.0 += began.0.saturating_sub(calm.0) / 20;
+        } else if let Some(calm) = self.calm_since.filter(|_| !flaws.is_empty()) {
+            self.next_call.0 += began.0.saturating_sub(calm.0 + LONG_FLAW) / 100;
         }
         if is_before_faults {
             self.was_whole_at_start |= flaws.is_empty();
