@@ -389,7 +389,8 @@ impl Net {
         let receives = |socket: &Socket| accepts(socket) && socket.covers(ip);
         let users = self.host(host).ports.get(&(protocol, to.port()))?;
         let receivers = users.iter().copied().filter(|id| receives(&self.sockets[*id]));
-        let newest = receivers.clone().next_back()?;
+        let forwarded = receivers.clone().find(|id| self.sockets[*id].options.is_forwarded);
+        let newest = forwarded.or_else(|| receivers.clone().next_back())?;
         let Socket { local, remote, options, .. } = self.sockets[newest];
         if !options.reuse_port {
             return Some(newest);
