@@ -101,6 +101,11 @@ impl Linux {
             return if call.timeout.is_some() { Ok(true) } else { Err(Errno::DEADLK.into()) };
         }
         call.memory.write(address, &(word | if owner == 0 { own } else { FUTEX_WAITERS }).to_le_bytes())?;
+        let mut threads =
+            self.nodes[call.node].processes.values().flat_map(|it| &self.processes[*it].threads);
+        if owner != 0 && !threads.any(|it| self.threads[*it].tid as u32 == owner) {
+            return Err(Errno::SRCH.into());
+        }
         Ok(owner == 0)
     }
 
