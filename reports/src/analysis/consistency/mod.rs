@@ -17,7 +17,7 @@ struct Anomaly {
 
 const STALE_READS: &str = "stale_reads";
 
-const ANOMALIES: [Anomaly; 9] = [
+const ANOMALIES: [Anomaly; 10] = [
     Anomaly {
         key: STALE_READS,
         count: |m| m.reads.stale + m.reads.probe_stale,
@@ -63,6 +63,11 @@ const ANOMALIES: [Anomaly; 9] = [
         key: "broken_backups",
         count: |m| m.backup.as_ref().map_or(0, |it| it.broken_total),
         words: ["broken rule of backups", "broken rules of backups"],
+    },
+    Anomaly {
+        key: "broken_invariants",
+        count: |m| m.application.as_ref().and_then(|it| it.violations).unwrap_or(0),
+        words: ["answer that broke an invariant", "answers that broke an invariant"],
     },
 ];
 

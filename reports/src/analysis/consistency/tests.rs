@@ -39,6 +39,7 @@ fn planted() -> Vec<(Value, &'static str)> {
         (json!({ "converged": false, "disagreement": "b lacks a write" }), "nodes disagree at the end"),
         (json!({ "extra": { "digests": 2.0 } }), "nodes disagree at the end"),
         (json!({ "restore": { "holes": 3 } }), "3 holes in the restored data"),
+        (json!({ "application": { "violations": 2 } }), "2 answers that broke an invariant"),
         (json!({ "backup": { "broken_total": 1 } }), "1 broken rule of backups"),
     ]
 }
