@@ -174,6 +174,7 @@ fn other_databases(subject: &Subject, nodes: &[Node], formation: &Formation) -> 
         };
         store
             .filter(is_other)
+            .filter(|_| formation.application.iter().all(|it| !it.members.contains(&node.name)))
             .into_iter()
             .for_each(|it| others.entry(&it.name).or_default().push(node.name.clone()));
     }

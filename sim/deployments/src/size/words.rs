@@ -1,7 +1,6 @@
 //! Tells the user what the drills assume about the data, and what a calculation shows before any of them has run.
 
 use super::{ByteRate, Estimate, Size};
-use crate::discovery::Wording;
 use firedrill_checkers::record::data::WorkKind;
 use firedrill_contract::units::Span;
 use firedrill_reports::cover::listed;
@@ -22,13 +21,13 @@ impl Estimate<'_> {
     /// `volume` is the size of the largest volume that the deployment claims.
     pub fn findings(
         &self,
-        wording: Wording,
+        hint: &dyn Fn(&str) -> String,
         replicas: usize,
         volume: Option<u64>,
     ) -> Result<Findings, String> {
         let mut found = Findings {
             size: self.size.clone(),
-            assumed: vec![self.rates_in_words(wording)],
+            assumed: vec![self.rates_in_words(hint)],
             warnings: Vec::new(),
         };
         if self.size.data_size.is_none() {
@@ -50,7 +49,7 @@ impl Estimate<'_> {
         Ok(found)
     }
 
-    fn rates_in_words(&self, wording: Wording) -> String {
+    fn rates_in_words(&self, hint: &dyn Fn(&str) -> String) -> String {
         let rates = &self.size.rates;
         let [disk, link] = [rates.with_disk(None), rates.of_link()].map(|it| Some(ByteRate(it)));
         let own = [
@@ -69,7 +68,7 @@ impl Estimate<'_> {
         } else {
             ""
         };
-        format!("the rates {all} ({} sets yours{measured})", wording.hint("rates: {disk: 200MB/s}"))
+        format!("the rates {all} ({} sets yours{measured})", hint("rates: {disk: 200MB/s}"))
     }
 
     fn suggestion(&self, volume: Option<u64>) -> Result<String, String> {

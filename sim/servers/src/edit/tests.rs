@@ -85,7 +85,7 @@ fn a_step_within_a_mapping_leaves_the_others_alone() {
     assert_eq!(after("restart: unless", waits), waits.replace("app:\n", "app:\n  restart: unless-stopped\n"));
     assert_eq!(after("restart: unless", "app: {image: a}\n"), "app: {restart: unless-stopped, image: a}\n");
     let probes = "readinessProbe:\n  failureThreshold: 1\nlivenessProbe:\n  failureThreshold: 1\n";
-    assert_eq!(after("liveness probe", probes), format!("{}2\n", probes.trim_end()));
+    assert_eq!(after("Let the liveness probe", probes), format!("{}2\n", probes.trim_end()));
 }
 
 #[test]

@@ -112,6 +112,8 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     }
     let mut points =
         Points::new(&loaded, &lists, &args.vary).map_err(|error| Failure::Usage(error.to_string()))?;
+    // The drills were written for the largest size, which is not the one that the user has.
+    points.points.iter_mut().for_each(|point| point.today &= compose.arguments() == args.compose.arguments());
     points.stated = !args.target.is_empty();
     for job in &mut points.jobs {
         job.backend = backend;

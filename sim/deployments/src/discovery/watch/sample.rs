@@ -84,7 +84,11 @@ impl Watch<'_> {
             return Err(not_covered(&why));
         }
         let replicas = data.len().div_ceil(formation.shards.len().max(1)) - 1;
-        let found = estimate.findings(self.subject.wording(), replicas, self.subject.largest_volume)?;
+        let found = estimate.findings(
+            &|fields| self.subject.wording().hint(fields),
+            replicas,
+            self.subject.largest_volume,
+        )?;
         formation.risks.extend_from_slice(&found.warnings);
         formation.size = Some(found);
         Ok(())

@@ -3,8 +3,9 @@ use super::*;
 /// Returns each request on one line, with a star before those of the login.
 fn sent(check: &str) -> Vec<String> {
     let all = Requests::read(check).unwrap();
-    let variables =
-        Variables::from([("value", "7"), ("WORD", "a&b")].map(|(a, b)| (a.to_owned(), b.to_owned())));
+    let variables = Variables::from(
+        [("value", "7"), ("key", "check"), ("WORD", "a&b")].map(|(a, b)| (a.to_owned(), b.to_owned())),
+    );
     let line = |(at, it): (usize, &Step)| {
         let headers =
             it.headers.iter().filter(|it| !["Accept", "User-Agent"].contains(&&*it.0)).map(|it| &it.1);
