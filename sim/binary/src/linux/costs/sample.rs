@@ -9,7 +9,7 @@ use crate::linux::abi::Buffers;
 use crate::linux::calls::Call;
 use crate::linux::clocks::Alarm;
 use crate::linux::files::Kind;
-use crate::linux::{FileId, Linux, SECOND};
+use crate::linux::{FileId, Linux, ProcessId, SECOND};
 use firedrill_checkers::record::data::WorkKind;
 use firedrill_simulator::shared::net::SocketId;
 use memchr::memmem;
@@ -18,6 +18,9 @@ use std::rc::Rc;
 
 /// One send takes the marks of this much time, and at least one.
 const SEND_STEP: u64 = SECOND / 20;
+
+/// No copy begins with a send of at most this size, so the fast path can serve the small talk of a server.
+const SMALL_SEND: usize = BYTES_PER_MARK / 2;
 
 /// The marks that have passed through an open file or a connection.
 #[derive(Clone, Default)]
@@ -63,8 +66,24 @@ impl Linux {
     }
 
     /// Whether the connections of this node are searched too.
-    pub(in crate::linux) fn holds_sample(&self, node: usize) -> bool {
+    fn holds_sample(&self, node: usize) -> bool {
         self.sample().is_some_and(|it| !it.other_nodes.contains(&node))
+    }
+
+    /// The bytes that the fast path may send on a connection. With none, it must not read from it either.
+    pub(in crate::linux) fn room_without_marks(
+        &self,
+        process: ProcessId,
+        descriptor: i32,
+        socket: SocketId,
+    ) -> usize {
+        let (room, process) = (self.net.room(socket), &self.processes[process]);
+        if !self.holds_sample(process.node) {
+            return room;
+        }
+        let is_unmarked =
+            process.descriptors.get(descriptor).is_some_and(|it| self.files[it.file].passage.seen.is_empty());
+        if is_unmarked && marks(self.net.unread(socket)).next().is_none() { room.min(SMALL_SEND) } else { 0 }
     }
 
     fn new_marks(&mut self, id: FileId, bytes: &[u8]) -> u64 {
@@ -188,7 +207,9 @@ impl Linux {
     /// Charges the bytes that a call has just sent.
     pub(in crate::linux) fn weigh_sent(&mut self, call: &Call, id: FileId, bytes: &[u8]) {
         self.charge_send(call.thread, bytes.len());
-        let counts = self.holds_sample(call.node) && !self.threads[call.thread].debt.has_read_log;
+        let is_small_talk = bytes.len() <= SMALL_SEND && self.files[id].passage.seen.is_empty();
+        let counts =
+            !is_small_talk && self.holds_sample(call.node) && !self.threads[call.thread].debt.has_read_log;
         let Some(costs) = self.sample().filter(|_| counts) else { return };
         let bytes = self.new_marks(id, bytes) * costs.weight;
         if bytes > 0 {

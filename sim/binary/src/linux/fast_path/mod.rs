@@ -139,15 +139,14 @@ impl Linux {
     pub(super) fn offer(&mut self, id: ThreadId) {
         let (process, node) = (self.threads[id].process, self.threads[id].node);
         self.fast_path.offered.clear();
-        let is_open = self.fast_path.is_enabled
-            && self.nodes[node].pauses_at_send.is_none()
-            && !self.watches_sends()
-            && !self.holds_sample(node);
+        let is_open =
+            self.fast_path.is_enabled && self.nodes[node].pauses_at_send.is_none() && !self.watches_sends();
         let descriptors = if is_open { &self.threads[id].fast_path.descriptors[..] } else { &[] };
         let (mut at, mut input) = (field::SLOTS, field::INPUT);
         for descriptor in descriptors {
             let Some((socket, is_nonblocking)) = self.tcp_socket_at(process, *descriptor) else { continue };
-            let (unread, room) = (self.net.unread(socket), self.net.room(socket));
+            let (unread, room) =
+                (self.net.unread(socket), self.room_without_marks(process, *descriptor, socket));
             // Without room the socket is full, or it is not open and has errors to report.
             if room == 0 || self.fast_path.offered.contains(&socket) {
                 continue;
