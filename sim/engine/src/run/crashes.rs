@@ -33,7 +33,7 @@ pub(super) fn cause<'a>(
         // A watchdog ends a server whose disk is slow, but a delay leaves no damage that explains a later end.
         "disk" if Sentence::DiskHangs.matches(&fault.label) || Sentence::DiskSlow.matches(&fault.label) => {
             let is_recent = fault.healed.is_none_or(|end| crash.at.0 <= end.at.0 + AFTER_DELAY_MICROS);
-            fault.effects > 0 && is_deliberate(crash) && is_recent
+            fault.effects > 0 && is_deliberate(crash) && is_recent && may_follow_from_delay(crash, is_abort)
         }
         // Servers stop on purpose when they cannot trust their disk.
         "disk" | "damage" => fault.effects > 0 && is_deliberate(crash),
@@ -43,6 +43,15 @@ pub(super) fn cause<'a>(
         }
         _ => false,
     })
+}
+
+/// An abort, a panic or a failed assertion follows from a slow disk only if the server says that it has waited too long.
+fn may_follow_from_delay(crash: &Crash, is_abort: bool) -> bool {
+    let lines = Vec::from_iter(crash.last_lines.iter().map(|line| line.to_lowercase()));
+    let has_any = |line: &str, words: &[&str]| words.iter().any(|word| line.contains(word));
+    let failure = lines.iter().find(|line| has_any(line, &["panic", "assert", "fatal"]));
+    lines.iter().any(|line| has_any(line, &["watchdog", "semaphore wait", "disk stall"]))
+        || failure.map_or(!is_abort, |line| has_any(line, &["timeout", "timed out", "deadline", "too long"]))
 }
 
 /// Whether the program exited or aborted.
@@ -113,9 +122,29 @@ mod tests {
     fn only_a_disk_error_explains_an_end_long_after_it() {
         let (soon, late) = (("db-1", 13, "signal 6"), ("db-1", 30, "signal 6"));
         for label in ["disk of db-1 hangs", "disk of db-1 takes 20ms longer for each sync"] {
-            assert!(explains(("disk", label), soon, "") && !explains(("disk", label), late, ""), "{label}");
+            assert_eq!(
+                [soon, late].map(|crash| explains(("disk", label), crash, "Watchdog fired")),
+                [true, false],
+                "{label}"
+            );
         }
         assert!(explains(("disk", "disk of db-1 is full"), late, ""));
+    }
+
+    #[test]
+    fn a_slow_disk_explains_no_panic_or_abort_that_names_another_reason() {
+        for (how, log, is_explained) in [
+            ("exit code 2", "panic: index out of range", false),
+            ("signal 6", "", false),
+            ("exit code 2", "panic: sync timed out", true),
+            ("exit code 1", "lost my lease", true),
+        ] {
+            assert_eq!(
+                explains(("disk", "disk of db-1 hangs"), ("db-1", 11, how), log),
+                is_explained,
+                "{how} {log}"
+            );
+        }
     }
 
     #[test]
