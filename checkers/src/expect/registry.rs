@@ -143,6 +143,8 @@ pub const METRICS: &[Metric] = &[
         "age of the oldest lost write when the new primary became writable"),
     metric("rpo.before_faults", &[], Time, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.before_faults").copied()),
         "age of the oldest lost write when the first of all faults began"),
+    metric("rpo.holes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("rpo.holes").copied()),
+        "lost appends after which a surviving one was made before any node stopped; a log that only loses its end has none"),
     metric("rpo.post", &["rpo.post_ms"], Time, Target, LeftOut, EachRun, |m| at_least_if(is_losing(m), m.rpo.post_ms),
         "fault to the last acknowledgement of a lost write: how long a stale primary went on"),
     metric("rpo.span", &["rpo.span_ms"], Time, Target, Inconclusive, EachRun,

@@ -1,10 +1,10 @@
 //! Measures the state in which many faults have left a system. The usual figures describe one fault, and say little about such a run.
 
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Workload};
 use firedrill_checkers::meter::lost_writes;
 use firedrill_checkers::record::programs::Digest;
 use firedrill_checkers::record::{
-    Fact, FaultRecord, Life, NodeClass, NodeIndex, Purpose, Records, Role, SimTime,
+    Fact, FaultRecord, Life, NodeClass, NodeIndex, Operation, Purpose, Records, Role, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +19,7 @@ pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTre
     add("digests", &|| digests_among(&records.digests).map(|count| count as f64));
     add("last_fault.failovers", &|| failovers(records));
     add("rpo.before_faults", &|| loss_before_faults(scenario, records));
+    add("rpo.holes", &|| holes(scenario, records));
     add("nodes_down", &|| Some(nodes_down(records) as f64));
     add("shared_epochs", &|| Some(shared_epochs(records) as f64));
 }
@@ -85,6 +86,30 @@ fn loss_before_faults(scenario: &Scenario, records: &Records) -> Option<f64> {
     let first = records.journal.faults.first().map_or(records.end, |fault| fault.began.at);
     let oldest = lost_writes(records, &options)?.iter().filter_map(|write| write.completed).min();
     Some(oldest.map_or(0.0, |oldest| SimTime(first.0.saturating_sub(oldest.at.0)).as_ms()))
+}
+
+fn holes(scenario: &Scenario, records: &Records) -> Option<f64> {
+    let options = super::meter_options(scenario);
+    // An overwritten register does not show whether its earlier values have survived.
+    let lost = lost_writes(records, &options).filter(|_| matches!(scenario.workload, Workload::Append(_)))?;
+    let (operations, missing) =
+        (&records.history.operations, BTreeSet::from_iter(lost.iter().map(|it| it.invoked)));
+    let kept = Vec::from_iter(
+        operations.iter().filter(|it| it.is_write() && it.outcome.is_ok() && !missing.contains(&it.invoked)),
+    );
+    let stops = records
+        .journal
+        .life
+        .iter()
+        .filter(|it| matches!(it.life, Life::Exited | Life::Killed | Life::HostLost));
+    let shard = |write: &Operation| records.history.keys[write.key.0 as usize].shard;
+    let is_hole = |write: &&&Operation| {
+        let stop = stops.clone().map(|it| it.instant).find(|stop| *stop > write.invoked);
+        let later = &kept[kept.partition_point(|it| Some(it.invoked) < write.completed)..];
+        let mut before_stop = later.iter().take_while(|it| stop.is_none_or(|stop| it.invoked < stop));
+        before_stop.any(|it| shard(it) == shard(write) && (stop.is_none() || it.completed < stop))
+    };
+    Some(lost.iter().filter(is_hole).count() as f64)
 }
 
 fn is_down(records: &Records, node: NodeIndex) -> bool {
