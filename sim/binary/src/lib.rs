@@ -48,7 +48,7 @@ pub use program::{
     Upgrade,
 };
 pub use sandbox::{Mount, Running, Sandbox, Source};
-pub use snapshots::{Branching, Snapshots};
+pub use snapshots::{Branching, Reuse, Snapshots};
 pub use startup::{ContainerState, Seen, Startup, TwoWatchers, Watcher};
 
 use firedrill_contract::{SocketAddrV4, System};
@@ -398,7 +398,7 @@ pub fn start<S: System>(
     Err(Error::Platform)
 }
 
-/// A sync, rename, removal or truncation. A crash at such a moment can leave a server's files half changed.
+/// A completed call that changes or syncs a file. A crash at such a moment can leave a server's files half changed.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -408,4 +408,22 @@ pub struct DurableStep {
     pub node: usize,
     pub call: firedrill_simulator::world::Syscall,
     pub path: std::sync::Arc<str>,
+    /// The beginning of its thread's time slice. A fault that waits from then on sees all steps of that slice.
+    pub slice_began: Duration,
+    pub pid: i32,
+    /// Whether the call has changed anything. A fault that waits for such calls counts the others too.
+    pub has_effect: bool,
+    /// The length of the file afterwards, if the call has used a descriptor.
+    pub length: Option<u64>,
+    /// Whether a power loss could then take back data of that file.
+    pub is_unsynced: bool,
+    /// Among the node's other files with such data, the one that it has changed last.
+    pub other_unsynced: Option<std::sync::Arc<str>>,
+    /// Whether a power loss could then take back a creation, rename or removal.
+    pub has_unsynced_names: bool,
+}
+
+impl DurableStep {
+    /// A run records no more than these of one node, because each snapshot copies the list.
+    pub const MAX: usize = 40_000;
 }

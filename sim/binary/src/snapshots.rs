@@ -23,6 +23,21 @@ pub struct Branching {
     /// Whether other runs will have the same first fault, and differ only after it.
     #[doc(hidden)]
     pub shares_first_fault: bool,
+    #[doc(hidden)]
+    pub reuse: Reuse,
+}
+
+/// The way in which later runs will build on a run. It decides only where snapshots are taken.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Reuse {
+    #[default]
+    Unknown,
+    /// Many runs will leave this one, each at another moment.
+    Trunk,
+    /// It is one of those, and the next will leave the trunk a little later.
+    Twig,
 }
 
 /// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.

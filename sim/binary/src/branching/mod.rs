@@ -11,7 +11,7 @@ mod tape;
 use crate::world::{Clients, Servers, Snapshot, Surveyed};
 use crate::{Branching, Error, ProgramWorld, Report};
 use player::Player;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use tape::Tape;
 
 /// A start keeps this many snapshots beside its first, and drops the one that was unused for longest.
@@ -24,6 +24,9 @@ pub(crate) struct Store {
     /// Each with the steps that lead to it. The first has none, and the others are in the order of their last use.
     snapshots: Vec<(Rc<Tape>, Snapshot)>,
     last_run: Rc<Tape>,
+    last_trunk: Rc<Tape>,
+    /// The steps to the snapshot that the last twig has left. The next twig's snapshot replaces it.
+    last_fork: Weak<Tape>,
     bytes_max: u64,
     surveyed: Option<Surveyed>,
 }
@@ -33,6 +36,7 @@ impl Store {
         let of_tape = |tape: &Tape| tape.iter().map(|step| step.bytes() as u64).sum::<u64>();
         self.snapshots.iter().map(|(tape, snapshot)| snapshot.bytes() + of_tape(tape)).sum::<u64>()
             + of_tape(&self.last_run)
+            + of_tape(&self.last_trunk)
             + self.surveyed.as_ref().map_or(0, Surveyed::bytes)
     }
 
@@ -48,11 +52,16 @@ impl Store {
         self.snapshots.len() <= LATER_SNAPSHOTS_MAX && self.bytes() + next <= self.bytes_max
     }
 
-    fn add(&mut self, tape: Tape, snapshot: Snapshot) {
+    fn add(&mut self, tape: Tape, snapshot: Snapshot, is_of_twig: bool) {
+        let tape = Rc::new(tape);
+        if is_of_twig {
+            let replaced = std::mem::replace(&mut self.last_fork, Rc::downgrade(&tape));
+            self.snapshots.retain(|(own, _)| Rc::as_ptr(own) != replaced.as_ptr());
+        }
         while self.snapshots.len() > 1 && !self.has_room() {
             self.snapshots.remove(1);
         }
-        self.snapshots.push((tape.into(), snapshot));
+        self.snapshots.push((tape, snapshot));
     }
 
     /// Returns the latest snapshot on a way, and the number of steps before it.

@@ -5,13 +5,17 @@ use super::tape::{Input, Tape, TapeStep};
 use crate::activity::{self, Phase};
 use crate::host;
 use crate::world::{BinaryWorld, Clients, Progress};
-use crate::{Branching, ProgramWorld, Report, Usage};
+use crate::{Branching, ProgramWorld, Report, Reuse, Usage};
 use firedrill_checkers::record::SimTime;
 use std::io;
 use std::rc::Rc;
+use std::time::{Duration, Instant};
 
 /// A snapshot costs about as much as this many microseconds of a run, so it must save more.
 const WORTH_A_SNAPSHOT: u64 = 2_000_000;
+/// The work of a sweep is spread unevenly over virtual time, so it leaves a snapshot after this much real time.
+const TRUNK_SNAPSHOT_AFTER: Duration = Duration::from_millis(500);
+const TWIG_SNAPSHOT_AFTER: Duration = Duration::from_millis(60);
 /// A tape ends when it takes about this much memory.
 const TAPE_BYTES_MAX: usize = 32 << 20;
 
@@ -24,6 +28,11 @@ pub(super) struct Player<'a> {
     pub(super) now: SimTime,
     takes_snapshots: bool,
     shares_first_fault: bool,
+    reuse: Reuse,
+    /// The real time at which the running world was copied.
+    copied_at: Option<Instant>,
+    /// Each copy lengthens the time until a trunk's next snapshot, so that a long one does not push its early snapshots out.
+    copies: u32,
     /// The cost of the worlds that this run has frozen.
     spent: Usage,
     has_started: bool,
@@ -45,7 +54,12 @@ impl<'a> Player<'a> {
         clients: Clients,
         branching: &Branching,
     ) -> Self {
-        let tapes = store.snapshots.iter().map(|(tape, _)| tape).chain([&store.last_run]).cloned().collect();
+        let tapes = [&store.last_trunk]
+            .into_iter()
+            .chain(store.snapshots.iter().map(|(tape, _)| tape))
+            .chain([&store.last_run])
+            .cloned()
+            .collect();
         let mut player = Player {
             has_started: started.is_some(),
             state: started.map_or(State::Reading(tapes), |world| State::Running(world.into())),
@@ -56,10 +70,13 @@ impl<'a> Player<'a> {
             now: SimTime(0),
             takes_snapshots: branching.deployment.is_some(),
             shares_first_fault: branching.shares_first_fault,
+            reuse: branching.reuse,
+            copied_at: None,
+            copies: 0,
             spent: Usage::default(),
             not_copied: None,
         };
-        player.not_copied = player.leave_snapshot().err();
+        player.not_copied = player.leave_snapshot(false).err();
         player.takes_snapshots &= !player.store.snapshots.is_empty();
         activity::enter(Phase::Running);
         player.step(Input::Join(player.clients.identity()));
@@ -92,10 +109,19 @@ impl<'a> Player<'a> {
         let repeated = self.catch_up();
         // All seeds of a start come this far, and their client programs have started by now.
         let is_common = matches!(input, Input::Branch(_)) && repeated != Some(0);
-        let may_part = repeated.is_none() && self.is_parting(&input) && self.store.has_room();
-        if is_common || may_part || repeated >= Some(WORTH_A_SNAPSHOT) {
+        let has_run_for = |time: Duration| self.copied_at.is_some_and(|at| at.elapsed() >= time);
+        let is_worth_it = match self.reuse {
+            Reuse::Unknown if repeated.is_none() => self.is_parting(&input) && self.store.has_room(),
+            Reuse::Unknown => repeated >= Some(WORTH_A_SNAPSHOT),
+            Reuse::Trunk => {
+                matches!(input, Input::Act(..) | Input::Request(..))
+                    && has_run_for(TRUNK_SNAPSHOT_AFTER * self.copies)
+            }
+            Reuse::Twig => repeated.is_some() && has_run_for(TWIG_SNAPSHOT_AFTER),
+        };
+        if is_common || is_worth_it {
             // Without this snapshot, later runs only have more steps to repeat.
-            let _ = self.leave_snapshot();
+            let _ = self.leave_snapshot(self.reuse == Reuse::Twig && !is_common);
         }
         match &mut self.state {
             State::Running(world) => TapeStep::take(world, input, &self.clients),
@@ -131,7 +157,7 @@ impl<'a> Player<'a> {
     }
 
     /// Freezes the running world, and goes on with a copy. The error says why it cannot be copied.
-    fn leave_snapshot(&mut self) -> Result<(), String> {
+    fn leave_snapshot(&mut self, is_of_twig: bool) -> Result<(), String> {
         let mappings = match &self.state {
             State::Running(world) if self.is_recording() && !world.is_over() => world.prepare_snapshot()?,
             // Every other drill would wait for the same failure.
@@ -150,14 +176,16 @@ impl<'a> Player<'a> {
         let copy = host::tolerating(|| {
             let snapshot = world.freeze(mappings)?;
             let copy = snapshot.copy();
-            self.store.add(self.tape.clone(), snapshot);
+            self.store.add(self.tape.clone(), snapshot, is_of_twig);
             copy
         });
         self.continue_with(copy);
         Ok(())
     }
 
+    #[expect(clippy::disallowed_methods, reason = "the places of snapshots change no run")]
     fn continue_with(&mut self, copy: io::Result<BinaryWorld>) {
+        (self.copied_at, self.copies) = (Some(Instant::now()), self.copies + 1);
         self.state = match copy {
             Ok(world) => State::Running(world.into()),
             Err(error) => State::Failed(error.to_string()),
@@ -188,7 +216,12 @@ impl Drop for Player<'_> {
             _ if std::thread::panicking() => *self.store = Store::default(),
             // The snapshots lack the breakpoint of a new busy loop, and a process that the host has killed would not end again.
             State::Running(world) if !world.is_abandoned() => {
-                self.store.last_run = std::mem::take(&mut self.tape).into()
+                let kept = if self.reuse == Reuse::Trunk {
+                    &mut self.store.last_trunk
+                } else {
+                    &mut self.store.last_run
+                };
+                *kept = std::mem::take(&mut self.tape).into()
             }
             State::Reading(_) => {}
             _ => *self.store = Store::default(),

@@ -169,10 +169,11 @@ impl Linux {
             schedule,
             sync_latency: settings.sync.clone(),
             disk_mode: DiskMode::default(),
+            survivors: Default::default(),
             // The fast path leaves out the arguments that the log of calls shows.
             fast_path: FastPath::new(uses_fast_path && !super::strace::is_enabled()),
             watched: Vec::new(),
-            durable_steps: None,
+            disk_history: None,
             events: Vec::new(),
             effects: BTreeMap::new(),
             problems: Vec::new(),

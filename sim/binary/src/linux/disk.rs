@@ -116,7 +116,9 @@ impl Linux {
         self.catch_up_disk(node);
         let (tree, node) = (&mut self.stores[node].tree, &mut self.nodes[node]);
         (node.disk.free_at, node.disk.searches_at) = (0, 0);
-        journals.into_iter().try_for_each(|journal| tree.lose_power(journal, &mut node.disk.random))?;
+        journals
+            .into_iter()
+            .try_for_each(|journal| tree.lose_power(journal, self.survivors, &mut node.disk.random))?;
         if node.container.is_none() {
             tree.renew_memory();
         }

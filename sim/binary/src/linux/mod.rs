@@ -21,6 +21,7 @@ mod costs;
 pub mod cpu;
 mod credentials;
 mod disk;
+mod disk_history;
 mod epoll;
 mod exec;
 mod fast_path;
@@ -48,6 +49,7 @@ mod waiting;
 pub use clocks::TimerKey;
 pub use container::{ProgramFile, Volume};
 pub use control::{Event, JobId, NodeSpec};
+pub use disk_history::DiskHistory;
 pub use snapshot::{Frozen, Mappings};
 pub use strace::shown_bytes;
 pub use table::refusal_names;
@@ -59,7 +61,7 @@ use files::OpenFile;
 use firedrill_contract::ChaCha8Rng;
 use firedrill_simulator::kernel::Latency;
 use firedrill_simulator::kernel::lateness::LateWakes;
-use firedrill_simulator::shared::disk::DiskMode;
+use firedrill_simulator::shared::disk::{DiskMode, Survivors};
 use firedrill_simulator::shared::net::Net;
 use firedrill_simulator::trace::Tracer;
 use firedrill_simulator::world::{FaultId, HostIndex};
@@ -140,11 +142,12 @@ pub struct Linux {
     sync_latency: Latency,
     /// The mode of the disks that nodes get from now on.
     pub disk_mode: DiskMode,
+    pub survivors: Survivors,
     fast_path: fast_path::FastPath,
     /// The points at which a thread stops, because a fault waits for them.
     pub watched: Vec<firedrill_simulator::world::Point>,
-    /// The syncs, renames, removals and truncations of the run, if it lists them.
-    pub durable_steps: Option<Vec<crate::DurableStep>>,
+    /// The changes of files in this run, if it records them.
+    pub disk_history: Option<DiskHistory>,
     events: Vec<Event>,
     effects: BTreeMap<FaultId, u64>,
     /// Why this run is no evidence, without repetitions.

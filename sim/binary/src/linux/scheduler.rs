@@ -106,6 +106,7 @@ impl Linux {
     fn begin_slice(&mut self, node: usize) {
         let now = self.now;
         self.schedule.slice_began = now;
+        self.disk_history.iter_mut().for_each(|history| history.slice_began = now);
         let machine = self.machine_mut(node);
         machine.tune(now);
         let monotonic = machine.monotonic(now).wrapping_sub(now);
@@ -251,10 +252,7 @@ impl Linux {
             Err(Halt::Done) => return Ok(if self.threads.contains_key(id) { Next::Run } else { Next::Rest }),
         };
         self.trace_call(&call, result);
-        if result == -i64::from(rustix::io::Errno::NOENT.raw_os_error()) {
-            self.unlist_durable_step(&call);
-        }
-        if self.stops_after(&call) {
+        if self.stops_after(&call, result) {
             self.supervisor.page.set(field::CALLS_LEFT, 0);
         }
         let Some(thread) = self.threads.get_mut(id) else { return Ok(Next::Rest) };

@@ -174,7 +174,7 @@ impl Linux {
             sync_latency: self.sync_latency.clone(),
             fast_path: self.fast_path.clone(),
             watched: self.watched.clone(),
-            durable_steps: self.durable_steps.clone(),
+            disk_history: self.disk_history.clone(),
             events: self.events.clone(),
             effects: self.effects.clone(),
             problems: self.problems.clone(),

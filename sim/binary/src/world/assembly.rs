@@ -225,7 +225,7 @@ impl BinaryWorld {
         let seed = StableHasher::digest(&("branch", seed));
         self.reseed(seed);
         self.shared.linux.redraw(&clients.settings, seed);
-        self.shared.linux.durable_steps = self.shared.notes.then(Vec::new);
+        self.shared.linux.disk_history = self.shared.notes.then(Default::default);
     }
 
     pub(crate) fn join(&mut self, clients: &Clients) {

@@ -37,7 +37,7 @@ pub(crate) use survey::Surveyed;
 
 use crate::activity;
 use crate::linux::{Event, JobId, Linux};
-use crate::{ProgramWorld, Report};
+use crate::{DurableStep, ProgramWorld, Report};
 use firedrill_checkers::record::Sentence;
 use firedrill_checkers::record::{Life, NodeClass, NodeIndex, SimTime};
 use firedrill_contract::{Inspection, Op, RequestId, SocketAddrV4};
@@ -203,6 +203,13 @@ impl Shared {
         }
         self.trace("life", node, &(life as u8));
         self.happenings.push(Happening::Life { node: NodeIndex(node as u16), life });
+    }
+
+    /// The steps of a pod that has replaced another one belong to the member that both stand for.
+    fn durable_steps(&self) -> Vec<DurableStep> {
+        let member = |node| self.counterpart(self.main_of(node).unwrap_or(node));
+        let steps = self.linux.disk_history.iter().flat_map(|history| &history.steps);
+        steps.map(|step| DurableStep { node: member(step.node), ..step.clone() }).collect()
     }
 
     fn ip_of(&self, node: usize) -> std::net::Ipv4Addr {
@@ -594,7 +601,7 @@ impl ProgramWorld for BinaryWorld {
             data: self.data_use(),
             hanging: self.hanging_clients(),
             application: self.recorded_checks(),
-            durable_steps: linux.durable_steps.clone().unwrap_or_default(),
+            durable_steps: self.shared.durable_steps(),
             ..self.report.clone()
         }
     }

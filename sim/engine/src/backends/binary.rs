@@ -5,7 +5,7 @@ pub(crate) use super::keepers::drop_start;
 pub use super::keepers::{drop_snapshots, keeping_survey, lack_of_memory};
 pub(crate) use super::starts::{expect_runs_of, first_fault, seed_of as seed_of_start};
 #[doc(hidden)]
-pub use firedrill_binary::{ASSERTIONS, DurableStep};
+pub use firedrill_binary::{ASSERTIONS, DurableStep, Reuse};
 
 use super::keepers::{self, Kept};
 use super::{masking, starts};
@@ -66,6 +66,7 @@ struct Extras {
     from_beginning: bool,
     keeps_any_start: bool,
     until: Option<Span>,
+    reuse: Reuse,
     busy_loops: Vec<KnownLoop>,
 }
 
@@ -177,8 +178,20 @@ pub fn run_with_cost(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcom
 /// Runs one seed, and also returns its cost, and its durable steps if it records notes.
 #[doc(hidden)]
 pub fn run_with_steps(scenario: &Scenario, seed: u64, detail: &Detail) -> (Outcome, Cost, Vec<DurableStep>) {
+    run_for_search(scenario, seed, detail, Reuse::Unknown, None)
+}
+
+/// Works as [`run_with_steps`]. With `until`, the run ends at that moment.
+#[doc(hidden)]
+pub fn run_for_search(
+    scenario: &Scenario,
+    seed: u64,
+    detail: &Detail,
+    reuse: Reuse,
+    until: Option<Span>,
+) -> (Outcome, Cost, Vec<DurableStep>) {
     // A search makes several runs with each seed.
-    let extras = Extras { keeps_any_start: true, ..Extras::default() };
+    let extras = Extras { keeps_any_start: true, reuse, until, ..Extras::default() };
     let Ran { outcome, cost, report, .. } = run_with(scenario, seed, detail, extras);
     (outcome, cost, report.durable_steps)
 }
@@ -305,7 +318,8 @@ fn attempt(scenario: &Scenario, seed: u64, detail: &Detail, extras: Extras, kept
             let (wire, mut branching) = (system.wire_of(&layout), Branching::default());
             (branching.seed, branching.at) = (seed, load_begins(scenario).0);
             branching.bytes_max = keepers::budget()? / keepers::IDLE_KEEPERS_MAX as u64;
-            branching.shares_first_fault = starts::shares_first_fault(scenario);
+            (branching.shares_first_fault, branching.reuse) =
+                (starts::shares_first_fault(scenario), extras.reuse);
             // The keeper was chosen by the scenario, but the files that it names may have changed since.
             branching.deployment =
                 (!extras.from_beginning).then(|| format!("{software} {:?}", findings.borrow().digests));

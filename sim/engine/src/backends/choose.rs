@@ -92,6 +92,9 @@ impl Backend {
         };
         match self {
             Backend::Binary => super::binary::can_run(scenario),
+            _ if scenario.faults.iter().any(|it| matches!(it, Fault::HostCrash(it) if it.data.survivors().is_some())) => {
+                Err("`only_synced` and `synced_and_names` need real programs on simulated disks: use --real".to_owned())
+            }
             Backend::Docker => super::docker::can_run(scenario),
             _ if scenario.disk.mode != crate::scenario::DiskMode::Ext4 => {
                 Err("`disk.mode` needs real programs on simulated disks: add --real".to_owned())

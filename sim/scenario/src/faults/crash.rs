@@ -46,7 +46,7 @@ impl FaultKind for Crash {
         self.forever
     }
     fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
-        (self.forever && self.new_address).then_some(NO_ADDRESS)
+        (self.forever && self.new_address).then_some(NO_ADDRESS).or(self.data.needs_power_loss())
     }
     fn readdresses(&self) -> bool {
         self.new_address
@@ -126,9 +126,9 @@ impl FaultKind for HostCrash {
         let heal_after = self.restart_after.map(|span| span.draw(random));
         Plan {
             label: format!("power lost under {}{}{}", named(view, &targets), away.label(), self.data.label()),
-            actions: hosts
-                .iter()
-                .map(|host| Action::LoseHost(*host))
+            actions: (self.data.survivors().map(Action::Keep).into_iter())
+                .chain(hosts.iter().map(|host| Action::LoseHost(*host)))
+                .chain(self.data.survivors().map(|_| Action::Keep(Default::default())))
                 .chain(away.leave(view, &targets))
                 .collect(),
             later: restarts(&targets, heal_after, self.forever, away, view, start),

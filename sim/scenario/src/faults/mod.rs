@@ -40,6 +40,7 @@ use timing::Timing;
 
 use crate::units::{At, Length, Span};
 use firedrill_checkers::record::{NodeIndex, Sentence};
+use firedrill_simulator::shared::disk::Survivors;
 use firedrill_simulator::view::View;
 use firedrill_simulator::world::{Action, Data};
 use rand_chacha::ChaCha8Rng;
@@ -277,15 +278,38 @@ pub enum Keeps {
     /// Data nodes lose their data, as in a new pod with an `emptyDir`. Files that start scripts would regenerate are
     /// kept. With Sentinel, these hold what each node and sentinel knows about the others.
     VolumeLost,
+    /// A power loss takes back every change that the disk's mode lets it. This needs `host_crash` and real programs.
+    OnlySynced,
+    /// As `only_synced`, but all creations, renames and removals survive. A new file without a sync is then empty.
+    SyncedAndNames,
 }
 
 impl Keeps {
+    /// The unsynced changes that a power loss must keep, unless the seed chooses them.
+    #[doc(hidden)]
+    pub fn survivors(self) -> Option<Survivors> {
+        match self {
+            Keeps::OnlySynced => Some(Survivors::None),
+            Keeps::SyncedAndNames => Some(Survivors::Names),
+            Keeps::Kept | Keeps::Wiped | Keeps::VolumeLost => None,
+        }
+    }
+
+    /// Returns an error and its help, if a fault that leaves the power on cannot have this value.
+    fn needs_power_loss(self) -> Option<(&'static str, &'static str)> {
+        self.survivors().map(|_| {
+            ("only a power loss takes back unsynced changes", "use `host_crash`, or leave out `data`")
+        })
+    }
+
     /// What the fault's label says of it.
     fn label(self) -> &'static str {
         match self {
             Keeps::Kept => "",
             Keeps::Wiped => ", its data wiped",
             Keeps::VolumeLost => Sentence::VolumeLost.wording(),
+            Keeps::OnlySynced => ", all unsynced changes lost",
+            Keeps::SyncedAndNames => ", the unsynced contents of files lost",
         }
     }
 
@@ -298,7 +322,7 @@ impl Keeps {
         let data = match self {
             Keeps::Wiped => Data::Wiped,
             Keeps::VolumeLost if view.is_data_node(node) => Data::VolumeLost,
-            Keeps::Kept | Keeps::VolumeLost => Data::Kept,
+            Keeps::Kept | Keeps::VolumeLost | Keeps::OnlySynced | Keeps::SyncedAndNames => Data::Kept,
         };
         Action::Start { node, data }
     }

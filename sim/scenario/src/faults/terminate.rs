@@ -54,6 +54,9 @@ impl FaultKind for Terminate {
     fn needs_names(&self) -> Option<&'static str> {
         self.name_vanishes.then_some("name_vanishes")
     }
+    fn is_nothing(&self) -> Option<(&'static str, &'static str)> {
+        self.data.needs_power_loss()
+    }
     fn plan(&self, view: &View, random: &mut ChaCha8Rng) -> Plan {
         let away = Away { new_address: self.new_address, name_vanishes: self.name_vanishes };
         let targets = away.with_neighbours(view, view.resolve(&self.target, random));

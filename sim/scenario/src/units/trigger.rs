@@ -7,8 +7,11 @@ use serde::Serialize;
 use std::num::NonZeroU32;
 
 /// The values of `on`, with the points at which they stop a program.
-pub(super) const POINTS: [(&str, Point); 13] = [
+pub(super) const POINTS: [(&str, Point); 16] = [
     ("log", Point::Logged),
+    ("after_create", Point::After(Syscall::Create)),
+    ("before_write", Point::Before(Syscall::Write)),
+    ("after_write", Point::After(Syscall::Write)),
     ("before_sync", Point::Before(Syscall::Sync)),
     ("after_sync", Point::After(Syscall::Sync)),
     ("before_rename", Point::Before(Syscall::Rename)),

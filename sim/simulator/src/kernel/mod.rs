@@ -639,6 +639,7 @@ impl<S: System> World for Kernel<S> {
             | Action::Promote(_)
             | Action::Release { .. }
             | Action::Damage { .. }
+            | Action::Keep(_)
             | Action::Wipe(_) => {}
             Action::Terminate(node) => {
                 self.effects[fault.0 as usize] += u64::from(self.processes[usize::from(node.0)].is_up());

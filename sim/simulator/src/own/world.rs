@@ -490,6 +490,7 @@ impl World for OwnWorld {
             | Action::Promote(_)
             | Action::Release { .. }
             | Action::Damage { .. }
+            | Action::Keep(_)
             | Action::Wipe(_)
             | Action::HideNames(_)
             | Action::LookUps(..)

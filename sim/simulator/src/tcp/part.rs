@@ -133,6 +133,7 @@ impl Part {
             | Action::Promote(_)
             | Action::Release { .. }
             | Action::Damage { .. }
+            | Action::Keep(_)
             | Action::Wipe(_)
             | Action::Certificates(..)
             | Action::Clock(..)

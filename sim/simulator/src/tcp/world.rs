@@ -83,6 +83,7 @@ impl<S: System> World for Tcp<S> {
             | Action::Promote(_)
             | Action::Release { .. }
             | Action::Damage { .. }
+            | Action::Keep(_)
             | Action::Wipe(_) => false,
             Action::Block(_)
             | Action::HideNames(_)

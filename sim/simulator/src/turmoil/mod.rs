@@ -818,6 +818,7 @@ impl<S: System> World for Turmoil<S> {
             | Action::Promote(_)
             | Action::Release { .. }
             | Action::Damage { .. }
+            | Action::Keep(_)
             | Action::Wipe(_) => false,
             Action::HideNames(ip) => {
                 self.names.borrow_mut().hide(fault, *ip);

@@ -229,6 +229,8 @@ pub enum Action {
         /// A random number, which chooses the file and the place in it.
         choice: u64,
     },
+    /// Chooses what the disks of real programs keep in the following power losses.
+    Keep(crate::shared::disk::Survivors),
 }
 
 /// The way in which a file is damaged.
@@ -409,6 +411,10 @@ pub enum Syscall {
     /// The removal of a file or a folder.
     Remove,
     Truncate,
+    /// The creation of a file, folder or link, or an `open` that empties a file.
+    Create,
+    /// A write to a regular file.
+    Write,
 }
 
 /// The bytes sent over the network, including message framing but excluding TCP and IP headers. Traffic

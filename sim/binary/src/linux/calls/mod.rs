@@ -59,6 +59,7 @@ pub use scheduling::Scheduling;
 pub use semaphores::Semaphores;
 pub use signal_stack::SignalStack;
 pub use watchdog::Watchdog;
+pub use watched::DiskCall;
 
 use super::files::Kind;
 use super::processes::Thread;
@@ -97,6 +98,10 @@ pub struct Call {
     pub was_stopped: bool,
     /// A fault that waits for its beginning has had its chance.
     has_begun: bool,
+    /// It is an `open` that creates or empties its file.
+    opens_empty_file: bool,
+    /// It is a sync of something that is durable already.
+    syncs_nothing: bool,
     /// The record lock that it waits for.
     lock: Option<super::fs::Lock>,
     semaphore: Option<semaphores::Awaited>,
@@ -155,6 +160,8 @@ impl Call {
             fails_after_stop: false,
             was_stopped: false,
             has_begun: false,
+            opens_empty_file: false,
+            syncs_nothing: false,
             lock: None,
             semaphore: None,
             held: None,

@@ -212,6 +212,7 @@ impl Linux {
             self.begin_steps_of_file(call, inode, &path);
         }
         let is_new = target.is_none();
+        call.opens_empty_file = is_new || flags & O_TRUNC != 0;
         let target = match (target, place) {
             (Some(_), _) if must_be_new => return Err(Errno::EXIST.into()),
             (Some(target), _) => target,

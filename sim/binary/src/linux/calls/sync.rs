@@ -56,9 +56,7 @@ impl Linux {
             }
             self.begin_request(call, Request::Sync, Some(inode));
             self.cover(call, scope.clone(), Some(id))?;
-            if self.durable_steps.is_some() && !self.storage(call.node).volume(inode).has_changes(&scope) {
-                self.unlist_durable_step(call);
-            }
+            call.syncs_nothing = !self.stores[call.node].tree.volume(inode).has_changes(&scope);
         }
         self.await_device(call)
     }

@@ -1,66 +1,46 @@
-//! Stops a thread just before or after a system call for which a fault waits, and lists the calls at which a crash can matter.
+//! Stops a thread just before or after a system call for which a fault waits, and recognises the calls at which a crash can matter.
 
 use super::Call;
 use super::socket_addresses::Address;
-use crate::DurableStep;
 use crate::linux::files::Kind;
-use crate::linux::fs::Target;
+use crate::linux::fs::{InodeId, Target};
 use crate::linux::{Event, Linux};
 use firedrill_simulator::world::{Point, Syscall};
 use linux_raw_sys::general::PATH_MAX;
-use std::time::Duration;
 use syscalls::Sysno;
 
-/// Each snapshot copies the list.
-const DURABLE_STEPS_MAX: usize = 50_000;
+/// A call that changes or syncs a file.
+pub struct DiskCall {
+    pub family: Syscall,
+    pub path: String,
+    /// The regular file, if the call has a descriptor of it.
+    pub file: Option<InodeId>,
+}
+
+fn text(path: &[u8]) -> String {
+    String::from_utf8_lossy(path).into_owned()
+}
 
 impl Linux {
     /// Reports a call that is about to begin, and returns whether its thread must wait for its next turn.
     pub(in crate::linux) fn stops_before(&mut self, call: &mut Call) -> bool {
-        if std::mem::replace(&mut call.has_begun, true) {
-            return false;
-        }
-        self.list_durable_step(call);
-        !self.watched.is_empty() && self.report_point(call, Point::Before)
+        !std::mem::replace(&mut call.has_begun, true)
+            && !self.watched.is_empty()
+            && self.report_point(call, self.disk_call(call, None), Point::Before)
     }
 
-    /// Unlike a watch, this does not change the run.
-    fn list_durable_step(&mut self, call: &Call) {
-        if let Some((family, path)) = self.as_durable_step(call) {
-            let at = Duration::from_nanos(self.now.saturating_sub(self.origin));
-            let step = DurableStep { at, node: call.node, call: family, path: path.into() };
-            self.durable_steps.iter_mut().for_each(|steps| steps.push(step.clone()));
-        }
-    }
-
-    /// Takes back a call that has changed nothing. A crash there leaves the same files as one at the step before it.
-    pub(in crate::linux) fn unlist_durable_step(&mut self, call: &Call) {
-        if let Some((family, path)) = self.as_durable_step(call)
-            && let Some(steps) = &mut self.durable_steps
+    /// Records and reports a call that has ended, and returns whether the slice of its thread must end.
+    pub(in crate::linux) fn stops_after(&mut self, call: &Call, result: i64) -> bool {
+        if self.watched.is_empty() && self.disk_history.is_none()
+            || !self.processes.contains_key(call.process)
         {
-            steps.pop_if(|last| (last.node, last.call, &*last.path) == (call.node, family, &*path));
-        }
-    }
-
-    fn as_durable_step(&self, call: &Call) -> Option<(Syscall, String)> {
-        use Sysno::{
-            fdatasync, fsync, ftruncate, rename, renameat, renameat2, rmdir, truncate, unlink, unlinkat,
-        };
-        self.durable_steps.as_ref().filter(|steps| steps.len() < DURABLE_STEPS_MAX)?;
-        match Sysno::new(call.number as usize)? {
-            fsync | fdatasync | rename | renameat | renameat2 | unlink | unlinkat | rmdir | truncate
-            | ftruncate => self.family_and_subject(call),
-            _ => None,
-        }
-    }
-
-    /// Reports a call that has ended, and returns whether the slice of its thread must end.
-    pub(in crate::linux) fn stops_after(&mut self, call: &Call) -> bool {
-        if self.watched.is_empty() || !self.processes.contains_key(call.process) {
             return false;
         }
+        let done = self.disk_call(call, Some(result));
+        done.iter().for_each(|done| self.record_step(call, done, result >= 0 && !call.syncs_nothing));
         let has_logged = matches!(self.events.last(), Some(Event::Output { .. }));
-        has_logged && self.watched.contains(&Point::Logged) || self.report_point(call, Point::After)
+        has_logged && self.watched.contains(&Point::Logged)
+            || !self.watched.is_empty() && self.report_point(call, done, Point::After)
     }
 
     pub(in crate::linux) fn watches_sends(&self) -> bool {
@@ -69,40 +49,67 @@ impl Linux {
             .any(|point| matches!(point, Point::Before(Syscall::Send) | Point::After(Syscall::Send)))
     }
 
-    fn report_point(&mut self, call: &Call, side: fn(Syscall) -> Point) -> bool {
-        let found = self.family_and_subject(call).map(|(family, subject)| (side(family), subject));
-        let Some((point, subject)) = found.filter(|(point, _)| self.watched.contains(point)) else {
+    fn report_point(&mut self, call: &Call, of_disk: Option<DiskCall>, side: fn(Syscall) -> Point) -> bool {
+        let found = of_disk.map(|it| (it.family, it.path)).or_else(|| self.network_call(call));
+        let Some((family, subject)) = found.filter(|(family, _)| self.watched.contains(&side(*family)))
+        else {
             return false;
         };
-        self.events.push(Event::Reached { node: call.node, point, subject });
+        self.events.push(Event::Reached { node: call.node, point: side(family), subject });
         true
     }
 
-    fn family_and_subject(&self, call: &Call) -> Option<(Syscall, String)> {
-        let text = |path: &[u8]| String::from_utf8_lossy(path).into_owned();
-        let path_at =
-            |at: usize| Some(text(&call.memory.read_string(call.arguments[at], PATH_MAX as usize).ok()?));
-        let file = || Some(&self.files[self.file(call, call.arguments[0] as i32).ok()?].kind);
-        Some(match Sysno::new(call.number as usize)? {
-            Sysno::fsync | Sysno::fdatasync => match file()? {
-                Kind::Regular { path, .. } => (Syscall::Sync, text(path)),
-                Kind::Directory { target: Target::Inode(inode), .. } => {
-                    (Syscall::Sync, text(&self.path_for(call.process, *inode, None)))
-                }
-                _ => return None,
-            },
-            Sysno::rename => (Syscall::Rename, path_at(1)?),
-            Sysno::renameat | Sysno::renameat2 => (Syscall::Rename, path_at(3)?),
-            Sysno::unlink | Sysno::rmdir => (Syscall::Remove, path_at(0)?),
-            Sysno::unlinkat => (Syscall::Remove, path_at(1)?),
-            Sysno::truncate => (Syscall::Truncate, path_at(0)?),
-            Sysno::ftruncate => match file()? {
-                Kind::Regular { path, .. } => (Syscall::Truncate, text(path)),
-                _ => return None,
-            },
-            Sysno::connect if matches!(file()?, Kind::Tcp(_)) => {
+    /// Only the result of a call shows whether it has created something.
+    fn disk_call(&self, call: &Call, result: Option<i64>) -> Option<DiskCall> {
+        let named = |family, argument: usize| {
+            let path = text(&call.memory.read_string(call.arguments[argument], PATH_MAX as usize).ok()?);
+            Some(DiskCall { family, path, file: None })
+        };
+        let opened = |family, descriptor: i64| match &self.files[self.file(call, descriptor as i32).ok()?]
+            .kind
+        {
+            Kind::Regular { inode, path, .. } => {
+                Some(DiskCall { family, path: text(path), file: Some(*inode) })
+            }
+            Kind::Directory { target: Target::Inode(inode), .. } if family == Syscall::Sync => {
+                Some(DiskCall { family, path: text(&self.path_for(call.process, *inode, None)), file: None })
+            }
+            _ => None,
+        };
+        let first = call.arguments[0] as i64;
+        match Sysno::new(call.number as usize)? {
+            _ if call.opens_empty_file => opened(Syscall::Create, result.filter(|it| *it >= 0)?),
+            Sysno::fsync | Sysno::fdatasync => opened(Syscall::Sync, first),
+            Sysno::rename => named(Syscall::Rename, 1),
+            Sysno::renameat | Sysno::renameat2 => named(Syscall::Rename, 3),
+            Sysno::unlink | Sysno::rmdir => named(Syscall::Remove, 0),
+            Sysno::unlinkat => named(Syscall::Remove, 1),
+            Sysno::truncate => named(Syscall::Truncate, 0),
+            Sysno::ftruncate => opened(Syscall::Truncate, first),
+            Sysno::write
+            | Sysno::writev
+            | Sysno::pwrite64
+            | Sysno::pwritev
+            | Sysno::pwritev2
+            | Sysno::sendfile
+            | Sysno::fallocate => opened(Syscall::Write, first),
+            _ if result != Some(0) => None,
+            Sysno::mkdir => named(Syscall::Create, 0),
+            Sysno::mkdirat | Sysno::link | Sysno::symlink => named(Syscall::Create, 1),
+            Sysno::symlinkat => named(Syscall::Create, 2),
+            Sysno::linkat => named(Syscall::Create, 3),
+            _ => None,
+        }
+    }
+
+    fn network_call(&self, call: &Call) -> Option<(Syscall, String)> {
+        let Kind::Tcp(socket) = self.files[self.file(call, call.arguments[0] as i32).ok()?].kind else {
+            return None;
+        };
+        match Sysno::new(call.number as usize)? {
+            Sysno::connect => {
                 let address = Address::read(call, call.arguments[1], call.arguments[2] as u32).ok()?;
-                (Syscall::Connect, address.inet().ok()?.to_string())
+                Some((Syscall::Connect, address.inet().ok()?.to_string()))
             }
             Sysno::write
             | Sysno::writev
@@ -110,11 +117,10 @@ impl Linux {
             | Sysno::sendmsg
             | Sysno::sendmmsg
             | Sysno::sendfile => {
-                let Kind::Tcp(socket) = file()? else { return None };
-                let (from, to) = self.net.endpoints(*socket)?;
-                (Syscall::Send, format!("{from} > {to}"))
+                let (from, to) = self.net.endpoints(socket)?;
+                Some((Syscall::Send, format!("{from} > {to}")))
             }
-            _ => return None,
-        })
+            _ => None,
+        }
     }
 }

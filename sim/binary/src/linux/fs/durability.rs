@@ -4,7 +4,9 @@
 use super::tree::Entry;
 use super::{Body, Content, InodeId, Tree};
 use firedrill_contract::ChaCha8Rng;
-use firedrill_simulator::shared::disk::{Cache, DiskMode, PAGE, Pending, Place, Scope, Stamp, Volume, WHOLE};
+use firedrill_simulator::shared::disk::{
+    Cache, DiskMode, PAGE, Pending, Place, Scope, Stamp, Survivors, Volume, WHOLE,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
@@ -221,13 +223,18 @@ impl Tree {
         }
     }
 
-    /// Takes back a random part of what is not durable. No process may use these files, and none may be watched.
-    pub fn lose_power(&mut self, journal: usize, random: &mut ChaCha8Rng) -> io::Result<()> {
+    /// Takes back a part of what is not durable. No process may use these files, and none may be watched.
+    pub fn lose_power(
+        &mut self,
+        journal: usize,
+        survivors: Survivors,
+        random: &mut ChaCha8Rng,
+    ) -> io::Result<()> {
         let mut files = self.inodes.iter_mut().filter_map(|(id, inode)| match &mut inode.body {
             Body::File(content) => Some((id.0, content as &mut dyn Cache)),
             _ => None,
         });
-        for lost in self.journals[journal].volume.lose_power(&mut files, random)? {
+        for lost in self.journals[journal].volume.lose_power_but(survivors, &mut files, random)? {
             let undo = self.journals[journal].replaced.remove(&lost).unwrap_or_default();
             for (directory, name, before) in undo.iter().rev() {
                 if let Some(replaced) = self.set_entry(*directory, name, *before) {

@@ -63,7 +63,7 @@ impl Exchanges {
             | Action::DropIdle(links, _) => {
                 links.iter_mut().flat_map(|(a, b)| [a, b]).for_each(|host| self.host(host))
             }
-            Action::HideNames(_) | Action::PointNames { .. } | Action::Rename { .. } => {}
+            Action::Keep(_) | Action::HideNames(_) | Action::PointNames { .. } | Action::Rename { .. } => {}
         }
     }
 

@@ -341,10 +341,11 @@ impl History {
         &mut self,
         cache: &mut dyn Cache,
         journal: Option<Stamp>,
+        given: Option<Luck>,
         random: &mut ChaCha8Rng,
     ) -> io::Result<()> {
         if !self.pages.is_empty() || !self.resizes.is_empty() {
-            self.take_back(cache, journal, random)?;
+            self.take_back(cache, journal, given, random)?;
         }
         let (allocated, written) = (std::mem::take(&mut self.allocated), std::mem::take(&mut self.written));
         *self = History::stored(cache.length(), allocated, written);
@@ -355,10 +356,11 @@ impl History {
         &mut self,
         cache: &mut dyn Cache,
         journal: Option<Stamp>,
+        given: Option<Luck>,
         random: &mut ChaCha8Rng,
     ) -> io::Result<()> {
-        let luck = Luck::draw(random);
-        let (length, appended) = self.choose_length(journal, luck, random);
+        let luck = Luck::draw(given, random);
+        let (length, appended) = self.choose_length(journal, given, luck, random);
         if length < self.length {
             self.allocated.remove(length.div_ceil(PAGE)..u64::MAX);
             self.written.remove(length.div_ceil(PAGE)..u64::MAX);
@@ -406,14 +408,21 @@ impl History {
     }
 
     /// The length after a power loss, and the stamp of the append that was written back early for it, or zero.
-    fn choose_length(&mut self, journal: Option<Stamp>, luck: Luck, random: &mut ChaCha8Rng) -> (u64, Stamp) {
-        let cut = journal
-            .unwrap_or_else(|| choose_cut(self.resizes.iter().map(|it| it.stamp).collect(), 0, random));
+    fn choose_length(
+        &mut self,
+        journal: Option<Stamp>,
+        given: Option<Luck>,
+        luck: Luck,
+        random: &mut ChaCha8Rng,
+    ) -> (u64, Stamp) {
+        let cut = journal.unwrap_or_else(|| {
+            choose_cut(self.resizes.iter().map(|it| it.stamp).collect(), 0, given, random)
+        });
         // A commit stores the length of an append within a block without its data. One that is not known to have happened
         // does so only now and then, because zeros at the end of a log would otherwise be far more common than on Linux.
         let is_at_risk =
             |it: &Resize| it.stamp <= cut && matches!(it.cause, Cause::Append { is_journaled: true, .. });
-        if self.resizes.iter().any(is_at_risk) && random.chance(1, 8) {
+        if given.is_none() && self.resizes.iter().any(is_at_risk) && random.chance(1, 8) {
             self.store_lengths(cut, Cause::is_journaled);
         }
         self.store_lengths(cut, |cause| !matches!(cause, Cause::Append { .. }));

@@ -70,6 +70,17 @@ impl DiskMode {
     }
 }
 
+/// The unsynced changes that a power loss keeps. Each choice is one that the disk's mode allows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Survivors {
+    #[default]
+    Random,
+    None,
+    /// All changes of names survive, and as little data as possible.
+    Names,
+}
+
 /// The present bytes of one file.
 pub trait Cache {
     fn length(&self) -> u64;
@@ -322,6 +333,18 @@ impl Volume {
         }
     }
 
+    /// Whether a power loss could still take back the creation, rename or removal of any file.
+    #[doc(hidden)]
+    pub fn has_unsynced_names(&self) -> bool {
+        self.names.stamps().next().is_some()
+    }
+
+    /// Whether a power loss could still take back bytes or the length of this file.
+    #[doc(hidden)]
+    pub fn has_unsynced_data(&self, file: u64) -> bool {
+        self.files.get(&file).is_some_and(History::has_changes)
+    }
+
     /// Begins a sync. If it `fails`, its pages count as clean from now on, although the device does not have them.
     pub fn begin_sync(&mut self, scope: Scope, fails: bool) -> Pending {
         let stamp = self.stamp();
@@ -386,16 +409,32 @@ impl Volume {
         caches: &mut dyn Iterator<Item = (u64, &mut dyn Cache)>,
         random: &mut ChaCha8Rng,
     ) -> io::Result<Vec<Stamp>> {
+        self.lose_power_but(Survivors::Random, caches, random)
+    }
+
+    /// Works as [`Volume::lose_power`], with a choice of the changes that survive.
+    #[doc(hidden)]
+    pub fn lose_power_but(
+        &mut self,
+        survivors: Survivors,
+        caches: &mut dyn Iterator<Item = (u64, &mut dyn Cache)>,
+        random: &mut ChaCha8Rng,
+    ) -> io::Result<Vec<Stamp>> {
+        let (of_names, of_data) = match survivors {
+            Survivors::Random => (None, None),
+            Survivors::None => (Some(Luck::None), Some(Luck::None)),
+            Survivors::Names => (Some(Luck::All), Some(Luck::None)),
+        };
         self.files.values_mut().for_each(|history| history.settle(self.committed));
         // Other programs on the same file system can make the journal commit at any moment.
         let journal = (self.mode == DiskMode::Ext4).then(|| {
             let of_files = self.files.values().flat_map(History::stamps);
-            choose_cut(of_files.chain(self.names.stamps()).collect(), self.committed, random)
+            choose_cut(of_files.chain(self.names.stamps()).collect(), self.committed, of_names, random)
         });
-        let lost = self.names.lose_power(journal, random);
+        let lost = self.names.lose_power(journal, of_names, random);
         for (file, cache) in caches {
             if let Some(history) = self.files.get_mut(&file) {
-                history.lose_power(cache, journal, random)?;
+                history.lose_power(cache, journal, of_data, random)?;
             }
         }
         let (files, names) = (std::mem::take(&mut self.files), std::mem::take(&mut self.names));
@@ -413,8 +452,9 @@ enum Luck {
 }
 
 impl Luck {
-    fn draw(random: &mut ChaCha8Rng) -> Luck {
-        [Luck::None, Luck::Some, Luck::Some, Luck::All][random.between(0, 3) as usize]
+    fn draw(given: Option<Luck>, random: &mut ChaCha8Rng) -> Luck {
+        given
+            .unwrap_or_else(|| [Luck::None, Luck::Some, Luck::Some, Luck::All][random.between(0, 3) as usize])
     }
 
     /// How many of so many changes survive.
@@ -428,9 +468,9 @@ impl Luck {
 }
 
 /// The last of these changes that survives, if they survive in order and those up to `stored` are durable.
-fn choose_cut(mut stamps: Vec<Stamp>, stored: Stamp, random: &mut ChaCha8Rng) -> Stamp {
+fn choose_cut(mut stamps: Vec<Stamp>, stored: Stamp, luck: Option<Luck>, random: &mut ChaCha8Rng) -> Stamp {
     stamps.retain(|stamp| *stamp > stored);
     stamps.sort_unstable();
     stamps.dedup();
-    stamps[..Luck::draw(random).keeps(stamps.len(), random)].last().copied().unwrap_or(stored)
+    stamps[..Luck::draw(luck, random).keeps(stamps.len(), random)].last().copied().unwrap_or(stored)
 }

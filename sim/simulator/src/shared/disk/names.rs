@@ -69,11 +69,16 @@ impl Names {
     }
 
     /// Returns the changes that are lost, latest first. A journal keeps those up to its last commit.
-    pub(super) fn lose_power(&mut self, journal: Option<Stamp>, random: &mut ChaCha8Rng) -> Vec<Stamp> {
+    pub(super) fn lose_power(
+        &mut self,
+        journal: Option<Stamp>,
+        luck: Option<Luck>,
+        random: &mut ChaCha8Rng,
+    ) -> Vec<Stamp> {
         match journal {
             Some(cut) => self.store_until(cut),
             None => {
-                let luck = Luck::draw(random);
+                let luck = Luck::draw(luck, random);
                 self.store(&mut |_, _| luck.keeps(1, random) == 1);
             }
         }
