@@ -70,9 +70,10 @@ commands:
   - {target: data, words: '{v3} etcdctl {role}'}
   - target: data
     words: '{v3} etcdctl compact {physical} $(etcdctl get x -w fields | sed -n ''s/"Revision" : //p'')'
+    housekeeping: true
   - {target: data, words: '{v3} etcdctl lease keep-alive --once $(etcdctl lease list | tail -n 1); etcdctl get "" --prefix --rev={revision} --keys-only --limit=1'}
   - {target: data, words: '{v3} etcdctl member update $(etcdctl member list | grep " {node}," | cut -d, -f1,4 | sed "s/, / --peer-urls=/")'}
-  - {target: data, words: '{v3} etcdctl defrag'}
+  - {target: data, words: '{v3} etcdctl defrag', housekeeping: true}
   - {target: data, words: '{v3} etcdctl snapshot save /tmp/backup.db'}
   - {target: data, words: '{v3} etcdctl endpoint hashkv && etcdctl alarm disarm'}
   # This command connects twice, and the second time it refuses a user from the environment.

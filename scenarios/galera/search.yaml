@@ -54,7 +54,7 @@ commands:
   - {target: data, words: 'echo "create or replace user app; grant select on drill.* to app" | {sql}', when: not containers}
   # Administration. A rolling schema upgrade changes only one node, so this one leaves the table as it is.
   - {target: data, words: 'echo "set wsrep_osu_method = RSU; alter table other force" | {other}', when: not containers}
-  - {target: data, words: 'echo "flush local logs; flush local tables" | {sql}', when: not containers}
+  - {target: data, words: 'echo "flush local logs; flush local tables" | {sql}', when: not containers, housekeeping: true}
   - {target: data, words: 'echo "flush tables with read lock; do sleep(2)" | {sql}', when: not containers}
   - {target: data, words: 'echo "backup stage start; backup stage block_commit; do sleep(2); backup stage end" | {sql}', when: not containers}
   - {target: data, words: 'echo "set global {option}" | {sql}', when: not containers}

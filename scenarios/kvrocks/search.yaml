@@ -54,8 +54,8 @@ commands:
   # Administration.
   - {target: data, each: true, words: 'redis: config set {option}'}
   - {target: data, words: 'redis: config rewrite'}
-  - {target: data, words: 'redis: flushmemtable'}
-  - {target: data, words: 'redis: compact'}
+  - {target: data, words: 'redis: flushmemtable', housekeeping: true}
+  - {target: data, words: 'redis: compact', housekeeping: true}
   - {target: data, words: 'redis: bgsave'}
   - {target: data, words: 'redis: flushbackup'}
   - {target: data, words: 'redis: dbsize scan'}

@@ -81,6 +81,7 @@ commands:
   # Administration.
   - target: data
     words: echo 'db.command("compact", "items", force=True)' | {mongo}
+    housekeeping: true
     when: not containers
   - target: data
     words: echo 'assert db.command("validate", "items", full=True)["valid"]' | {mongo}
@@ -89,6 +90,7 @@ commands:
   - {target: primary, words: "echo 'client.drop_database(db)' | {mongo}", when: not containers}
   - target: data
     words: echo 'admin("fsync")' | {mongo}
+    housekeeping: true
     when: not containers
   # A change of the role can break the connection, so these two try again to end what they began. A restart ends it too.
   - target: data

@@ -63,7 +63,7 @@ commands:
   - {target: primary, words: 'echo "drop table if exists old; rename table other to old" | {other}', when: not containers}
   - {target: primary, words: 'echo "drop user if exists app; create user app; drop database if exists second; create database second" | {sql}', when: not containers}
   # Administration. Without `local`, a flush would be a transaction of this member.
-  - {target: data, words: mysql --no-defaults -h 127.0.0.1 -u root -e 'flush local logs; flush local tables'}
+  - {target: data, words: mysql --no-defaults -h 127.0.0.1 -u root -e 'flush local logs; flush local tables', housekeeping: true}
   - {target: data, words: 'echo "flush tables with read lock; do sleep(2)" | {sql}', when: not containers}
   - {target: data, words: 'echo "lock instance for backup; do sleep(2)" | {sql}', when: not containers}
   - {target: data, words: 'echo "set global {option}" | {sql}', when: not containers}

@@ -87,6 +87,7 @@ commands:
     when: not containers
   - target: data
     words: echo 'api("STREAM.PURGE.drill", filter="drill.other", keep={keep})' | {nats}
+    housekeeping: true
     when: not containers
   - target: data
     words: echo 'update("drill", duplicate_window={count} * 10**9)' | {nats}

@@ -49,6 +49,7 @@ commands:
     when: not containers
   - target: data
     words: echo 'declare("other"); c.queue_purge("other")' | {pika}
+    housekeeping: true
     when: not containers
   - target: data
     words: echo '[c.queue_delete(name) for name in ("other", "brief", "stream", "classic")]' | {pika}

@@ -73,7 +73,7 @@ commands:
   - target: data
     words: echo 'c.delete("/other", recursive=True); c.stop()' | {kazoo}
     when: not containers
-  - {target: data, words: '{java}.server.PurgeTxnLog /data -n 3', when: not containers}
+  - {target: data, words: '{java}.server.PurgeTxnLog /data -n 3', when: not containers, housekeeping: true}
   # A server that is removed could not start again, so it becomes an observer instead. The second step fails unless it finds one.
   - target: data
     words: >-

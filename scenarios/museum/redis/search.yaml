@@ -2,6 +2,8 @@ include: [recognised/redis]
 client: {protocol: redis}
 # Without a failover, the primary's own log keeps every write that it has synced.
 durable: synced | default(false) and arbiters == 0
+# A snapshot or a log holds all writes up to some moment.
+ordered: arbiters == 0
 detection: 2
 rejoins: 6
 # A replica gives a silent primary up after 60 s.

@@ -26,6 +26,8 @@ arguments:
   index: [btree (id), hash (id), brin (id), 'gin ((array[id]))', 'gist (int4range(id, id + 1))', 'spgist (int4range(id, id + 1))']
   rewrite: [vacuum other, vacuum full other, vacuum freeze, reindex table other, truncate other, alter table other set unlogged; alter table other set logged]
   end: [commit, rollback]
+  # An application takes a moment before it ends a transaction, so other work can overlap that.
+  think: [select pg_sleep(0.3)]
   statement:
     - select setval('other_id_seq', {rows}); alter sequence other_id_seq restart
     - do \$\$ begin for n in 1..100 loop begin insert into other default values; exception when others then end; end loop; end \$\$
@@ -45,9 +47,9 @@ commands:
   - target: primary
     words: >-
       {other} -c "begin; select count(*) from (select from other for share) it; savepoint a; update other set value = 'a'; savepoint b;
-      insert into other default values; rollback to b; {end}"
-  - {target: primary, words: '{other} -c "begin; insert into other default values; create table new_$$ (); prepare transaction ''one''"'}
-  - {target: primary, words: '{other} -c "begin; insert into other default values; prepare transaction ''two''"'}
+      insert into other default values; rollback to b; {think}; {end}"
+  - {target: primary, words: '{other} -c "begin; insert into other default values; create table new_$$ (); {think}; prepare transaction ''one''"'}
+  - {target: primary, words: '{other} -c "begin; insert into other default values; {think}; prepare transaction ''two''"'}
   - {target: primary, words: '{sql} -c "{end} prepared ''one''"'}
   - {target: primary, words: '{sql} -c "select pg_logical_emit_message(true, ''large'', repeat(''x'', {size}))"'}
   - {target: primary, words: '{other} -c "{rewrite}"'}
@@ -55,7 +57,7 @@ commands:
   - {target: primary, words: '{sql} -c "drop table if exists other"'}
   - {target: primary, words: '{sql} -c "drop database if exists second" -c "create database second"'}
   - {target: primary, words: '{sql} -c "select pg_switch_wal()"'}
-  - {target: data, words: '{sql} -c checkpoint'}
+  - {target: data, words: '{sql} -c checkpoint', housekeeping: true}
   - {target: data, words: '{sql} -c "select pg_create_physical_replication_slot(''spare'', true, true), pg_sleep(1)"'}
   - {target: primary, words: '{sql} -c "select pg_create_logical_replication_slot(''changes'', ''pgoutput'', true), pg_sleep(1)"'}
   - {target: data, words: '{sql} -c "alter system set work_mem = 8192" -c "select pg_reload_conf()"'}

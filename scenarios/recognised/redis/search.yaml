@@ -96,9 +96,9 @@ commands:
   - {target: data, each: true, words: 'redis: config set {option}; config set {option}'}
   - {target: data, words: 'redis: config set appendonly no; config set appendonly yes', breaks: [lost_writes]}
   - {target: data, words: 'redis: config rewrite'}
-  - {target: data, words: 'redis: bgsave'}
+  - {target: data, words: 'redis: bgsave', housekeeping: true}
   - {target: data, words: 'redis: save'}
-  - {target: data, words: 'redis: bgrewriteaof'}
+  - {target: data, words: 'redis: bgrewriteaof', housekeeping: true}
   - {target: data, words: 'redis: client kill type normal; client kill type pubsub'}
   - {target: data, words: 'redis: client kill type replica; client kill type master'}
   - {target: data, words: 'redis: client pause {millis} write'}

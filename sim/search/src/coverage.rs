@@ -1,18 +1,18 @@
 //! Remembers which kinds of log lines the runs have reached, and aims further faults at the rare ones.
 
 use crate::dice::Dice;
-use crate::durable::DurableSteps;
 use crate::kinds::Kind;
 use crate::lab::Ran;
 use crate::plan::Plan;
 use crate::setting::Setting;
 use crate::step::Step;
 use crate::subject::Subject;
+use crate::sweep::{Classes, Purpose};
 use crate::template::{pattern, template};
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, NodeClass, Sentence};
 use firedrill_protocols::contract::Op;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// A server that logs random words would otherwise fill the memory.
@@ -40,7 +40,10 @@ pub(crate) struct Coverage {
     #[serde(default)]
     pub refusals: BTreeMap<String, String>,
     #[serde(default)]
-    pub durable_steps: DurableSteps,
+    pub classes: Classes,
+    /// The calls at which a search of release e39322c5 has aimed, by their paths and activities. Its parts can still be merged.
+    #[serde(default)]
+    pub durable_steps: BTreeMap<String, BTreeMap<String, Value>>,
     /// The number of runs in which the digests of at least two copies were compared.
     #[serde(default)]
     pub digests: u64,
@@ -75,9 +78,9 @@ impl Coverage {
     pub fn of(plan: &Plan, ran: &Ran) -> Coverage {
         let (records, origin) = (&ran.outcome.records, &ran.origin);
         let digests = u64::from(ran.measurement.extra.contains_key("digests"));
-        let mut own = Coverage { durable_steps: DurableSteps::of(plan, ran), digests, ..Coverage::default() };
+        let mut own = Coverage { classes: Classes::of(plan, ran), digests, ..Coverage::default() };
         own.judged = ran.judged.iter().map(|symptom| (symptom.clone(), 1)).collect();
-        for seen in &records.observations {
+        for seen in records.observations.iter().filter(|_| !matches!(plan.purpose, Purpose::Trial { .. })) {
             let Fact::Note(line) = &seen.fact else { continue };
             let is_server = matches!(
                 records.topology.nodes[usize::from(seen.node.0)].class,
@@ -128,7 +131,12 @@ impl Coverage {
             (known.runs, known.strikes) = (known.runs + new.runs, known.strikes + new.strikes);
             known.way = known.way.take().into_iter().chain(new.way).min_by_key(|(_, at)| *at);
         }
-        if self.durable_steps.add(other.durable_steps) {
+        for (call, mut points) in other.durable_steps {
+            let known = self.durable_steps.entry(call).or_default();
+            points.retain(|activity, point| point["hits"] != 0 || !known.contains_key(activity));
+            known.extend(points);
+        }
+        if self.classes.add(other.classes) {
             self.last_new = self.last_new.max(run);
         }
         self.digests += other.digests;
@@ -165,7 +173,7 @@ impl Coverage {
             Kind::CLEAN.iter().filter(|it| variant.kinds.contains(it)).chain(&variant.kinds).collect();
         let kind = kinds.get((rare.strikes as usize).checked_rem(kinds.len())?)?;
         rare.strikes += 1;
-        (plan.aimed_at, plan.inherited) = (None, 0);
+        plan.inherited = 0;
         plan.storm.retain(|step| step.at <= at);
         let target = match plan.storm.iter().find(|step| !step.is_command()) {
             // A role may belong to a second node by now.

@@ -35,6 +35,7 @@ pub(crate) struct Description {
     pub interrupted_switchover: Formula,
     pub replicates_within: Formula,
     pub durable: Formula,
+    pub ordered: Formula,
     pub linearizable: Formula,
     pub converges: Formula,
     pub majority_may_fail: Formula,
@@ -74,6 +75,8 @@ pub(crate) struct Command {
     pub each: bool,
     #[serde(default)]
     pub risky: bool,
+    #[serde(default)]
+    pub housekeeping: bool,
     #[serde(default)]
     pub breaks: Vec<RuleName>,
     #[serde(default)]

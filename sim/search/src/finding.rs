@@ -4,6 +4,7 @@ use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
 use crate::shrink::{Trail, shrink};
+use crate::sweep::Scene;
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -18,6 +19,8 @@ pub struct Finding {
     pub(crate) run: u64,
     pub(crate) evidence: String,
     pub faults: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) scene: Option<Scene>,
     /// The flags that its replay needs.
     pub(crate) flags: String,
     /// The disk mode of its real programs.
@@ -52,13 +55,28 @@ impl Finding {
                 let lasted = lasted.map(|time| format!(", for {}", ms(time))).unwrap_or_default();
                 format!("at {:.3} s: {}{lasted}", fault.began.at.as_ms() / 1e3, fault.label)
             });
+        let mut faults = Vec::from_iter(faults);
+        // A scenario starts a server that has exited by a kill without effect.
+        let restart = records.journal.faults.iter().rfind(|it| it.began.at < records.end);
+        if let Some((fault, line)) = restart.zip(faults.last_mut())
+            && !plan.restarted.is_empty()
+            && fault.kind == "crash"
+            && fault.effects == 0
+        {
+            *line = format!(
+                "at {:.3} s: {} started once more",
+                fault.began.at.as_ms() / 1e3,
+                plan.restarted.join(", ")
+            );
+        }
         let flags = firedrill_engine::campaign::backend_flags(lab.subject.backend, &ran.scenario);
         Finding {
             rule: rule.clone(),
             plan: plan.clone(),
             run,
             evidence: rule.evidence(&ran.measurement, records),
-            faults: faults.collect(),
+            faults,
+            scene: Scene::of(plan, ran),
             flags,
             disk_mode: ran.measurement.programs.iter().map(|it| it.disk_mode.clone()).collect(),
             replays: None,
@@ -101,6 +119,11 @@ impl Finding {
     /// Whether a run with this rule is probably the same bug, as far as a search knows after this many runs.
     pub(crate) fn explains(&self, rule: &Rule, plan: &Plan, runs: u64) -> bool {
         self.rule.is_like(rule) && self.needs(runs).is_subset(&plan.ingredients())
+    }
+
+    /// Whether it crashes a member at a call to its disk.
+    pub fn is_of_sweep(&self) -> bool {
+        self.scene.is_some()
     }
 
     pub fn title(&self) -> String {

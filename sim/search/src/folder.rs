@@ -95,7 +95,7 @@ impl Folder {
             Some(_) => {
                 return Err(occupied(
                     path,
-                    "holds a merged search, or one with another system, program, description, build, --seed or --partition",
+                    "holds a merged search, or one with another system, program, description, build, --crashes, --seed or --partition",
                 ));
             }
             None if has_numbered_files(path) => {
@@ -148,6 +148,8 @@ impl Folder {
         let (folder, _) = Folder::open(out, whole.clone())?;
         for (_, part) in &parts[1..] {
             whole.runs += part.runs;
+            whole.sweep.runs += part.sweep.runs;
+            whole.sweep.is_complete &= part.sweep.is_complete;
             whole.coverage.add(part.coverage.clone(), part.coverage.last_new);
             part.inconclusive
                 .iter()

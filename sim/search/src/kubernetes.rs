@@ -1,5 +1,6 @@
 //! Adds what operators do to pods, and the time that Kubernetes needs to bring pods back.
 
+use crate::description::Command;
 use firedrill_engine::systems::kubernetes::PodFacts;
 use serde_json::{Value, json};
 
@@ -10,6 +11,14 @@ const GRACE_MAX: f64 = 120.0;
 /// The shell ends at the first error, and a node that stays cordoned would keep its pod from returning.
 const DRAIN: &str = "kubectl drain $NODE --ignore-daemonsets --delete-emptydir-data --force --timeout=20s || failed=1; \
                      kubectl uncordon $NODE; exit ${failed:-0}";
+
+/// Deletes a pod at once, with its volumes.
+pub(crate) const DESTROY: &str = "kubectl delete --namespace $NAMESPACE --wait=false pvc $CLAIMS || [ -z \"$CLAIMS\" ]; \
+                                  kubectl delete --namespace $NAMESPACE --wait=false pod $POD --force";
+
+pub(crate) fn moves_pods(command: &Command) -> bool {
+    command.words.starts_with("kubectl ")
+}
 
 pub(crate) fn extend(description: &mut Value, pods: &PodFacts) {
     // A pod without claims loses its data when it is replaced, and no system survives that on all nodes.

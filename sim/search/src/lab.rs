@@ -2,14 +2,17 @@
 
 use crate::plan::Plan;
 use crate::repairs;
+use crate::rule_name::RuleName;
 use crate::rules::{self, Rule};
 use crate::subject::Subject;
+use crate::sweep::{GLANCE_LASTS, Purpose};
+use crate::variant::Variant;
 use crate::verdict::{self, Doubt, Verdict};
 use firedrill_checkers::measure::Measurement;
-use firedrill_engine::backends::binary::DurableStep;
-use firedrill_engine::backends::{Backend, activity, binary};
+use firedrill_engine::backends::binary::{DurableStep, Reuse};
+use firedrill_engine::backends::{activity, binary};
 use firedrill_engine::run::{self, Detail, Outcome};
-use firedrill_engine::scenario::Scenario;
+use firedrill_engine::scenario::{Scenario, Span};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -29,6 +32,7 @@ pub struct Lab<'a> {
 }
 
 pub(crate) struct Ran {
+    pub variant: Variant,
     pub scenario: Scenario,
     pub outcome: Outcome,
     pub measurement: Measurement,
@@ -49,6 +53,11 @@ impl Ran {
     /// one copy less.
     pub fn can_grow(&self, plan: &Plan) -> bool {
         self.broken.is_empty() && plan.storm.iter().all(|it| it.fault != "damage")
+    }
+
+    /// Whether all its servers have kept running and it breaks no rule, except perhaps that it is not whole.
+    pub fn has_only_flaws(&self) -> bool {
+        self.broken.iter().all(|it| it.name == RuleName::NotWhole)
     }
 
     pub fn first_breaks(&self, rule: &Rule) -> bool {
@@ -115,7 +124,7 @@ impl<'a> Lab<'a> {
     }
 
     pub(crate) fn has_real_programs(&self) -> bool {
-        self.subject.backend == Backend::Binary
+        self.subject.has_real_programs()
     }
 
     pub(crate) fn unless_stopped<T>(&self, work: impl FnOnce() -> T) -> Result<T, Stopped> {
@@ -138,7 +147,7 @@ impl<'a> Lab<'a> {
                 &variant,
                 &Vec::from_iter(rules.iter().chain(more).map(|rule| rule.expect.as_str())),
             )?;
-            let (outcome, durable_steps) = self.outcome(&scenario, plan.seed);
+            let (outcome, durable_steps) = self.outcome(&scenario, plan, variant.first_fault);
             let (measurement, records) = (run::measure(&scenario, &outcome.records), &outcome.records);
             let finale_began = verdict::finale_began(plan, &variant, records);
             let rules = if finale_began.is_some() { rules } else { of_storm };
@@ -147,8 +156,15 @@ impl<'a> Lab<'a> {
             let began = records.journal.faults.iter().filter(|it| it.began.at < records.end).count();
             let planned = scenario.faults.len()
                 - if finale_began.is_some() { 0 } else { plan.faults_of_finale().min(scenario.faults.len()) };
-            let (origin, has_met_triggers) = (variant.first_fault, began >= planned);
+            let has_met_triggers = match plan.purpose {
+                Purpose::Trial { .. } => {
+                    crate::sweep::has_struck(plan, variant.first_fault, records, &durable_steps)
+                }
+                _ => began >= planned,
+            };
+            let origin = variant.first_fault;
             Ok(Ran {
+                variant,
                 scenario,
                 outcome,
                 measurement,
@@ -162,11 +178,18 @@ impl<'a> Lab<'a> {
         })
     }
 
-    fn outcome(&self, scenario: &Scenario, seed: u64) -> (Outcome, Vec<DurableStep>) {
+    fn outcome(&self, scenario: &Scenario, plan: &Plan, origin: u64) -> (Outcome, Vec<DurableStep>) {
         if !self.has_real_programs() {
-            return (run::run(scenario, seed, &with_log()), Vec::new());
+            return (run::run(scenario, plan.seed, &with_log()), Vec::new());
         }
-        let (outcome, cost, steps) = binary::run_with_steps(scenario, seed, &with_log());
+        let reuse = match plan.purpose {
+            Purpose::Storm => Reuse::Unknown,
+            Purpose::History { .. } => Reuse::Trunk,
+            Purpose::Trial { .. } => Reuse::Twig,
+        };
+        let until =
+            plan.is_glance().then(|| Span(Duration::from_millis(origin + plan.inherited + GLANCE_LASTS)));
+        let (outcome, cost, steps) = binary::run_for_search(scenario, plan.seed, &with_log(), reuse, until);
         self.programs_micros.fetch_add(cost.programs_cpu.as_micros() as u64, Ordering::Relaxed);
         (outcome, steps)
     }

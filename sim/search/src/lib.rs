@@ -3,7 +3,7 @@
 //!
 //! A [`Subject`] is a system with its `description`, which has its promises, commands and settings. `mix` decides what kind of `plan`
 //! comes next. A new one is drawn by `load`, `patterns`, `routines`, `draw` and `finale`. Others extend an earlier plan at a log line
-//! (`coverage`) or at a `durable` step. The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the `rules`. A bad
+//! (`coverage`) or in a crash state (`sweep`). The [`Lab`] runs a plan as an ordinary scenario, whose expectations are the `rules`. A bad
 //! `verdict` needs a `proof`. A [`Search`] repeats this and lets `shrink` reduce each `finding`, and its [`Folder`] keeps the results.
 
 #![forbid(unsafe_code)]
@@ -13,7 +13,6 @@ mod coverage;
 mod description;
 mod dice;
 mod draw;
-mod durable;
 mod faults;
 mod finale;
 mod finding;
@@ -40,6 +39,7 @@ mod shrink;
 mod step;
 mod subject;
 mod summary;
+mod sweep;
 mod template;
 mod variant;
 mod verdict;

@@ -26,8 +26,7 @@ fn turn_of_lone_finale(number: u64, is_frugal: bool) -> Option<u64> {
 }
 
 impl Search {
-    /// Returns at least one plan.
-    pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Vec<Plan> {
+    pub(crate) fn draw(&mut self, subject: &Subject, number: u64) -> Plan {
         let of_all_parts =
             |own: u64| self.part.map_or(own, |part| own * part.of as u64 + part.number as u64 - 1);
         let mut dice = Dice::new(self.seed, 0, of_all_parts(number));
@@ -38,16 +37,15 @@ impl Search {
         dice.is_survey = subject.starts_cheaply && number % RUNS_PER_START == 1;
         let mut of_start = Dice::new(self.seed, 1, of_all_parts(number / RUNS_PER_START));
         let start = of_all_parts(number / RUNS_PER_START_SEED) % SEED_STEP;
-        let strikes = match dice.below(20) {
-            // The first runs have reached only the steps of a calm system.
+        let strike = match dice.below(20) {
+            // The first runs have reached only the lines of a calm system.
             _ if self.strategy != Strategy::Guided || number < RUNS_PER_START => None,
             _ if lone_turn.is_some() || dice.is_survey => None,
-            0..=4 => self.coverage.durable_steps.strike(subject, &mut dice),
-            5 => self.coverage.strike(subject, &mut dice).map(|plan| vec![plan]),
+            5 => self.coverage.strike(subject, &mut dice),
             _ => None,
         };
-        if let Some(plans) = strikes.filter(|plans| !plans.is_empty()) {
-            return plans;
+        if let Some(plan) = strike {
+            return plan;
         }
         let mut of_load = Dice::new(self.seed, 2, of_all_parts(number / RUNS_PER_LOAD));
         let mut plan = Plan { seed: 1 + start + SEED_STEP * of_load.below(1 << 20), ..Plan::default() };
@@ -63,10 +61,10 @@ impl Search {
             }
         }
         // The run reports settings that contradict each other.
-        let Ok(mut variant) = subject.variant(&plan.settings) else { return vec![plan] };
+        let Ok(mut variant) = subject.variant(&plan.settings) else { return plan };
         if self.strategy == Strategy::Uniform {
             (variant.commands, variant.manual_failovers) = Default::default();
-            return vec![Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan }];
+            return Plan { storm: dice.uniform_storm(&variant), finale: dice.finale(&variant), ..plan };
         }
         // A system with few events would otherwise get the same one twice with the same settings.
         let lone_turn = lone_turn.filter(|_| number % RUNS_PER_START < count_of_lone_finales(&variant));
@@ -82,6 +80,6 @@ impl Search {
                 plan.settings.extend(dice.burst(&variant, &plan.storm));
             }
         }
-        vec![plan]
+        plan
     }
 }

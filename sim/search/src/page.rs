@@ -2,6 +2,7 @@
 
 use crate::finding::Finding;
 use crate::lab::Ran;
+use crate::sweep::Scene;
 use crate::template::template;
 use firedrill_checkers::record::{FAILOVER_BLOCKED, Fact, Records, SimTime};
 use firedrill_engine::campaign::{cause_of, violations};
@@ -47,6 +48,7 @@ pub(crate) fn of(
         pre { @for line in finding.evidence.lines() { (printable(line)) "\n" } }
         p.wrap { b { "Cause: " } (cause.join(" ")) }
         (link(timeline))
+        @if let Some(scene) = &finding.scene { (crash(scene)) }
         h2 { "Faults and settings" }
         @if finding.faults.is_empty() { p { "No fault is needed." } }
         ul.wrap {
@@ -69,6 +71,16 @@ pub(crate) fn of(
     let broken = [format!("not met: {}", finding.rule.expect)];
     let watched = watch::page_with_cause(&scenario.name, &scenario.story, &run, (&broken, &[]), &cause);
     [frame::page(&format!("Firedrill: {}", scenario.name), content), watched]
+}
+
+fn crash(scene: &Scene) -> Markup {
+    html! {
+        h2 { "The moment of the crash" }
+        p { "These were the last calls of " (scene.node) " to its disk. It crashed directly after the last one." }
+        (moments(scene.last_calls.iter().map(|call| (SimTime((call.at_ms * 1e3) as u64), call.in_words()))))
+        p.wrap { b { "The file that is probably damaged: " } code { (printable(&scene.file)) } }
+        @if let Some(error) = &scene.error { p.wrap { b { "The server's error: " } (printable(error)) } }
+    }
 }
 
 fn link(timeline: &str) -> Markup {

@@ -7,6 +7,7 @@ use crate::description::Occasion;
 use crate::rule_name::RuleName;
 use crate::setting::{STRICT_DISK, Setting};
 use crate::step::{Step, span};
+use crate::sweep::Purpose;
 use crate::variant::{Variant, checked};
 use firedrill_engine::scenario::{Scenario, merge};
 use firedrill_secrets::MASK;
@@ -35,9 +36,8 @@ pub(crate) struct Plan {
     /// The time for which the run goes on when the system is whole at last. Some damage shows only at a periodic check.
     #[serde(default)]
     pub lingers: u64,
-    /// The call and the activity of the durable step at which it strikes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub aimed_at: Option<(String, String)>,
+    #[serde(default)]
+    pub purpose: Purpose,
     /// Up to this time, the storm comes from the snapshot of the previous run, which has already counted those faults.
     #[serde(default)]
     pub inherited: u64,
@@ -51,11 +51,41 @@ pub(crate) enum Finale {
     InterruptedSwitchover,
     /// The primary is lost for good, and an operator promotes a replica.
     ManualFailover,
-    /// All data nodes restart, and so show what their disks hold.
+    /// Members restart, and so show what their disks hold.
     Restart,
 }
 
 impl Plan {
+    pub fn digest(&self) -> u64 {
+        xxhash_rust::xxh3::xxh3_64(&serde_json::to_vec(self).expect("a plan is JSON"))
+    }
+
+    pub fn is_glance(&self) -> bool {
+        matches!(self.purpose, Purpose::Trial { is_glance: true, .. })
+    }
+
+    /// Returns the plan that runs to its end.
+    pub fn in_full(&self) -> Plan {
+        let mut plan = self.clone();
+        if let Purpose::Trial { is_glance, .. } = &mut plan.purpose {
+            *is_glance = false;
+        }
+        plan
+    }
+
+    pub fn wipes_disks(&self) -> bool {
+        self.steps().any(Step::wipes_disks)
+    }
+
+    /// Whether writes can be lost only because a server has not synced them, and no unsynced write survives a power loss by chance.
+    pub fn loses_only_unsynced_data(&self) -> bool {
+        self.steps().all(|step| match step.fault.as_str() {
+            "host_crash" => !step.fields["data"].is_null(),
+            "disk" => !step.is_disk_error(),
+            other => ["command", "crash", "terminate"].contains(&other),
+        })
+    }
+
     pub fn storm_ends(&self) -> u64 {
         self.storm.iter().map(Step::end).max().unwrap_or(0)
     }
@@ -78,7 +108,7 @@ impl Plan {
     pub fn until(&self, at: u64) -> Plan {
         let storm = self.storm.iter().filter(|step| step.at <= at).cloned().collect();
         let (settings, restarted) = (self.settings.clone(), self.restarted.clone());
-        Plan { storm, settings, restarted, finale: Vec::new(), aimed_at: None, ..*self }
+        Plan { storm, settings, restarted, finale: Vec::new(), purpose: Purpose::Storm, ..*self }
     }
 
     /// The restart of servers that have exited follows the finale, because the finale may be what made them exit.
@@ -117,7 +147,7 @@ impl Plan {
         Some(match &self.finale[..] {
             [] => return None,
             [only] if only.is_command() => Finale::Switchover,
-            [only] if only.target() == "data" => Finale::Restart,
+            [only] if only.is_restart || only.target() == "data" => Finale::Restart,
             [_] => Finale::Failure,
             [first, ..] if first.is_command() => Finale::InterruptedSwitchover,
             _ => Finale::ManualFailover,
@@ -142,7 +172,8 @@ impl Plan {
         let of_step = |step: &Step| match step.fault.as_str() {
             "damage" | "upgrade" => Some(step.fault.clone()),
             "disk" if step.is_disk_error() => Some("disk error".to_owned()),
-            "crash" | "host_crash" => ["name_vanishes", "new_address", "data"]
+            _ if step.wipes_disks() => Some("data".to_owned()),
+            "crash" | "host_crash" => ["name_vanishes", "new_address"]
                 .into_iter()
                 .find(|field| !step.fields[field].is_null())
                 .map(str::to_owned),

@@ -11,6 +11,7 @@ pub(crate) fn of(variant: &Variant) -> Vec<(String, String)> {
     let usual = [
         (flag(variant.is_real, "no crash or failed assertion"), CRASH),
         (flag(variant.is_durable, "no lost write"), LOSS),
+        (flag(variant.is_ordered, "no loss but that of the last writes"), HOLES),
         (time(variant.replicates_within, "no loss of writes older than"), OLD_LOSS),
         (flag(variant.is_linearizable, "linearizability"), NOT_LINEARIZABLE),
         (flag(variant.converges, "equal copies"), COPIES_DIFFER),

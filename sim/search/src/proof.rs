@@ -4,6 +4,8 @@ use crate::lab::{Lab, Ran, SEED_STEP, Shown, Stopped, with_log};
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule, exited, has_exited_before};
+use crate::sweep::Purpose;
+use firedrill_checkers::record::Life;
 use firedrill_engine::backends::binary;
 use firedrill_engine::run;
 
@@ -14,6 +16,24 @@ const PATIENT_REPEATS: (u64, u64) = (1, 2);
 
 /// The error says why a suspicion could be neither proven nor dismissed.
 pub(crate) type Proven = Result<Option<Shown>, String>;
+
+/// Whether the search has restarted the servers that had exited, and no supervisor has tried that again. More time cannot help them.
+fn stays_down(plan: &Plan, ran: &Ran) -> bool {
+    let records = &ran.outcome.records;
+    let Some(restart) = records.journal.faults.iter().rfind(|it| it.began.at < records.end) else {
+        return false;
+    };
+    let later = records
+        .journal
+        .life
+        .iter()
+        .filter(|it| it.instant > restart.began && restart.targets.contains(&it.node));
+    let count = |life: Life| later.clone().filter(|it| it.life == life).count();
+    !ran.variant.has_containers()
+        && !plan.restarted.is_empty()
+        && count(Life::Up) == plan.restarted.len()
+        && count(Life::Exited) > 0
+}
 
 impl Lab<'_> {
     /// Follows up the first rule that a run has broken, if that is `wanted`.
@@ -34,7 +54,8 @@ impl Lab<'_> {
         wanted: &dyn Fn(&Rule) -> bool,
     ) -> Result<Proven, Stopped> {
         let suspicion = ran.broken.first().filter(|rule| rule.proof != Proof::AnyRun && wanted(rule));
-        if let Some(rule) = suspicion.filter(|rule| rule.name != RuleName::NoRestart)
+        if let Some(rule) =
+            suspicion.filter(|rule| rule.name != RuleName::NoRestart && plan.purpose == Purpose::Storm)
             && let Some(settings) = self.subject.hasty_settings(&plan.settings)
         {
             let hasty = Plan { settings, ..plan.clone() };
@@ -56,7 +77,7 @@ impl Lab<'_> {
         repeated: Option<&Rule>,
     ) -> Result<Proven, Stopped> {
         let Some(rule) = ran.broken.first().cloned() else { return Ok(Ok(None)) };
-        let mut next = plan.clone();
+        let mut next = plan.in_full();
         if rule.name == RuleName::NoRestart {
             // A finale at a fixed time also meets a system in which a member is still down, and nothing is promised for that.
             if ran.finale_began.is_none_or(|began| has_exited_before(&ran.outcome.records, began)) {
@@ -67,7 +88,9 @@ impl Lab<'_> {
         }
         // Most servers that have exited do start again, and a short run shows that.
         let tries_restart = next.restarted != plan.restarted;
-        next.is_patient |= rule.proof != Proof::AnyRun && !tries_restart;
+        next.is_patient |= rule.proof != Proof::AnyRun
+            && !tries_restart
+            && !(rule.name == RuleName::NoRestart && stays_down(plan, &ran));
         if !wanted(&rule) && !tries_restart {
             return Ok(Ok(None));
         }
@@ -82,7 +105,11 @@ impl Lab<'_> {
             Err(why) => Err(why.to_string()),
         };
         // The repetition is another run, and must not hide what this one has shown for certain.
-        let certain = ran.broken.iter().find(|it| it.proof == Proof::AnyRun && wanted(it)).cloned();
+        let certain = ran
+            .broken
+            .iter()
+            .find(|it| it.proof == Proof::AnyRun && wanted(it) && !plan.is_glance())
+            .cloned();
         Ok(match (proven, certain) {
             (Ok(None) | Err(_), Some(rule)) => Ok(Some(Shown { plan: plan.clone(), rule, ran })),
             (proven, _) => proven,

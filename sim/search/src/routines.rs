@@ -76,10 +76,19 @@ impl Dice {
         all.iter().copied().filter(|_| self.below(all.len() as u64) < wanted).collect()
     }
 
-    /// One node gets many commands in turn. This reaches the durable steps at which later runs strike.
+    /// One node gets many commands in turn.
     pub fn maintenance(&mut self, variant: &Variant) -> Vec<Step> {
         let node = self.pick(&variant.data);
         self.maintenance_of(node, variant, 16, |it| !it.risky)
+    }
+
+    /// Draws a command, and gives it to this node if it suits any data node.
+    pub fn command_on(&mut self, node: &str, variant: &Variant, command: &Command) -> Step {
+        let mut step = self.command(variant, command);
+        if command.target == "data" && !command.each {
+            step.fields["target"] = node.into();
+        }
+        step
     }
 
     pub fn maintenance_of(
@@ -91,10 +100,7 @@ impl Dice {
     ) -> Vec<Step> {
         let (mut at, mut steps) = (0, Vec::new());
         for command in self.routine(variant, most, is_fit) {
-            let mut step = Step { at, ..self.command(variant, command) };
-            if command.target == "data" && !command.each {
-                step.fields["target"] = node.into();
-            }
+            let step = Step { at, ..self.command_on(node, variant, command) };
             at = step.end() + self.scale(100, 500);
             steps.push(step);
         }

@@ -20,6 +20,7 @@ pub(crate) const DIGESTS: &str = "digests <= 1";
 pub(crate) mod symptoms {
     pub const CRASH: &str = "a server crashes";
     pub const LOSS: &str = "acknowledged writes are lost";
+    pub const HOLES: &str = "a write is lost although a later one has survived";
     pub const OLD_LOSS: &str = "old writes are lost";
     pub const NOT_LINEARIZABLE: &str = "the history is not linearizable";
     pub const NO_RECOVERY: &str = "writes still fail long after the last fault";
@@ -72,6 +73,7 @@ pub(crate) fn of(plan: &Plan, variant: &Variant) -> Vec<Rule> {
     add(keeps_nodes, PatientRun, NoRestart, "nodes_down == 0", "a server cannot start again");
     add(is_durable, PatientRun, SplitBrain, "split_brain.grade <= 3", "two primaries acknowledge different writes");
     add(is_durable, PatientRun, LostWrites, "rpo.writes == 0", LOSS);
+    add(variant.is_ordered && plan.loses_only_unsynced_data(), PatientRun, LostWrites, "rpo.holes == 0", HOLES);
     add(is_linearizable, AnyRun, Linearizability, "linearizable", NOT_LINEARIZABLE);
     // If a manual failover fails, the rule for that says so.
     add(plan.kind_of_finale() != Some(Finale::ManualFailover), PatientRun, NoRecovery, "stuck == 0", NO_RECOVERY);
@@ -141,7 +143,7 @@ fn telling_line(crash: &Crash) -> Option<&String> {
 }
 
 /// Many servers log their orderly end after the error that has caused it.
-fn last_complaint(crash: &Crash) -> Option<&String> {
+pub(crate) fn last_complaint(crash: &Crash) -> Option<&String> {
     let with = |word: &str| crash.last_lines.iter().rfind(|line| line.to_lowercase().contains(word));
     ["panic", "fatal", "exception"]
         .into_iter()
@@ -243,6 +245,10 @@ impl Rule {
                     ": {}",
                     template(&of_member.map_or(what.to_owned(), |rest| format!("a member{rest}")))
                 );
+                // Only their errors tell apart the services that do not start.
+                let line =
+                    last_refusal(run, records).filter(|it| it.node == flaw.member).and_then(last_complaint);
+                self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
             }
             _ if self.symptom == symptoms::NO_TAKEOVER => self.symptom += missing_step(records),
             _ => {}

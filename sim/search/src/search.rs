@@ -12,6 +12,7 @@ use crate::proof::Proven;
 use crate::rules::Rule;
 use crate::shrink::{Trail, shrink};
 use crate::subject::Subject;
+use crate::sweep::{Purpose, Sweep, is_suspect};
 use crate::verdict::is_early_crash;
 use firedrill_engine::backends::binary;
 use firedrill_engine::campaign::{Part, spread};
@@ -29,10 +30,12 @@ const FINDINGS_PER_SYMPTOM: usize = 3;
 pub enum Strategy {
     #[default]
     Guided,
-    /// No fault is aimed at a log line or a durable step.
+    /// No fault is aimed at a log line or a crash state.
     Unguided,
     /// Faults come one at a time, without commands or other settings.
     Uniform,
+    /// Only the sweep of crash states runs.
+    Crashes,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -47,12 +50,15 @@ pub struct Search {
     #[serde(default)]
     pub(crate) symptoms: Vec<String>,
     pub(crate) left_out: Vec<String>,
-    /// The number of plans that were tried. Repetitions that prove or shrink a finding do not count.
+    /// The number of plans that were tried. Repetitions that prove or shrink a finding do not count, and the sweep counts
+    /// only if it runs alone.
     pub runs: u64,
     /// A part of the deployment is not simulated, or it fails a check without faults, so the search cannot pass.
     pub is_unproven: bool,
     pub findings: Vec<Finding>,
     pub(crate) coverage: Coverage,
+    #[serde(default)]
+    pub(crate) sweep: Sweep,
     /// The numbers of runs that proved nothing, by reason.
     pub(crate) inconclusive: BTreeMap<String, u64>,
     /// The rest of the present generation, and the number of findings before that generation.
@@ -76,7 +82,10 @@ struct Tried {
 
 impl Search {
     pub fn new(subject: &Subject, seed: u64, part: Option<Part>, strategy: Strategy) -> Search {
-        let (name, inputs) = (subject.name().to_owned(), subject.digest());
+        let (name, inputs) = (
+            subject.name().to_owned(),
+            subject.digest() + if strategy == Strategy::Crashes { "-crashes" } else { "" },
+        );
         // The first run has no fault, and shows whether the system works at all.
         let pending = vec![Plan { seed: 1, ..Plan::default() }];
         let (promises, symptoms) = subject.promises_with_symptoms().into_iter().unzip();
@@ -118,24 +127,38 @@ impl Search {
         let mut shrinks_all = true;
         while self.shrink_findings(lab, shrinks_all, keep)?
             && self.runs < runs
+            && !self.is_complete()
             && self.advance(lab, runs - self.runs, keep)?
         {
-            shrinks_all = self.runs >= runs || lab.is_late();
+            shrinks_all = self.runs >= runs || self.is_complete() || lab.is_late();
         }
         Ok(())
+    }
+
+    /// Whether it has nothing left to try. Only a sweep that runs alone gets that far.
+    pub fn is_complete(&self) -> bool {
+        self.strategy == Strategy::Crashes && self.sweep.is_complete
+    }
+
+    fn draw_generation(&mut self, subject: &Subject) {
+        (self.generation, self.known) = (self.runs, self.findings.len());
+        if self.is_turn_of_sweep(subject) {
+            self.pending = self.draw_sweep(subject);
+        }
+        if self.pending.is_empty() && !self.is_complete() {
+            // Small generations learn sooner, and large ones keep more threads busy.
+            let numbers = (self.runs - 1..).take((self.runs / 4).clamp(8, 256) as usize);
+            self.pending = numbers.map(|number| self.draw(subject, number)).collect();
+        }
     }
 
     /// Makes up to `most` runs without shrinking, and returns false if the lab has stopped.
     pub fn advance(&mut self, lab: &Lab<'_>, most: u64, keep: Keep<'_>) -> Result<bool, Error> {
         if self.pending.is_empty() {
-            // Small generations learn sooner, and large ones keep more threads busy.
-            let size = (self.runs / 4).clamp(8, 256);
-            self.generation = self.runs;
-            while (self.pending.len() as u64) < size {
-                let plans = self.draw(lab.subject, self.runs + self.pending.len() as u64 - 1);
-                self.pending.extend(plans);
-            }
-            self.known = self.findings.len();
+            self.draw_generation(lab.subject);
+        }
+        if self.is_complete() {
+            return Ok(true);
         }
         // A long batch keeps the threads busy, but could use up the time that a waiting finding needs.
         let is_awaited = self.findings.iter().any(|finding| finding.replays.is_none());
@@ -168,7 +191,15 @@ impl Search {
                 });
             }
         };
+        if is_suspect(plan, &ran) {
+            return self.try_plan(lab, &plan.in_full());
+        }
         let (coverage, suspicion) = (Coverage::of(plan, &ran), ran.broken.first().cloned());
+        if matches!(plan.purpose, Purpose::History { wipes_disks: true, .. }) {
+            let failure = suspicion.filter(|_| !ran.has_only_flaws());
+            let proven = failure.map_or(Ok(None), |rule| Err(format!("on new disks, {}", rule.symptom)));
+            return Ok(Tried { coverage, suspicion: None, proven });
+        }
         let is_in_vain = suspicion.as_ref().is_some_and(|rule| !is_new(rule) || self.has_just_found(rule));
         let proven = if is_in_vain { Ok(None) } else { lab.prove_quickly(plan, ran, &is_new)? };
         Ok(Tried { coverage, suspicion, proven })
@@ -183,18 +214,25 @@ impl Search {
     fn take(
         &mut self,
         subject: &Subject,
-        Tried { coverage, suspicion, proven }: Tried,
+        Tried { mut coverage, suspicion, proven }: Tried,
     ) -> Result<Option<Shown>, Error> {
         // One thread knows this finding before the proof and skips that, so several threads must ignore the proof.
         let tried = if suspicion.is_some_and(|rule| self.has_just_found(&rule)) { Ok(None) } else { proven };
         if let (0, Err(why)) = (self.runs, &tried) {
             return Err(subject.does_not_work(why));
         }
-        for setting in self.pending.remove(0).settings.iter().filter(|it| it.patch.get("load").is_none()) {
+        let plan = self.pending.remove(0);
+        for setting in plan.settings.iter().filter(|it| it.patch.get("load").is_none()) {
             self.coverage.settings.entry(setting.label.clone()).or_default()[usize::from(tried.is_err())] +=
                 1;
         }
-        self.runs += 1;
+        self.runs += u64::from(plan.purpose == Purpose::Storm || self.strategy == Strategy::Crashes);
+        self.sweep.runs += u64::from(plan.purpose != Purpose::Storm);
+        self.coverage.classes.take_result(&plan.purpose, self.part, &mut coverage.classes);
+        if let (Purpose::History { name, .. }, Err(why)) = (&plan.purpose, &tried) {
+            let what = format!("the crash states of {name}: {}", why.lines().next().unwrap_or_default());
+            self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        }
         self.coverage.add(coverage, self.runs);
         match tried {
             Ok(shown) => Ok(shown.filter(|new| !self.has_just_found(&new.rule))),

@@ -6,6 +6,7 @@ use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rule_name::RuleName;
 use crate::rules::{Proof, Rule};
+use crate::step::Step;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,10 +44,6 @@ impl Trail {
     }
 }
 
-fn digest(plan: &Plan) -> u64 {
-    xxhash_rust::xxh3::xxh3_64(&serde_json::to_vec(plan).expect("a plan is JSON"))
-}
-
 /// Leaves the smallest proven run in `best`, if this call has made one.
 pub(crate) fn shrink(
     lab: &Lab<'_>,
@@ -60,7 +57,7 @@ pub(crate) fn shrink(
     let mut proven = first.clone();
     // A proof takes long runs or several seeds, so at first only the smallest plan gets one.
     let mut suspects = |plan: Plan| {
-        let glance = match glances.get(&digest(&plan)) {
+        let glance = match glances.get(&plan.digest()) {
             Some(known) => *known,
             None => match lab.run(&plan)? {
                 Ok(ran) if ran.first_breaks(rule) => {
@@ -75,7 +72,7 @@ pub(crate) fn shrink(
                 _ => Glance::Hopeless,
             },
         };
-        glances.insert(digest(&plan), glance);
+        glances.insert(plan.digest(), glance);
         if glance == Glance::Shows && rule.proof == Proof::AnyRun {
             proven = plan.clone();
         }
@@ -87,7 +84,7 @@ pub(crate) fn shrink(
     let is_same = Plan { is_patient: proven.is_patient, ..smallest.clone() } == proven;
     let mut proves = |plan: Plan| {
         let plan = Plan { is_patient: false, restarted: Vec::new(), ..plan };
-        let key = digest(&plan);
+        let key = plan.digest();
         if glances.get(&key) != Some(&Glance::Hopeless) && !proofs.contains_key(&key) {
             let shown = lab.examine(&plan, &may_hide)?.filter(|it| it.rule.is_like(rule));
             proofs.insert(key, shown.map(|shown| best.insert(shown).plan.clone()));
@@ -118,6 +115,7 @@ impl<'a> Reduction<'a> {
             self.change(|plan| *plan = plan.until(at))?;
         }
         self.change(|plan| plan.finale.clear())?;
+        self.change(|plan| plan.storm.iter_mut().for_each(Step::widen))?;
         self.change(|plan| plan.settings.retain(|setting| !setting.adds_load()))?;
         loop {
             let size = |plan: &Plan| plan.storm.len() + plan.settings.len();
@@ -192,7 +190,6 @@ impl<'a> Reduction<'a> {
 mod tests {
     use super::*;
     use crate::setting::Setting;
-    use crate::step::Step;
     use serde_json::json;
 
     /// Reduces a storm with a step at each of the times 1 to 120, and returns the result and the number of attempts.

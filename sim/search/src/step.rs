@@ -12,9 +12,18 @@ pub(crate) struct Step {
     pub fault: String,
     pub fields: Value,
     pub at: u64,
+    /// Its wait for an event begins this many microseconds after `at`.
+    #[serde(default)]
+    pub micros: u64,
     pub lasts: u64,
     /// The event for which it waits from `at` on, and the longest wait.
     pub trigger: Option<(Value, u64)>,
+    /// An earlier `at`, with an event that names the same call less exactly.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wider: Option<(u64, Value)>,
+    /// Whether it only restarts its target, so that no failover need follow.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restart: bool,
     /// The rules that need not hold after it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub breaks: Vec<RuleName>,
@@ -28,11 +37,6 @@ pub(crate) struct Step {
 
 pub(crate) fn span(millis: u64) -> String {
     format!("{millis}ms")
-}
-
-/// Returns the beginning of a command, which tells it from others whatever its arguments are.
-pub(crate) fn gist(words: &str) -> String {
-    crate::template::template(words).split_whitespace().take(12).collect::<Vec<_>>().join(" ")
 }
 
 impl Step {
@@ -55,6 +59,17 @@ impl Step {
 
     pub fn is_disk_error(&self) -> bool {
         self.fault == "disk" && self.fields["harm"].as_str().is_some_and(|harm| harm != "stuck")
+    }
+
+    pub fn wipes_disks(&self) -> bool {
+        self.fields["data"] == "wiped" || self.words() == Some(crate::kubernetes::DESTROY)
+    }
+
+    pub fn widen(&mut self) {
+        if let Some(((from, event), (_, waits))) = self.wider.clone().zip(self.trigger.clone()) {
+            (self.trigger, self.micros) = (Some((event, waits + self.at.saturating_sub(from))), 0);
+            self.at = self.at.min(from);
+        }
     }
 
     pub fn words(&self) -> Option<&str> {
@@ -85,7 +100,7 @@ impl Step {
             || span(at).into(),
             |(event, waits)| {
                 let mut event = event.clone();
-                event["during"] = format!("{}..{}", span(at), span(at + waits)).into();
+                event["during"] = format!("{}us..{}", at * 1_000 + self.micros, span(at + waits)).into();
                 event
             },
         );

@@ -142,6 +142,10 @@ impl Subject {
         ))
     }
 
+    pub(crate) fn has_real_programs(&self) -> bool {
+        self.backend == Backend::Binary
+    }
+
     pub(crate) fn name(&self) -> &str {
         self.base["name"].as_str().unwrap_or_default()
     }

@@ -3,8 +3,9 @@
 use crate::finding::Finding;
 use crate::folder::{file, replay};
 use crate::rules::symptoms::{LOSS, OLD_LOSS};
-use crate::search::Search;
+use crate::search::{Search, Strategy};
 use crate::setting::STRICT_DISK;
+use crate::sweep::Counts;
 use crate::verdict::is_early_crash;
 use firedrill_checkers::record::Sentence;
 use firedrill_reports::result::Seed;
@@ -39,6 +40,7 @@ impl Finding {
 
     fn lines(&self, folder: &Path, earlier: &[Finding]) -> Vec<String> {
         let (mut lines, at) = (self.details(), earlier.len());
+        lines.extend(self.scene.iter().flat_map(|scene| scene.lines()));
         let is_same = |it: &Finding| it.replays.is_some() && it.explains(&self.rule, &self.plan, u64::MAX);
         let same = earlier.iter().position(is_same).filter(|_| self.replays.is_some());
         lines.extend(same.map(|at| format!("probably the same bug as finding {}", at + 1)));
@@ -56,7 +58,55 @@ impl Search {
     pub fn is_inconclusive(&self) -> bool {
         self.has_early_crash()
             || self.effective_faults() == 0
-            || 2 * self.inconclusive.values().sum::<u64>() > self.runs
+            || 2 * self.inconclusive.values().sum::<u64>()
+                > self.runs + if self.sweeps_alone() { 0 } else { self.sweep.runs }
+            || self.has_swept_nothing()
+    }
+
+    fn sweeps_alone(&self) -> bool {
+        self.strategy == Strategy::Crashes
+    }
+
+    fn has_swept_nothing(&self) -> bool {
+        self.sweeps_alone() && self.coverage.classes.counts().tried == 0
+    }
+
+    /// The numbers of the classes that are known and tried, or those of the durable steps in a search of release e39322c5.
+    fn durable_steps(&self) -> (u64, u64) {
+        let (counts, points) =
+            (self.coverage.classes.counts(), self.coverage.durable_steps.values().flat_map(|it| it.values()));
+        (
+            counts.classes + points.clone().count() as u64,
+            counts.tried + points.filter(|it| it["hits"] != 0).count() as u64,
+        )
+    }
+
+    fn line_of_sweep(&self) -> Option<String> {
+        let ((known, tried), Counts { states, judged, inconclusive, cut_off, .. }) =
+            (self.durable_steps(), self.coverage.classes.counts());
+        if self.sweep.runs == 0 {
+            return (known > 0).then(|| format!("Durable steps: a kill or a power loss has met {tried} of the {known} that the runs reached."));
+        }
+        let mut line = format!(
+            "Crash states: {} of {} histories have reached {} in {} classes. A member was restarted on {} of these, and {} of those runs went on to a verdict.",
+            self.sweep.histories,
+            self.sweep.planned,
+            plural(states, "state"),
+            count(known),
+            count(tried),
+            count(judged)
+        );
+        line.extend(
+            (inconclusive > 0).then(|| format!(" The runs of {} more proved nothing.", count(inconclusive))),
+        );
+        line.extend(cut_off.then_some(" Further states exceeded the limits of the sweep."));
+        Some(
+            line + if self.sweep.is_complete {
+                " The sweep is complete."
+            } else {
+                " The same command continues the sweep."
+            },
+        )
     }
 
     fn has_early_crash(&self) -> bool {
@@ -119,18 +169,25 @@ impl Search {
     }
 
     fn lines_of_coverage(&self) -> Vec<String> {
-        let (coverage, steps) = (&self.coverage, &self.coverage.durable_steps);
+        let coverage = &self.coverage;
         let unworkable = coverage.settings.iter().filter(|(_, [worked, _])| *worked == 0);
         let mut lines = Vec::from_iter(
             unworkable.map(|(label, _)| format!("No run with this setting proved anything: {label}")),
         );
-        lines.extend((steps.known() > 0).then(|| {
-            format!(
-                "Durable steps: a kill or a power loss has met {} of the {} that the runs reached.",
-                steps.tried(),
-                steps.known()
-            )
-        }));
+        lines.extend(self.line_of_sweep());
+        if self.sweeps_alone() {
+            return lines;
+        }
+        lines.push(match coverage.templates.len() as u64 {
+            0 => "Coverage: unknown, because no server has logged a line.".to_owned(),
+            templates => format!(
+                "Coverage: {}, with faults aimed at {}. The last new template or step came in run {}, so coverage {}.",
+                plural(templates, "log template"),
+                self.struck_templates(),
+                count(coverage.last_new),
+                if self.is_growing() { "was still growing" } else { "had stopped growing" }
+            ),
+        });
         lines
     }
 
@@ -153,16 +210,6 @@ impl Search {
         lines.push(format!("Injected: {}.", [faults, vec![commands]].concat().join(", ")));
         lines.extend(self.lines_of_commands());
         lines.extend(self.lines_of_coverage());
-        lines.push(match coverage.templates.len() as u64 {
-            0 => "Coverage: unknown, because no server has logged a line.".to_owned(),
-            templates => format!(
-                "Coverage: {}, with faults aimed at {}. The last new template or step came in run {}, so coverage {}.",
-                plural(templates, "log template"),
-                self.struck_templates(),
-                count(coverage.last_new),
-                if self.is_growing() { "was still growing" } else { "had stopped growing" }
-            ),
-        });
         lines.extend(
             self.inconclusive
                 .iter()
@@ -172,6 +219,7 @@ impl Search {
             0 if self.has_early_crash() => {
                 "inconclusive, because a server crashed before any fault".to_owned()
             }
+            0 if self.has_swept_nothing() => "inconclusive, because no crash state was tried".to_owned(),
             0 if self.is_inconclusive() => "inconclusive, with too few effective faults".to_owned(),
             0 if self.is_unproven => "inconclusive, because a part or a check is left out".to_owned(),
             0 => "no findings".to_owned(),
@@ -187,13 +235,13 @@ impl Search {
             json!({
                 "rule": finding.rule.name, "symptom": finding.rule.symptom, "expect": finding.rule.expect,
                 "evidence": finding.evidence, "run": finding.run, "seed": Seed(finding.plan.seed),
-                "faults": finding.faults, "settings": finding.settings(),
+                "faults": finding.faults, "settings": finding.settings(), "crash": finding.scene,
                 "disk_mode": Some(&finding.disk_mode).filter(|mode| !mode.is_empty()),
                 "shrunk": finding.replays.is_some(), "replayed": finding.replays, "replay": replay(folder, at, finding),
                 "capsule": path("capsule"), "scenario": path("json"), "page": path("html"),
             })
         };
-        let coverage = &self.coverage;
+        let (coverage, (known, tried)) = (&self.coverage, self.durable_steps());
         let whole = json!({
             "name": self.name, "seed": Seed(self.seed), "runs": self.runs, "partial": is_partial,
             "promises": self.promises, "left_out": self.left_out, "inconclusive": self.inconclusive,
@@ -202,7 +250,8 @@ impl Search {
                 "log_templates": coverage.templates.len(), "aimed_at": self.struck_templates(),
                 "last_new_in_run": coverage.last_new, "growing": self.is_growing(),
                 "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests, "judged": coverage.judged,
-                "durable_steps": { "known": coverage.durable_steps.known(), "tried": coverage.durable_steps.tried() },
+                "durable_steps": { "known": known, "tried": tried }, "crash_states": coverage.classes.counts(),
+                "sweep": { "runs": self.sweep.runs, "histories": self.sweep.histories, "planned": self.sweep.planned, "complete": self.sweep.is_complete },
             },
         });
         format!("{whole:#}\n")

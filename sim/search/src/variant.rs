@@ -38,6 +38,7 @@ pub(crate) struct Variant {
     pub interrupted_switchover: Option<u64>,
     pub replicates_within: Option<u64>,
     pub is_durable: bool,
+    pub is_ordered: bool,
     pub is_linearizable: bool,
     pub converges: bool,
     pub majority_may_fail: bool,
@@ -136,6 +137,7 @@ impl Variant {
         self.interrupted_switchover = gap(&description.interrupted_switchover)?;
         self.replicates_within = scope.millis(&description.replicates_within)?;
         self.is_durable = scope.holds(&description.durable)?;
+        self.is_ordered = scope.holds(&description.ordered)? && scenario.workload.kind() == "append";
         self.is_linearizable = scope.holds(&description.linearizable)? && has_reads;
         self.converges = scope.holds(&description.converges)? && has_reads;
         self.majority_may_fail = scope.holds(&description.majority_may_fail)?;
@@ -214,6 +216,10 @@ impl Variant {
 
     pub fn has_pods(&self) -> bool {
         !self.base["system"]["kubernetes"].is_null()
+    }
+
+    pub fn has_containers(&self) -> bool {
+        self.has_pods() || !self.base["system"]["compose"].is_null()
     }
 
     pub fn nodes(&self) -> impl Iterator<Item = &String> {

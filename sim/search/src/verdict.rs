@@ -4,7 +4,8 @@ use crate::description::Description;
 use crate::plan::{COMMAND_LASTS, Plan};
 use crate::repairs;
 use crate::rule_name::RuleName;
-use crate::rules::{DIGESTS, Proof, Rule};
+use crate::rules::{DIGESTS, Proof, Rule, exited};
+use crate::sweep::Purpose;
 use crate::variant::Variant;
 use firedrill_checkers::expect;
 use firedrill_checkers::measure::{Linearizability, Measurement};
@@ -124,7 +125,16 @@ pub(crate) fn of(
     if let Some(why) = bad_start(run, records) {
         return Err(why);
     }
-    if has_open_procedure(plan, records) || has_struck_procedure(plan, records) {
+    if matches!(plan.purpose, Purpose::History { .. })
+        && records.journal.faults.iter().all(|it| it.effects == 0)
+    {
+        return Err("no fault or command of the history had an effect".to_owned().into());
+    }
+    // A glance may end while a fault keeps a member down.
+    if plan.is_glance() && exited(records).is_empty() {
+        rules.retain(|rule| rule.name != RuleName::NoRestart);
+    }
+    if plan.is_glance() || has_open_procedure(plan, records) || has_struck_procedure(plan, records) {
         rules.retain(|rule| !RuleName::AT_RISK.contains(&rule.name));
     }
     // Among many faults some have no effect, which does not excuse the system.

@@ -9,3 +9,4 @@ mod interrupts;
 mod passwords;
 mod redis;
 mod search;
+mod sweep;

@@ -36,8 +36,12 @@ pub struct BugOptions {
     strategy: Vec<String>,
 }
 
-const STRATEGIES: [(&str, Strategy); 3] =
-    [("guided", Strategy::Guided), ("unguided", Strategy::Unguided), ("uniform", Strategy::Uniform)];
+const STRATEGIES: [(&str, Strategy); 4] = [
+    ("guided", Strategy::Guided),
+    ("unguided", Strategy::Unguided),
+    ("uniform", Strategy::Uniform),
+    ("crashes", Strategy::Crashes),
+];
 
 /// The conditions of one part of the benchmark.
 struct Terms {
@@ -87,7 +91,7 @@ pub(super) fn measure(
     }
     for (name, strategy) in STRATEGIES {
         if !(options.strategy.iter().any(|it| it == name)
-            || options.strategy.is_empty() && strategy != Strategy::Unguided)
+            || options.strategy.is_empty() && matches!(strategy, Strategy::Guided | Strategy::Uniform))
         {
             continue;
         }
@@ -123,7 +127,7 @@ fn shows(
             && !case.excludes.iter().any(|text| has(finding, text))
     };
     let has_rule = case.rules.is_empty() || case.rules.iter().any(|rule| finding.title().starts_with(rule));
-    if !has_rule {
+    if !has_rule || !has_line && finding.is_of_sweep() {
         return Ok(false);
     }
     let fixed = case.has_fix.then(|| case.subject(true, bench.gallery)).transpose()?;
@@ -154,7 +158,7 @@ fn finds(
     firedrill_engine::backends::binary::drop_snapshots();
     let mut search = Search::new(&affected, seed, None, strategy);
     let (mut used, mut found, mut lines) = (Duration::ZERO, None, Vec::new());
-    while found.is_none() && used < terms.budget {
+    while found.is_none() && !search.is_complete() && used < terms.budget {
         let (began, left, known) = (ProcessTime::now(), terms.budget - used, search.findings.len());
         let is_over = |lab: &Lab<'_>| began.elapsed() + lab.programs_cpu() >= left;
         let lab = Lab::new(&affected, 1, &is_over);

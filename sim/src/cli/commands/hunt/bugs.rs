@@ -1,13 +1,13 @@
-//! Implements `firedrill hunt --bugs`. The search itself is in the crate `firedrill-search`.
+//! Implements `firedrill hunt --bugs` and `--crashes`. The search itself is in the crate `firedrill-search`.
 
-use crate::backends::activity;
+use crate::backends::{Backend, activity};
 use crate::campaign::{Part, cores};
 use crate::cli::support::failing_run::Form;
 use crate::cli::support::progress::{self, ProgressBar};
 use crate::cli::support::{compose, outputs, select, signals, stdout, stopped, terminal};
 use crate::cli::{Cli, Exit, Failure};
 use crate::gallery::{self, DEPLOYMENT};
-use crate::scenario::{Loaded, load_text};
+use crate::scenario::{Loaded, Span, load_text};
 use crate::systems::SystemConfig;
 use firedrill_reports::text::{plural, printable};
 use firedrill_search::{Folder, Lab, Search, Strategy, Subject};
@@ -18,27 +18,49 @@ use std::time::{Duration, Instant};
 const SAVE_EVERY: Duration = Duration::from_secs(20);
 /// In this last share of its time, a search completes its findings before it looks for others.
 const SHARE_FOR_SHRINKING: f64 = 0.3;
+/// A sweep ends by itself, but that of a large server can take hours.
+const TIME_OF_SWEEP: Span = Span::secs(600);
+const OF_WORST_CASES: [&str; 8] =
+    ["worst", "any_fault", "only_timing", "seeds", "confirm", "drill", "rto", "rpo"];
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]
+#[command(group = clap::ArgGroup::new("search").multiple(true))]
 pub(super) struct Args {
     /// Search for unknown bugs: inject many faults, and check every promise of the system. Exit 1 if there are findings.
-    #[arg(long, conflicts_with_all = ["worst", "any_fault", "only_timing", "seeds", "confirm", "drill", "rto", "rpo"])]
+    #[arg(long, group = "search", conflicts_with_all = OF_WORST_CASES)]
     pub(super) bugs: bool,
+    /// Run only the first part of --bugs: crash real programs at each kind of change to their files, and check that they recover.
+    #[arg(long, group = "search", conflicts_with_all = OF_WORST_CASES)]
+    pub(super) crashes: bool,
     /// With --bugs: the seed of the search. Default: 1.
-    #[arg(long, value_name = "N", requires = "bugs")]
+    #[arg(long, value_name = "N", requires = "search")]
     seed: Option<u64>,
     /// With --bugs: make one part of the search, such as slice:3/16. `merge` joins the parts.
-    #[arg(long, value_name = "slice:K/N", requires = "bugs")]
+    #[arg(long, value_name = "slice:K/N", requires = "search")]
     partition: Option<Part>,
     /// With --bugs: continue the search in --out. That is the default, and the flag lets scripts treat `hunt` like `run`.
-    #[arg(long, requires = "bugs")]
+    #[arg(long, requires = "search")]
     resume: bool,
+}
+
+impl Args {
+    /// Returns the way to search, and the time that it gets by default.
+    fn strategy(&self, backend: Backend) -> Result<(Strategy, Span), Failure> {
+        match (self.crashes, backend) {
+            (false, _) => Ok((Strategy::Guided, super::TIME)),
+            (true, Backend::Binary) => Ok((Strategy::Crashes, TIME_OF_SWEEP)),
+            (true, _) => {
+                Err(Failure::Usage("--crashes needs the files of real programs: add --real".to_owned()))
+            }
+        }
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "the user says how long a search may take in real time")]
 pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
     let (began, backend) = (Instant::now(), args.real.for_search()?);
+    let (strategy, usual_time) = args.bugs.strategy(backend)?;
     let mut loaded = system(cli, args)?;
     // Only the text as it was written shows whether the user has chosen the default disk mode.
     let written = loaded.text.clone();
@@ -50,12 +72,11 @@ pub(super) fn main(cli: &Cli, args: &super::Args) -> Result<Exit, Failure> {
         let subject = Subject::new(&loaded, backend, &cli.scenarios)?;
         // An interrupted rehearsal has not seen the programs, so no later search could continue this one.
         activity::leave_if_stopped();
-        let mut new =
-            Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, Strategy::Guided);
+        let mut new = Search::new(&subject, args.bugs.seed.unwrap_or(1), args.bugs.partition, strategy);
         new.is_unproven |= is_unproven;
         let (folder, mut search) = Folder::open(&args.out, new)?;
         introduce(&subject, &search, loaded.scenario.system.runs_containers());
-        let time = args.r#for.or(args.runs.is_none().then_some(super::TIME)).map(|time| time.0);
+        let time = args.r#for.or(args.runs.is_none().then_some(usual_time)).map(|time| time.0);
         if let Some(time) = time {
             // One run of real programs can take minutes, so it is stopped as by Ctrl-C.
             std::thread::spawn(move || {
@@ -99,6 +120,17 @@ fn system(cli: &Cli, args: &super::Args) -> Result<Loaded, Failure> {
     if let Some(name) = args.names.iter().find(|name| args.bugs.partition.is_some() && compose::is_file(name))
     {
         return Err(compose::needs_drills(name, "--partition"));
+    }
+    let mut beside = args
+        .names
+        .iter()
+        .filter(|name| compose::is_file(name))
+        .map(|name| Path::new(name).with_file_name(gallery::SEARCH));
+    if let Some(file) = beside.find(|file| file.is_file()) {
+        eprintln!(
+            "warning: {} is not read\n  help: write the drills with `firedrill new --from`, put it beside their {DEPLOYMENT}, and search that",
+            printable(&file.to_string_lossy())
+        );
     }
     let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.kept();
     let several = || {

@@ -49,7 +49,7 @@ pub(crate) struct Args {
     /// Change only when faults begin and how long they last. This keeps a hunt for a bug from wiping disks.
     #[arg(long, conflicts_with = "any_fault")]
     only_timing: bool,
-    /// How long to look. Default: 60s, or until --runs are made.
+    /// How long to look. Default: 60s, 10m with --crashes, or until --runs are made.
     #[arg(long, value_name = "TIME")]
     r#for: Option<Span>,
     /// Number of runs at most: with it alone, the result is the same on every machine.
@@ -69,7 +69,7 @@ pub(crate) struct Args {
     #[arg(long, value_enum, default_value_t)]
     format: Form,
     /// Folder for the capsule of the worst run and a page with the picture. With --bugs: for the findings, and `findings` by default.
-    #[arg(long, value_name = "DIR", default_value = ".", default_value_if("bugs", "true", "findings"))]
+    #[arg(long, value_name = "DIR", default_value = ".", default_value_ifs([("bugs", "true", "findings"), ("crashes", "true", "findings")]))]
     out: PathBuf,
     #[command(flatten)]
     compose: ComposeArgs,
@@ -77,7 +77,7 @@ pub(crate) struct Args {
 
 #[expect(clippy::disallowed_methods, reason = "the user says how long a hunt may take in real time")]
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
-    if args.bugs.bugs {
+    if args.bugs.bugs || args.bugs.crashes {
         return bugs::main(cli, args);
     }
     let names = args.compose.drills(&args.names, &args.real, Some(&args.out))?.kept();

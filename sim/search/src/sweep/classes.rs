@@ -1,0 +1,239 @@
+//! Keeps the classes of crash states that the runs have reached.
+
+use super::Purpose;
+use super::states::{self, Traits, micros};
+use super::trial::Way;
+use crate::dice::Dice;
+use crate::lab::Ran;
+use crate::plan::Plan;
+use crate::rule_name::RuleName;
+use crate::template::path_template;
+use firedrill_checkers::record::{self, Life, NodeClass};
+use firedrill_engine::backends::binary::DurableStep;
+use firedrill_engine::campaign::Part;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::rc::Rc;
+
+/// Random names of files would otherwise fill the memory.
+const CLASSES_MAX: usize = 20_000;
+/// A run crashes at no more calls than these: one in the work, and one in the recovery from that.
+const CRASHES_MAX: usize = 2;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Classes {
+    pub(super) by_name: BTreeMap<String, Class>,
+    /// The plans that the ways repeat, by their digests.
+    pub(super) plans: BTreeMap<u64, Plan>,
+    /// How often each kind of call was made.
+    pub(super) calls: BTreeMap<String, u64>,
+    is_cut_off: bool,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Class {
+    /// The members that share it, because they run the same code.
+    pub group: String,
+    pub traits: Traits,
+    pub states: u64,
+    pub trials: u64,
+    pub progress: Progress,
+    /// One of its states that no run has judged.
+    pub way: Option<Way>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Progress {
+    #[default]
+    Untried,
+    /// Its trial has missed the call, or has proved nothing.
+    Inconclusive,
+    Restarted,
+    Judged,
+}
+
+/// The numbers of the classes that are known, and of those that have come so far.
+#[derive(Serialize)]
+pub(crate) struct Counts {
+    pub states: u64,
+    pub classes: u64,
+    pub tried: u64,
+    pub judged: u64,
+    pub inconclusive: u64,
+    /// Whether states are missing, because a run had too many steps or the search had too many classes.
+    pub cut_off: bool,
+}
+
+/// The microseconds of a run in which a further crash tells something new.
+fn usable_time(plan: &Plan, ran: &Ran) -> Option<Range<u64>> {
+    let records = &ran.outcome.records;
+    let is_sound = match &plan.purpose {
+        Purpose::History { wipes_disks, .. } => !wipes_disks || ran.has_only_flaws(),
+        _ => {
+            ran.can_grow(plan)
+                && ran.has_met_triggers
+                && plan.storm.iter().filter(|it| it.trigger.is_some()).count() < CRASHES_MAX
+        }
+    };
+    let inherited = (ran.origin + plan.inherited) * 1_000;
+    let from = records.journal.faults.iter().map(|it| it.began.at.0).find(|at| *at >= inherited)?;
+    // A trial replaces the finale, and needs the load to go on.
+    let last_probe = records.history.operations.iter().rfind(|it| it.purpose == record::Purpose::Probe)?;
+    let exit = records
+        .journal
+        .life
+        .iter()
+        .find(|it| it.life == Life::Exited && it.instant.at.0 > from && !ran.has_only_flaws());
+    let ends = [ran.finale_began.map(|at| at * 1_000), exit.map(|it| it.instant.at.0)];
+    is_sound.then(|| from + 1..ends.into_iter().flatten().fold(last_probe.invoked.at.0, u64::min))
+}
+
+/// Returns the indices of the steps for each group of members and each class.
+fn states_by_class<'a>(
+    plan: &Plan,
+    ran: &Ran,
+    steps: &[DurableStep],
+    calls: &'a [Rc<str>],
+) -> BTreeMap<(Rc<str>, Traits<&'a str>), Vec<usize>> {
+    let (records, variant, mut all) = (&ran.outcome.records, &ran.variant, BTreeMap::<_, Vec<_>>::new());
+    let (prefix, end) = (if plan.wipes_disks() { "new " } else { "" }, steps.last().map_or(0, micros));
+    for (node, info) in records.topology.nodes.iter().enumerate() {
+        let mut faults =
+            records.journal.faults.iter().filter(|it| it.kind != "command" && it.began.at.0 < end);
+        let may_fail = match plan.purpose {
+            Purpose::Trial { .. } => {
+                plan.storm.iter().any(|it| it.wider.is_some() && it.target() == info.name)
+            }
+            _ => {
+                variant.majority_may_fail
+                    || faults.all(|fault| fault.targets.iter().any(|it| usize::from(it.0) == node))
+            }
+        };
+        if may_fail && variant.nodes().any(|name| *name == info.name) {
+            let name =
+                if info.class == NodeClass::Data { "data".to_owned() } else { path_template(&info.name) };
+            let group = Rc::<str>::from(format!("{prefix}{name}"));
+            for (step, traits) in states::of_node(steps, calls, node, records) {
+                all.entry((group.clone(), traits)).or_default().push(step);
+            }
+        }
+    }
+    all.retain(|(_, traits), _| variant.kinds.contains(&traits.crash.kind()));
+    all
+}
+
+impl Classes {
+    pub fn of(plan: &Plan, ran: &Ran) -> Classes {
+        if ran.durable_steps.is_empty() {
+            return Classes::default();
+        }
+        let is_full =
+            |node| ran.durable_steps.iter().filter(|it| it.node == node).count() >= DurableStep::MAX;
+        let mut own = Classes {
+            is_cut_off: (0..ran.outcome.records.topology.nodes.len()).any(is_full),
+            ..Classes::default()
+        };
+        let (digest, mut repeated) = (plan.digest(), plan.clone());
+        let mut dice = Dice::new(digest, 0, 0);
+        // New disks lack what a job has once set up. A system that is not whole without a crash need not be so with one.
+        if plan.wipes_disks() && !ran.broken.is_empty() {
+            repeated.storm.iter_mut().for_each(|step| step.breaks.push(RuleName::NotWhole));
+        }
+        let (time, steps) = (usable_time(plan, ran).unwrap_or_default(), &ran.durable_steps);
+        let steps = &steps[..steps.partition_point(|step| micros(step) < time.end)];
+        let steps =
+            &steps[steps.partition_point(|step| (step.slice_began.as_micros() as u64) < time.start)..];
+        let calls = states::calls_of(steps);
+        for ((group, traits), indices) in states_by_class(plan, ran, steps, &calls) {
+            let (way, states) = (
+                Some(Way::to(&steps[..=*dice.pick(&indices)], &calls, (plan, digest), ran)),
+                indices.len() as u64,
+            );
+            let class =
+                Class { group: group.to_string(), traits: traits.owned(), states, way, ..Class::default() };
+            own.by_name.insert(format!("{group} {traits:?}"), class);
+        }
+        for (call, _) in calls.iter().zip(steps).filter(|(_, step)| states::matters(step)) {
+            *own.calls.entry(call.to_string()).or_default() += 1;
+        }
+        own.plans.extend((!own.by_name.is_empty()).then_some((digest, repeated)));
+        if let (Purpose::Trial { class, is_glance, .. }, true) = (&plan.purpose, ran.has_met_triggers) {
+            let is_judged = !is_glance || !ran.broken.is_empty();
+            own.by_name.entry(class.clone()).or_default().progress =
+                if is_judged { Progress::Judged } else { Progress::Restarted };
+        }
+        own
+    }
+
+    /// Books the result of a trial, and leaves in `found` only what this search should add.
+    pub fn take_result(&mut self, purpose: &Purpose, part: Option<Part>, found: &mut Classes) {
+        match (purpose, part) {
+            (Purpose::Trial { class, .. }, _) => {
+                let progress = found
+                    .by_name
+                    .get(class)
+                    .map_or(Progress::Untried, |it| it.progress)
+                    .max(Progress::Inconclusive);
+                let known = self.by_name.entry(class.clone()).or_default();
+                known.progress = known.progress.max(progress);
+                known.way.take_if(|_| progress != Progress::Restarted);
+                // Each trial has a recovery, which would soon look like the most common work of all.
+                found.by_name.retain(|name, _| !self.by_name.contains_key(name));
+                found.calls.retain(|call, _| !self.calls.contains_key(call));
+            }
+            // All parts record the same histories.
+            (Purpose::History { .. }, Some(Part { number, of })) => {
+                found.by_name.retain(|name, _| {
+                    xxhash_rust::xxh3::xxh3_64(name.as_bytes()) % of as u64 == number as u64 - 1
+                });
+            }
+            (Purpose::History { .. }, None) => {}
+            // A trial must repeat its storm, which costs more than a history that many trials share.
+            (Purpose::Storm, _) => {
+                found.by_name.retain(|name, _| self.by_name.get(name).is_none_or(|it| it.way.is_none()))
+            }
+        }
+    }
+
+    /// Returns whether the other list had a new class.
+    pub fn add(&mut self, other: Classes) -> bool {
+        let before = self.by_name.len();
+        for (name, new) in other.by_name {
+            if let Some(known) = self.by_name.get_mut(&name) {
+                (known.states, known.progress) =
+                    (known.states + new.states, known.progress.max(new.progress));
+                known.way = new.way.or(known.way.take());
+            } else if self.by_name.len() < CLASSES_MAX {
+                self.by_name.insert(name, new);
+            } else {
+                self.is_cut_off = true;
+            }
+        }
+        if self.by_name.len() < CLASSES_MAX {
+            other.calls.into_iter().for_each(|(call, states)| *self.calls.entry(call).or_default() += states);
+        }
+        self.is_cut_off |= other.is_cut_off;
+        self.plans.extend(other.plans);
+        let needed = BTreeSet::from_iter(self.by_name.values().flat_map(|it| &it.way).map(|way| way.plan));
+        self.plans.retain(|digest, _| needed.contains(digest));
+        self.by_name.len() > before
+    }
+
+    pub fn counts(&self) -> Counts {
+        let count =
+            |is: fn(Progress) -> bool| self.by_name.values().filter(|it| is(it.progress)).count() as u64;
+        Counts {
+            states: self.by_name.values().map(|it| it.states).sum(),
+            classes: self.by_name.len() as u64,
+            tried: count(|it| it >= Progress::Restarted),
+            judged: count(|it| it == Progress::Judged),
+            inconclusive: count(|it| it == Progress::Inconclusive),
+            cut_off: self.is_cut_off,
+        }
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        self.by_name.values().any(|it| it.way.is_some())
+    }
+}

@@ -1,0 +1,256 @@
+//! Writes the runs whose crash states are worth trying. They know no server, apart from the commands in its description.
+
+use super::Purpose;
+use crate::description::Command;
+use crate::dice::Dice;
+use crate::kinds::Kind;
+use crate::lab::SEED_STEP;
+use crate::plan::Plan;
+use crate::rule_name::RuleName;
+use crate::setting::{STRICT_DISK, Setting};
+use crate::step::Step;
+use crate::subject::Subject;
+use crate::variant::Variant;
+use serde_json::{Value, json};
+
+/// The milliseconds from one command of a tour to the next, with small arguments and with the largest.
+const PACE: u64 = 400;
+const SLOW_PACE: u64 = 1_000;
+const OVERLAP_AFTER: u64 = 100;
+/// Syncs that take this much longer stretch a server's work, as more data would.
+const SYNC_DELAY: &str = "20ms";
+const SHORT_STOP: u64 = 200;
+/// Servers write some files only a moment after they are back in service.
+const LINGERS: u64 = 3_000;
+/// The histories come this often if their settings or arguments can differ.
+const ROUNDS: usize = 3;
+const EARLY_CHORES: usize = 2;
+const PURPOSE_OF_DICE: u16 = 5;
+const PURPOSE_OF_SETTINGS: u16 = 6;
+
+#[derive(Clone, Copy, PartialEq)]
+enum History {
+    FirstStart,
+    FirstStartOfServices,
+    /// The chore with this index runs during each other command.
+    Overlap(usize),
+    /// A replica misses a tour with the largest arguments, and then catches up.
+    Absence,
+    Tour,
+    RiskyTour,
+    /// The primary has this fault for long enough to be replaced, and then returns.
+    Failover(Kind),
+    /// All members have this fault for a moment, together if the system survives that.
+    Restart(Kind),
+}
+
+/// The histories of a system, in the order in which they run.
+pub(super) struct List {
+    round: Vec<History>,
+    rounds: usize,
+}
+
+/// The commands that others should overlap. Without a marked one, all pairs of commands do.
+fn chores(variant: &Variant) -> Vec<&Command> {
+    let harmless = variant.commands.iter().filter(|it| it.is_harmless());
+    let has_marks = variant.has_pods() || harmless.clone().any(|it| it.housekeeping);
+    harmless.filter(|it| it.housekeeping || !has_marks).collect()
+}
+
+impl List {
+    pub fn of(subject: &Subject) -> List {
+        use {History::*, Kind::*};
+        let variant = subject.variant(&[]).unwrap_or_default();
+        let (starts, mut overlaps) =
+            (vec![FirstStart, FirstStartOfServices], (0..chores(&variant).len()).map(Overlap));
+        let busy = Vec::from_iter(overlaps.by_ref().take(EARLY_CHORES).chain([Absence]));
+        let drills = vec![Failover(HostCrash), Restart(Terminate)];
+        // The least tested code of a container is its entry point, and that of a plain server is its rare work.
+        let mut round =
+            if variant.has_containers() { [starts, drills, busy] } else { [busy, starts, drills] }.concat();
+        round.extend(
+            [Tour, Failover(Cut), Restart(HostCrash), Restart(Upgrade), RiskyTour]
+                .into_iter()
+                .chain(overlaps),
+        );
+        let can_crash = [Crash, HostCrash].iter().any(|kind| variant.kinds.contains(kind));
+        round.retain(|it| can_crash && it.storm(&variant, &mut Dice::new(0, 0, 0), 0).is_some());
+        let varies = !variant.commands.is_empty() || !subject.description.settings.is_empty();
+        List { round, rounds: if varies { ROUNDS } else { 1 } }
+    }
+
+    pub fn per_round(&self) -> usize {
+        self.round.len()
+    }
+
+    pub fn len(&self) -> usize {
+        self.round.len() * self.rounds
+    }
+
+    /// Returns no plan if the settings of its round rule the history out.
+    pub fn plan(&self, subject: &Subject, seed: u64, number: usize) -> Option<Plan> {
+        let (history, round) = (self.round[number % self.per_round()], number / self.per_round());
+        let mut dice = Dice::new(seed, PURPOSE_OF_DICE, number as u64);
+        // Many commands need a setting, whereas the drills should first meet the system as it is.
+        let mut settings = match history {
+            History::Absence if round == 0 => largest_numbers(subject),
+            History::Overlap(_) | History::RiskyTour => settings_of_round(subject, seed, round),
+            _ if round > 0 => settings_of_round(subject, seed, round),
+            _ => Vec::new(),
+        };
+        let variant = subject.variant(&settings).ok()?;
+        // Such a chore is over so soon that a light load would seldom write during it.
+        let is_brief = matches!(history, History::Overlap(at) if chores(&variant).get(at)?.is_built_in());
+        if is_brief && subject.draws_load {
+            settings.push(Setting {
+                label: "20 operations a second".to_owned(),
+                patch: json!({ "load": { "rate": "20/s" } }),
+            });
+        }
+        let wipes_disks = matches!(history, History::FirstStart | History::FirstStartOfServices);
+        Some(Plan {
+            seed: 1 + SEED_STEP * (seed % (1 << 20)),
+            settings,
+            storm: history.storm(&variant, &mut dice, round)?,
+            // A deleted pod goes on serving for a moment.
+            lingers: if variant.has_pods() { variant.rejoins } else { LINGERS },
+            purpose: Purpose::History { name: history.name(), wipes_disks },
+            ..Plan::default()
+        })
+    }
+}
+
+/// Gives each setting one of its values, in turn. The first round skips those that rule a command out or add members.
+fn settings_of_round(subject: &Subject, seed: u64, round: usize) -> Vec<Setting> {
+    let (mut dice, mut chosen) = (Dice::new(seed, PURPOSE_OF_SETTINGS, 0), Vec::new());
+    let own = subject.variant(&[]).unwrap_or_default();
+    let is_as_good = |it: Variant| {
+        it.data.len() == own.data.len()
+            && own.commands.iter().all(|own| it.commands.iter().any(|it| it.words == own.words))
+    };
+    for values in &subject.settings {
+        let value = dice.shuffled(values).into_iter().cycle().nth(round);
+        chosen.extend(value.filter(|it| it.label != STRICT_DISK && it.patch != json!({})).cloned());
+        if !subject.variant(&chosen).is_ok_and(|it| round > 0 || is_as_good(it)) {
+            chosen.pop();
+        }
+    }
+    chosen
+}
+
+/// Gives each numeric setting its largest value. Other settings can make the largest commands so slow that they outlast the tour.
+fn largest_numbers(subject: &Subject) -> Vec<Setting> {
+    let numbers = subject
+        .description
+        .settings
+        .iter()
+        .filter_map(|(name, values)| Some((name, values.iter().filter_map(Value::as_u64).max()?)));
+    let patches = numbers.map(|(name, number)| Setting::new("programs", name, &number.into()));
+    patches.filter(|it| subject.settings.iter().any(|possible| possible.contains(it))).collect()
+}
+
+impl History {
+    fn name(self) -> String {
+        match self {
+            History::FirstStart => "the first start".to_owned(),
+            History::FirstStartOfServices => "the first start of the services".to_owned(),
+            History::Overlap(_) => "commands that overlap".to_owned(),
+            History::Absence => "a replica that catches up".to_owned(),
+            History::Tour => "a tour of the commands".to_owned(),
+            History::RiskyTour => "a tour of the risky commands".to_owned(),
+            History::Failover(kind) => format!("a failover by `{}`", kind.name()),
+            History::Restart(kind) => format!("a restart by `{}`", kind.name()),
+        }
+    }
+
+    fn storm(self, variant: &Variant, dice: &mut Dice, round: usize) -> Option<Vec<Step>> {
+        let (mut harmless, mut others): (Vec<_>, Vec<_>) =
+            variant.commands.iter().partition(|it| it.is_harmless());
+        // A description writes data before it tidies up, so its own order comes first.
+        if round > 0 {
+            (harmless, others) = (dice.shuffled(harmless), dice.shuffled(others));
+        }
+        let (primary, replica, has_peers) =
+            (dice.primary(variant), dice.replica(variant), variant.data.len() > 1);
+        let node = if self == History::Tour && round.is_multiple_of(2) { &replica } else { &primary };
+        let steps = match self {
+            History::FirstStart => Vec::from_iter(wipe(&Vec::from_iter(variant.nodes().cloned()), variant)),
+            History::FirstStartOfServices => Vec::from_iter(wipe(&variant.services, variant)),
+            History::Overlap(chore) => {
+                dice.overlap(chores(variant).get(chore)?, &harmless, (node, round), variant)
+            }
+            History::Absence if has_peers && !variant.has_pods() && !harmless.is_empty() => {
+                dice.is_extreme = true;
+                let missed = dice.tour(&harmless, &primary, SLOW_PACE, variant);
+                let lasts = missed.last()?.end() + SLOW_PACE;
+                [vec![Step { lasts, ..dice.fault_among(&[Kind::Crash], &replica, variant)? }], missed]
+                    .concat()
+            }
+            History::Tour => dice.tour(&harmless, node, PACE, variant),
+            History::RiskyTour => {
+                others.sort_by_key(|it| it.risky);
+                dice.tour(&others, node, SLOW_PACE, variant)
+            }
+            History::Failover(kind) if has_peers => {
+                let lasts = variant.detection * 3 / 2 + variant.rejoins / 3;
+                vec![Step { lasts, ..dice.fault_among(&[kind], &primary, variant)? }]
+            }
+            History::Restart(kind) => {
+                let all = Vec::from_iter(variant.nodes().cloned()).join("+");
+                let target = if variant.majority_may_fail && kind != Kind::Upgrade { &all } else { &replica };
+                let lasts = if kind == Kind::Terminate { variant.rejoins / 2 } else { SHORT_STOP };
+                vec![Step { lasts, ..dice.fault_among(&[kind], target, variant)? }]
+            }
+            History::Absence | History::Failover(_) => Vec::new(),
+        };
+        Some(steps).filter(|steps| !steps.is_empty())
+    }
+}
+
+/// No fault can strike before a run, so the members make their first start again within it, on new disks.
+fn wipe(nodes: &[String], variant: &Variant) -> Option<Step> {
+    let step = match variant.has_pods() {
+        true => Step::on_all_nodes(crate::kubernetes::DESTROY),
+        false => {
+            Step { lasts: SHORT_STOP, ..Step::new("crash", &nodes.join("+"), json!({ "data": "wiped" })) }
+        }
+    };
+    let breaks = RuleName::AT_RISK.into_iter().filter(|rule| *rule != RuleName::NotWhole).collect();
+    (!nodes.is_empty()).then_some(Step { breaks, ..step })
+}
+
+impl Dice {
+    fn tour(&mut self, commands: &[&Command], node: &str, pace: u64, variant: &Variant) -> Vec<Step> {
+        let (mut at, mut steps) = (pace, Vec::new());
+        for command in commands {
+            let step = Step { at, ..self.command_on(node, variant, command) };
+            at = step.end()
+                + if command.switchover || crate::kubernetes::moves_pods(command) {
+                    variant.rejoins
+                } else {
+                    pace
+                };
+            steps.push(step);
+        }
+        steps
+    }
+
+    fn overlap(
+        &mut self,
+        chore: &Command,
+        others: &[&Command],
+        (node, round): (&str, usize),
+        variant: &Variant,
+    ) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for other in self.tour(others, node, PACE, variant) {
+            let at = other.at + OVERLAP_AFTER;
+            steps.extend([other, Step { at, ..self.command_on(node, variant, chore) }]);
+        }
+        let lasts = steps.last().map_or(0, Step::end) + PACE;
+        let slow = Step { lasts, ..Step::new("disk", node, json!({ "harm": { "slow": SYNC_DELAY } })) };
+        // A slow disk would keep a chore from starting during each command, unless the server answers at once and works afterwards.
+        let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (chore.is_built_in() || round == ROUNDS - 1);
+        is_slow.then_some(slow).into_iter().chain(steps).collect()
+    }
+}

@@ -1,0 +1,116 @@
+//! Tries the states in which a crash can leave a member's files.
+//!
+//! A run of one of the `histories` records its calls to the disk. From these follow its crash `states`, which form `classes` in an `order`. A `trial`
+//! continues that run from a snapshot, crashes the member in one state of a class, and lets it start again. The trial's recovery has
+//! crash states too. Each trial is an ordinary plan, so it needs no second run to become a finding. `scene` describes such a finding.
+
+mod classes;
+mod histories;
+mod order;
+mod scene;
+mod states;
+mod trial;
+
+pub(crate) use classes::{Classes, Counts};
+pub(crate) use scene::Scene;
+pub(crate) use trial::{GLANCE_LASTS, has_struck, is_suspect};
+
+use crate::dice::Dice;
+use crate::plan::Plan;
+use crate::search::{Search, Strategy};
+use crate::subject::Subject;
+use serde::{Deserialize, Serialize};
+
+/// A storm costs about as much as this many runs of the sweep, so each gets about half of a search's time.
+const RUNS_PER_STORM: u64 = 5;
+const PURPOSE_OF_DICE: u16 = 4;
+
+/// The reason for which a plan is run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Purpose {
+    #[default]
+    Storm,
+    History {
+        name: String,
+        /// Nothing is promised for members that have lost their disks, so such a history is no finding by itself.
+        wipes_disks: bool,
+    },
+    Trial {
+        class: String,
+        /// The digest of the history or storm from which it descends.
+        trunk: u64,
+        /// Whether it ends soon after the restart, and so shows only whether the member starts.
+        is_glance: bool,
+    },
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+enum Turn {
+    #[default]
+    Record,
+    /// The history with this digest has just run, and still has its snapshots.
+    Fresh(u64),
+    Backlog,
+}
+
+/// The progress of a search through its histories.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sweep {
+    pub runs: u64,
+    /// The number of histories that have been drawn, and of all that there are.
+    pub histories: usize,
+    pub planned: usize,
+    /// Whether nothing is left to try.
+    pub is_complete: bool,
+    turn: Turn,
+}
+
+impl Search {
+    pub(crate) fn is_turn_of_sweep(&self, subject: &Subject) -> bool {
+        match self.strategy {
+            Strategy::Crashes => true,
+            Strategy::Guided if subject.has_real_programs() => {
+                matches!(self.sweep.turn, Turn::Fresh(_)) || self.sweep.runs <= RUNS_PER_STORM * self.runs
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns the next history or the next trials. It returns no plan if the sweep is complete.
+    pub(crate) fn draw_sweep(&mut self, subject: &Subject) -> Vec<Plan> {
+        let (sweep, classes) = (&mut self.sweep, &mut self.coverage.classes);
+        let (mut dice, all) =
+            (Dice::new(self.seed, PURPOSE_OF_DICE, sweep.runs), histories::List::of(subject));
+        sweep.planned = all.len();
+        loop {
+            let turn = std::mem::take(&mut sweep.turn);
+            let plans = match turn {
+                Turn::Record if sweep.histories < all.len() => {
+                    let plan = all.plan(subject, self.seed, sweep.histories);
+                    sweep.turn = plan.as_ref().map_or(Turn::Record, |it| Turn::Fresh(it.digest()));
+                    sweep.histories += 1;
+                    Vec::from_iter(plan)
+                }
+                Turn::Fresh(trunk) => {
+                    // Each kind of history gets its rarest classes tried before any gets more.
+                    sweep.turn = if sweep.histories.is_multiple_of(all.per_round()) {
+                        Turn::Backlog
+                    } else {
+                        Turn::Record
+                    };
+                    classes.trials(
+                        subject,
+                        Some(trunk),
+                        ((sweep.histories - 1) / all.per_round()) as u64,
+                        &mut dice,
+                    )
+                }
+                Turn::Record | Turn::Backlog => classes.trials(subject, None, u64::MAX, &mut dice),
+            };
+            sweep.is_complete = plans.is_empty() && sweep.histories >= all.len() && !classes.has_work();
+            if !plans.is_empty() || sweep.is_complete {
+                return plans;
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Chooses the classes that are tried next. Rare calls come first, because ordinary tests and real crashes have seldom met them.
+//!
+//! Concurrent work splits one call into many classes, so those with the same call form a *family*. Each family gets one trial before any
+//! gets more, and the folders take turns.
+
+use super::classes::{Class, Classes, Progress};
+use super::states::{Crash, Kinship, Traits, folder_of};
+use super::trial::Depth;
+use crate::dice::Dice;
+use crate::plan::Plan;
+use crate::rule_name::RuleName;
+use crate::subject::Subject;
+use std::collections::BTreeMap;
+
+/// This many trials share one pass through their history. The first ones get a verdict at once, and the others first get a glance.
+const BATCH: usize = 48;
+const JUDGED_AT_ONCE: usize = 4;
+/// A call that is this much rarer than its neighbour gives that neighbour a family of its own.
+const MUCH_RARER: u64 = 8;
+
+struct Candidate<'a> {
+    name: &'a str,
+    class: &'a Class,
+    family: (&'a str, Traits<&'a str>),
+    folder: (&'a str, &'a str),
+    /// It is low for a class that should come soon.
+    weight: u64,
+}
+
+/// A recovery rarely reads a temporary file.
+fn is_temporary(call: &str) -> bool {
+    let name = call.rsplit('/').next().unwrap_or_default();
+    call.contains(" /tmp/") || name.contains("tmp") || name.contains("temp")
+}
+
+impl Classes {
+    fn candidate<'a>(&self, name: &'a str, class: &'a Class) -> Candidate<'a> {
+        let Traits { crash, is_starting, unsynced, ref call, ref neighbours, .. } = class.traits;
+        let count = |call: &str| self.calls.get(call).copied().unwrap_or(1);
+        let rare = neighbours
+            .each_ref()
+            .map(|it| if count(it) * MUCH_RARER <= count(call) { it.as_str() } else { "" });
+        let rarest = rare.into_iter().filter(|it| !it.is_empty()).min_by_key(|it| count(it)).unwrap_or(call);
+        // A kill is the most common crash, and files that belong together are the most likely to disagree after a power loss.
+        let of_crash = match (crash, unsynced) {
+            (Crash::Kill, _) | (_, Kinship::SameKind) => 1,
+            (Crash::SyncedAndNames, Kinship::None) => 6,
+            _ => 3,
+        };
+        // The middle of a row of writes differs from its end.
+        let repeats = usize::from(*call == neighbours[1]);
+        Candidate {
+            name,
+            class,
+            family: (
+                &class.group,
+                Traits { crash, is_starting, leads: false, repeats, unsynced, call, neighbours: rare },
+            ),
+            folder: (&class.group, folder_of(rarest)),
+            weight: u64::from(3 + count(rarest).ilog2())
+                * of_crash
+                * (1 + class.trials)
+                * if is_temporary(rarest) { 3 } else { 1 },
+        }
+    }
+
+    /// Returns the names of classes with one trunk, whose families have had at most `most` trials.
+    fn choose(&self, mut trunk: Option<u64>, most: u64, dice: &mut Dice) -> Vec<String> {
+        let mut open = dice.shuffled(self.by_name.iter().map(|(name, class)| self.candidate(name, class)));
+        let (mut families, mut folders, mut chosen) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        for it in &open {
+            *families.entry(it.family.clone()).or_insert(0) += it.class.trials;
+            *folders.entry(it.folder).or_insert(0) += it.class.trials;
+        }
+        while chosen.len() < BATCH {
+            open.retain(|it| {
+                it.class.way.as_ref().is_some_and(|way| trunk.is_none_or(|it| it == way.trunk))
+                    && families[&it.family] <= most
+            });
+            let rank =
+                |it: &Candidate<'_>| it.weight * (1 + 4 * families[&it.family]) * (2 + folders[&it.folder]);
+            let Some(at) = (0..open.len()).min_by_key(|at| rank(&open[*at])) else { break };
+            let best = open.swap_remove(at);
+            trunk = best.class.way.as_ref().map(|way| way.trunk);
+            *families.entry(best.family).or_default() += 1;
+            *folders.entry(best.folder).or_default() += 1;
+            chosen.push(best.name.to_owned());
+        }
+        chosen
+    }
+
+    /// Returns the next trials in the order of their times. Without a given trunk, the best class chooses it.
+    pub(super) fn trials(
+        &mut self,
+        subject: &Subject,
+        trunk: Option<u64>,
+        most: u64,
+        dice: &mut Dice,
+    ) -> Vec<Plan> {
+        let mut plans = Vec::new();
+        for (turn, name) in self.choose(trunk, most, dice).iter().enumerate() {
+            let class = self.by_name.get_mut(name).expect("it was just chosen");
+            let way = class.way.take().expect("only classes with a way are chosen");
+            let depth = match class.progress {
+                // A server may start without a complaint on a series of files of which one lacks data.
+                Progress::Untried if turn >= JUDGED_AT_ONCE && class.traits.unsynced != Kinship::SameKind => {
+                    Depth::Glance
+                }
+                Progress::Judged => Depth::Ordeal,
+                _ => Depth::Verdict,
+            };
+            class.trials += 1;
+            let plan = way.trial(subject, &self.plans[&way.plan], (name, class.traits.crash, depth), dice);
+            class.way =
+                plan.as_ref().filter(|it| it.is_glance() && !it.excuses(RuleName::NotWhole)).map(|_| way);
+            plans.extend(plan);
+        }
+        plans
+            .sort_by_key(|plan| plan.storm.iter().find(|it| it.wider.is_some()).map(|it| (it.at, it.micros)));
+        plans
+    }
+}

@@ -1,0 +1,85 @@
+//! Describes the moment at which a finding has crashed a member: its last calls, the file that they have left, and its complaint.
+
+use super::states::{matters, micros, name_of};
+use super::trial::strike_of;
+use crate::lab::Ran;
+use crate::plan::Plan;
+use crate::rules::last_complaint;
+use firedrill_checkers::record::{Sentence, SimTime};
+use firedrill_engine::backends::binary::DurableStep;
+use firedrill_reports::text::plural;
+use serde::{Deserialize, Serialize};
+
+const CALLS_MAX: usize = 12;
+/// The file that a server complains about is sought among this many of its last calls.
+const SEARCHED_CALLS: usize = 200;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Scene {
+    pub node: String,
+    pub last_calls: Vec<Call>,
+    /// The file that the server names in its error. Without one, it is the last that lost data or was changed.
+    pub file: String,
+    pub error: Option<String>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Call {
+    pub at_ms: f64,
+    pub call: String,
+    pub path: String,
+    /// The length of the file afterwards.
+    pub bytes: Option<u64>,
+}
+
+impl Call {
+    pub fn in_words(&self) -> String {
+        let length = self.bytes.map(|bytes| format!(", which then had {}", plural(bytes, "byte")));
+        format!("{} {}{}", self.call, self.path, length.unwrap_or_default())
+    }
+}
+
+impl Scene {
+    /// Returns none if the plan crashes no member at a call to its disk.
+    pub fn of(plan: &Plan, ran: &Ran) -> Option<Scene> {
+        let (records, steps) = (&ran.outcome.records, &ran.durable_steps);
+        let (node, fault) =
+            plan.storm.iter().rev().find_map(|step| strike_of(step, ran.origin, records, steps))?;
+        let earlier =
+            steps.iter().rev().filter(|it| it.node == node && micros(it) <= fault.began.at.0 && matters(it));
+        let (name, last) = (&records.topology.nodes[node].name, earlier.clone().next()?);
+        let mut crashes = ran.measurement.programs.iter().flat_map(|it| &it.crashes);
+        let crash = crashes.find(|it| it.at >= fault.began.at && Sentence::node_of(&it.node) == name);
+        let error = crash.and_then(last_complaint).cloned();
+        let is_named = |step: &&DurableStep| {
+            let name = step.path.rsplit('/').next();
+            let is_separator = |letter: char| !letter.is_alphanumeric() && !"._-".contains(letter);
+            error.iter().flat_map(|line| line.split(is_separator)).any(|word| Some(word) == name)
+        };
+        let lost = last.other_unsynced.as_ref().filter(|_| fault.kind == "host_crash" && !last.is_unsynced);
+        let file = earlier
+            .clone()
+            .take(SEARCHED_CALLS)
+            .find(is_named)
+            .map(|it| &it.path)
+            .or(lost)
+            .unwrap_or(&last.path);
+        let call = |step: &DurableStep| Call {
+            at_ms: SimTime(micros(step)).as_ms(),
+            call: name_of(step.call).to_owned(),
+            path: step.path.to_string(),
+            bytes: step.length,
+        };
+        let mut last_calls = Vec::from_iter(earlier.take(CALLS_MAX).map(call));
+        last_calls.reverse();
+        Some(Scene { node: name.clone(), last_calls, file: file.to_string(), error })
+    }
+
+    pub fn lines(&self) -> Vec<String> {
+        let call = self
+            .last_calls
+            .last()
+            .map(|it| format!("the last call of {} before its crash: {}", self.node, it.in_words()));
+        call.into_iter().chain(self.error.iter().map(|line| format!("its error: {line}"))).collect()
+    }
+}

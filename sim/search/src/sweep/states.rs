@@ -1,0 +1,203 @@
+//! Derives the crash states of a run from its durable steps, and names their classes.
+//!
+//! The state after a kill has all that was written. Its class is the last call of the process, with the kinds of calls before and after it.
+//! A power loss also takes back unsynced changes, so its class is the last call and how closely the last unsynced file is related to its file.
+
+use crate::kinds::Kind;
+use crate::template::path_template;
+use firedrill_checkers::record::{Fact, Life, Records, Role};
+use firedrill_engine::backends::binary::DurableStep;
+use firedrill_engine::world::Syscall;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+/// A member counts as starting for this many microseconds.
+const START_LASTS: u64 = 3_000_000;
+/// Further equal calls in a row form no new classes.
+const REPEATS_MAX: usize = 3;
+/// No program finds these files again after a crash.
+const VOLATILE: [&str; 3] = ["/dev/", "/proc/", "/memfd:"];
+
+/// The way in which a member crashes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Crash {
+    #[default]
+    Kill,
+    /// The power fails, and all unsynced changes are lost.
+    OnlySynced,
+    /// The power fails, and only the unsynced names survive.
+    SyncedAndNames,
+    /// The power fails, and the seed chooses what survives. That can tear a write.
+    Torn,
+}
+
+impl Crash {
+    pub fn kind(self) -> Kind {
+        if self == Crash::Kill { Kind::Crash } else { Kind::HostCrash }
+    }
+}
+
+/// The relation of an unsynced file to the file of the last call.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Kinship {
+    #[default]
+    None,
+    SameFolder,
+    SameKind,
+}
+
+/// All that the states of one class have in common. A call is named with its kind of path, as in `sync /data/log.<>`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Traits<Text = String> {
+    pub crash: Crash,
+    pub is_starting: bool,
+    pub leads: bool,
+    /// How often the process has made this call in a row.
+    pub repeats: usize,
+    pub unsynced: Kinship,
+    pub call: Text,
+    /// The last call of another kind, and the next call. They are empty if there is none.
+    pub neighbours: [Text; 2],
+}
+
+impl Traits<&str> {
+    pub fn owned(&self) -> Traits {
+        let Traits { crash, is_starting, leads, repeats, unsynced, call, neighbours } = *self;
+        Traits {
+            crash,
+            is_starting,
+            leads,
+            repeats,
+            unsynced,
+            call: call.to_owned(),
+            neighbours: neighbours.map(str::to_owned),
+        }
+    }
+}
+
+/// The kind of each step's call. Few paths come in most steps, so each is masked only once.
+pub(super) fn calls_of(steps: &[DurableStep]) -> Vec<Rc<str>> {
+    let mut known = BTreeMap::<_, Rc<str>>::new();
+    let keys = steps.iter().map(|step| (&*step.path, name_of(step.call)));
+    keys.map(|(path, call)| {
+        known.entry((path, call)).or_insert_with(|| format!("{call} {}", path_template(path)).into()).clone()
+    })
+    .collect()
+}
+
+/// The last part of a path's folder that is no number. A program may name the same folder by a relative and by an absolute path.
+pub(super) fn folder_of(path: &str) -> &str {
+    path.rsplit(['/', ' '])
+        .skip(1)
+        .find(|part| part.contains(char::is_alphabetic))
+        .filter(|_| path.contains('/'))
+        .unwrap_or_default()
+}
+
+fn kinship(step: &DurableStep) -> Kinship {
+    match step.other_unsynced.as_deref().filter(|_| step.call != Syscall::Write) {
+        Some(other) if path_template(other) == path_template(&step.path) => Kinship::SameKind,
+        Some(other) if ["", folder_of(other)].contains(&folder_of(&step.path)) => Kinship::SameFolder,
+        _ => Kinship::None,
+    }
+}
+
+pub(super) fn name_of(call: Syscall) -> &'static str {
+    match call {
+        Syscall::Create => "create",
+        Syscall::Write => "write",
+        Syscall::Rename => "rename",
+        Syscall::Remove => "remove",
+        Syscall::Truncate => "truncate",
+        _ => "sync",
+    }
+}
+
+pub(super) fn micros(step: &DurableStep) -> u64 {
+    step.at.as_micros() as u64
+}
+
+pub(super) fn matters(step: &DurableStep) -> bool {
+    step.has_effect && !VOLATILE.iter().any(|folder| step.path.starts_with(folder))
+}
+
+/// The times at which a node has started, and those at which it has announced whether it leads.
+struct Career {
+    starts: Vec<u64>,
+    roles: Vec<(u64, bool)>,
+}
+
+impl Career {
+    fn of(records: &Records, node: usize) -> Career {
+        let starts =
+            records.journal.life.iter().filter(|it| usize::from(it.node.0) == node && it.life == Life::Up);
+        let seen = records.observations.iter().filter(|it| usize::from(it.node.0) == node);
+        Career {
+            starts: starts.map(|it| it.instant.at.0).filter(|at| *at > 0).collect(),
+            roles: seen
+                .filter_map(|it| {
+                    if let Fact::Role(role) = it.fact {
+                        Some((it.instant.at.0, role == Role::Primary))
+                    } else {
+                        None
+                    }
+                })
+                .collect(),
+        }
+    }
+
+    fn last_start(&self, at: u64) -> Option<u64> {
+        self.starts.iter().copied().rfind(|start| *start <= at)
+    }
+
+    fn traits_at<'a>(&self, at: u64) -> Traits<&'a str> {
+        let is_starting = self.last_start(at).is_some_and(|start| at < start + START_LASTS);
+        let leads = !is_starting
+            && self.roles.iter().rfind(|(since, _)| *since <= at).is_some_and(|(_, leads)| *leads);
+        Traits { is_starting, leads, ..Traits::default() }
+    }
+}
+
+/// Returns the states of one node, each with the index of the step after which the node crashes.
+pub(super) fn of_node<'a>(
+    steps: &[DurableStep],
+    calls: &'a [Rc<str>],
+    node: usize,
+    records: &Records,
+) -> Vec<(usize, Traits<&'a str>)> {
+    let (career, mut processes) = (Career::of(records, node), BTreeMap::<_, Vec<_>>::new());
+    for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
+        processes.entry((career.last_start(micros(step)), step.pid)).or_default().push(at);
+    }
+    let mut states = Vec::new();
+    for own in processes.values() {
+        let (mut before, mut last, mut repeats) = ("", "", 0);
+        for (turn, &at) in own.iter().enumerate() {
+            let (step, call, next) =
+                (&steps[at], &*calls[at], own.get(turn + 1).map_or("", |next| &calls[*next]));
+            (before, repeats) = if call == last { (before, REPEATS_MAX.min(repeats + 1)) } else { (last, 1) };
+            last = call;
+            let common = Traits { call, ..career.traits_at(micros(step)) };
+            // A sync changes nothing that a restarted process could see.
+            if step.call != Syscall::Sync {
+                states.push((at, Traits { repeats, neighbours: [before, next], ..common }));
+            }
+            states.extend(
+                power_losses(step).map(|crash| (at, Traits { crash, unsynced: kinship(step), ..common })),
+            );
+        }
+    }
+    states
+}
+
+/// The power losses that leave other files after this step than a kill does.
+fn power_losses(step: &DurableStep) -> impl Iterator<Item = Crash> {
+    let has_written = step.call == Syscall::Write && step.is_unsynced;
+    let applies = [
+        (Crash::OnlySynced, has_written || step.call == Syscall::Sync && step.has_unsynced_names),
+        (Crash::SyncedAndNames, step.call != Syscall::Write && step.other_unsynced.is_some()),
+        (Crash::Torn, has_written),
+    ];
+    applies.into_iter().filter_map(|(crash, applies)| applies.then_some(crash))
+}

@@ -1,0 +1,236 @@
+//! Repeats a run up to one of its crash states, crashes the member there, and lets the work go on.
+
+use super::Purpose;
+use super::states::{Crash, micros, name_of};
+use crate::description::Command;
+use crate::dice::Dice;
+use crate::kinds::Kind;
+use crate::lab::Ran;
+use crate::plan::Plan;
+use crate::rule_name::RuleName;
+use crate::step::Step;
+use crate::subject::Subject;
+use crate::template::{path_pattern, path_template};
+use crate::variant::Variant;
+use firedrill_checkers::record::{FaultRecord, Life, NodeClass, Records};
+use firedrill_engine::backends::binary::DurableStep;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+/// All times are milliseconds. A glance ends this long after its crash.
+pub(crate) const GLANCE_LASTS: u64 = 3_000;
+const DOWN_FOR: u64 = 100;
+const WATCH_LASTS: u64 = 2_000;
+/// A wider watch begins in a pause of this length between the calls that it counts.
+const QUIET: u64 = 500;
+const WIDER_CALLS_MAX: u32 = 50;
+/// A command that was sent this recently may have been interrupted.
+const RECENT: u64 = 3_000;
+const REPEATED_COMMANDS_MAX: usize = 2;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Depth {
+    /// The member must start.
+    Glance,
+    /// It must also rejoin, take the interrupted commands and survive a second restart, and the system must keep its promises.
+    Verdict,
+    /// The other members may fail with it, so that they cannot repair it, and it gets further commands.
+    Ordeal,
+}
+
+/// Leads to one crash state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Way {
+    /// The digests of the plan that reaches the state, and of the history or storm from which that descends.
+    pub plan: u64,
+    pub trunk: u64,
+    node: String,
+    call: String,
+    path: String,
+    /// The microsecond of the storm from which the calls on this path are counted, and the number of the one that is meant.
+    exact: (u64, u32),
+    /// The same for all paths of this kind, in milliseconds. It still meets the call when shrinking has moved that a little.
+    wider: (u64, u32),
+    /// The other data nodes that are down at that time.
+    down: Vec<String>,
+}
+
+fn down_at(records: &Records, micros: u64) -> Vec<String> {
+    let earlier = records.journal.life.iter().take_while(|it| it.instant.at.0 < micros);
+    let mut lives = BTreeMap::from_iter(earlier.map(|it| (usize::from(it.node.0), it.life)));
+    lives.retain(|_, life| matches!(life, Life::Exited | Life::Killed | Life::HostLost));
+    let nodes = lives.into_keys().map(|node| &records.topology.nodes[node]);
+    nodes.filter(|it| it.class == NodeClass::Data).map(|it| it.name.clone()).collect()
+}
+
+/// Returns the node whose call has set this step off, and the fault that followed.
+pub(super) fn strike_of<'a>(
+    step: &Step,
+    origin: u64,
+    records: &'a Records,
+    calls: &[DurableStep],
+) -> Option<(usize, &'a FaultRecord)> {
+    let (event, waits) = step.trigger.as_ref().filter(|_| step.wider.is_some())?;
+    let node = records.topology.nodes.iter().position(|it| event["by"] == it.name)?;
+    let watched = (origin + step.at) * 1_000 + step.micros..(origin + step.at + waits) * 1_000;
+    let follows_call =
+        |at: u64| watched.contains(&at) && calls.iter().rev().any(|it| it.node == node && micros(it) == at);
+    Some((
+        node,
+        records
+            .journal
+            .faults
+            .iter()
+            .find(|it| it.kind == step.fault && it.effects > 0 && follows_call(it.began.at.0))?,
+    ))
+}
+
+pub(crate) fn has_struck(plan: &Plan, origin: u64, records: &Records, calls: &[DurableStep]) -> bool {
+    plan.storm
+        .iter()
+        .filter(|it| it.wider.is_some())
+        .all(|step| strike_of(step, origin, records, calls).is_some())
+}
+
+/// Whether a program has ended during a glance that breaks no rule. Only a whole run shows whether a supervisor mends that.
+pub(crate) fn is_suspect(plan: &Plan, ran: &Ran) -> bool {
+    let since = (ran.origin + plan.inherited) * 1_000;
+    let mut crashes = ran.measurement.programs.iter().flat_map(|it| &it.crashes);
+    plan.is_glance() && ran.broken.is_empty() && crashes.any(|it| it.at.0 >= since)
+}
+
+impl Way {
+    /// Leads to the last of these steps. `calls` has their kinds.
+    pub fn to(steps: &[DurableStep], calls: &[Rc<str>], (plan, digest): (&Plan, u64), ran: &Ran) -> Way {
+        let (records, index) = (&ran.outcome.records, steps.len() - 1);
+        let (step, earlier) = (&steps[index], steps[..index].iter().rev());
+        let from = step.slice_began.as_micros() as u64;
+        let in_slice = earlier.clone().take_while(|it| it.slice_began.as_micros() as u64 >= from);
+        let equal =
+            in_slice.filter(|it| (it.node, it.call, &it.path) == (step.node, step.call, &step.path)).count();
+        let (mut first, mut nth) = (from / 1_000, 1);
+        for (other, call) in earlier.zip(calls[..index].iter().rev()) {
+            if micros(other) / 1_000 + QUIET < first || nth > WIDER_CALLS_MAX {
+                break;
+            } else if other.node == step.node && *call == calls[index] {
+                (first, nth) = (micros(other) / 1_000, nth + 1);
+            }
+        }
+        Way {
+            plan: digest,
+            trunk: if let Purpose::Trial { trunk, .. } = plan.purpose { trunk } else { digest },
+            node: records.topology.nodes[step.node].name.clone(),
+            call: name_of(step.call).to_owned(),
+            path: step.path.to_string(),
+            exact: (from - ran.origin * 1_000, equal as u32 + 1),
+            wider: (first.saturating_sub(QUIET / 2).saturating_sub(ran.origin).max(plan.inherited), nth),
+            down: down_at(records, micros(step)),
+        }
+    }
+
+    fn at(&self) -> u64 {
+        self.exact.0 / 1_000
+    }
+
+    fn strike(&self, node: &str, crash: Crash, lasts: u64) -> Step {
+        let event = |pattern: String, nth: u32| json!({ "on": format!("after_{}", self.call), "matches": pattern, "by": self.node, "nth": nth });
+        let fields = match crash {
+            Crash::OnlySynced => json!({ "data": "only_synced" }),
+            Crash::SyncedAndNames => json!({ "data": "synced_and_names" }),
+            Crash::Kill | Crash::Torn => json!({}),
+        };
+        Step {
+            at: self.at(),
+            micros: self.exact.0 % 1_000,
+            lasts,
+            trigger: Some((
+                event(format!("^{}$", regex_lite::escape(&self.path)), self.exact.1),
+                WATCH_LASTS,
+            )),
+            wider: Some((self.wider.0, event(path_pattern(&path_template(&self.path)), self.wider.1))),
+            source: crash.kind().name(),
+            ..Step::new(&crash.kind().name(), node, fields)
+        }
+    }
+
+    pub fn trial(
+        &self,
+        subject: &Subject,
+        earlier: &Plan,
+        (class, crash, depth): (&str, Crash, Depth),
+        dice: &mut Dice,
+    ) -> Option<Plan> {
+        let (variant, at) = (subject.variant(&earlier.settings).ok()?, self.at());
+        // Without a whole system, a verdict could only wait in vain. A kubelet restarts a container later than a glance ends.
+        let is_glance =
+            (depth == Depth::Glance || earlier.excuses(RuleName::NotWhole)) && !variant.has_pods();
+        let purpose = Purpose::Trial { class: class.to_owned(), trunk: self.trunk, is_glance };
+        let mut plan = Plan {
+            lingers: if is_glance { GLANCE_LASTS } else { 0 },
+            inherited: at,
+            purpose,
+            ..earlier.until(at)
+        };
+        dice.follow(plan.seed);
+        let mut strikes = vec![self.strike(&self.node, crash, DOWN_FOR)];
+        if depth == Depth::Ordeal && variant.majority_may_fail && dice.one_in(2) {
+            // The members that were down have the oldest data, and get the time to form a majority without the others.
+            let last_return = plan.storm.iter().filter(|it| it.stops()).map(Step::end).fold(at, u64::max);
+            let late = last_return - at + variant.detection + variant.rejoins / 2;
+            for node in variant.data.iter().filter(|it| **it != self.node && !self.down.contains(it)) {
+                strikes.push(self.strike(
+                    node,
+                    crash,
+                    if self.down.is_empty() && dice.one_in(2) { DOWN_FOR } else { late },
+                ));
+            }
+        } else {
+            for step in plan.storm.iter_mut().filter(|it| it.trigger.is_none()) {
+                step.lasts = step.lasts.min(at - step.at + DOWN_FOR);
+            }
+        }
+        let mut next = at + strikes.iter().map(|it| it.lasts).max()? + variant.rejoins / 4;
+        let work = if is_glance { Vec::new() } else { self.later_work(&plan, depth, &variant, dice) };
+        plan.storm.extend(strikes);
+        for step in work {
+            let step = Step { at: next, ..step };
+            next = step.end() + 200;
+            plan.storm.push(step);
+        }
+        // The server's memory can hide damage to its files, and a restart reveals it.
+        let kind = if variant.kinds.contains(&Kind::Crash) { Kind::Crash } else { crash.kind() };
+        plan.finale = match depth {
+            _ if is_glance => Vec::new(),
+            Depth::Ordeal if dice.one_in(2) => dice.finale(&variant),
+            _ => vec![Step { lasts: DOWN_FOR, is_restart: true, ..kind.step(&self.node, &variant, dice) }],
+        };
+        Some(plan)
+    }
+
+    /// Other work goes on, and an operator repeats what was interrupted. Both then meet what the first attempt has left.
+    fn later_work(&self, plan: &Plan, depth: Depth, variant: &Variant, dice: &mut Dice) -> Vec<Step> {
+        let is_recent = |it: &&Step| it.is_command() && !it.source.is_empty() && it.at + RECENT > self.at();
+        let mut recent = Vec::from_iter(plan.storm.iter().filter(is_recent).cloned());
+        recent.sort_by_key(|step| step.at);
+        recent.drain(..recent.len().saturating_sub(REPEATED_COMMANDS_MAX));
+        if !variant.data.contains(&self.node) {
+            return recent;
+        }
+        // The role that a command has named may belong to another node by now.
+        let is_single = |it: &&mut Step| it.fields["each"] != true && it.then.is_empty();
+        let suits_any_node = |step: &&mut Step| {
+            variant.commands.iter().any(|it| it.words == step.source && it.target == "data")
+        };
+        recent
+            .iter_mut()
+            .filter(is_single)
+            .filter(suits_any_node)
+            .for_each(|step| step.fields["target"] = self.node.as_str().into());
+        let has_other_work = depth == Depth::Ordeal && variant.starts_cheaply;
+        let other_work =
+            has_other_work.then(|| dice.maintenance_of(&self.node, variant, 48, Command::is_harmless));
+        other_work.into_iter().flatten().chain(recent).collect()
+    }
+}
