@@ -93,6 +93,7 @@ enum Task {
     Alarm(u64),
     Start(usize),
     StartWith(usize, Data),
+    StartDueContainers,
     /// Starts a program again, unless something else has started it since it ended for this time.
     Restart {
         node: usize,
@@ -307,6 +308,7 @@ impl BinaryWorld {
             Task::Alarm(tag) => self.shared.happenings.push(Happening::Alarm(tag)),
             Task::Start(node) => self.start(node, Data::Kept),
             Task::StartWith(node, data) => self.start(node, data),
+            Task::StartDueContainers => self.start_due_containers(),
             Task::Restart { node, starts } => {
                 if self.programs[&node].starts == starts
                     && self.shared.linux.has_power(self.shared.members[node].host)

@@ -40,6 +40,15 @@ pub enum Backend {
     Docker,
 }
 
+fn needs_simulated_disks(fault: &Fault) -> bool {
+    match fault {
+        Fault::Crash(it) => it.data.needs_simulated_disks(),
+        Fault::HostCrash(it) => it.data.needs_simulated_disks(),
+        Fault::Terminate(it) => it.data.needs_simulated_disks(),
+        _ => false,
+    }
+}
+
 impl Backend {
     /// Its name in results.
     pub fn name(self) -> &'static str {
@@ -92,8 +101,8 @@ impl Backend {
         };
         match self {
             Backend::Binary => super::binary::can_run(scenario),
-            _ if scenario.faults.iter().any(|it| matches!(it, Fault::HostCrash(it) if it.data.survivors().is_some())) => {
-                Err("`only_synced` and `synced_and_names` need real programs on simulated disks: use --real".to_owned())
+            _ if scenario.faults.iter().any(needs_simulated_disks) => {
+                Err("`only_synced`, `synced_and_names` and `first_start` need real programs on simulated disks: use --real".to_owned())
             }
             Backend::Docker => super::docker::can_run(scenario),
             _ if scenario.disk.mode != crate::scenario::DiskMode::Ext4 => {

@@ -50,7 +50,7 @@ fn unsupported(fault: &Fault) -> Option<(&'static str, &'static str)> {
         }
         _ => return None,
     };
-    let loses_data = matches!(data, Keeps::Wiped | Keeps::VolumeLost)
+    let loses_data = matches!(data, Keeps::FirstStart | Keeps::Wiped | Keeps::VolumeLost)
         .then_some(("`data`", "delete the claims with `kubectl`, as the drill `volume-lost` does"));
     loses_data.or((name_vanishes || fault.readdresses())
         .then_some(("a change of a pod's name or address by a fault", DELETE_POD)))

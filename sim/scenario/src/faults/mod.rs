@@ -282,17 +282,24 @@ pub enum Keeps {
     OnlySynced,
     /// As `only_synced`, but all creations, renames and removals survive. A new file without a sync is then empty.
     SyncedAndNames,
+    /// Real programs make their first start again, on new disks. In a Compose file, shared volumes that no other running container
+    /// uses are emptied too, jobs run again, and `depends_on` applies.
+    FirstStart,
 }
 
 impl Keeps {
     /// The unsynced changes that a power loss must keep, unless the seed chooses them.
-    #[doc(hidden)]
-    pub fn survivors(self) -> Option<Survivors> {
+    fn survivors(self) -> Option<Survivors> {
         match self {
             Keeps::OnlySynced => Some(Survivors::None),
             Keeps::SyncedAndNames => Some(Survivors::Names),
-            Keeps::Kept | Keeps::Wiped | Keeps::VolumeLost => None,
+            Keeps::Kept | Keeps::Wiped | Keeps::VolumeLost | Keeps::FirstStart => None,
         }
+    }
+
+    #[doc(hidden)]
+    pub fn needs_simulated_disks(self) -> bool {
+        self == Keeps::FirstStart || self.survivors().is_some()
     }
 
     /// Returns an error and its help, if a fault that leaves the power on cannot have this value.
@@ -308,6 +315,7 @@ impl Keeps {
             Keeps::Kept => "",
             Keeps::Wiped => ", its data wiped",
             Keeps::VolumeLost => Sentence::VolumeLost.wording(),
+            Keeps::FirstStart => " in order to repeat the first start on new disks",
             Keeps::OnlySynced => ", all unsynced changes lost",
             Keeps::SyncedAndNames => ", the unsynced contents of files lost",
         }
@@ -320,6 +328,7 @@ impl Keeps {
     /// The start of a process that finds this.
     fn start(self, view: &View, node: NodeIndex) -> Action {
         let data = match self {
+            Keeps::FirstStart => return Action::Recreate(node),
             Keeps::Wiped => Data::Wiped,
             Keeps::VolumeLost if view.is_data_node(node) => Data::VolumeLost,
             Keeps::Kept | Keeps::VolumeLost | Keeps::OnlySynced | Keeps::SyncedAndNames => Data::Kept,

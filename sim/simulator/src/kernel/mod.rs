@@ -640,6 +640,7 @@ impl<S: System> World for Kernel<S> {
             | Action::Release { .. }
             | Action::Damage { .. }
             | Action::Keep(_)
+            | Action::Recreate(_)
             | Action::Wipe(_) => {}
             Action::Terminate(node) => {
                 self.effects[fault.0 as usize] += u64::from(self.processes[usize::from(node.0)].is_up());

@@ -491,6 +491,7 @@ impl World for OwnWorld {
             | Action::Release { .. }
             | Action::Damage { .. }
             | Action::Keep(_)
+            | Action::Recreate(_)
             | Action::Wipe(_)
             | Action::HideNames(_)
             | Action::LookUps(..)

@@ -134,6 +134,7 @@ impl Part {
             | Action::Release { .. }
             | Action::Damage { .. }
             | Action::Keep(_)
+            | Action::Recreate(_)
             | Action::Wipe(_)
             | Action::Certificates(..)
             | Action::Clock(..)

@@ -819,6 +819,7 @@ impl<S: System> World for Turmoil<S> {
             | Action::Release { .. }
             | Action::Damage { .. }
             | Action::Keep(_)
+            | Action::Recreate(_)
             | Action::Wipe(_) => false,
             Action::HideNames(ip) => {
                 self.names.borrow_mut().hide(fault, *ip);

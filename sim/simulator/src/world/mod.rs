@@ -229,6 +229,8 @@ pub enum Action {
         /// A random number, which chooses the file and the place in it.
         choice: u64,
     },
+    /// Starts a real program as for the first time. A container of a Compose file waits for its dependencies.
+    Recreate(NodeIndex),
     /// Chooses what the disks of real programs keep in the following power losses.
     Keep(crate::shared::disk::Survivors),
 }

@@ -5,6 +5,7 @@ mod addresses;
 mod health;
 mod network;
 mod ports;
+mod recreation;
 
 pub(super) use network::NAME_SERVER;
 
@@ -46,6 +47,8 @@ pub(super) struct Managed {
     is_finished: bool,
     /// It did its work before the run began, so no boot of its machine starts it again.
     is_job: bool,
+    /// It was such a job before it was recreated.
+    was_job: bool,
     back_off: BackOff,
     health: Health,
 }
@@ -96,6 +99,7 @@ impl Managed {
             exit: None,
             is_finished: false,
             is_job: false,
+            was_job: false,
             back_off: BackOff::default(),
             health: Health::default(),
         }
@@ -162,6 +166,8 @@ impl BinaryWorld {
                 match self.meets(other, condition) {
                     Ok(is_met) => is_due &= is_met,
                     Err(_) if self.managed(node).spec.optional_dependencies.contains(&other) => {}
+                    // After a fault, the roll calls report the container that never starts.
+                    Err(_) if self.has_had_fault => is_due = false,
                     Err(why) => {
                         let name = self.shared.members[node].name.clone();
                         return self
@@ -180,7 +186,7 @@ impl BinaryWorld {
     fn meets(&self, node: usize, condition: Condition) -> Result<bool, String> {
         let managed = &self.shared.containers[&node];
         match (condition, managed.exit.filter(|_| managed.is_finished)) {
-            (Condition::Started, _) => Ok(self.programs[&node].starts > 0),
+            (Condition::Started, _) => Ok(self.programs[&node].starts > 0 && managed.first_start.is_none()),
             (Condition::Completed, Some(Exit::Code(0))) => Ok(true),
             (_, Some(exit)) => Err(format!("ended with {exit}")),
             (Condition::Completed, None) => Ok(false),
@@ -214,7 +220,7 @@ impl BinaryWorld {
         if was_stopped {
             managed.back_off = BackOff::default();
         }
-        managed.is_job = managed.is_finished && !has_begun;
+        managed.is_job = managed.is_finished && (!has_begun || managed.was_job && exit == Exit::Code(0));
         if let Some(delay) = pause.map(|pause| pause + managed.spec.start_time) {
             self.plan_after(delay, Task::Restart { node, starts });
         }

@@ -46,6 +46,7 @@ impl Exchanges {
             | Action::Demote(node)
             | Action::Promote(node)
             | Action::Wipe(node)
+            | Action::Recreate(node)
             | Action::Damage { node, .. }
             | Action::Release { node, .. }
             | Action::Start { node, .. }

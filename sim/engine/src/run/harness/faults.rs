@@ -87,7 +87,8 @@ fn cut_links(fault: &Fault, plan: &Plan) -> Vec<(u16, u16)> {
 
 /// Returns the time from the injection of a fault to the last restart that it plans.
 fn starts(plan: &Plan) -> Option<Span> {
-    let starts = plan.later.iter().filter(|(_, action)| matches!(action, Action::Start { .. }));
+    let starts =
+        plan.later.iter().filter(|(_, action)| matches!(action, Action::Start { .. } | Action::Recreate(_)));
     starts.map(|(after, _)| *after).max()
 }
 

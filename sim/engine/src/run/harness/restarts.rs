@@ -37,7 +37,7 @@ impl Harness<'_> {
     fn must_end(&self, struck: usize, action: &Action) -> Vec<NodeIndex> {
         let on = |host| self.view.processes_on(host);
         let waits = match action {
-            Action::Start { node, .. } => {
+            Action::Start { node, .. } | Action::Recreate(node) => {
                 // If the machine gets another address, all of its processes are replaced together.
                 let hosts = self.view.hosts_of(&[*node]);
                 let moves = |(held, action): &(usize, Action)| {

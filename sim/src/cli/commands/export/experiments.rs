@@ -64,7 +64,7 @@ pub(super) fn check(scenario: &Scenario, commands: &commands::Args) -> Result<()
 
 /// Whether a fault takes data away that no experiment can. Only a new pod loses its `emptyDir`.
 fn loses_data(data: Keeps, is_new_pod: bool) -> bool {
-    data == Keeps::Wiped || data.survivors().is_some() || data == Keeps::VolumeLost && !is_new_pod
+    data == Keeps::Wiped || data.needs_simulated_disks() || data == Keeps::VolumeLost && !is_new_pod
 }
 
 /// Experiments of one kind and length, with the specification of each.
