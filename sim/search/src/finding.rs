@@ -4,13 +4,15 @@ use crate::lab::{Lab, Shown, Stopped};
 use crate::plan::{Plan, REPEATED_STEPS_MAX};
 use crate::rules::Rule;
 use crate::shrink::{Trail, shrink};
-use crate::sweep::Scene;
+use crate::sweep::{Purpose, Scene};
 use firedrill_reports::text::ms;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// A shrinking can take a hundred runs. A finding of real programs waits for as many, or a short search would do little else.
 const RUNS_BEFORE_SHRINKING: u64 = 100;
+/// The runs of the sweep are far cheaper than those of a shrinking, which cannot share their snapshots.
+const TRIALS_BEFORE_SHRINKING: u64 = 1_000;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Finding {
@@ -82,7 +84,12 @@ impl Finding {
             replays: None,
             shows_at: rule.broken_at(&ran.measurement).map(|at| at.saturating_sub(ran.origin)),
             trail: None,
-            is_due_at: run + if lab.has_real_programs() { RUNS_BEFORE_SHRINKING } else { 0 },
+            is_due_at: run
+                + match plan.purpose {
+                    Purpose::Storm if !lab.has_real_programs() => 0,
+                    Purpose::Storm => RUNS_BEFORE_SHRINKING,
+                    _ => TRIALS_BEFORE_SHRINKING,
+                },
             first_faults: plan.unusual_faults(),
         }
     }

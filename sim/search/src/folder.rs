@@ -149,6 +149,11 @@ impl Folder {
         for (_, part) in &parts[1..] {
             whole.runs += part.runs;
             whole.sweep.runs += part.sweep.runs;
+            whole.sweep.recorded = whole.sweep.recorded.min(part.sweep.recorded);
+            whole.is_unproven |= part.is_unproven;
+            whole.left_out.extend(Vec::from_iter(
+                part.left_out.iter().filter(|it| !whole.left_out.contains(it)).cloned(),
+            ));
             whole.sweep.is_complete &= part.sweep.is_complete;
             whole.coverage.add(part.coverage.clone(), part.coverage.last_new);
             part.inconclusive

@@ -73,8 +73,8 @@ impl Plan {
         plan
     }
 
-    pub fn wipes_disks(&self) -> bool {
-        self.steps().any(Step::wipes_disks)
+    pub fn is_first_start(&self) -> bool {
+        self.steps().any(Step::is_first_start)
     }
 
     /// Whether writes can be lost only because a server has not synced them, and no unsynced write survives a power loss by chance.
@@ -172,7 +172,7 @@ impl Plan {
         let of_step = |step: &Step| match step.fault.as_str() {
             "damage" | "upgrade" => Some(step.fault.clone()),
             "disk" if step.is_disk_error() => Some("disk error".to_owned()),
-            _ if step.wipes_disks() => Some("data".to_owned()),
+            _ if step.is_first_start() || step.fields["data"] == "wiped" => Some("data".to_owned()),
             "crash" | "host_crash" => ["name_vanishes", "new_address"]
                 .into_iter()
                 .find(|field| !step.fields[field].is_null())

@@ -233,10 +233,7 @@ impl Rule {
                 let message = telling_line(crash).map_or_else(|| crash.how.clone(), |line| message_of(line));
                 self.symptom += &format!(": {message}");
             }
-            RuleName::NoRestart => {
-                let line = last_refusal(run, records).and_then(last_complaint);
-                self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
-            }
+            RuleName::NoRestart => self.add_complaint(last_refusal(run, records)),
             RuleName::NotWhole => {
                 let flaw = run.whole.as_ref()?.flaws.first()?;
                 let what = flaw.what.split(" (").next().unwrap_or_default();
@@ -246,14 +243,16 @@ impl Rule {
                     template(&of_member.map_or(what.to_owned(), |rest| format!("a member{rest}")))
                 );
                 // Only their errors tell apart the services that do not start.
-                let line =
-                    last_refusal(run, records).filter(|it| it.node == flaw.member).and_then(last_complaint);
-                self.symptom.extend(line.map(|line| format!(": {}", message_of(line))));
+                self.add_complaint(crashes(run).rfind(|it| it.node == flaw.member));
             }
             _ if self.symptom == symptoms::NO_TAKEOVER => self.symptom += missing_step(records),
             _ => {}
         }
         Some(self)
+    }
+
+    fn add_complaint(&mut self, crash: Option<&Crash>) {
+        self.symptom.extend(crash.and_then(last_complaint).map(|line| format!(": {}", message_of(line))));
     }
 
     /// The millisecond at which a server has crashed. No later step can be a cause of that.

@@ -195,9 +195,9 @@ impl Search {
             return self.try_plan(lab, &plan.in_full());
         }
         let (coverage, suspicion) = (Coverage::of(plan, &ran), ran.broken.first().cloned());
-        if matches!(plan.purpose, Purpose::History { wipes_disks: true, .. }) {
-            let failure = suspicion.filter(|_| !ran.has_only_flaws());
-            let proven = failure.map_or(Ok(None), |rule| Err(format!("on new disks, {}", rule.symptom)));
+        if matches!(plan.purpose, Purpose::History { is_first_start: true, .. }) {
+            let proven = suspicion
+                .map_or(Ok(None), |rule| Err(format!("on new disks and without a crash, {}", rule.symptom)));
             return Ok(Tried { coverage, suspicion: None, proven });
         }
         let is_in_vain = suspicion.as_ref().is_some_and(|rule| !is_new(rule) || self.has_just_found(rule));
@@ -216,6 +216,8 @@ impl Search {
         subject: &Subject,
         Tried { mut coverage, suspicion, proven }: Tried,
     ) -> Result<Option<Shown>, Error> {
+        let is_known =
+            suspicion.as_ref().is_some_and(|rule| self.findings.iter().any(|it| it.rule.is_like(rule)));
         // One thread knows this finding before the proof and skips that, so several threads must ignore the proof.
         let tried = if suspicion.is_some_and(|rule| self.has_just_found(&rule)) { Ok(None) } else { proven };
         if let (0, Err(why)) = (self.runs, &tried) {
@@ -228,11 +230,12 @@ impl Search {
         }
         self.runs += u64::from(plan.purpose == Purpose::Storm || self.strategy == Strategy::Crashes);
         self.sweep.runs += u64::from(plan.purpose != Purpose::Storm);
-        self.coverage.classes.take_result(&plan.purpose, self.part, &mut coverage.classes);
-        if let (Purpose::History { name, .. }, Err(why)) = (&plan.purpose, &tried) {
-            let what = format!("the crash states of {name}: {}", why.lines().next().unwrap_or_default());
-            self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        let has_failed = is_known || matches!(tried, Ok(Some(_)));
+        if tried.is_err() && matches!(plan.purpose, Purpose::Trial { .. }) {
+            coverage.classes = Default::default();
         }
+        self.coverage.classes.take_result((&plan.purpose, has_failed), self.part, &mut coverage.classes);
+        self.take_history(subject, &plan.purpose, tried.as_ref().err());
         self.coverage.add(coverage, self.runs);
         match tried {
             Ok(shown) => Ok(shown.filter(|new| !self.has_just_found(&new.rule))),

@@ -61,8 +61,8 @@ impl Step {
         self.fault == "disk" && self.fields["harm"].as_str().is_some_and(|harm| harm != "stuck")
     }
 
-    pub fn wipes_disks(&self) -> bool {
-        self.fields["data"] == "wiped" || self.words() == Some(crate::kubernetes::DESTROY)
+    pub fn is_first_start(&self) -> bool {
+        self.fields["data"] == "first_start" || self.words() == Some(crate::kubernetes::DESTROY)
     }
 
     pub fn widen(&mut self) {

@@ -68,7 +68,9 @@ impl Search {
     }
 
     fn has_swept_nothing(&self) -> bool {
-        self.sweeps_alone() && self.coverage.classes.counts().tried == 0
+        // A part may get no class, although the others have some.
+        let is_idle_part = self.part.is_some() && self.sweep.is_complete;
+        self.sweeps_alone() && !is_idle_part && self.coverage.classes.counts().judged == 0
     }
 
     /// The numbers of the classes that are known and tried, or those of the durable steps in a search of release e39322c5.
@@ -88,11 +90,12 @@ impl Search {
             return (known > 0).then(|| format!("Durable steps: a kill or a power loss has met {tried} of the {known} that the runs reached."));
         }
         let mut line = format!(
-            "Crash states: {} of {} histories have reached {} in {} classes. A member was restarted on {} of these, and {} of those runs went on to a verdict.",
-            self.sweep.histories,
+            "Crash states: {} of {} histories have reached {} in {} {}. A member was restarted on {} of these, and {} of those runs went on to a verdict.",
+            self.sweep.recorded,
             self.sweep.planned,
             plural(states, "state"),
             count(known),
+            if known == 1 { "class" } else { "classes" },
             count(tried),
             count(judged)
         );
@@ -104,7 +107,7 @@ impl Search {
             line + if self.sweep.is_complete {
                 " The sweep is complete."
             } else {
-                " The same command continues the sweep."
+                " The sweep is not complete."
             },
         )
     }
@@ -219,7 +222,7 @@ impl Search {
             0 if self.has_early_crash() => {
                 "inconclusive, because a server crashed before any fault".to_owned()
             }
-            0 if self.has_swept_nothing() => "inconclusive, because no crash state was tried".to_owned(),
+            0 if self.has_swept_nothing() => "inconclusive, without a verdict on any crash state".to_owned(),
             0 if self.is_inconclusive() => "inconclusive, with too few effective faults".to_owned(),
             0 if self.is_unproven => "inconclusive, because a part or a check is left out".to_owned(),
             0 => "no findings".to_owned(),
@@ -251,7 +254,7 @@ impl Search {
                 "last_new_in_run": coverage.last_new, "growing": self.is_growing(),
                 "faults": coverage.faults, "commands": coverage.commands, "digests": coverage.digests, "judged": coverage.judged,
                 "durable_steps": { "known": known, "tried": tried }, "crash_states": coverage.classes.counts(),
-                "sweep": { "runs": self.sweep.runs, "histories": self.sweep.histories, "planned": self.sweep.planned, "complete": self.sweep.is_complete },
+                "sweep": { "runs": self.sweep.runs, "histories": self.sweep.recorded, "planned": self.sweep.planned, "complete": self.sweep.is_complete },
             },
         });
         format!("{whole:#}\n")

@@ -36,6 +36,15 @@ pub(crate) fn path_template(path: &str) -> String {
     let is_separator = |letter: char| !letter.is_ascii_alphanumeric();
     let mask = |piece: &str| {
         let (word, separator) = piece.split_at(piece.trim_end_matches(is_separator).len());
+        // Words such as `ipv4` are too short to be random, and are no hexadecimal numbers.
+        let stem = word.trim_end_matches(|it: char| it.is_ascii_digit());
+        if stem != word
+            && word.len() < 6
+            && stem.chars().all(char::is_lowercase)
+            && stem.contains(|it: char| !it.is_ascii_hexdigit())
+        {
+            return [stem, MASK, separator].concat();
+        }
         let is_random = word.contains(|it: char| it.is_ascii_digit())
             || (word.len() == 6 || word.matches(char::is_uppercase).count() > 1)
                 && word.contains(char::is_uppercase)
@@ -58,8 +67,8 @@ mod tests {
         let paths = ["/data/wal/0000-00af.wal", "/data/wal/0001-0b00.wal"];
         assert_eq!(paths.map(path_template), ["/data/wal/<>-<>.wal"; 2]);
         assert_eq!(
-            ["currentEpoch.tmp", "a.conf.XkQwpz"].map(path_template),
-            ["currentEpoch.tmp", "a.conf.<>"]
+            ["currentEpoch.tmp", "a.conf.XkQwpz", "ipv4.conf"].map(path_template),
+            ["currentEpoch.tmp", "a.conf.<>", "ipv<>.conf"]
         );
         let regex = regex_lite::Regex::new(&path_pattern(&path_template(paths[0]))).expect("it is escaped");
         assert!(regex.is_match(paths[1]) && !regex.is_match("/data/wal/0-0.wal.tmp"));

@@ -136,7 +136,9 @@ fn shows(
             finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
         })
     };
-    if has_line && case.needs.is_none() && case.excludes.is_none() && is_fixed(finding) {
+    // The history of a trial has passed without its crash, so that is not there by chance.
+    let is_clear = case.needs.is_none() && case.excludes.is_none() || finding.is_of_sweep() && fits(finding);
+    if has_line && is_clear && is_fixed(finding) {
         return Ok(true);
     }
     // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,

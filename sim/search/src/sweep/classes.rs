@@ -7,7 +7,6 @@ use crate::dice::Dice;
 use crate::lab::Ran;
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
-use crate::template::path_template;
 use firedrill_checkers::record::{self, Life, NodeClass};
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_engine::campaign::Part;
@@ -24,7 +23,7 @@ const CRASHES_MAX: usize = 2;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Classes {
     pub(super) by_name: BTreeMap<String, Class>,
-    /// The plans that the ways repeat, by their digests.
+    /// The plans of the runs that have reached these states, by their digests.
     pub(super) plans: BTreeMap<u64, Plan>,
     /// How often each kind of call was made.
     pub(super) calls: BTreeMap<String, u64>,
@@ -39,7 +38,7 @@ pub(super) struct Class {
     pub states: u64,
     pub trials: u64,
     pub progress: Progress,
-    /// One of its states that no run has judged.
+    /// One of its states, from the last run that has reached it. A verdict uses it up.
     pub way: Option<Way>,
 }
 
@@ -53,7 +52,7 @@ pub(super) enum Progress {
     Judged,
 }
 
-/// The numbers of the classes that are known, and of those that have come so far.
+/// The numbers of the known states and classes, and of the classes by their results.
 #[derive(Serialize)]
 pub(crate) struct Counts {
     pub states: u64,
@@ -69,7 +68,7 @@ pub(crate) struct Counts {
 fn usable_time(plan: &Plan, ran: &Ran) -> Option<Range<u64>> {
     let records = &ran.outcome.records;
     let is_sound = match &plan.purpose {
-        Purpose::History { wipes_disks, .. } => !wipes_disks || ran.has_only_flaws(),
+        Purpose::History { is_first_start, .. } => !is_first_start || ran.has_only_flaws(),
         _ => {
             ran.can_grow(plan)
                 && ran.has_met_triggers
@@ -97,7 +96,7 @@ fn states_by_class<'a>(
     calls: &'a [Rc<str>],
 ) -> BTreeMap<(Rc<str>, Traits<&'a str>), Vec<usize>> {
     let (records, variant, mut all) = (&ran.outcome.records, &ran.variant, BTreeMap::<_, Vec<_>>::new());
-    let (prefix, end) = (if plan.wipes_disks() { "new " } else { "" }, steps.last().map_or(0, micros));
+    let (prefix, end) = (if plan.is_first_start() { "new " } else { "" }, steps.last().map_or(0, micros));
     for (node, info) in records.topology.nodes.iter().enumerate() {
         let mut faults =
             records.journal.faults.iter().filter(|it| it.kind != "command" && it.began.at.0 < end);
@@ -111,8 +110,11 @@ fn states_by_class<'a>(
             }
         };
         if may_fail && variant.nodes().any(|name| *name == info.name) {
-            let name =
-                if info.class == NodeClass::Data { "data".to_owned() } else { path_template(&info.name) };
+            let name = if info.class == NodeClass::Data {
+                "data".to_owned()
+            } else {
+                info.name.replace(char::is_numeric, "")
+            };
             let group = Rc::<str>::from(format!("{prefix}{name}"));
             for (step, traits) in states::of_node(steps, calls, node, records) {
                 all.entry((group.clone(), traits)).or_default().push(step);
@@ -136,8 +138,8 @@ impl Classes {
         };
         let (digest, mut repeated) = (plan.digest(), plan.clone());
         let mut dice = Dice::new(digest, 0, 0);
-        // New disks lack what a job has once set up. A system that is not whole without a crash need not be so with one.
-        if plan.wipes_disks() && !ran.broken.is_empty() {
+        // If the first start does not lead to a whole system even without a crash, its trials cannot demand one.
+        if plan.is_first_start() && !ran.broken.is_empty() {
             repeated.storm.iter_mut().for_each(|step| step.breaks.push(RuleName::NotWhole));
         }
         let (time, steps) = (usable_time(plan, ran).unwrap_or_default(), &ran.durable_steps);
@@ -158,23 +160,28 @@ impl Classes {
             *own.calls.entry(call.to_string()).or_default() += 1;
         }
         own.plans.extend((!own.by_name.is_empty()).then_some((digest, repeated)));
-        if let (Purpose::Trial { class, is_glance, .. }, true) = (&plan.purpose, ran.has_met_triggers) {
-            let is_judged = !is_glance || !ran.broken.is_empty();
+        if let (Purpose::Trial { class, .. }, true) = (&plan.purpose, ran.has_met_triggers) {
+            let is_judged = ran.finale_began.is_some();
             own.by_name.entry(class.clone()).or_default().progress =
                 if is_judged { Progress::Judged } else { Progress::Restarted };
         }
         own
     }
 
-    /// Books the result of a trial, and leaves in `found` only what this search should add.
-    pub fn take_result(&mut self, purpose: &Purpose, part: Option<Part>, found: &mut Classes) {
+    /// Books the result of a trial, and leaves in `found` only what this search should add. `has_failed` says that it shows a finding.
+    pub fn take_result(
+        &mut self,
+        (purpose, has_failed): (&Purpose, bool),
+        part: Option<Part>,
+        found: &mut Classes,
+    ) {
         match (purpose, part) {
             (Purpose::Trial { class, .. }, _) => {
                 let progress = found
                     .by_name
                     .get(class)
                     .map_or(Progress::Untried, |it| it.progress)
-                    .max(Progress::Inconclusive);
+                    .max(if has_failed { Progress::Judged } else { Progress::Inconclusive });
                 let known = self.by_name.entry(class.clone()).or_default();
                 known.progress = known.progress.max(progress);
                 known.way.take_if(|_| progress != Progress::Restarted);
@@ -182,11 +189,15 @@ impl Classes {
                 found.by_name.retain(|name, _| !self.by_name.contains_key(name));
                 found.calls.retain(|call, _| !self.calls.contains_key(call));
             }
-            // All parts record the same histories.
+            // All parts record the same histories. Each remembers the classes of the others, so that no recovery offers them again.
             (Purpose::History { .. }, Some(Part { number, of })) => {
-                found.by_name.retain(|name, _| {
-                    xxhash_rust::xxh3::xxh3_64(name.as_bytes()) % of as u64 == number as u64 - 1
-                });
+                let is_foreign =
+                    |name: &str| xxhash_rust::xxh3::xxh3_64(name.as_bytes()) % of as u64 != number as u64 - 1;
+                found
+                    .by_name
+                    .iter_mut()
+                    .filter(|(name, _)| is_foreign(name))
+                    .for_each(|(_, it)| (it.states, it.way) = (0, None));
             }
             (Purpose::History { .. }, None) => {}
             // A trial must repeat its storm, which costs more than a history that many trials share.

@@ -22,6 +22,9 @@ const SYNC_DELAY: &str = "20ms";
 const SHORT_STOP: u64 = 200;
 /// Servers write some files only a moment after they are back in service.
 const LINGERS: u64 = 3_000;
+/// The scripts of containers may write late, or once in a minute or two.
+const FIRST_START_LINGERS: u64 = 30_000;
+const CALM_LASTS: u64 = 130_000;
 /// The histories come this often if their settings or arguments can differ.
 const ROUNDS: usize = 3;
 const EARLY_CHORES: usize = 2;
@@ -31,7 +34,6 @@ const PURPOSE_OF_SETTINGS: u16 = 6;
 #[derive(Clone, Copy, PartialEq)]
 enum History {
     FirstStart,
-    FirstStartOfServices,
     /// The chore with this index runs during each other command.
     Overlap(usize),
     /// A replica misses a tour with the largest arguments, and then catches up.
@@ -61,15 +63,14 @@ impl List {
     pub fn of(subject: &Subject) -> List {
         use {History::*, Kind::*};
         let variant = subject.variant(&[]).unwrap_or_default();
-        let (starts, mut overlaps) =
-            (vec![FirstStart, FirstStartOfServices], (0..chores(&variant).len()).map(Overlap));
+        let (starts, mut overlaps) = (vec![FirstStart], (0..chores(&variant).len()).map(Overlap));
         let busy = Vec::from_iter(overlaps.by_ref().take(EARLY_CHORES).chain([Absence]));
         let drills = vec![Failover(HostCrash), Restart(Terminate)];
         // The least tested code of a container is its entry point, and that of a plain server is its rare work.
         let mut round =
             if variant.has_containers() { [starts, drills, busy] } else { [busy, starts, drills] }.concat();
         round.extend(
-            [Tour, Failover(Cut), Restart(HostCrash), Restart(Upgrade), RiskyTour]
+            [Tour, Restart(Crash), Failover(Cut), Restart(HostCrash), Restart(Upgrade), RiskyTour]
                 .into_iter()
                 .chain(overlaps),
         );
@@ -107,14 +108,13 @@ impl List {
                 patch: json!({ "load": { "rate": "20/s" } }),
             });
         }
-        let wipes_disks = matches!(history, History::FirstStart | History::FirstStartOfServices);
+        let is_first_start = history == History::FirstStart;
         Some(Plan {
             seed: 1 + SEED_STEP * (seed % (1 << 20)),
             settings,
             storm: history.storm(&variant, &mut dice, round)?,
-            // A deleted pod goes on serving for a moment.
-            lingers: if variant.has_pods() { variant.rejoins } else { LINGERS },
-            purpose: Purpose::History { name: history.name(), wipes_disks },
+            lingers: history.lingers(&variant, round),
+            purpose: Purpose::History { name: history.name(), is_first_start },
             ..Plan::default()
         })
     }
@@ -130,7 +130,10 @@ fn settings_of_round(subject: &Subject, seed: u64, round: usize) -> Vec<Setting>
     };
     for values in &subject.settings {
         let value = dice.shuffled(values).into_iter().cycle().nth(round);
-        chosen.extend(value.filter(|it| it.label != STRICT_DISK && it.patch != json!({})).cloned());
+        let Some(value) = value.filter(|it| it.label != STRICT_DISK && it.patch != json!({})) else {
+            continue;
+        };
+        chosen.push(value.clone());
         if !subject.variant(&chosen).is_ok_and(|it| round > 0 || is_as_good(it)) {
             chosen.pop();
         }
@@ -150,10 +153,19 @@ fn largest_numbers(subject: &Subject) -> Vec<Setting> {
 }
 
 impl History {
+    fn lingers(self, variant: &Variant, round: usize) -> u64 {
+        match self {
+            History::FirstStart if variant.has_containers() => FIRST_START_LINGERS,
+            History::Restart(Kind::Crash) if round == 0 => CALM_LASTS,
+            // A deleted pod goes on serving for a moment.
+            _ if variant.has_pods() => variant.rejoins,
+            _ => LINGERS,
+        }
+    }
+
     fn name(self) -> String {
         match self {
             History::FirstStart => "the first start".to_owned(),
-            History::FirstStartOfServices => "the first start of the services".to_owned(),
             History::Overlap(_) => "commands that overlap".to_owned(),
             History::Absence => "a replica that catches up".to_owned(),
             History::Tour => "a tour of the commands".to_owned(),
@@ -174,8 +186,7 @@ impl History {
             (dice.primary(variant), dice.replica(variant), variant.data.len() > 1);
         let node = if self == History::Tour && round.is_multiple_of(2) { &replica } else { &primary };
         let steps = match self {
-            History::FirstStart => Vec::from_iter(wipe(&Vec::from_iter(variant.nodes().cloned()), variant)),
-            History::FirstStartOfServices => Vec::from_iter(wipe(&variant.services, variant)),
+            History::FirstStart => vec![first_start(variant)],
             History::Overlap(chore) => {
                 dice.overlap(chores(variant).get(chore)?, &harmless, (node, round), variant)
             }
@@ -196,7 +207,7 @@ impl History {
                 vec![Step { lasts, ..dice.fault_among(&[kind], &primary, variant)? }]
             }
             History::Restart(kind) => {
-                let all = Vec::from_iter(variant.nodes().cloned()).join("+");
+                let all = all_nodes(variant);
                 let target = if variant.majority_may_fail && kind != Kind::Upgrade { &all } else { &replica };
                 let lasts = if kind == Kind::Terminate { variant.rejoins / 2 } else { SHORT_STOP };
                 vec![Step { lasts, ..dice.fault_among(&[kind], target, variant)? }]
@@ -207,16 +218,21 @@ impl History {
     }
 }
 
+fn all_nodes(variant: &Variant) -> String {
+    Vec::from_iter(variant.nodes().cloned()).join("+")
+}
+
 /// No fault can strike before a run, so the members make their first start again within it, on new disks.
-fn wipe(nodes: &[String], variant: &Variant) -> Option<Step> {
+fn first_start(variant: &Variant) -> Step {
     let step = match variant.has_pods() {
         true => Step::on_all_nodes(crate::kubernetes::DESTROY),
-        false => {
-            Step { lasts: SHORT_STOP, ..Step::new("crash", &nodes.join("+"), json!({ "data": "wiped" })) }
-        }
+        false => Step {
+            lasts: SHORT_STOP,
+            ..Step::new("crash", &all_nodes(variant), json!({ "data": "first_start" }))
+        },
     };
     let breaks = RuleName::AT_RISK.into_iter().filter(|rule| *rule != RuleName::NotWhole).collect();
-    (!nodes.is_empty()).then_some(Step { breaks, ..step })
+    Step { breaks, ..step }
 }
 
 impl Dice {
@@ -249,7 +265,7 @@ impl Dice {
         }
         let lasts = steps.last().map_or(0, Step::end) + PACE;
         let slow = Step { lasts, ..Step::new("disk", node, json!({ "harm": { "slow": SYNC_DELAY } })) };
-        // A slow disk would keep a chore from starting during each command, unless the server answers at once and works afterwards.
+        // On a slow disk, a chore that blocks its client falls behind the tour, and so misses most commands. It gets one such round.
         let is_slow = variant.kinds.contains(&Kind::SlowDisk) && (chore.is_built_in() || round == ROUNDS - 1);
         is_slow.then_some(slow).into_iter().chain(steps).collect()
     }

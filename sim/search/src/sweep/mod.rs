@@ -33,7 +33,7 @@ pub(crate) enum Purpose {
     History {
         name: String,
         /// Nothing is promised for members that have lost their disks, so such a history is no finding by itself.
-        wipes_disks: bool,
+        is_first_start: bool,
     },
     Trial {
         class: String,
@@ -57,8 +57,9 @@ enum Turn {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Sweep {
     pub runs: u64,
-    /// The number of histories that have been drawn, and of all that there are.
-    pub histories: usize,
+    /// The number of histories that have been drawn, of those that have run without a problem, and of all.
+    histories: usize,
+    pub recorded: usize,
     pub planned: usize,
     /// Whether nothing is left to try.
     pub is_complete: bool,
@@ -74,6 +75,17 @@ impl Search {
             }
             _ => false,
         }
+    }
+
+    /// Books the end of a history. The error says why its states cannot be tried, or cannot be judged.
+    pub(crate) fn take_history(&mut self, subject: &Subject, purpose: &Purpose, error: Option<&String>) {
+        let Purpose::History { name, is_first_start } = purpose else { return };
+        let Some(why) = error else { return self.sweep.recorded += 1 };
+        let what = format!("the verdicts on {name}: {}", why.lines().next().unwrap_or_default());
+        self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        // Entry points write most of their files then, so a sweep of containers proves little without it.
+        let has_containers = subject.variant(&[]).is_ok_and(|it| it.has_containers());
+        self.is_unproven |= *is_first_start && has_containers && self.strategy == Strategy::Crashes;
     }
 
     /// Returns the next history or the next trials. It returns no plan if the sweep is complete.

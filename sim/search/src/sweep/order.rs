@@ -13,8 +13,10 @@ use crate::subject::Subject;
 use std::collections::BTreeMap;
 
 /// This many trials share one pass through their history. The first ones get a verdict at once, and the others first get a glance.
-const BATCH: usize = 48;
+const BATCH: usize = 56;
 const JUDGED_AT_ONCE: usize = 4;
+/// The kills of a large server would otherwise fill every batch.
+const POWER_LOSS_EVERY: usize = 4;
 /// A call that is this much rarer than its neighbour gives that neighbour a family of its own.
 const MUCH_RARER: u64 = 8;
 
@@ -79,7 +81,12 @@ impl Classes {
             });
             let rank =
                 |it: &Candidate<'_>| it.weight * (1 + 4 * families[&it.family]) * (2 + folders[&it.folder]);
-            let Some(at) = (0..open.len()).min_by_key(|at| rank(&open[*at])) else { break };
+            let must_wait = |it: &Candidate<'_>| {
+                it.class.traits.crash == Crash::Kill && (chosen.len() + 1).is_multiple_of(POWER_LOSS_EVERY)
+            };
+            let Some(at) = (0..open.len()).min_by_key(|at| (must_wait(&open[*at]), rank(&open[*at]))) else {
+                break;
+            };
             let best = open.swap_remove(at);
             trunk = best.class.way.as_ref().map(|way| way.trunk);
             *families.entry(best.family).or_default() += 1;
@@ -97,13 +104,20 @@ impl Classes {
         most: u64,
         dice: &mut Dice,
     ) -> Vec<Plan> {
-        let mut plans = Vec::new();
+        let (mut plans, has_containers) =
+            (Vec::new(), subject.variant(&[]).is_ok_and(|it| it.has_containers()));
         for (turn, name) in self.choose(trunk, most, dice).iter().enumerate() {
             let class = self.by_name.get_mut(name).expect("it was just chosen");
             let way = class.way.take().expect("only classes with a way are chosen");
+            // An entry point may hang or fail late, which no glance shows.
+            let is_entry_point = has_containers && self.plans[&way.plan].is_first_start();
             let depth = match class.progress {
                 // A server may start without a complaint on a series of files of which one lacks data.
-                Progress::Untried if turn >= JUDGED_AT_ONCE && class.traits.unsynced != Kinship::SameKind => {
+                Progress::Untried
+                    if turn >= JUDGED_AT_ONCE
+                        && !is_entry_point
+                        && class.traits.unsynced != Kinship::SameKind =>
+                {
                     Depth::Glance
                 }
                 Progress::Judged => Depth::Ordeal,

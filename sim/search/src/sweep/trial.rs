@@ -21,6 +21,8 @@ use std::rc::Rc;
 
 /// All times are milliseconds. A glance ends this long after its crash.
 pub(crate) const GLANCE_LASTS: u64 = 3_000;
+/// A data node proves with a write that it has started. Any other container only has to keep running for this long.
+const SERVICE_IS_WATCHED: u64 = 30_000;
 const DOWN_FOR: u64 = 100;
 const WATCH_LASTS: u64 = 2_000;
 /// A wider watch begins in a pause of this length between the calls that it counts.
@@ -166,14 +168,42 @@ impl Way {
         // Without a whole system, a verdict could only wait in vain. A kubelet restarts a container later than a glance ends.
         let is_glance =
             (depth == Depth::Glance || earlier.excuses(RuleName::NotWhole)) && !variant.has_pods();
-        let purpose = Purpose::Trial { class: class.to_owned(), trunk: self.trunk, is_glance };
-        let mut plan = Plan {
-            lingers: if is_glance { GLANCE_LASTS } else { 0 },
-            inherited: at,
-            purpose,
-            ..earlier.until(at)
+        let lingers = match () {
+            () if !variant.data.contains(&self.node) && variant.has_containers() => SERVICE_IS_WATCHED,
+            () if is_glance => GLANCE_LASTS,
+            () => 0,
         };
+        let purpose = Purpose::Trial { class: class.to_owned(), trunk: self.trunk, is_glance };
+        let mut plan = Plan { lingers, inherited: at, purpose, ..earlier.until(at) };
         dice.follow(plan.seed);
+        let strikes = self.strikes(&mut plan, (crash, depth), &variant, dice);
+        let mut next = at + strikes.iter().map(|it| it.lasts).max()? + variant.rejoins / 4;
+        let work = if is_glance { Vec::new() } else { self.later_work(&plan, depth, &variant, dice) };
+        plan.storm.extend(strikes);
+        for step in work {
+            let step = Step { at: next, ..step };
+            next = step.end() + 200;
+            plan.storm.push(step);
+        }
+        // The server's memory can hide damage to its files, and a restart reveals it.
+        let kind = if variant.kinds.contains(&Kind::Crash) { Kind::Crash } else { crash.kind() };
+        plan.finale = match depth {
+            _ if is_glance => Vec::new(),
+            Depth::Ordeal if dice.one_in(2) => dice.finale(&variant),
+            _ => vec![Step { lasts: DOWN_FOR, is_restart: true, ..kind.step(&self.node, &variant, dice) }],
+        };
+        Some(plan)
+    }
+
+    /// Returns the crashes of a trial. If the member fails alone, the earlier faults end with its crash, which saves their time.
+    fn strikes(
+        &self,
+        plan: &mut Plan,
+        (crash, depth): (Crash, Depth),
+        variant: &Variant,
+        dice: &mut Dice,
+    ) -> Vec<Step> {
+        let at = self.at();
         let mut strikes = vec![self.strike(&self.node, crash, DOWN_FOR)];
         if depth == Depth::Ordeal && variant.majority_may_fail && dice.one_in(2) {
             // The members that were down have the oldest data, and get the time to form a majority without the others.
@@ -191,22 +221,7 @@ impl Way {
                 step.lasts = step.lasts.min(at - step.at + DOWN_FOR);
             }
         }
-        let mut next = at + strikes.iter().map(|it| it.lasts).max()? + variant.rejoins / 4;
-        let work = if is_glance { Vec::new() } else { self.later_work(&plan, depth, &variant, dice) };
-        plan.storm.extend(strikes);
-        for step in work {
-            let step = Step { at: next, ..step };
-            next = step.end() + 200;
-            plan.storm.push(step);
-        }
-        // The server's memory can hide damage to its files, and a restart reveals it.
-        let kind = if variant.kinds.contains(&Kind::Crash) { Kind::Crash } else { crash.kind() };
-        plan.finale = match depth {
-            _ if is_glance => Vec::new(),
-            Depth::Ordeal if dice.one_in(2) => dice.finale(&variant),
-            _ => vec![Step { lasts: DOWN_FOR, is_restart: true, ..kind.step(&self.node, &variant, dice) }],
-        };
-        Some(plan)
+        strikes
     }
 
     /// Other work goes on, and an operator repeats what was interrupted. Both then meet what the first attempt has left.

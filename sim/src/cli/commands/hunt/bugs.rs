@@ -33,13 +33,13 @@ pub(super) struct Args {
     /// Run only the first part of --bugs: crash real programs at each kind of change to their files, and check that they recover.
     #[arg(long, group = "search", conflicts_with_all = OF_WORST_CASES)]
     pub(super) crashes: bool,
-    /// With --bugs: the seed of the search. Default: 1.
+    /// With --bugs or --crashes: the seed of the search. Default: 1.
     #[arg(long, value_name = "N", requires = "search")]
     seed: Option<u64>,
-    /// With --bugs: make one part of the search, such as slice:3/16. `merge` joins the parts.
+    /// With --bugs or --crashes: make one part of the search, such as slice:3/16. `merge` joins the parts.
     #[arg(long, value_name = "slice:K/N", requires = "search")]
     partition: Option<Part>,
-    /// With --bugs: continue the search in --out. That is the default, and the flag lets scripts treat `hunt` like `run`.
+    /// With --bugs or --crashes: continue the search in --out. That is the default, and the flag lets scripts treat `hunt` like `run`.
     #[arg(long, requires = "search")]
     resume: bool,
 }

@@ -35,7 +35,7 @@ const NEARLY_AS_BAD: f64 = 0.75;
 /// Arguments of `hunt`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Scenarios, folders, files or patterns to begin from. With --bugs: one deployment or scenario.
+    /// Scenarios, folders, files or patterns to begin from. With --bugs or --crashes: one deployment or scenario.
     #[arg(required = true)]
     names: Vec<String>,
     /// What to look for.
@@ -68,7 +68,7 @@ pub(crate) struct Args {
     /// Output format.
     #[arg(long, value_enum, default_value_t)]
     format: Form,
-    /// Folder for the capsule of the worst run and a page with the picture. With --bugs: for the findings, and `findings` by default.
+    /// Folder for the capsule of the worst run and a page with the picture. With --bugs or --crashes: for the findings, and `findings` by default.
     #[arg(long, value_name = "DIR", default_value = ".", default_value_ifs([("bugs", "true", "findings"), ("crashes", "true", "findings")]))]
     out: PathBuf,
     #[command(flatten)]
