@@ -232,7 +232,18 @@ pub enum Action {
     /// Starts a real program as for the first time. A container of a Compose file waits for its dependencies.
     Recreate(NodeIndex),
     /// Chooses what the disks of real programs keep in the following power losses.
-    Keep(crate::shared::disk::Survivors),
+    Keep(Survivors),
+}
+
+/// The unsynced changes that a power loss keeps. Each choice is one that the disk's mode allows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Survivors {
+    #[default]
+    Random,
+    None,
+    /// All changes of names survive, and as little data as possible.
+    Names,
 }
 
 /// The way in which a file is damaged.

@@ -17,6 +17,7 @@ mod page_set;
 #[cfg(test)]
 mod tests;
 
+pub use crate::world::Survivors;
 pub use names::Place;
 pub use page_set::PageSet;
 
@@ -68,17 +69,6 @@ impl DiskMode {
             DiskMode::Strict => "strict",
         }
     }
-}
-
-/// The unsynced changes that a power loss keeps. Each choice is one that the disk's mode allows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Survivors {
-    #[default]
-    Random,
-    None,
-    /// All changes of names survive, and as little data as possible.
-    Names,
 }
 
 /// The present bytes of one file.
