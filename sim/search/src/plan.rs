@@ -19,6 +19,8 @@ use std::collections::BTreeSet;
 const MARGIN: u64 = 3_000;
 /// The first fault may wait this long for a system that is still forming, and a roll call may take a third of it.
 const START_WITHIN: u64 = 30_000;
+/// A read that is under way at a power loss holds up the next roll call for 5 s, so only a later one can judge the system.
+const ROLL_CALL_AFTER_POWER_LOSS: u64 = 10_000;
 /// A command may still be running this many milliseconds after it was sent.
 pub(crate) const COMMAND_LASTS: u64 = 30_000;
 pub(crate) const REPEATED_STEPS_MAX: usize = 16;
@@ -274,6 +276,9 @@ impl Plan {
         let within = match finale {
             // The gap may begin only when the other members notice the failure.
             Some(Finale::ManualFailover) => wait.max(2 * variant.detection + gap + MARGIN),
+            _ if self.is_patient && variant.is_real && self.loses_power() => {
+                wait.max(ROLL_CALL_AFTER_POWER_LOSS)
+            }
             _ => wait,
         };
         let mut fields = json!({ "within": span(within), "stays": span(stays) });

@@ -149,6 +149,15 @@ pub(crate) fn of(
         broken.retain(|rule| rule.proof == Proof::AnyRun);
         doubt = Some(Doubt::Other(reason.to_owned()));
     }
+    // A client without a timeout can wait on a dead connection for ever, however healthy the servers are.
+    if !broken.is_empty() && run.programs.as_ref().is_some_and(|it| !it.hanging_clients.is_empty()) {
+        broken.retain(|rule| {
+            ![RuleName::NoRecovery, RuleName::Divergence, RuleName::NotWhole].contains(&rule.name)
+        });
+        doubt.get_or_insert(Doubt::Other(
+            "a client program has stopped answering, so give it a timeout".to_owned(),
+        ));
+    }
     match doubt {
         Some(why) if broken.is_empty() => Err(why),
         _ => Ok(Verdict { judged, broken }),
