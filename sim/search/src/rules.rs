@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_ASSERTION: &str = "Antithesis assertion failed: ";
+const COMPLAINS_WITHIN_MICROS: u64 = 50_000;
 pub(crate) const DIGESTS: &str = "digests <= 1";
 
 /// The symptoms of the rules that stand for a promise.
@@ -142,13 +143,20 @@ fn telling_line(crash: &Crash) -> Option<&String> {
     with(&DETAILS_OF_A_BUG).or(with(&SIGNS_OF_A_BUG))
 }
 
-/// Many servers log their orderly end after the error that has caused it.
-pub(crate) fn last_complaint(crash: &Crash) -> Option<&String> {
-    let with = |word: &str| crash.last_lines.iter().rfind(|line| line.to_lowercase().contains(word));
+/// Many servers log their orderly end after the error that has caused it. A stack trace can push that error out of the last lines.
+pub(crate) fn last_complaint<'a>(crash: &'a Crash, records: &'a Records) -> Option<&'a str> {
+    let until_end =
+        &records.observations[..records.observations.partition_point(|it| it.instant.at <= crash.at)];
+    let recent =
+        until_end.iter().rev().take_while(|it| it.instant.at.0 + COMPLAINS_WITHIN_MICROS > crash.at.0);
+    let own = recent.filter(|it| records.topology.nodes[usize::from(it.node.0)].name == crash.node);
+    let logged = own.filter_map(|it| if let Fact::Note(line) = &it.fact { Some(&**line) } else { None });
+    let last = || crash.last_lines.iter().rev().map(String::as_str);
+    let with = |word: &str| last().chain(logged.clone()).find(|line| line.to_lowercase().contains(word));
     ["panic", "fatal", "exception"]
         .into_iter()
         .find_map(with)
-        .or(crash.last_lines.iter().rfind(|line| !message_of(line).is_empty()))
+        .or(last().find(|line| !message_of(line).is_empty()))
 }
 
 /// The names of the servers that have ended by themselves and are still down.
@@ -233,7 +241,7 @@ impl Rule {
                 let message = telling_line(crash).map_or_else(|| crash.how.clone(), |line| message_of(line));
                 self.symptom += &format!(": {message}");
             }
-            RuleName::NoRestart => self.add_complaint(last_refusal(run, records)),
+            RuleName::NoRestart => self.add_complaint(last_refusal(run, records), records),
             RuleName::NotWhole => {
                 let flaw = run.whole.as_ref()?.flaws.first()?;
                 let what = flaw.what.split(" (").next().unwrap_or_default();
@@ -243,7 +251,7 @@ impl Rule {
                     template(&of_member.map_or(what.to_owned(), |rest| format!("a member{rest}")))
                 );
                 // Only their errors tell apart the services that do not start.
-                self.add_complaint(crashes(run).rfind(|it| it.node == flaw.member));
+                self.add_complaint(crashes(run).rfind(|it| it.node == flaw.member), records);
             }
             _ if self.symptom == symptoms::NO_TAKEOVER => self.symptom += missing_step(records),
             _ => {}
@@ -251,8 +259,10 @@ impl Rule {
         Some(self)
     }
 
-    fn add_complaint(&mut self, crash: Option<&Crash>) {
-        self.symptom.extend(crash.and_then(last_complaint).map(|line| format!(": {}", message_of(line))));
+    fn add_complaint(&mut self, crash: Option<&Crash>, records: &Records) {
+        self.symptom.extend(
+            crash.and_then(|it| last_complaint(it, records)).map(|line| format!(": {}", message_of(line))),
+        );
     }
 
     /// The millisecond at which a server has crashed. No later step can be a cause of that.

@@ -115,6 +115,12 @@ impl<'a> Reduction<'a> {
             self.change(|plan| *plan = plan.until(at))?;
         }
         self.change(|plan| plan.finale.clear())?;
+        // The sweep also meets the failures that follow from a crash at any moment.
+        if let Some(crash) = self.plan.storm.iter().rfind(|step| step.wider.is_some()).cloned() {
+            self.change(|plan| {
+                plan.storm = vec![Step { at: 0, micros: 0, trigger: None, wider: None, ..crash }]
+            })?;
+        }
         self.change(|plan| plan.storm.iter_mut().for_each(Step::widen))?;
         self.change(|plan| plan.settings.retain(|setting| !setting.adds_load()))?;
         loop {

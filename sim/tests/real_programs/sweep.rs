@@ -11,7 +11,9 @@ fn server(name: &str, script: &str, keep: &str) -> Folder {
     let command = format!(
         "sh -e script && exec firedrill node --role data --listen {{{{ ip }}}}:6379 --data /data --keep {keep}"
     );
-    let folder = folder(name, &process(&json!({"command": command, "files": {"script": script}})));
+    let mut patch = process(&json!({"command": command, "files": {"script": script}}));
+    patch["client"] = json!({"protocol": "redis", "command": null, "files": null});
+    let folder = folder(name, &patch);
     folder.write("search.yaml", "detection: 200ms\nrejoins: 2s\nrecovery: 3s");
     folder
 }

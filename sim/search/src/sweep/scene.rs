@@ -50,7 +50,7 @@ impl Scene {
         let (name, last) = (&records.topology.nodes[node].name, earlier.clone().next()?);
         let mut crashes = ran.measurement.programs.iter().flat_map(|it| &it.crashes);
         let crash = crashes.find(|it| it.at >= fault.began.at && Sentence::node_of(&it.node) == name);
-        let error = crash.and_then(last_complaint).cloned();
+        let error = crash.and_then(|it| last_complaint(it, records)).map(str::to_owned);
         let is_named = |step: &&DurableStep| {
             let name = step.path.rsplit('/').next();
             let is_separator = |letter: char| !letter.is_alphanumeric() && !"._-".contains(letter);

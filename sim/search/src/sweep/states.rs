@@ -166,13 +166,22 @@ pub(super) fn of_node<'a>(
     node: usize,
     records: &Records,
 ) -> Vec<(usize, Traits<&'a str>)> {
-    let (career, mut processes) = (Career::of(records, node), BTreeMap::<_, Vec<_>>::new());
+    let (career, mut processes, mut previous) = (Career::of(records, node), BTreeMap::new(), None);
     for (at, step) in steps.iter().enumerate().filter(|(_, it)| it.node == node && matters(it)) {
-        processes.entry((career.last_start(micros(step)), step.pid)).or_default().push(at);
+        let start = career.last_start(micros(step));
+        // Each command of a start script is a process of its own, and continues the work of the one before it.
+        let earlier = previous
+            .replace((start, &*calls[at]))
+            .filter(|(own, _)| *own == start && career.traits_at(micros(step)).is_starting);
+        processes
+            .entry((start, step.pid))
+            .or_insert((earlier.map_or("", |(_, call)| call), Vec::new()))
+            .1
+            .push(at);
     }
     let mut states = Vec::new();
-    for own in processes.values() {
-        let (mut before, mut last, mut repeats) = ("", "", 0);
+    for (earlier, own) in processes.values() {
+        let (mut before, mut last, mut repeats) = ("", *earlier, 0);
         for (turn, &at) in own.iter().enumerate() {
             let (step, call, next) =
                 (&steps[at], &*calls[at], own.get(turn + 1).map_or("", |next| &calls[*next]));
