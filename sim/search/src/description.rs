@@ -49,6 +49,7 @@ pub(crate) struct Description {
     pub registers: Formula,
     pub starts_cheaply: Formula,
     pub strict_disk: Option<bool>,
+    pub first_start: Option<bool>,
     pub digest: String,
     pub checksummed: Vec<String>,
     pub arguments: BTreeMap<String, Vec<Value>>,

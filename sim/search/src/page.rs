@@ -40,6 +40,7 @@ pub(crate) fn of(
     let software = measurement.programs.as_ref().map_or("a model", |programs| &programs.software);
     let (load, log) = (&measurement.load, log(records));
     let cause = cause_of(scenario, finding.plan.seed, records, measurement, &finding.rule.expect).sentences();
+    let cause = finding.scene.as_ref().and_then(Scene::cause).map_or(cause, |own| vec![printable(&own)]);
     let content = html! {
         p.product { "Firedrill finding" }
         h1.wrap { "Finding: " (printable(&finding.rule.symptom)) }

@@ -166,7 +166,14 @@ impl Search {
         let batch = &self.pending[..most.min(self.pending.len().min(size) as u64) as usize];
         for tried in spread(batch, lab.threads.min(batch.len()), |plan| self.try_plan(lab, plan)) {
             let Ok(tried) = tried else { return Ok(false) };
+            if self.skip_needless_trial() {
+                continue;
+            }
             let shown = self.take(lab.subject, tried)?;
+            let storm = shown.iter().filter(|it| it.plan.is_first_start()).flat_map(|it| &it.plan.storm);
+            self.sweep
+                .failed_first_starts
+                .extend(storm.filter(|it| it.wider.is_some()).map(|it| it.target().to_owned()).take(1));
             self.findings.extend(shown.as_ref().map(|shown| Finding::new(shown, self.runs, lab)));
             keep(self, shown.as_ref().map(|shown| (self.findings.len() - 1, shown)))?;
         }
@@ -174,6 +181,9 @@ impl Search {
     }
 
     fn try_plan(&self, lab: &Lab<'_>, plan: &Plan) -> Result<Tried, Stopped> {
+        if self.failed_first_start(plan).is_some() {
+            return Ok(Tried { coverage: Coverage::default(), suspicion: None, proven: Ok(None) });
+        }
         let known = &self.findings[..self.known];
         let is_new = |rule: &Rule| {
             // Findings that turn out to need the same take only one place.
@@ -203,6 +213,15 @@ impl Search {
         let is_in_vain = suspicion.as_ref().is_some_and(|rule| !is_new(rule) || self.has_just_found(rule));
         let proven = if is_in_vain { Ok(None) } else { lab.prove_quickly(plan, ran, &is_new)? };
         Ok(Tried { coverage, suspicion, proven })
+    }
+
+    /// Drops the next plan if one thread would not have run it, and returns whether it has.
+    fn skip_needless_trial(&mut self) -> bool {
+        let Some(node) = self.failed_first_start(&self.pending[0]) else { return false };
+        let what = format!("further crash states of the first start of {node}, which has a finding");
+        self.left_out.extend(Some(what).filter(|it| !self.left_out.contains(it)));
+        self.coverage.classes.give_up(&self.pending.remove(0).purpose);
+        true
     }
 
     /// Whether the findings of this generation are shrunk yet depends on the threads, so only their symptoms count.

@@ -176,6 +176,10 @@ impl Subject {
     fn keep_possible_steps(&mut self) -> Result<(), String> {
         let variant = self.variant(&[])?;
         self.starts_cheaply = variant.starts_cheaply;
+        if self.description.first_start == Some(false) {
+            self.left_out
+                .push(format!("the crash states of the first start: {FILE} has `first_start: false`"));
+        }
         self.left_out.extend(unused_fields(&self.description.of_user, &variant));
         let mut dice = Dice::new(0, 0, 0);
         let refusal =

@@ -42,6 +42,8 @@ fn an_unsafe_write_of_the_first_start_is_found_with_its_last_call_and_replays() 
             (&json!("the file id is empty"), &json!(true))
         );
         folder.run("run findings/1.json --real", 1);
+        folder.write("search.yaml", &(folder.read("search.yaml") + "\nfirst_start: false"));
+        folder.says(&format!("{SWEEP} --runs 8 --out accepted"), 0, &["`first_start: false`"]);
     }
 }
 

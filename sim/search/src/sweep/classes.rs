@@ -207,6 +207,13 @@ impl Classes {
         }
     }
 
+    /// Leaves the class of a trial untried.
+    pub fn give_up(&mut self, purpose: &Purpose) {
+        if let Purpose::Trial { class, .. } = purpose {
+            self.by_name.entry(class.clone()).and_modify(|it| it.way = None);
+        }
+    }
+
     /// Returns whether the other list had a new class.
     pub fn add(&mut self, other: Classes) -> bool {
         let before = self.by_name.len();

@@ -76,6 +76,7 @@ impl List {
         );
         let can_crash = [Crash, HostCrash].iter().any(|kind| variant.kinds.contains(kind));
         round.retain(|it| can_crash && it.storm(&variant, &mut Dice::new(0, 0, 0), 0).is_some());
+        round.retain(|it| *it != FirstStart || subject.description.first_start != Some(false));
         let varies = !variant.commands.is_empty() || !subject.description.settings.is_empty();
         List { round, rounds: if varies { ROUNDS } else { 1 } }
     }

@@ -20,6 +20,7 @@ use crate::plan::Plan;
 use crate::search::{Search, Strategy};
 use crate::subject::Subject;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// A storm costs about as much as this many runs of the sweep, so each gets about half of a search's time.
 const RUNS_PER_STORM: u64 = 5;
@@ -64,6 +65,8 @@ pub(crate) struct Sweep {
     /// Whether nothing is left to try.
     pub is_complete: bool,
     turn: Turn,
+    /// The members whose first start has a finding.
+    pub failed_first_starts: BTreeSet<String>,
 }
 
 impl Search {
@@ -75,6 +78,14 @@ impl Search {
             }
             _ => false,
         }
+    }
+
+    /// Returns the member of a trial, if its first start has a finding already. An unsafe set-up such as `initdb` would otherwise give
+    /// one for each file that it creates.
+    pub(crate) fn failed_first_start<'a>(&self, plan: &'a Plan) -> Option<&'a str> {
+        let is_trial = plan.is_first_start() && matches!(plan.purpose, Purpose::Trial { .. });
+        let node = plan.storm.iter().find(|it| is_trial && it.wider.is_some())?.target();
+        self.sweep.failed_first_starts.contains(node).then_some(node)
     }
 
     /// Books the end of a history. The error says why its states cannot be tried, or cannot be judged.

@@ -5,7 +5,7 @@ use super::trial::strike_of;
 use crate::lab::Ran;
 use crate::plan::Plan;
 use crate::rules::last_complaint;
-use firedrill_checkers::record::{Sentence, SimTime};
+use firedrill_checkers::record::{Life, Sentence, SimTime};
 use firedrill_engine::backends::binary::DurableStep;
 use firedrill_reports::text::plural;
 use serde::{Deserialize, Serialize};
@@ -45,8 +45,12 @@ impl Scene {
         let (records, steps) = (&ran.outcome.records, &ran.durable_steps);
         let (node, fault) =
             plan.storm.iter().rev().find_map(|step| strike_of(step, ran.origin, records, steps))?;
+        let mut starts =
+            records.journal.life.iter().filter(|it| usize::from(it.node.0) == node && it.life == Life::Up);
+        let life =
+            starts.rfind(|it| it.instant < fault.began).map_or(0, |it| it.instant.at.0)..=fault.began.at.0;
         let earlier =
-            steps.iter().rev().filter(|it| it.node == node && micros(it) <= fault.began.at.0 && matters(it));
+            steps.iter().rev().filter(|it| it.node == node && life.contains(&micros(it)) && matters(it));
         let (name, last) = (&records.topology.nodes[node].name, earlier.clone().next()?);
         let mut crashes = ran.measurement.programs.iter().flat_map(|it| &it.crashes);
         let crash = crashes.find(|it| it.at >= fault.began.at && Sentence::node_of(&it.node) == name);
@@ -73,6 +77,15 @@ impl Scene {
         let mut last_calls = Vec::from_iter(earlier.take(CALLS_MAX).map(call));
         last_calls.reverse();
         Some(Scene { node: name.clone(), last_calls, file: file.to_string(), error })
+    }
+
+    /// Returns no cause if the member has started without an error.
+    pub fn cause(&self) -> Option<String> {
+        let call = self.last_calls.last().filter(|_| self.error.is_some())?;
+        Some(format!(
+            "{} crashed just after the call “{} {}”, and then failed on the files that this had left.",
+            self.node, call.call, call.path
+        ))
     }
 
     pub fn lines(&self) -> Vec<String> {
