@@ -182,7 +182,7 @@ fn a_server_that_crashes_because_of_a_setting_keeps_the_search_from_passing() {
     let server = "firedrill node --role data --listen {{ ip }}:6379 --data /data --keep log-always";
     let command = format!("[ {{{{ keep }}}} != all ] || kill -SEGV $$; exec {server}");
     let folder = folder("search-early-crash", &process(&json!({"command": command})));
-    let quick = "detection: 200ms\nrejoins: 2s\nfaults: {disk_error: false, host_crash: false}";
+    let quick = "detection: 200ms\nrejoins: 2s\nfaults: {disk_error: false, crash: false, host_crash: false}";
     folder.write("search.yaml", &format!("{quick}\nsettings: {{keep: [all]}}"));
     folder.says("hunt system.json --real --bugs --runs 21", 6, &["a server crashed before any fault"]);
 }
