@@ -149,7 +149,7 @@ pub(crate) fn of(
         broken.retain(|rule| rule.proof == Proof::AnyRun);
         doubt = Some(Doubt::Other(reason.to_owned()));
     }
-    // A client without a timeout can wait on a dead connection for ever, however healthy the servers are.
+    // A client without a timeout can hang on a dead connection even if all servers are healthy.
     if !broken.is_empty() && run.programs.as_ref().is_some_and(|it| !it.hanging_clients.is_empty()) {
         broken.retain(|rule| {
             ![RuleName::NoRecovery, RuleName::Divergence, RuleName::NotWhole].contains(&rule.name)

@@ -53,7 +53,7 @@ pub(super) struct Way {
     path: String,
     /// The microsecond of the storm from which the calls on this path are counted, and the number of the one that is meant.
     exact: (u64, u32),
-    /// The same for all paths of this kind, in milliseconds. It still meets the call when shrinking has moved that a little.
+    /// An earlier millisecond, and the number of the call among all paths of its kind. These still fit if shrinking moves the call a little.
     wider: (u64, u32),
     /// The other data nodes that are down at that time.
     down: Vec<String>,
