@@ -72,6 +72,10 @@ pub trait Orchestrator: Any {
     /// Returns another node and command for an operator's words, if these are not meant to run in their target.
     fn redirect(&self, target: usize, words: &str) -> Option<(usize, Command)>;
 
+    /// Takes the roles from the orchestrator of a run, which continues from this one's survey.
+    #[doc(hidden)]
+    fn learn_roles(&mut self, _of_run: &dyn Orchestrator) {}
+
     /// Returns the pods that are meant to keep running.
     fn attendance(&self) -> Vec<Attendance> {
         Vec::new()

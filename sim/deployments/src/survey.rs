@@ -1,5 +1,6 @@
 //! Starts the containers of a deployment once, without load or faults, to see what runs in them.
 
+use crate::discovery::watch::{Formation, Memory};
 use crate::{Findings, RealPrograms, RealSystem, compose, kubernetes};
 use firedrill_binary::activity::{self, Activity};
 use firedrill_binary::{Report, Snapshots, TwoWatchers};
@@ -12,15 +13,42 @@ use firedrill_simulator::shared::settings::Settings;
 use firedrill_simulator::world::Layout;
 use std::cell::RefCell;
 
-/// The problem with which a survey ends its world, because it needs no run.
-pub(crate) const SURVEYED: &str = "the survey is complete";
-
 /// The first seed of every drill has the same start.
 const SEED: u64 = TwoWatchers::SEED;
 
 thread_local! {
     /// The world of the last survey, while [`keeping_survey`] asks for it.
     static KEPT: RefCell<Option<Snapshots>> = const { RefCell::new(None) };
+}
+
+/// The state that a run needs to continue from a survey.
+pub(crate) struct Seen {
+    formation: Formation,
+    memory: Memory,
+    findings: Findings,
+    /// The passwords that the programs have shown while they started.
+    masked: Vec<String>,
+}
+
+impl Seen {
+    pub(crate) fn new(formation: Formation, memory: Memory, findings: &Findings) -> Seen {
+        let mut masked = Vec::new();
+        run::with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
+        Seen { formation, memory, findings: findings.clone(), masked }
+    }
+
+    /// Hands the survey's findings and passwords to the run of this thread.
+    pub(crate) fn resume(self, findings: &mut Findings) -> (Formation, Memory) {
+        run::with_passwords(|all| self.masked.iter().for_each(|password| all.insert(password)));
+        *findings = self.findings;
+        (self.formation, self.memory)
+    }
+}
+
+impl From<firedrill_binary::Seen> for Seen {
+    fn from(seen: firedrill_binary::Seen) -> Seen {
+        *seen.downcast().expect("the first of the two watchers has made it")
+    }
 }
 
 /// Does some work, and also returns the world of its last survey, from which a run on this thread can continue.
@@ -133,7 +161,6 @@ pub(crate) fn start(
         }
         let mut findings = findings.take();
         findings.mask_passwords();
-        report.problems.retain(|it| it != SURVEYED);
         let warnings = findings.survey.iter_mut().flat_map(|survey| &mut survey.warnings);
         let of_pods = findings.survey_of_pods.iter_mut().flat_map(|survey| &mut survey.warnings);
         let logs = report.start_logs.iter_mut().map(|(_, log)| log);

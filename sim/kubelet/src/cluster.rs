@@ -56,7 +56,7 @@ impl Common {
 }
 
 impl Cluster {
-    /// A cluster with the slots that a survey has found, or without any for the survey itself.
+    /// A cluster with the slots that a survey has found, or with those that the survey itself expects.
     pub fn new(settings: Settings, slots: Vec<Slot>) -> Cluster {
         let from = settings.process(KUBECTL);
         Cluster {
@@ -189,6 +189,14 @@ impl Cluster {
 impl Orchestrator for Cluster {
     fn copy(&self) -> Box<dyn Orchestrator> {
         Box::new(self.clone())
+    }
+
+    fn learn_roles(&mut self, of_run: &dyn Orchestrator) {
+        let Some(Cluster { common, .. }) = (of_run as &dyn std::any::Any).downcast_ref() else { return };
+        self.common.settings = common.settings.clone();
+        for (own, known) in self.common.slots.iter_mut().zip(&common.slots) {
+            own.is_checked = known.is_checked;
+        }
     }
 
     fn step(&mut self, runtime: &mut dyn Runtime) {

@@ -208,7 +208,7 @@ fn may_overlap(slot: &Slot, runtime: &dyn Runtime, settings: &Settings, pod: &Va
 
 /// Prepares the spare of a slot and returns its index, if there is one and it is free.
 fn spare_of(slots: &mut Vec<Slot>, main: usize, runtime: &mut dyn Runtime) -> Option<usize> {
-    if let Some(first_node) = slots[main].spare.take() {
+    if let Some(first_node) = slots[main].spare.take().filter(|_| slots[main].is_checked) {
         slots.push(Slot {
             first_node,
             further_nodes: Vec::new(),

@@ -150,9 +150,16 @@ impl Servers {
         Ok(world)
     }
 
-    /// Gives the world of a survey what it lacks about the later clients.
+    /// Gives the world of a survey what it lacks about the later clients, the upgrade and the roles of its pods.
     pub(super) fn take_over(self, world: &mut BinaryWorld) {
         (world.shared.names, world.models) = (self.names, self.models);
+        for (node, additions) in self.deployment.additions {
+            world.real(node).description().1.upgrade = additions.upgrade;
+        }
+        let own = world.shared.pods.as_mut().and_then(|pods| pods.orchestrator.as_mut());
+        if let Some((own, of_run)) = own.zip(self.deployment.orchestration) {
+            own.learn_roles(&*of_run.orchestrator);
+        }
     }
 
     /// Builds the world, and returns it with the nodes that it is starting itself.

@@ -4,11 +4,11 @@ use super::plan::{self, Plan};
 use super::{Config, Node, Survey};
 use crate::Findings;
 use crate::RealPrograms;
-use crate::discovery::watch::{self, Formation, Memory, Watch};
+use crate::discovery::watch::{self, Memory, Watch};
 use crate::discovery::{Instance, Presence, Subject};
+use crate::survey::Seen;
 use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_compose::Restart;
-use firedrill_secrets::run::with_passwords;
 use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
@@ -70,9 +70,7 @@ pub(super) fn prepare(
         real.deployment.two_watchers = Some(TwoWatchers::new(
             start.identity(),
             Box::new(move |world| Ok(Box::new(first.survey(world)?))),
-            Box::new(move |world, seen| {
-                second.watch(world, Some(*seen.downcast().expect("the first half has made it")))
-            }),
+            Box::new(move |world, seen| second.watch(world, Some(Seen::from(seen)))),
         ));
     }
     real.deployment.watcher = Some(Box::new(move |world| start.watch(world, None)));
@@ -87,27 +85,16 @@ struct Start {
     findings: Rc<RefCell<Findings>>,
 }
 
-/// The state that a run needs to continue from a survey.
-struct Seen {
-    formation: Formation,
-    memory: Memory,
-    config: Config,
-    findings: Findings,
-    /// The passwords that the programs have shown while they started.
-    masked: Vec<String>,
-}
-
 impl Start {
     fn identity(&self) -> String {
-        let (plan, Config { profiles, variables, replace_images, upgrade_to, managed, .. }) =
-            (&self.plan, &self.config);
+        let (plan, Config { profiles, variables, replace_images, managed, .. }) = (&self.plan, &self.config);
         let clients = (
             &plan.hints.check,
             &plan.hints.test,
             &plan.hints.invariant,
             watch::has_client_program(&self.subject),
         );
-        let options = (profiles, variables, replace_images, upgrade_to, managed);
+        let options = (profiles, variables, replace_images, managed);
         format!("{:?}", (&plan.project.name, &self.findings.borrow().digests, clients, options))
     }
 
@@ -136,10 +123,9 @@ impl Start {
         findings.processes = (0..subject.instances.len()).map(|node| watch.world.running(node)).collect();
         let mut survey = Survey::new(plan, &subject, &self.config, &formation, &findings.software);
         survey.config.managed = single.or(survey.config.managed);
-        let (memory, config, mut masked) = (watch.memory, survey.config.clone(), Vec::new());
+        let memory = watch.memory;
         findings.survey = Some(survey);
-        with_passwords(|all| masked.extend(all.iter().map(str::to_owned)));
-        Ok(Seen { formation, memory, config, findings: findings.clone(), masked })
+        Ok(Seen::new(formation, memory, findings))
     }
 
     /// Whether a survey has found what the drills expect. The files may have changed since those were written.
@@ -154,15 +140,11 @@ impl Start {
     /// Waits until the containers have the roles that the drills expect, and prepares the run.
     fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
         let findings = &mut *self.findings.borrow_mut();
-        let (mut formed, mut memory) = (None, Memory::default());
-        if let Some(seen) = seen {
-            with_passwords(|all| seen.masked.iter().for_each(|password| all.insert(password)));
-            formed = self.agrees_with(&seen.config).then_some(seen.formation);
-            (*findings, memory) = (seen.findings, seen.memory);
-        }
+        let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
+        let agrees = findings.survey.as_ref().is_some_and(|it| self.agrees_with(&it.config));
         let mut watch = Watch::new(world, &self.subject, self.clients.clone(), &mut findings.passwords);
-        watch.memory = memory;
-        let formation = match formed {
+        watch.memory = memory.unwrap_or_default();
+        let formation = match formed.filter(|_| agrees) {
             Some(formation) => formation,
             None => {
                 let mut formation = watch.await_cluster()?;
@@ -171,13 +153,6 @@ impl Start {
                 formation
             }
         };
-        formation.application.as_ref().and_then(|it| it.doubt.clone()).map_or(Ok(()), Err)?;
-        watch.apply_size(&formation)?;
-        // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
-        if self.config.managed.is_none() {
-            watch.observe(&formation)?;
-        }
-        watch.direct_clients(&formation);
-        Ok(())
+        watch.prepare_run(&formation)
     }
 }

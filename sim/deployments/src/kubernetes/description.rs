@@ -88,6 +88,9 @@ settings! {
         quiesce: Span = Span::secs(3),
         /// The number of starts from which all runs branch. With 0, each seed starts the cluster itself.
         starts: u32 = 2,
+        /// Whether the first of these starts finds the roles as `new` does, so that `run FILE` needs one start for both.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        continues_survey: bool = false,
     }
 
     /// A container of a pod, and of the pods that replace it.

@@ -6,11 +6,13 @@
 
 mod control_plane;
 mod description;
+mod foresight;
 mod hints;
 mod manifests;
 mod namespace;
 mod node_labels;
 mod programs;
+mod readiness;
 mod services;
 mod standby;
 mod start;
@@ -46,13 +48,14 @@ fn identity_of(slot: &Slot) -> Ipv4Addr {
 }
 
 impl Config {
-    /// Returns the system without containers, and with the size of the cluster that the hints ask for.
+    /// Returns the system with the containers that can be foreseen, and with the size of the cluster that the hints ask for.
     pub(crate) fn before_survey(&self) -> Result<Config, String> {
         let manifests = Manifests::read(self)?;
         let mut config = manifests.hints.applied_to(self)?;
         config.check_size()?;
         config.node_labels = node_labels::chosen(&config, manifests.objects())?;
-        Ok(Config { containers: Vec::new(), shards: Vec::new(), service: None, managed: None, ..config })
+        let containers = foresight::containers(&manifests, &config);
+        Ok(Config { containers, managed: None, continues_survey: true, ..config }.without_roles())
     }
 
     fn namespace(&self) -> &str {
@@ -98,8 +101,10 @@ impl Config {
         let mut slots: Vec<Slot> = self.containers.chunk_by(|a, b| a.pod == b.pod).map(slot).collect();
         // The spares follow the control plane and the kubelets. A pod with a generated name has none.
         next_node += PROCESSES.len() + usize::from(self.nodes);
+        // A survey does not know the data nodes yet, so it sets a spare aside for each pod that could be one.
+        let may_need = |it: &&mut Slot| it.is_checked || self.continues_survey;
         for slot in
-            slots.iter_mut().filter(|it| it.is_checked && it.group.ends_with(&format!("/{}", it.names[0])))
+            slots.iter_mut().filter(may_need).filter(|it| it.group.ends_with(&format!("/{}", it.names[0])))
         {
             slot.spare = Some(next_node);
             next_node += slot.names.len();

@@ -91,11 +91,16 @@ fn settings(config: &Config) -> Settings {
     settings.has_outside_clients = config.outside_clients;
     settings.attach_time = config.attach_time.map(|time| time.0);
     settings.known_omissions = config.is_surveyed().then(|| config.omissions.clone());
+    settings.reserved_names = reserved_names().collect();
+    settings
+}
+
+/// The names that mean something else in faults, so that no pod may have them there.
+pub(super) fn reserved_names() -> impl Iterator<Item = String> {
     let numbered = (1..=100)
         .flat_map(|number| [format!("client-{number}"), format!("probe-{number}"), node_place(number, 1).0]);
     let words = WORDS.iter().map(|(word, _)| *word).chain(PROCESSES).chain(["operator"]);
-    settings.reserved_names = words.map(str::to_owned).chain(numbered).collect();
-    settings
+    words.map(str::to_owned).chain(numbered)
 }
 
 /// Returns all programs but the clients, in the order of the layout.

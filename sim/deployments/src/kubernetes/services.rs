@@ -1,7 +1,8 @@
 //! Chooses the Service through which the clients reach the servers that the discovery has chosen for them.
 
 use super::Config;
-use super::start::{ROUND, cluster_of};
+use super::readiness::ROUND;
+use super::start::cluster_of;
 use crate::discovery::HOW_TO_UPDATE;
 use crate::discovery::nodes::NodeRole;
 use crate::discovery::watch::{Formation, Route, Server, Watch};

@@ -40,6 +40,7 @@ pub(super) fn planned(
         containers: config.containers.iter().cloned().chain(copies).collect(),
         managed: Some(ManagedDatabase { standby, workload: Some(name), ..single }),
         has_primary: false,
+        continues_survey: false,
         ..config.clone()
     })
 }

@@ -1,33 +1,23 @@
-//! Waits until the pods are ready, and then lets the discovery find their servers.
+//! Lets the discovery find the servers in the pods, once those are ready.
 
 use super::manifests::Manifests;
-use super::{
-    Config, Container, Survey, hints, identity_of, namespace, node_labels, programs, services, standby,
-};
+use super::readiness::{await_pods, get};
+use super::{Config, Container, Survey, hints, identity_of, namespace, programs, services, standby};
 use crate::Findings;
 use crate::RealPrograms;
 use crate::discovery::nodes::{Node, NodeRole};
-use crate::discovery::watch::{self, Watch};
+use crate::discovery::watch::{self, Formation, Memory, Watch};
 use crate::discovery::{HOW_TO_UPDATE, Instance, Presence, Subject};
-use crate::survey::SURVEYED;
-use firedrill_binary::Startup;
-use firedrill_binary::activity::{self, Phase};
+use crate::survey::Seen;
+use firedrill_binary::{Startup, TwoWatchers};
 use firedrill_checkers::record::Sentence;
-use firedrill_kubelet::control_plane::{API_SERVER, GATEWAY, KUBECTL};
 use firedrill_kubelet::object::{Object, containers_of, has_ended};
-use firedrill_kubelet::{Cluster, Slot, UnreadyKind};
+use firedrill_kubelet::{Cluster, Slot};
 use serde_json::Value;
 use std::any::Any;
-use std::collections::BTreeSet;
+use std::cell::RefCell;
 use std::ops::Range;
-use std::time::Duration;
-
-pub(super) const ROUND: Duration = Duration::from_secs(1);
-/// The start is given up if nothing new has happened for the first time, and in any case after the second.
-const PATIENCE: Duration = Duration::from_secs(180);
-const START_WITHIN: Duration = Duration::from_secs(1_800);
-/// No further pod is expected when all have been ready for this long. An operator gets the longer time.
-const SETTLED_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(30)];
+use std::rc::Rc;
 
 pub(super) fn cluster_of(world: &dyn Startup) -> &Cluster {
     world
@@ -65,7 +55,7 @@ pub(super) fn prepare(
     clients: Range<usize>,
     real: &mut RealPrograms,
 ) -> Result<(), String> {
-    let mut subject = subject_of(&manifests, config)?;
+    let subject = subject_of(&manifests, config)?;
     real.deployment.date = subject.date;
     watch::add_clients(&subject, clients.clone(), &mut real.deployment)
         .map_err(|why| manifests.passwords.hide(&why))?;
@@ -76,54 +66,106 @@ pub(super) fn prepare(
         passwords,
         ..Findings::default()
     });
-    let misplaced = namespace::misplaced_service(&manifests);
-    let watcher = move |world: &mut dyn Startup| {
-        let Findings { software, passwords, survey_of_pods, .. } = &mut *findings.borrow_mut();
-        let not_ready = await_pods(world, &manifests, &config)?;
-        add_instances(&mut subject, cluster_of(world))?;
-        let release = get(world, "/version")["gitVersion"].text().trim_start_matches('v').to_owned();
-        let mut watch = Watch::new(world, &subject, clients, passwords);
-        let mut formation = watch.await_cluster().map_err(|why| not_ready.clone().unwrap_or(why))?;
-        services::choose(&mut watch, &mut formation, &config)?;
-        watch.try_application(&mut formation)?;
-        *software = format!("{} on Kubernetes {release}", watch.software(&formation));
-        if !config.is_surveyed() {
-            watch.compare_members(&mut formation, manifests.scripts())?;
-            watch.survey_size(&mut formation)?;
-            let survey = survey_of_pods.insert(Survey::new(
-                cluster_of(watch.world),
-                &subject,
-                &config,
-                &formation,
-                software,
-            ));
-            survey.warnings.splice(0..0, blocked_traffic(cluster_of(watch.world), &[false]));
-            complete(survey, &manifests, not_ready.as_deref())?;
-            let seen = (cluster_of(watch.world), &manifests);
-            survey.with_standby =
-                watch.single_database(&formation).and_then(|it| standby::planned(&survey.config, it, seen));
-            return Err(SURVEYED.to_owned());
-        }
-        watch.apply_size(&formation)?;
-        if config.managed.is_none() {
-            watch.observe(&formation)?;
-        }
-        watch.direct_clients(&formation);
-        Ok(())
-    };
+    let start = Rc::new(Start { manifests, config, subject, clients, findings });
+    if start.config.continues_survey {
+        let (first, second) = (start.clone(), start.clone());
+        real.deployment.two_watchers = Some(TwoWatchers::new(
+            start.identity(),
+            Box::new(move |world| {
+                Ok(Box::new(first.survey(world).map_err(|why| first.explained(why, world))?))
+            }),
+            Box::new(move |world, seen| {
+                second.watch(world, Some(Seen::from(seen))).map_err(|why| second.explained(why, world))
+            }),
+        ));
+    }
     real.deployment.watcher =
-        Some(Box::new(move |world| watcher(world).map_err(|why: String| explained(&why, misplaced, world))));
+        Some(Box::new(move |world| start.watch(world, None).map_err(|why| start.explained(why, world))));
     Ok(())
 }
 
-/// Puts the likely causes of a failed start before its message, which ends with the last lines of a container.
-fn explained(why: &str, misplaced: Option<String>, world: &dyn Startup) -> String {
-    let blocked = blocked_traffic(cluster_of(world), &[true, false]);
-    let causes = Vec::from_iter(misplaced.into_iter().chain(blocked));
-    match why == SURVEYED || causes.is_empty() {
-        true => why.to_owned(),
-        false => format!("{}. The start has failed: {why}", causes.join(". Also, ")),
+struct Start {
+    manifests: Manifests,
+    config: Config,
+    subject: Subject,
+    clients: Range<usize>,
+    findings: Rc<RefCell<Findings>>,
+}
+
+impl Start {
+    fn identity(&self) -> String {
+        let (it, hints) = (&self.config, &self.subject.hints);
+        let cluster = (&it.namespace, &it.node_labels, it.proxy_delay, it.dns_cache, it.attach_time);
+        let images = (&it.replace_images, &it.control_plane);
+        let clients = (&hints.check, &hints.test, &hints.invariant, watch::has_client_program(&self.subject));
+        format!("{:?}", (&self.findings.borrow().digests, cluster, images, clients, it.outside_clients))
     }
+
+    /// Finds the roles, as if no drills existed.
+    fn survey(&self, world: &mut dyn Startup) -> Result<Seen, String> {
+        let (manifests, config) = (&self.manifests, self.config.without_roles());
+        let findings = &mut *self.findings.borrow_mut();
+        let mut subject = Subject { nodes: Vec::new(), shards: Vec::new(), ..self.subject.clone() };
+        let not_ready = await_pods(world, manifests, &config)?;
+        add_instances(&mut subject, cluster_of(world))?;
+        let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
+        let mut formation = discover(&mut watch, &config, not_ready.clone(), &mut findings.software)?;
+        watch.compare_members(&mut formation, manifests.scripts())?;
+        watch.survey_size(&mut formation)?;
+        let cluster = cluster_of(watch.world);
+        let mut survey = Survey::new(cluster, &subject, &config, &formation, &findings.software);
+        survey.warnings.splice(0..0, blocked_traffic(cluster, &[false]));
+        complete(&mut survey, manifests, not_ready.as_deref())?;
+        survey.with_standby = watch
+            .single_database(&formation)
+            .and_then(|it| standby::planned(&survey.config, it, (cluster, manifests)));
+        let memory = watch.memory;
+        findings.survey_of_pods = Some(survey);
+        Ok(Seen::new(formation, memory, findings))
+    }
+
+    /// Waits until the pods have the roles that the drills expect, and prepares the run.
+    fn watch(&self, world: &mut dyn Startup, seen: Option<Seen>) -> Result<(), String> {
+        let (config, findings) = (&self.config, &mut *self.findings.borrow_mut());
+        let (formed, memory): (_, Option<Memory>) = seen.map(|seen| seen.resume(findings)).unzip();
+        let agrees = findings.survey_of_pods.as_ref().is_some_and(|it| config.agrees_with(&it.config));
+        let not_ready = if agrees { None } else { await_pods(world, &self.manifests, config)? };
+        let mut subject = self.subject.clone();
+        add_instances(&mut subject, cluster_of(world))?;
+        let mut watch = Watch::new(world, &subject, self.clients.clone(), &mut findings.passwords);
+        watch.memory = memory.unwrap_or_default();
+        let formation = match formed.filter(|_| agrees) {
+            Some(formation) => formation,
+            None => discover(&mut watch, config, not_ready, &mut findings.software)?,
+        };
+        watch.prepare_run(&formation)
+    }
+
+    /// Puts the likely causes of a failed start before its message, which ends with the last lines of a container.
+    fn explained(&self, why: String, world: &dyn Startup) -> String {
+        let blocked = blocked_traffic(cluster_of(world), &[true, false]);
+        let causes = Vec::from_iter(namespace::misplaced_service(&self.manifests).into_iter().chain(blocked));
+        if causes.is_empty() {
+            why
+        } else {
+            format!("{}. The start has failed: {why}", causes.join(". Also, "))
+        }
+    }
+}
+
+/// Finds the servers and the way to them. `not_ready` is the better explanation if they form no cluster.
+fn discover(
+    watch: &mut Watch<'_>,
+    config: &Config,
+    not_ready: Option<String>,
+    software: &mut String,
+) -> Result<Formation, String> {
+    let release = get(watch.world, "/version")["gitVersion"].text().trim_start_matches('v').to_owned();
+    let mut formation = watch.await_cluster().map_err(|why| not_ready.unwrap_or(why))?;
+    services::choose(watch, &mut formation, config)?;
+    watch.try_application(&mut formation)?;
+    *software = format!("{} on Kubernetes {release}", watch.software(&formation));
+    Ok(formation)
 }
 
 /// Says what network policies have blocked, with the next step. `origins` says for each origin whether it is the clients.
@@ -159,102 +201,7 @@ fn complete(survey: &mut Survey, manifests: &Manifests, not_ready: Option<&str>)
     Ok(())
 }
 
-/// Returns null if the API server gives no answer.
-fn get(world: &mut dyn Startup, path: &str) -> Value {
-    let node = cluster_of(world).settings().process(KUBECTL);
-    world.get_json(node, GATEWAY.port(), path)
-}
-
-/// A part of the cluster for which the start waits.
-#[derive(Default)]
-struct Obstacle {
-    what: String,
-    why: String,
-    /// The node whose output may explain it.
-    node: Option<usize>,
-    is_only_unready: bool,
-}
-
-fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
-    if !cluster.has_applied_manifests() {
-        return Some(Obstacle {
-            what: "the control plane".to_owned(),
-            why: "has not taken the manifests".to_owned(),
-            node: Some(cluster.settings().process(API_SERVER)),
-            is_only_unready: false,
-        });
-    }
-    let late = cluster.pods().filter_map(|pod| Some((pod.name(), cluster.unready(pod)?)));
-    late.min_by_key(|(name, unready)| (unready.kind, *name))
-        .map(|(name, unready)| Obstacle {
-            what: format!("the pod {name}"),
-            why: format!("is not ready, because {}", unready.why),
-            node: unready.node,
-            is_only_unready: unready.kind == UnreadyKind::FailsReadiness,
-        })
-        .or_else(|| {
-            let name =
-                |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
-            let pods_of = |workload: &Value| {
-                cluster.slots().iter().filter(|slot| slot.workload() == Some(name(workload))).count() as u64
-            };
-            let idle =
-                manifests.workloads().find(|it| pods_of(it) < it["spec"]["replicas"].as_u64().unwrap_or(1));
-            idle.map(|it| Obstacle {
-                what: name(it),
-                why: format!("has only {} of its pods", pods_of(it)),
-                ..Obstacle::default()
-            })
-        })
-}
-
-/// Some charts keep their standbys from being ready. So if all containers run, a pod that is not ready only gives its reason.
-fn await_pods(
-    world: &mut dyn Startup,
-    manifests: &Manifests,
-    config: &Config,
-) -> Result<Option<String>, String> {
-    let settled_after =
-        SETTLED_AFTER[usize::from(manifests.objects().any(|it| it["kind"] == "CustomResourceDefinition"))];
-    let (mut seen, mut progress_at, mut waited_at) = (BTreeSet::new(), Duration::ZERO, Duration::ZERO);
-    activity::enter(Phase::Starting(vec!["the control plane".to_owned()]));
-    while world.wait(ROUND) {
-        let now = world.now();
-        let Some(Obstacle { what, why, node, is_only_unready }) = obstacle(cluster_of(world), manifests)
-        else {
-            if now >= waited_at + settled_after {
-                return Ok(None);
-            }
-            continue;
-        };
-        activity::enter(Phase::Starting(vec![what.clone()]));
-        // The output of a probe may differ each time.
-        let is_new = seen.insert(format!("{what} {}", why.split('(').next().unwrap_or_default()));
-        (progress_at, waited_at) = (if is_new { now } else { progress_at }, now);
-        if now > START_WITHIN.min(progress_at + PATIENCE) {
-            let details =
-                if let Some(node) = node { world.explanation(node) } else { failed_creation(world) };
-            let advice = if why.contains("node affinity/selector") { node_labels::ADVICE } else { "" };
-            let message =
-                format!("{} s after the start of the cluster, {what} {why}{details}{advice}", now.as_secs());
-            let may_go_on = is_only_unready && (config.starts_degraded || !config.is_surveyed());
-            return if may_go_on { Ok(Some(message)) } else { Err(message) };
-        }
-    }
-    Err("the cluster has not started".to_owned())
-}
-
-/// Quotes a controller that could not create a pod, as a further sentence.
-fn failed_creation(world: &mut dyn Startup) -> String {
-    let events = get(world, "/api/v1/events?fieldSelector=reason%3DFailedCreate");
-    events["items"]
-        .items()
-        .last()
-        .map(|event| format!(". A controller says: {}", event["message"].text()))
-        .unwrap_or_default()
-}
-
-/// Describes the containers of all slots. In a survey they follow the nodes of the layout, which are not looked at.
+/// Describes the containers of all slots. Those that were not foreseen follow the other nodes of the layout, which are not looked at.
 fn add_instances(subject: &mut Subject, cluster: &Cluster) -> Result<(), String> {
     let is_surveyed = subject.is_surveyed();
     for slot in cluster.slots() {

@@ -132,6 +132,7 @@ impl Survey {
         };
         // The slots are in the order in which their pods happened to start.
         config.containers.compact_sort_by_key(|container| container.pod.clone());
+        config.continues_survey = config.has_pods_of(before);
         let mut of_network = Vec::from_iter(cluster.has_policies().then(|| {
             "network policies are enforced, and admit the clients to each port that a rule opens to any peer".to_owned()
         }));

@@ -125,6 +125,18 @@ impl Watch<'_> {
         }
     }
 
+    /// Takes the last steps before a run, once the cluster has formed.
+    pub(crate) fn prepare_run(&mut self, formation: &Formation) -> Result<(), String> {
+        formation.application.as_ref().and_then(|it| it.doubt.clone()).map_or(Ok(()), Err)?;
+        self.apply_size(formation)?;
+        // Nothing depends on the roles of a managed database's servers, and asking for them would cost most of the CPU time.
+        if self.subject.managed.is_none() {
+            self.observe(formation)?;
+        }
+        self.direct_clients(formation);
+        Ok(())
+    }
+
     pub(crate) fn await_cluster(&mut self) -> Result<Formation, String> {
         self.check_form_of_checks()?;
         let limit = self.world.now() + START_WITHIN;

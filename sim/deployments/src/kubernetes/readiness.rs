@@ -1,0 +1,115 @@
+//! Waits until the pods of the manifests are ready, and says what keeps them from that.
+
+use super::manifests::Manifests;
+use super::start::cluster_of;
+use super::{Config, node_labels};
+use firedrill_binary::Startup;
+use firedrill_binary::activity::{self, Phase};
+use firedrill_kubelet::control_plane::{API_SERVER, GATEWAY, KUBECTL};
+use firedrill_kubelet::object::Object;
+use firedrill_kubelet::{Cluster, UnreadyKind};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+pub(super) const ROUND: Duration = Duration::from_secs(1);
+/// The start is given up if nothing new has happened for the first time, and in any case after the second.
+const PATIENCE: Duration = Duration::from_secs(180);
+const START_WITHIN: Duration = Duration::from_secs(1_800);
+/// No further pod is expected when all have been ready for this long. An operator gets the longer time.
+const SETTLED_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(30)];
+
+/// Returns null if the API server gives no answer.
+pub(super) fn get(world: &mut dyn Startup, path: &str) -> Value {
+    let node = cluster_of(world).settings().process(KUBECTL);
+    world.get_json(node, GATEWAY.port(), path)
+}
+
+/// A part of the cluster for which the start waits.
+#[derive(Default)]
+struct Obstacle {
+    what: String,
+    why: String,
+    /// The node whose output may explain it.
+    node: Option<usize>,
+    is_only_unready: bool,
+}
+
+fn obstacle(cluster: &Cluster, manifests: &Manifests) -> Option<Obstacle> {
+    if !cluster.has_applied_manifests() {
+        return Some(Obstacle {
+            what: "the control plane".to_owned(),
+            why: "has not taken the manifests".to_owned(),
+            node: Some(cluster.settings().process(API_SERVER)),
+            is_only_unready: false,
+        });
+    }
+    let late = cluster.pods().filter_map(|pod| Some((pod.name(), cluster.unready(pod)?)));
+    late.min_by_key(|(name, unready)| (unready.kind, *name))
+        .map(|(name, unready)| Obstacle {
+            what: format!("the pod {name}"),
+            why: format!("is not ready, because {}", unready.why),
+            node: unready.node,
+            is_only_unready: unready.kind == UnreadyKind::FailsReadiness,
+        })
+        .or_else(|| {
+            let name =
+                |workload: &Value| format!("{}/{}", workload["kind"].text().to_lowercase(), workload.name());
+            let pods_of = |workload: &Value| {
+                cluster.slots().iter().filter(|slot| slot.workload() == Some(name(workload))).count() as u64
+            };
+            let idle =
+                manifests.workloads().find(|it| pods_of(it) < it["spec"]["replicas"].as_u64().unwrap_or(1));
+            idle.map(|it| Obstacle {
+                what: name(it),
+                why: format!("has only {} of its pods", pods_of(it)),
+                ..Obstacle::default()
+            })
+        })
+}
+
+/// Some charts keep their standbys from being ready. So if all containers run, a pod that is not ready only gives its reason.
+pub(super) fn await_pods(
+    world: &mut dyn Startup,
+    manifests: &Manifests,
+    config: &Config,
+) -> Result<Option<String>, String> {
+    let settled_after =
+        SETTLED_AFTER[usize::from(manifests.objects().any(|it| it["kind"] == "CustomResourceDefinition"))];
+    let (mut seen, mut progress_at, mut waited_at) = (BTreeSet::new(), Duration::ZERO, Duration::ZERO);
+    activity::enter(Phase::Starting(vec!["the control plane".to_owned()]));
+    while world.wait(ROUND) {
+        let now = world.now();
+        let Some(Obstacle { what, why, node, is_only_unready }) = obstacle(cluster_of(world), manifests)
+        else {
+            if now >= waited_at + settled_after {
+                return Ok(None);
+            }
+            continue;
+        };
+        activity::enter(Phase::Starting(vec![what.clone()]));
+        // The output of a probe may differ each time.
+        let is_new = seen.insert(format!("{what} {}", why.split('(').next().unwrap_or_default()));
+        (progress_at, waited_at) = (if is_new { now } else { progress_at }, now);
+        if now > START_WITHIN.min(progress_at + PATIENCE) {
+            let details =
+                if let Some(node) = node { world.explanation(node) } else { failed_creation(world) };
+            let advice = if why.contains("node affinity/selector") { node_labels::ADVICE } else { "" };
+            let message =
+                format!("{} s after the start of the cluster, {what} {why}{details}{advice}", now.as_secs());
+            let may_go_on = is_only_unready && (config.starts_degraded || !config.is_surveyed());
+            return if may_go_on { Ok(Some(message)) } else { Err(message) };
+        }
+    }
+    Err("the cluster has not started".to_owned())
+}
+
+/// Quotes a controller that could not create a pod, as a further sentence.
+fn failed_creation(world: &mut dyn Startup) -> String {
+    let events = get(world, "/api/v1/events?fieldSelector=reason%3DFailedCreate");
+    events["items"]
+        .items()
+        .last()
+        .map(|event| format!(". A controller says: {}", event["message"].text()))
+        .unwrap_or_default()
+}
