@@ -30,6 +30,9 @@ pub struct DefectOptions {
     /// `defects`: only the pairs of this batch.
     #[arg(long, value_name = "NAME")]
     batch: Option<String>,
+    /// `defects`: only the drills whose names begin with this text.
+    #[arg(long, value_name = "TEXT", value_delimiter = ',')]
+    drill: Vec<String>,
     /// `defects`: keep the drills and their results in this folder, and reuse the results of the cured deployments there.
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
@@ -47,7 +50,7 @@ pub(super) fn measure(
     table: &mut Table<impl Write>,
 ) -> Result<(), Error> {
     let deployments = selected(options)?;
-    let program = Program::new(other, &options.image_paths, options.pulls_images)?;
+    let program = Program::new(other, options)?;
     let temporary = tempfile::tempdir()?;
     let root = std::path::absolute(options.keep.as_deref().unwrap_or(temporary.path()))?;
     let began = children_seconds()?;

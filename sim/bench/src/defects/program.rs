@@ -1,5 +1,6 @@
 //! Runs `new` and `run` of a build of Firedrill, as a user would.
 
+use super::DefectOptions;
 use super::catch::Drill;
 use super::pairs::{Deployment, Files};
 use crate::Error;
@@ -21,6 +22,8 @@ pub(super) struct Program {
     digest: u64,
     /// The options that say where images come from.
     images: Vec<OsString>,
+    /// The beginnings of the names of the drills that run. Without any, all drills run.
+    drills: Vec<String>,
 }
 
 /// The reason why a deployment has no verdicts.
@@ -41,18 +44,18 @@ impl From<std::io::Error> for Stop {
 
 impl Program {
     /// Takes the other build if there is one, and otherwise this one.
-    pub(super) fn new(other: Option<&Path>, images: &[PathBuf], pulls: bool) -> Result<Program, Error> {
+    pub(super) fn new(other: Option<&Path>, chosen: &DefectOptions) -> Result<Program, Error> {
         let path = match other {
             Some(other) => std::path::absolute(on_path(other).as_deref().unwrap_or(other))?,
             None => std::env::current_exe()?,
         };
         let content =
             fs::read(&path).map_err(|it| Error::BadInput(format!("cannot read {}: {it}", path.display())))?;
-        let mut options = Vec::from_iter(pulls.then(|| "--pull".into()));
-        for layout in images {
+        let mut options = Vec::from_iter(chosen.pulls_images.then(|| "--pull".into()));
+        for layout in &chosen.image_paths {
             options.extend(["--images".into(), std::path::absolute(layout)?.into_os_string()]);
         }
-        Ok(Program { path, digest: xxh3_64(&content), images: options })
+        Ok(Program { path, digest: xxh3_64(&content), images: options, drills: chosen.drill.clone() })
     }
 }
 
@@ -90,16 +93,23 @@ impl Half<'_> {
             let file = entry?.file_name().to_string_lossy().into_owned();
             names.extend(file.strip_suffix(".json").filter(|it| !NOT_DRILLS.contains(it)).map(str::to_owned));
         }
+        let chosen = &self.program.drills;
+        names.retain(|name| chosen.is_empty() || chosen.iter().any(|it| name.starts_with(it)));
+        if names.is_empty() {
+            return Err(Stop::Failed("it has none of the drills of --drill".to_owned()));
+        }
         names.sort();
         Ok(names)
     }
 
     /// Runs all drills of the cured files, unless the folder has their results from the same program and input.
     pub(super) fn run_all(&self) -> Result<Vec<Drill>, Stop> {
-        let (Program { digest, images, .. }, Deployment { from, options, files, .. }) =
+        let (Program { digest, images, drills, .. }, Deployment { from, options, files, .. }) =
             (self.program, self.deployment);
-        let input =
-            format!("{:016x}\n", xxh3_64(format!("{:?}", (digest, images, from, options, files)).as_bytes()));
+        let input = format!(
+            "{:016x}\n",
+            xxh3_64(format!("{:?}", (digest, images, drills, from, options, files)).as_bytes())
+        );
         let stamp = self.folder.join("digest");
         if fs::read_to_string(&stamp).is_ok_and(|stored| stored == input) {
             return self.results_in("run.json");
