@@ -13,6 +13,7 @@ const PAGES: &[(&str, &str)] = &[
     ("install", include_str!("../../../../manual/install.md")),
     ("first-run", include_str!("../../../../manual/first-run.md")),
     ("reports", include_str!("../../../../manual/reports.md")),
+    ("troubleshooting", include_str!("../../../../manual/troubleshooting.md")),
     ("checks", include_str!("../../../../manual/checks.md")),
     ("data-size", include_str!("../../../../manual/data-size.md")),
     ("risks", include_str!("../../../../manual/risks.md")),
