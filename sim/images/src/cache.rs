@@ -211,7 +211,8 @@ impl Cache {
 
     pub(crate) fn image(&self, id: &Digest) -> Option<(Document, Vec<Layer>)> {
         let config = fs::read(self.path(CONFIGS, id)).ok().filter(|bytes| Digest::of(bytes) == *id)?;
-        let document = Document::parse(&config).ok()?;
+        // The jobs of a CI service may share one cache between architectures.
+        let document = Document::parse(&config).ok().filter(|it| it.platform.foreign().is_none())?;
         let layers = document
             .layers()
             .iter()
@@ -252,7 +253,7 @@ impl Cache {
         }
         let state = (file.dev(), file.ino(), file.len(), file.mtime(), file.ctime(), file.ctime_nsec());
         // The number changes with the rules of the listing, so that an older catalog is not used.
-        let key = Digest::of(&serde_json::to_vec(&(2, state))?);
+        let key = Digest::of(&serde_json::to_vec(&(2, crate::ARCHITECTURE, state))?);
         if let Some(images) = read_json(&self.path(CATALOGS, &key)) {
             return Ok(images);
         }

@@ -1,5 +1,6 @@
 //! Lists the images of a layout or an archive, from OCI's `index.json` and Docker's `manifest.json`.
 
+use crate::ARCHITECTURE;
 use crate::bundle::Bundle;
 use crate::config::{Document, Platform};
 use crate::digest::Digest;
@@ -34,7 +35,7 @@ pub(crate) enum Content {
     Foreign(String),
     /// The problem matters only if this image is wanted.
     Broken(String),
-    /// The manifest for linux/amd64 is there, but its configuration is not. The text names the missing file.
+    /// The manifest for the host's platform is there, but its configuration is not. The text names the missing file.
     Incomplete(String),
 }
 
@@ -180,7 +181,9 @@ fn list_oci(bundle: &Bundle, top: Vec<Descriptor>) -> io::Result<Vec<Listed>> {
                     continue;
                 }
                 Ok(_) => Content::Broken("its manifest names no configuration".to_owned()),
-                Err(error) => Content::Broken(format!("its manifest for linux/amd64 is unusable: {error}")),
+                Err(error) => {
+                    Content::Broken(format!("its manifest for linux/{ARCHITECTURE} is unusable: {error}"))
+                }
             },
         };
         let list = if platform.needs_newer_processor() { &mut variants } else { &mut images };

@@ -59,8 +59,8 @@ struct Check {
 impl Platform {
     /// The name of the platform, unless its programs can be simulated.
     pub(crate) fn foreign(&self) -> Option<String> {
-        let fits =
-            matches!(&*self.os, "linux" | "") && matches!(&*self.architecture, "amd64" | "x86_64" | "");
+        let fits = matches!(&*self.os, "linux" | "")
+            && [crate::ARCHITECTURE, std::env::consts::ARCH, ""].contains(&&*self.architecture);
         (!fits).then(|| format!("{}/{}", self.os, self.architecture))
     }
 

@@ -1,5 +1,6 @@
 //! Finds an image by name in the paths of `--images`, and explains a search that has failed.
 
+use crate::ARCHITECTURE;
 use crate::bundle::Bundle;
 use crate::cache::{self, Cache};
 use crate::catalog::{self, Content, Listed, Parts};
@@ -121,7 +122,7 @@ impl<'a> Search<'a> {
         problem.filter(|_| best.is_none()).map_or(Ok(best), Err)
     }
 
-    /// Chooses linux/amd64 among the platforms of one image.
+    /// Chooses the host's platform among those of one image.
     pub(crate) fn usable(&self, images: &[Listed], source: &str) -> Result<Parts, Error> {
         let (wanted, mut platforms, mut problem) = (self.wanted, Vec::new(), None);
         let mut missing = None;
@@ -142,10 +143,10 @@ impl<'a> Search<'a> {
         }
         let platforms = platforms.join(", ");
         Err(Error::new(format!(
-            "the image {wanted} from {source} is for {platforms}, but only linux/amd64 can be simulated"
+            "the image {wanted} from {source} is for {platforms}, but only linux/{ARCHITECTURE} can be simulated on this machine"
         ))
         .notes(problem)
-        .help(format!("run `docker pull --platform linux/amd64 {wanted}`, or build it with that option")))
+        .help(format!("run `docker pull --platform linux/{ARCHITECTURE} {wanted}`, or build it with that option")))
     }
 
     pub(crate) fn unusable_id(&self) -> Option<String> {

@@ -1,5 +1,6 @@
 //! Asks the user's Docker, Podman or skopeo for images, so that their logins and mirrors apply.
 
+use crate::ARCHITECTURE;
 use crate::Progress;
 use crate::bundle::Bundle;
 use crate::cache::Cache;
@@ -181,7 +182,8 @@ impl<'a> Tool<'a> {
 
     /// Has an engine download an image into its store.
     pub(crate) fn pull(&self, image: &Reference) -> io::Result<()> {
-        let mut arguments = vec!["pull", "--platform", "linux/amd64"];
+        let platform = format!("linux/{ARCHITECTURE}");
+        let mut arguments = vec!["pull", "--platform", &platform];
         // Docker needs no TLS for a registry on loopback. The other programs have to be told.
         arguments.extend((self.name == "podman" && image.is_on_loopback()).then_some("--tls-verify=false"));
         let name = image.full();
@@ -193,7 +195,7 @@ impl<'a> Tool<'a> {
     /// keeps both the image's id and its health check.
     pub(crate) fn copy(&self, image: &Reference, folder: &Path) -> io::Result<Bundle> {
         let (from, to) = (format!("docker://{}", image.full()), format!("dir:{}", folder.display()));
-        let mut arguments = vec!["--override-os", "linux", "--override-arch", "amd64", "copy"];
+        let mut arguments = vec!["--override-os", "linux", "--override-arch", ARCHITECTURE, "copy"];
         arguments.extend(image.is_on_loopback().then_some("--src-tls-verify=false"));
         arguments.extend([&*from, &*to]);
         self.run(&arguments, &format!("pulling {image}"), Duration::MAX)?;

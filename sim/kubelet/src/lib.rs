@@ -127,7 +127,7 @@ pub fn standard_labels(number: u8, zones: u8) -> BTreeMap<String, String> {
     let all = [
         ("kubernetes.io/hostname", &*name),
         ("kubernetes.io/os", "linux"),
-        ("kubernetes.io/arch", "amd64"),
+        ("kubernetes.io/arch", firedrill_images::ARCHITECTURE),
         ("topology.kubernetes.io/region", "here"),
         ("topology.kubernetes.io/zone", &zone),
     ];

@@ -81,14 +81,17 @@ fn only_a_missing_image_is_pulled_and_only_on_request() {
     refuses(&machine.store(&[]), "app", "docker: No such image");
     for _ in 0..2 {
         assert_eq!(files(&machine.pulling(), "app"), "a=1");
-        assert_eq!(machine.calls("pull --platform linux/amd64 docker.io/library/app:latest"), 2);
+        assert_eq!(
+            machine.calls(&format!("pull --platform linux/{ARCHITECTURE} docker.io/library/app:latest")),
+            2
+        );
     }
 }
 
 /// Writes an index for linux/amd64 and linux/arm64 into the layout `x`, and returns its descriptor.
 fn two_platforms(machine: &Machine) -> Value {
-    let foreign = json!({"digest": Digest::of(b""), "platform": {"os": "linux", "architecture": "arm64"}});
-    let own = machine.manifest("x", "amd64", "a=1", <[u8]>::to_vec);
+    let foreign = json!({"digest": Digest::of(b""), "platform": {"os": "linux", "architecture": OTHER}});
+    let own = machine.manifest("x", ARCHITECTURE, "a=1", <[u8]>::to_vec);
     let mut index = machine.blob("x", json!({"manifests": [own, foreign]}).to_string());
     index["annotations"] = json!({REF_NAME: "app"});
     index
@@ -96,7 +99,7 @@ fn two_platforms(machine: &Machine) -> Value {
 
 #[test]
 fn an_image_that_docker_exports_in_part_is_downloaded_by_its_digest() {
-    let parts = [config("amd64", &[layer("a=1")]), layer("a=1")].map(|bytes| Digest::of(&bytes));
+    let parts = [config(ARCHITECTURE, &[layer("a=1")]), layer("a=1")].map(|bytes| Digest::of(&bytes));
     for missing in &parts {
         let machine = Machine::new();
         let index = two_platforms(&machine);

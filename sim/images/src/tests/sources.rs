@@ -23,7 +23,11 @@ fn references_are_normalised_as_in_docker() {
 fn every_format_gives_the_same_image() {
     for compress in [<[u8]>::to_vec, gzip, zstd] {
         let machine = Machine::new();
-        machine.index("oci", machine.manifest("oci", "amd64", "a=1", compress), json!({REF_NAME: "app:1"}));
+        machine.index(
+            "oci",
+            machine.manifest("oci", ARCHITECTURE, "a=1", compress),
+            json!({REF_NAME: "app:1"}),
+        );
         let mut archive = tar::Builder::new(Vec::new());
         archive.append_dir_all(".", machine.path("oci")).unwrap();
         machine.write("all/new", compress(&archive.into_inner().unwrap()));
@@ -32,7 +36,7 @@ fn every_format_gives_the_same_image() {
         for path in ["oci", "all/new", "all/old", "all"] {
             let image = machine.store(&[path]).image("app:1").unwrap();
             assert_eq!(listing(&image), "a=1");
-            assert_eq!(image.digest, Digest::of(&config("amd64", &[layer("a=1")])).to_string());
+            assert_eq!(image.digest, Digest::of(&config(ARCHITECTURE, &[layer("a=1")])).to_string());
             machine.cache().clear().unwrap();
         }
     }
@@ -61,36 +65,36 @@ fn a_layout_names_its_images_in_several_ways() {
         ("bitnami_redis-7.2", json!(null), "bitnami/redis:7.2", "bitnami/redis:7"),
     ] {
         let machine = Machine::new();
-        machine.index(folder, machine.manifest(folder, "amd64", "a=1", gzip), annotations);
+        machine.index(folder, machine.manifest(folder, ARCHITECTURE, "a=1", gzip), annotations);
         assert_eq!(files(&machine.store(&[folder]), name), "a=1");
         assert!(refuses(&machine.store(&[folder]), other, "was not found").is_missing());
     }
 }
 
 #[test]
-fn amd64_is_chosen_from_an_index() {
+fn the_hosts_platform_is_chosen_from_an_index() {
     let machine = Machine::new();
-    let (arm, amd) =
-        (machine.manifest("x", "arm64", "a=arm", gzip), machine.manifest("x", "amd64", "a=amd", gzip));
+    let (other, own) =
+        (machine.manifest("x", OTHER, "a=other", gzip), machine.manifest("x", ARCHITECTURE, "a=own", gzip));
     let attestation =
         json!({"digest": Digest::of(b""), "platform": {"os": "unknown", "architecture": "unknown"}});
-    let index = machine.blob("x", json!({"manifests": [attestation, arm, amd]}).to_string());
+    let index = machine.blob("x", json!({"manifests": [attestation, other, own]}).to_string());
     machine.index("x", index.clone(), json!({REF_NAME: "app"}));
     for name in ["app", &format!("app:9@{}", index["digest"].as_str().unwrap())] {
-        assert_eq!(files(&machine.store(&["x"]), name), "a=amd");
+        assert_eq!(files(&machine.store(&["x"]), name), "a=own");
     }
     machine.index(
         "x",
-        machine.blob("x", json!({"manifests": [attestation, arm]}).to_string()),
+        machine.blob("x", json!({"manifests": [attestation, other]}).to_string()),
         json!({REF_NAME: "app"}),
     );
-    refuses(&machine.store(&["x"]), "app", "is for linux/arm64, but only linux/amd64");
+    refuses(&machine.store(&["x"]), "app", &format!("is for linux/{OTHER}, but only linux/{ARCHITECTURE}"));
 }
 
 #[test]
 fn a_change_to_any_blob_is_noticed() {
     let machine = Machine::new();
-    machine.index("x", machine.manifest("x", "amd64", "a=1", gzip), json!({REF_NAME: "app"}));
+    machine.index("x", machine.manifest("x", ARCHITECTURE, "a=1", gzip), json!({REF_NAME: "app"}));
     for path in crate::cache::paths_in(&machine.path("x/blobs/sha256")).unwrap() {
         let original = fs::read(&path).unwrap();
         // In a layer, this byte belongs to gzip's time stamp, which no other check covers.
