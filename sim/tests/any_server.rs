@@ -111,7 +111,7 @@ fn the_name_of_a_server_without_scenarios_leads_to_its_drills() {
     folder.says("run etcd/leader-kiled --real", 9, &["did you mean"]);
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod programs {
     use super::*;
     use firedrill_checkers::record::Fact;

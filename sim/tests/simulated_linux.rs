@@ -1,6 +1,6 @@
 //! Checks what users see of the simulated Linux: its differences from Linux in results, and runs that repeat elsewhere.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 use crate::user::Folder;
 use serde_json::{Value, json};

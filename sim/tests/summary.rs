@@ -193,7 +193,7 @@ fn a_scenario_that_cannot_pass_gets_no_advice_and_no_confidence() {
     assert!(!summaries(&folder, "results").concat().contains("confidence"));
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod real {
     use super::*;
 

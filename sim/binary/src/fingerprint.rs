@@ -41,7 +41,13 @@ pub(crate) fn cpu_field(name: &str) -> &'static str {
 /// The CPU's name and a digest of its features.
 pub fn cpu_fingerprint() -> &'static str {
     static CPU: LazyLock<String> = LazyLock::new(|| {
-        format!("{} ({:08x})", cpu_field("model name"), xxh3_64(cpu_field("flags").as_bytes()) >> 32)
+        let (name, features) = match std::env::consts::ARCH {
+            "aarch64" => {
+                (format!("Arm {}/{}", cpu_field("CPU implementer"), cpu_field("CPU part")), "Features")
+            }
+            _ => (cpu_field("model name").to_owned(), "flags"),
+        };
+        format!("{name} ({:08x})", xxh3_64(cpu_field(features).as_bytes()) >> 32)
     });
     &CPU
 }

@@ -32,13 +32,13 @@ mod snapshots;
 mod startup;
 mod sysctls;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod branching;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod guest;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod linux;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod world;
 
 pub use container::{Condition, Container, HealthCheck, Restart, signal_number};
@@ -271,9 +271,7 @@ impl std::ops::AddAssign for Usage {
 /// Why no world could be started.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error(
-        "real programs can be simulated on x86-64 Linux only, and not in its emulated containers on Arm; run the model here, or use such a machine"
-    )]
+    #[error("{}", host::Trouble::other_platform())]
     Platform,
     #[error("this machine cannot simulate real programs: {0}")]
     Host(#[from] std::io::Error),
@@ -287,28 +285,31 @@ pub enum Error {
 /// Checks that real programs can be simulated on this machine.
 ///
 /// # Errors
-/// It is no x86-64 Linux, or it forbids what the supervisor needs.
+/// It is no Linux on x86-64 or 64-bit Arm, or it forbids what the supervisor needs.
 pub fn check_host() -> Result<(), Error> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return Ok(host::tolerating(guest::Supervisor::new).map(drop)?);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Err(Error::Platform)
 }
 
 /// The names by which a deployment can accept a refusal. There are none where no program can be simulated.
 pub fn refusal_names() -> Vec<&'static str> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return linux::refusal_names();
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Vec::new()
 }
 
 /// The folders in which a program asks the loader to search for its libraries. A file that cannot be read has none.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+#[cfg_attr(
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    expect(unused_variables)
+)]
 pub fn library_paths_of(program: &std::path::Path) -> Vec<String> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return guest::library_paths_of(program).unwrap_or_default();
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Vec::new()
 }
 
@@ -339,11 +340,14 @@ impl LoneFailure {
 
 /// As [`output_of`], with the exit of a program that has failed.
 #[doc(hidden)]
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+#[cfg_attr(
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    expect(unused_variables)
+)]
 pub fn result_of(program: &Program) -> Result<String, LoneFailure> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return world::output_of(program);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Err(LoneFailure::cannot_run(Error::Platform))
 }
 
@@ -351,11 +355,14 @@ pub fn result_of(program: &Program) -> Result<String, LoneFailure> {
 ///
 /// # Errors
 /// It cannot be started, which has the kind of the reason, or it cannot be simulated to its end.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+#[cfg_attr(
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    expect(unused_variables)
+)]
 pub fn run_alone(program: &Program, seed: u64, output: &mut dyn FnMut(bool, &[u8])) -> std::io::Result<Exit> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return world::run_alone(program, seed, output);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Err(std::io::Error::other(Error::Platform))
 }
 
@@ -363,16 +370,19 @@ pub fn run_alone(program: &Program, seed: u64, output: &mut dyn FnMut(bool, &[u8
 ///
 /// # Errors
 /// It cannot be started, which has the kind of the reason, or it cannot be simulated to its end.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+#[cfg_attr(
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    expect(unused_variables)
+)]
 pub fn run_container(
     sandbox: &Sandbox,
     command: &Command,
     seed: u64,
     output: &mut dyn FnMut(bool, &[u8]),
 ) -> std::io::Result<Exit> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     return world::run_container(sandbox, command, seed, output);
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Err(std::io::Error::other(Error::Platform))
 }
 
@@ -380,21 +390,24 @@ pub fn run_container(
 ///
 /// # Errors
 /// The host cannot run programs under ptrace, or a set-up command has failed.
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+#[cfg_attr(
+    not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    expect(unused_variables)
+)]
 pub fn start<S: System>(
     layout: Layout<S>,
     settings: &Settings,
     wire: Option<Rc<dyn Wire<S>>>,
     deployment: Deployment,
 ) -> Result<Box<dyn ProgramWorld>, Error> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     {
         let (servers, clients) = world::divide(layout, settings, wire, deployment);
         let mut world = servers.start(None)?;
         world.join(&clients);
         Ok(Box::new(world))
     }
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
     Err(Error::Platform)
 }
 

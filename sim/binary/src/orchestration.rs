@@ -288,7 +288,10 @@ pub trait Runtime {
 }
 
 impl Transfer {
-    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(dead_code))]
+    #[cfg_attr(
+        not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+        expect(dead_code)
+    )]
     pub(crate) fn failed(error: impl Into<io::Error>) -> Transfer {
         Transfer { end: Some(Err(error.into().to_string())), ..Transfer::default() }
     }

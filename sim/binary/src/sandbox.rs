@@ -84,7 +84,7 @@ pub struct Running {
 
 impl Sandbox {
     /// The sandbox of a slot in which no pod has run yet.
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
     pub(crate) fn empty() -> Sandbox {
         let root = firedrill_images::Entry::new(firedrill_images::Kind::Directory(Arc::default()), 0o755);
         Sandbox::new(Image::new(String::new(), Default::default(), root).into(), String::new())

@@ -43,14 +43,20 @@ pub enum Reuse {
 /// The snapshots of the start that the last run has used. They belong to the thread that made them, which traces their processes.
 #[derive(Default)]
 #[non_exhaustive]
-pub struct Snapshots(#[cfg(all(target_os = "linux", target_arch = "x86_64"))] crate::branching::Store);
+pub struct Snapshots(
+    #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+    crate::branching::Store,
+);
 
 impl Snapshots {
     /// Works as [`crate::start`], but starts the servers only if the last run had others.
     ///
     /// # Errors
     /// The host cannot run programs under ptrace, or a set-up command has failed.
-    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+    #[cfg_attr(
+        not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+        expect(unused_variables)
+    )]
     pub fn start<S: System>(
         &mut self,
         layout: Layout<S>,
@@ -59,9 +65,9 @@ impl Snapshots {
         deployment: Deployment,
         branching: &Branching,
     ) -> Result<Box<dyn ProgramWorld + '_>, Error> {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
         return self.0.run(crate::world::divide(layout, settings, wire, deployment), branching);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
         Err(Error::Platform)
     }
 
@@ -70,24 +76,27 @@ impl Snapshots {
     /// # Errors
     /// Fails as [`start`](Self::start) does.
     #[doc(hidden)]
-    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), expect(unused_variables))]
+    #[cfg_attr(
+        not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+        expect(unused_variables)
+    )]
     pub fn survey<S: System>(
         &mut self,
         layout: Layout<S>,
         settings: &Settings,
         deployment: Deployment,
     ) -> Result<crate::Report, Error> {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
         return self.0.survey(crate::world::divide(layout, settings, None, deployment).0);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
         Err(Error::Platform)
     }
 
     /// Estimates the memory that the snapshots use, in bytes. It is 0 if there are none.
     pub fn bytes(&self) -> u64 {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
         return self.0.bytes();
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
         0
     }
 }

@@ -44,7 +44,9 @@ fn finished(file: &Path, case: &str) -> Stage {
 #[test]
 fn generated_code_sees_the_simulated_cpu_and_memory_is_that_of_the_simulated_machine() {
     let lines = finished(&compiled("machine", &[]), "host").lines();
-    assert_eq!(lines, ["cpuid 306f2 306f2", "a terabyte 1", "freed 0", "moved 5", "xgetbv 7", "advice 0 -1"]);
+    let identity =
+        if cfg!(target_arch = "x86_64") { "identity 306f2 306f2" } else { "identity 413fd0c1 413fd0c1" };
+    assert_eq!(lines, [identity, "a terabyte 1", "freed 0", "moved 5", "advice 0 -1"]);
 }
 
 #[test]
@@ -54,8 +56,18 @@ fn time_passes_in_a_loop_of_untimed_calls() {
 }
 
 #[test]
+#[cfg(target_arch = "x86_64")]
 fn a_32_bit_call_is_not_taken_for_another_call() {
     let problems = finished(&compiled("odd", &[]), "32-bit").problems();
     // A kernel can be built without these calls.
     assert!(problems.contains("a 32-bit system call") || problems.contains("signal 11"), "{problems}");
+}
+
+#[test]
+fn the_check_of_the_host_runs_its_program_and_finds_no_obstacle() {
+    let checks = firedrill_binary::host::examine();
+    let own = checks.iter().find(|it| it.subject.contains("built-in program")).unwrap();
+    let obstacles =
+        Vec::from_iter(own.findings.iter().filter(|it| it.is_obstacle).map(|it| &it.trouble.cause));
+    assert!(obstacles.is_empty(), "{obstacles:?}");
 }

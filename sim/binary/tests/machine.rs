@@ -49,9 +49,15 @@ fn a_boot_restarts_the_monotonic_clock_empties_run_and_reuses_process_ids() {
 
 #[test]
 fn every_host_shows_the_same_cpu_unless_more_features_are_asked_for() {
-    assert_eq!(stage("cpu", Deployment::default()).finish().lines(), ["306f2 20800", "0 0 8388608"]);
-    let more = Deployment { cpu_features: vec!["rdrand".into()], ..Deployment::default() };
-    assert_eq!(stage("cpu", more).finish().lines()[1], "0 1 8388608");
+    let (usual, feature, with_feature) = match std::env::consts::ARCH {
+        "x86_64" => (["306f2 20800", "0 0 8388608", "xgetbv 7"], "rdrand", "0 1 8388608"),
+        _ => {
+            (["413fd0c1 100010211120 8444c004 14 1000000000", "1197fb 0", "signed 1000"], "cpuid", "119ffb 0")
+        }
+    };
+    assert_eq!(stage("cpu", Deployment::default()).finish().lines(), usual);
+    let more = Deployment { cpu_features: vec![feature.into()], ..Deployment::default() };
+    assert_eq!(stage("cpu", more).finish().lines()[1], with_feature);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests with small C programs of our own. They need a C compiler, which linking Rust needs too, and no server.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod calls;
 mod containers;

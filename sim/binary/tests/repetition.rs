@@ -71,7 +71,7 @@ fn a_busy_loop_that_counts_ends_the_first_run_and_the_next_one_gets_past_it_repe
 
 #[test]
 fn a_spinning_thread_lets_the_others_run_in_the_same_way_whether_or_not_its_place_is_known() {
-    for case in ["spin", "pause", "wrap", "relock", "neighbours"] {
+    for case in ["spin", "pause", "wrap", "relock", "neighbours", "atomic"] {
         let run = || {
             let mut stage = Stage::new(vec![program(&compiled("odd", &["-O2"]), &[case])], 1);
             assert_eq!(stage.finish().lines(), ["done"], "{case}: {}", stage.problems());

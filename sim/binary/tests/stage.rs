@@ -14,8 +14,13 @@ use std::time::Duration;
 /// Compiles `programs/NAME.c` once in each run of the tests.
 pub fn compiled(name: &str, flags: &[&str]) -> PathBuf {
     static DONE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+    let file = format!("guest-{name}{}", flags.concat());
+    // An emulated machine gets the programs from a cross compiler.
+    if let Some(folder) = std::env::var_os("FIREDRILL_TEST_PROGRAMS") {
+        return Path::new(&folder).join(file);
+    }
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/programs/{name}.c"));
-    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("guest-{name}{}", flags.concat()));
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file);
     let mut done = DONE.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     if done.insert(program.clone()) {
         // Other test processes may be running the old file.

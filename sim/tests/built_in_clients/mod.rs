@@ -1,6 +1,6 @@
 //! Tests the clients that are built into Firedrill. The server is this project's own `firedrill node`, so nothing needs to be
 //! installed. The tests in `servers` use real ones.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod servers;
 

@@ -5,7 +5,7 @@
 //! The kernel uses typed messages, and turmoil uses the production driver over its simulated TCP. The `tcp` backend
 //! uses real processes, for which this test program starts itself again as a puppet.
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod binary;
 
 use firedrill::backends::tcp::{self, Tcp};

@@ -2,6 +2,8 @@
 //! address space holds only the stub, the shared page and an empty stack. It begins as a copy of this program, but
 //! never executes any of this program's instructions.
 
+use super::Sysno;
+use super::arch::{self, Roles};
 use super::layout::{self, SHARED, SHARED_SIZE, STACK_GUARD, STACK_SIZE, STACK_TOP, STUB, USER_END};
 use super::stub;
 use super::tracee::checked;
@@ -11,11 +13,9 @@ use linux_raw_sys::general::{
     MAP_ANONYMOUS, MAP_FIXED, MAP_NORESERVE, MAP_PRIVATE, MAP_SHARED, PROT_EXEC, PROT_NONE, PROT_READ,
     PROT_WRITE,
 };
-use linux_raw_sys::prctl::{
-    PR_SET_NO_NEW_PRIVS, PR_SET_SECCOMP, PR_SET_THP_DISABLE, PR_SET_TSC, PR_TSC_SIGSEGV,
-};
+use linux_raw_sys::prctl::{PR_SET_NO_NEW_PRIVS, PR_SET_SECCOMP, PR_SET_THP_DISABLE};
 use linux_raw_sys::ptrace::SECCOMP_MODE_FILTER;
-use nix::libc::{siginfo_t, user_regs_struct};
+use nix::libc::siginfo_t;
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::SigSet;
 use nix::unistd::Pid;
@@ -24,7 +24,6 @@ use std::collections::BTreeSet;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
-use syscalls::Sysno;
 
 const PRIVATE: u64 = (MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_NORESERVE) as u64;
 const READ_WRITE: u64 = (PROT_READ | PROT_WRITE) as u64;
@@ -77,6 +76,7 @@ fn prepare(blank: &mut Tracee, page: &mut Page) -> io::Result<()> {
     let calls = clear_address_space(blank)?;
     blank.native_all(page, &[], &calls)?;
     close_descriptors(blank, page)?;
+    arch::hide_host(blank, page)?;
     let filter = seccomp::filter();
     let program = [(filter.len() as u64).to_le_bytes(), (NativeCall::DATA + 16).to_le_bytes()];
     let prctl = |option: u32, arguments: [u64; 2]| {
@@ -85,7 +85,6 @@ fn prepare(blank: &mut Tracee, page: &mut Page) -> io::Result<()> {
     let calls = [
         // Huge pages would multiply the memory of programs that reserve much and use little.
         prctl(PR_SET_THP_DISABLE, [1, 0]),
-        prctl(PR_SET_TSC, [PR_TSC_SIGSEGV.into(), 0]),
         prctl(PR_SET_NO_NEW_PRIVS, [1, 0]),
         prctl(PR_SET_SECCOMP, [SECCOMP_MODE_FILTER.into(), NativeCall::DATA]),
     ];
@@ -94,18 +93,18 @@ fn prepare(blank: &mut Tracee, page: &mut Page) -> io::Result<()> {
 
 /// Maps the stub and the shared page. Until the stub is there, calls run from the process's entry point.
 fn map_stub(blank: &mut Tracee) -> io::Result<()> {
-    const SYSCALL_AND_BREAKPOINT: [u8; 3] = [0x0f, 0x05, 0xcc];
-    let registers = *blank.registers();
-    blank.memory().poke(registers.rip, &SYSCALL_AND_BREAKPOINT)?;
-    let run = |call: Sysno, [rdi, rsi, rdx, r10]: [u64; 4]| {
-        let rax = call.id() as u64;
+    let (memory, registers, entry) = (blank.memory(), *blank.registers(), blank.pc());
+    memory.poke(entry, &arch::CALL_AND_BREAKPOINT)?;
+    let mut run = |call: Sysno, [start, length, protection, flags]: [u64; 4]| {
         // The fifth argument of `mmap` is the descriptor, and the shared file is the standard input.
-        blank.run_to_breakpoint(user_regs_struct { rax, rdi, rsi, rdx, r10, r8: 0, r9: 0, ..registers })?;
-        checked(call, ptrace::getregs(blank.process())?.rax as i64, &[])
+        blank
+            .run_to_breakpoint(registers.with_call(call, [start, length, protection, flags, 0, 0]), entry)?;
+        checked(call, *ptrace::getregs(blank.process())?.result() as i64, &[])
     };
     run(Sysno::mmap, [STUB, SHARED - STUB, READ_WRITE, PRIVATE])?;
-    blank.memory().write(STUB, &vdso::headers())?;
-    blank.memory().write(layout::CODE, &stub::CODE)?;
+    memory.write(STUB, &vdso::headers())?;
+    memory.write(layout::CODE, &stub::CODE)?;
+    memory.write(stub::BREAKPOINT, &arch::BREAKPOINT)?;
     run(Sysno::mprotect, [STUB, SHARED - STUB, (PROT_READ | PROT_EXEC).into(), 0])?;
     run(Sysno::mmap, [SHARED, SHARED_SIZE, READ_WRITE, (MAP_SHARED | MAP_FIXED).into()]).map(drop)
 }

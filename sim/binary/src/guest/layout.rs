@@ -1,5 +1,7 @@
 //! The fixed addresses of a guest, and the fields of the page that guests share with the supervisor.
 
+pub use super::arch::USER_END;
+
 pub const PAGE_SIZE: u64 = 4_096;
 
 /// Our vDSO and code, followed by trampolines.
@@ -11,8 +13,6 @@ pub const SHARED: u64 = TRAMPOLINES + TRAMPOLINES_SIZE;
 pub const SHARED_SIZE: u64 = 256 << 10;
 /// Most hosts keep ordinary users from mapping lower addresses.
 pub const USER_START: u64 = 64 << 10;
-/// The end of the addresses that Linux gives to programs by default.
-pub const USER_END: u64 = 0x7fff_ffff_f000;
 
 pub const STACK_TOP: u64 = STUB;
 pub const STACK_SIZE: u64 = 8 << 20;
@@ -47,7 +47,7 @@ pub mod field {
     pub const LOG_END: usize = 48;
     /// Not zero when a thread stops with its call in [`SAVED`].
     pub const ASKED: usize = 56;
-    /// Eight registers, which the fast path saves here because it may not touch the guest's stack.
+    /// The number, the place and the arguments of a call. The fast path saves them here because it may not touch the guest's stack.
     pub const SAVED: usize = 64;
     /// Where the stub copies how many bytes of [`NATIVE_DATA`] before such a call returns.
     pub const OUTPUT_ADDRESS: usize = 128;

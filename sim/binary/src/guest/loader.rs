@@ -1,7 +1,9 @@
 //! Loads a program into a blank process, as the kernel's `execve` would but at fixed addresses.
 
+use super::Sysno;
+use super::arch::{ELF_MACHINE, MACHINE, Roles};
 use super::layout::{self, PAGE_SIZE, STACK_SIZE, STACK_TOP, STUB, page_down, page_up};
-use super::{AddressSpace, Area, Backing, NativeCall, Page, Tracee};
+use super::{AddressSpace, Area, Backing, Cpu, NativeCall, Page, Tracee};
 use crate::host::in_file;
 use linux_raw_sys::auxvec::*;
 use linux_raw_sys::general::{
@@ -9,7 +11,6 @@ use linux_raw_sys::general::{
     PROT_WRITE,
 };
 use linux_raw_sys::prctl::PR_SET_NAME;
-use nix::libc::user_regs_struct;
 use object::LittleEndian as Le;
 use object::elf::{self, FileHeader64};
 use object::read::elf::{FileHeader, ProgramHeader};
@@ -19,7 +20,6 @@ use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use syscalls::Sysno;
 
 /// Arguments and environment may fill a quarter of the stack, as on Linux.
 pub const ARGUMENTS_MAX: usize = STACK_SIZE as usize / 4;
@@ -56,6 +56,7 @@ pub struct Start<'a> {
     /// The real and the effective ids.
     pub users: [u32; 2],
     pub groups: [u32; 2],
+    pub cpu: &'a Cpu,
 }
 
 /// Where a program was loaded.
@@ -63,7 +64,7 @@ pub struct Loaded {
     /// What was added to the addresses in the program's file, and in its interpreter's.
     pub base: u64,
     pub interpreter_base: u64,
-    /// An area for trampolines that the program's code can reach with a 32-bit jump.
+    /// An area for trampolines that the program's code can reach with one jump.
     pub trampolines: u64,
     /// The start of the heap of `brk`.
     pub heap: u64,
@@ -72,7 +73,7 @@ pub struct Loaded {
 
 impl Executable {
     /// # Errors
-    /// `ENOEXEC` unless the file is a program for x86-64.
+    /// `ENOEXEC` unless the file is a program for this architecture.
     pub fn read(path: &Path) -> Result<Executable, Errno> {
         let file = File::open(path).map_err(in_file(path)).map_err(|_| Errno::ACCESS)?;
         let mut start = Vec::new();
@@ -83,7 +84,7 @@ impl Executable {
     fn parse(path: &Path, file: &File, start: &[u8]) -> Option<Executable> {
         let header = FileHeader64::<Le>::parse(start).ok()?;
         let kind = header.e_type(Le);
-        if header.e_machine(Le) != elf::EM_X86_64 || kind != elf::ET_EXEC && kind != elf::ET_DYN {
+        if header.e_machine(Le).0 != ELF_MACHINE || kind != elf::ET_EXEC && kind != elf::ET_DYN {
             return None;
         }
         let all = header.program_headers(Le, start).ok()?;
@@ -127,7 +128,7 @@ impl Executable {
         base: u64,
         space: &mut AddressSpace,
     ) -> io::Result<()> {
-        let mut calls = vec![NativeCall::new(Sysno::open, &[NativeCall::DATA, O_RDONLY.into()])];
+        let mut calls = vec![NativeCall::open(O_RDONLY)];
         for segment in &self.segments {
             let (start, protection) =
                 (page_down(base + segment.address), Area::anonymous(segment.protection).real_protection());
@@ -227,12 +228,13 @@ pub fn load(
         (AT_EGID, effective_group),
         (AT_SECURE, (user != effective_user || group != effective_group).into()),
     ];
-    let stack = initial_stack(start, &auxiliary);
-    let rsp = STACK_TOP - stack.len() as u64;
-    tracee.memory().write(rsp, &stack)?;
-    let rip = interpreter.map_or(base + program.entry, |interpreter| interpreter_base + interpreter.entry);
+    let stack = initial_stack(start, &[&auxiliary[..], &start.cpu.auxiliary()].concat());
+    let top = STACK_TOP - stack.len() as u64;
+    tracee.memory().write(top, &stack)?;
+    let entry = interpreter.map_or(base + program.entry, |interpreter| interpreter_base + interpreter.entry);
     // All other registers are zero in the blank process, which has never run.
-    *tracee.registers() = user_regs_struct { rip, rsp, ..*tracee.registers() };
+    *tracee.registers().stack_pointer() = top;
+    tracee.jump(entry);
     Ok(Loaded { base, interpreter_base, trampolines, heap, space })
 }
 
@@ -240,7 +242,7 @@ pub fn load(
 fn initial_stack(start: &Start<'_>, auxiliary: &[(u32, u64)]) -> Vec<u8> {
     // Programs that set their title rely on the environment following the arguments directly.
     let texts = start.arguments.iter().chain(start.environment).map(Vec::as_slice);
-    let texts: Vec<&[u8]> = texts.chain([start.path, b"x86_64", &start.random]).collect();
+    let texts: Vec<&[u8]> = texts.chain([start.path, MACHINE.as_bytes(), &start.random]).collect();
     let size = (texts.iter().map(|text| text.len() + 1).sum::<usize>() + 8).next_multiple_of(16);
     let (mut strings, mut addresses) = (Vec::with_capacity(size), Vec::new());
     for text in texts {

@@ -1,19 +1,14 @@
 //! Finds out what a thread does that makes no system calls, by executing its instructions one at a time. That changes nothing
 //! for the thread: it only gets further, as it would have anyway.
 
+use super::arch::{BREAKPOINT, Covered, General, Instruction, Roles, vector_registers};
 use super::{Memory, Tracee};
-use iced_x86::{Decoder, DecoderOptions, Instruction, MemorySize, Mnemonic, OpKind, Register};
-use nix::libc::user_regs_struct;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-pub const BREAKPOINT: u8 = 0xcc;
-/// The arithmetic flags.
-pub const FLAGS: u64 = 0x8d5;
-const STACK_POINTER: usize = 4;
-/// No instruction that is followed reads or writes more bytes at once.
-const ACCESS_MAX: usize = 16;
+/// This many bytes are compared at each address that an instruction touches.
+pub(super) const ACCESS_MAX: usize = 16;
 /// Three turns of a loop that counts must fit into this many instructions. MySQL has one whose turn takes up to 7,000.
 const COUNTING_STEPS: usize = 30_000;
 
@@ -32,12 +27,13 @@ pub struct Spin {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct State {
     address: u64,
-    general: [u64; 16],
+    general: General,
     flags: u64,
+    stack_pointer: u64,
 }
 
-/// Gives the byte that a breakpoint at an address hides, if the thread may pass that breakpoint.
-pub type Hidden<'a> = &'a dyn Fn(u64) -> Option<u8>;
+/// Gives the bytes that a breakpoint at an address hides, if the thread may pass that breakpoint.
+pub type Hidden<'a> = &'a dyn Fn(u64) -> Option<Covered>;
 
 struct Follower<'a> {
     tracee: &'a mut Tracee,
@@ -52,19 +48,11 @@ struct Follower<'a> {
     has_missed_changes: bool,
 }
 
-/// The general registers, in the order in which instructions number them.
-pub fn general(registers: &mut user_regs_struct) -> [&mut u64; 16] {
-    let user_regs_struct {
-        rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15, ..
-    } = registers;
-    [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
-}
-
-/// Executes the instruction whose first byte a breakpoint hides. Returns false if it has caused a signal instead.
-pub fn step_over(tracee: &mut Tracee, address: u64, original: u8) -> io::Result<bool> {
-    tracee.memory().poke(address, &[original])?;
+/// Executes the instruction that a breakpoint hides. Returns false if it has caused a signal instead.
+pub fn step_over(tracee: &mut Tracee, address: u64, original: Covered) -> io::Result<bool> {
+    tracee.memory().poke(address, &original)?;
     let has_stepped = tracee.step()?;
-    tracee.memory().poke(address, &[BREAKPOINT])?;
+    tracee.memory().poke(address, &BREAKPOINT)?;
     Ok(has_stepped)
 }
 
@@ -76,14 +64,14 @@ pub fn find_spin(tracee: &mut Tracee, steps: usize, hidden: Hidden<'_>) -> io::R
         // The thread may not have reached its loop yet, so the state to compare with is renewed, as in Brent's algorithm.
         if step == 0 || step >= 8 && step.is_power_of_two() {
             (it.states, it.memory) = Default::default();
-            vectors = it.tracee.vector_registers()?;
+            vectors = vector_registers(it.tracee)?;
         }
         if !it.step()? || it.has_missed_changes {
             break;
         }
         if it.state() == it.states[0]
             && is_unchanged(it.tracee.memory(), &it.memory)
-            && it.tracee.vector_registers()? == vectors
+            && vector_registers(it.tracee)? == vectors
         {
             return it.settle().map(Some);
         }
@@ -100,9 +88,11 @@ pub fn find_counting_loop(tracee: &mut Tracee, hidden: Hidden<'_>) -> io::Result
             return Ok(None);
         }
     }
-    it.states.iter().for_each(|state| {
-        *visits.entry((Reverse(state.general[STACK_POINTER]), state.address)).or_default() += 1
-    });
+    let callees = it.callees(&it.states);
+    for state in &it.states {
+        let depth = (Reverse(state.stack_pointer), callees.contains(&state.address));
+        *visits.entry((depth, state.address)).or_default() += 1;
+    }
     let Some(((_, head), _)) = visits.into_iter().find(|(_, count)| *count >= 3) else { return Ok(None) };
     let mut turns = Vec::new();
     for _ in 0..2 * COUNTING_STEPS {
@@ -132,21 +122,7 @@ fn is_on_a_long_way(turns: &[[u64; 2]]) -> bool {
     never_recedes && before > now && (10_000_000..1 << 40).contains(&(now / (before - now)))
 }
 
-pub fn operand_bits(instruction: &Instruction) -> u32 {
-    let register = instruction.op0_register();
-    match instruction.memory_size() {
-        _ if register >= Register::RAX => 64,
-        _ if register >= Register::EAX => 32,
-        _ if register >= Register::AX => 16,
-        _ if register >= Register::AL => 8,
-        MemorySize::UInt8 => 8,
-        MemorySize::UInt16 => 16,
-        MemorySize::UInt32 => 32,
-        _ => 64,
-    }
-}
-
-fn number_at(memory: Memory, address: u64) -> u128 {
+pub(super) fn number_at(memory: Memory, address: u64) -> u128 {
     bytes_at(memory, address).iter().rfold(0, |high, byte| high << 8 | u128::from(*byte))
 }
 
@@ -168,41 +144,6 @@ impl Spin {
     }
 }
 
-/// The number of the general register that holds this one.
-pub fn number_of(register: Register) -> Option<usize> {
-    let after = |first: Register| register as usize - first as usize;
-    match register {
-        _ if (Register::AL..=Register::BH).contains(&register) => Some(after(Register::AL) % 4),
-        _ if (Register::SPL..=Register::R15L).contains(&register) => Some(after(Register::SPL) + 4),
-        _ if (Register::AX..=Register::R15).contains(&register) => Some(after(Register::AX) % 16),
-        _ => None,
-    }
-}
-
-/// Whether an instruction needs the supervisor, or would notice that it is executed alone.
-pub fn is_special(instruction: &Instruction) -> bool {
-    use Mnemonic::*;
-    matches!(
-        instruction.mnemonic(),
-        INVALID | Syscall | Sysenter | Int | Int1 | Int3 | Rdtsc | Rdtscp | Pushfq | Popfq | Xbegin
-    )
-}
-
-/// Whether all that an instruction reads and writes is in the registers and at the addresses that are compared.
-fn is_understood(instruction: &Instruction) -> bool {
-    use Mnemonic::*;
-    let is_known = |operand| match instruction.op_kind(operand) {
-        OpKind::Register => {
-            let register = instruction.op_register(operand);
-            number_of(register).is_some() || (Register::XMM0..=Register::XMM15).contains(&register)
-        }
-        OpKind::Memory => instruction.memory_index() <= Register::R15,
-        kind => kind < OpKind::MemorySegSI,
-    };
-    !matches!(instruction.mnemonic(), Xsave | Xsave64 | Xsavec | Xsavec64 | Fxsave | Fxsave64)
-        && (0..instruction.op_count()).all(is_known)
-}
-
 impl<'a> Follower<'a> {
     fn new(tracee: &'a mut Tracee, hidden: Hidden<'a>) -> Follower<'a> {
         let (instructions, states, memory, comparisons) = Default::default();
@@ -217,34 +158,37 @@ impl<'a> Follower<'a> {
 
     fn state(&mut self) -> State {
         let registers = self.tracee.registers();
-        State {
-            address: registers.rip,
-            flags: registers.eflags & FLAGS,
-            general: general(registers).map(|it| *it),
-        }
+        let (general, flags) = registers.values();
+        State { address: *registers.pc(), general, flags, stack_pointer: *registers.stack_pointer() }
     }
 
     fn instruction_at(&mut self, address: u64) -> Instruction {
         let (memory, hidden) = (self.tracee.memory(), self.hidden);
         *self.instructions.entry(address).or_insert_with(|| {
             let mut code = bytes_at(memory, address);
-            code.first_mut().zip(hidden(address)).into_iter().for_each(|(first, original)| *first = original);
-            Decoder::with_ip(64, &code, address, DecoderOptions::NONE).decode()
+            code.iter_mut()
+                .zip(hidden(address).into_iter().flatten())
+                .for_each(|(it, original)| *it = original);
+            Instruction::decode(&code, address)
         })
     }
 
-    /// The address of an instruction's operand in memory.
-    fn operand_of(&mut self, instruction: &Instruction, state: &State) -> Option<u64> {
-        let has_memory = (0..instruction.op_count()).any(|at| instruction.op_kind(at) == OpKind::Memory);
-        let value = |register| number_of(register).map_or(0, |number| state.general[number]);
-        let segment = match instruction.segment_prefix() {
-            Register::FS => self.tracee.registers().fs_base,
-            _ => 0,
-        };
-        let index = value(instruction.memory_index()).wrapping_mul(instruction.memory_index_scale().into());
-        let parts = [segment, value(instruction.memory_base()), index, instruction.memory_displacement64()];
-        let is_accessed = has_memory && !matches!(instruction.mnemonic(), Mnemonic::Lea | Mnemonic::Nop);
-        is_accessed.then(|| parts.into_iter().fold(0, u64::wrapping_add))
+    /// Returns the instructions that ran in a called function although the stack pointer was that of the caller. There are some
+    /// wherever a call leaves its return address in a register.
+    fn callees(&self, states: &[State]) -> BTreeSet<u64> {
+        let (mut open, mut found) = (BTreeMap::new(), BTreeSet::new());
+        for (at, state) in states.iter().enumerate() {
+            if let Some(first) = open.remove(&(state.address, state.stack_pointer)) {
+                let called: &[State] = &states[first..at];
+                found.extend(
+                    called.iter().filter(|it| it.stack_pointer == state.stack_pointer).map(|it| it.address),
+                );
+            }
+            if let Some(link) = self.instructions[&state.address].link(state.address) {
+                open.insert((link, state.stack_pointer), at + 1);
+            }
+        }
+        found
     }
 
     /// Records the bytes at an address before its first use. They may include a neighbour that has changed since the first state,
@@ -266,26 +210,13 @@ impl<'a> Follower<'a> {
     fn step(&mut self) -> io::Result<bool> {
         let state = self.state();
         let (instruction, memory) = (self.instruction_at(state.address), self.tracee.memory());
-        if is_special(&instruction) {
+        if instruction.is_special() {
             return Ok(false);
         }
-        self.has_missed_changes |= !is_understood(&instruction);
-        let operand = self.operand_of(&instruction, &state);
-        let pushes = matches!(instruction.mnemonic(), Mnemonic::Push | Mnemonic::Call);
-        for address in operand.into_iter().chain(pushes.then(|| state.general[STACK_POINTER].wrapping_sub(8)))
-        {
-            self.touch(address);
-        }
-        if matches!(instruction.mnemonic(), Mnemonic::Cmp | Mnemonic::Test) {
-            let in_memory = operand.map_or(0, |address| number_at(memory, address) as u64);
-            let values = [0, 1].map(|at| match instruction.op_kind(at) {
-                OpKind::Register => {
-                    number_of(instruction.op_register(at)).map_or(0, |number| state.general[number])
-                }
-                OpKind::Memory => in_memory,
-                _ => instruction.immediate(at),
-            });
-            let values = values.map(|value| value & (u64::MAX >> (64 - operand_bits(&instruction))));
+        self.has_missed_changes |= !instruction.is_understood();
+        let registers = *self.tracee.registers();
+        instruction.touches(registers).for_each(|address| self.touch(address));
+        if let Some(values) = instruction.compares(registers, memory) {
             self.comparisons.entry(state.address).or_default().push(values);
         }
         let address = state.address;
@@ -299,9 +230,11 @@ impl<'a> Follower<'a> {
     /// Moves the thread to the instruction of its loop that is chosen wherever the thread was interrupted: a `pause`, or else
     /// the first instruction in the outermost function.
     fn settle(mut self) -> io::Result<Spin> {
+        // The turn may have begun within a call.
+        let callees = self.callees(&[&self.states[..], &self.states].concat());
         let rank = |(_, state): &(usize, &State)| {
-            let is_pause = self.instructions[&state.address].mnemonic() == Mnemonic::Pause;
-            (!is_pause, Reverse(state.general[STACK_POINTER]), (*state).clone())
+            let is_pause = self.instructions[&state.address].is_pause();
+            (!is_pause, Reverse(state.stack_pointer), callees.contains(&state.address), (*state).clone())
         };
         let (chosen, _) = self.states.iter().enumerate().min_by_key(rank).expect("a loop has an instruction");
         let (chosen, length) = (self.states[chosen].clone(), self.states.len());
@@ -309,7 +242,7 @@ impl<'a> Follower<'a> {
         let mut candidates = Vec::new();
         for distance in 0..length {
             if self.state() == chosen {
-                candidates.push((self.values(), self.tracee.vector_registers()?, distance));
+                candidates.push((self.values(), vector_registers(self.tracee)?, distance));
             }
             self.step()?;
         }

@@ -8,7 +8,7 @@ use super::{Memory, Page};
 /// A thread that has stopped in the stub.
 #[derive(Clone)]
 pub(super) struct Mailbox {
-    /// The address behind the `syscall` instruction that the thread would have executed.
+    /// The address to which the stub jumps with the result.
     pub(super) returns_to: u64,
     pub(super) result: u64,
     /// An address, and the bytes that the stub copies there before the call returns.
@@ -20,18 +20,14 @@ impl Mailbox {
     pub(super) const OUTPUT_MAX: usize = field::INPUT - field::NATIVE_DATA;
 
     /// The call that the thread has just left in the page, if it has left one: its number and its arguments.
-    pub(super) fn take(page: &mut Page) -> Option<(Mailbox, u64, [u64; 6])> {
+    pub(super) fn take(page: &mut Page) -> Option<(Mailbox, (u64, [u64; 6]))> {
         if page.get(field::ASKED) == 0 {
             return None;
         }
         page.set(field::ASKED, 0);
-        let [rax, rcx, rdi, rsi, rdx, r8, r9, r10] =
-            std::array::from_fn(|at| page.get(field::SAVED + 8 * at));
-        Some((
-            Mailbox { returns_to: rcx.wrapping_add(2), result: 0, output: None },
-            rax,
-            [rdi, rsi, rdx, r10, r8, r9],
-        ))
+        let (call, returns_to) =
+            super::arch::saved_call(std::array::from_fn(|at| page.get(field::SAVED + 8 * at)));
+        Some((Mailbox { returns_to, result: 0, output: None }, call))
     }
 
     /// Leaves the answer in the page for the thread that is about to continue.

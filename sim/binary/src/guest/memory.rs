@@ -63,10 +63,14 @@ impl Memory {
         Ok(words.map(u64::from_le_bytes))
     }
 
+    pub fn read_array<const N: usize>(self, address: u64) -> Result<[u8; N]> {
+        let mut bytes = [0; N];
+        self.gather(&[buffer(address, N)], &mut bytes)?;
+        Ok(bytes)
+    }
+
     pub fn read_u32(self, address: u64) -> Result<u32> {
-        let mut bytes = [0; 4];
-        self.gather(&[buffer(address, 4)], &mut bytes)?;
-        Ok(u32::from_le_bytes(bytes))
+        self.read_array(address).map(u32::from_le_bytes)
     }
 
     /// Reads a string up to its terminating zero. One of `limit` bytes or more fails with `ENAMETOOLONG`.

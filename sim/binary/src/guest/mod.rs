@@ -5,14 +5,17 @@
 //! could answer it. Guests therefore have no real files, sockets, clocks or signals; [`crate::linux`] simulates them.
 //!
 //! Every guest is a copy of one blank process (`blank`), into which `loader` maps a program. The supervisor chooses every address
-//! (`address_space`) and writes every signal frame (`signal_frame`), so that neither depends on the host.
+//! (`address_space`) and writes every signal frame (`signal_frame`), so that neither depends on the host. Only `arch` knows
+//! registers and instructions.
 //!
-//! All `unsafe` code of this crate is in `blank`, `page`, `probe`, `raw`, `stub` and `timestamps`.
+//! All `unsafe` code of this crate is in `arch`, `blank`, `page`, `probe`, `raw` and `stub`.
 
 mod address_space;
 mod affinity;
+pub mod arch;
 #[expect(unsafe_code, reason = "it runs code between fork and exec")]
 mod blank;
+mod cpu;
 mod go_loops;
 mod host_instructions;
 pub mod layout;
@@ -37,14 +40,13 @@ pub mod signal_frame;
 mod stub;
 mod symbols;
 mod template;
-#[expect(unsafe_code, reason = "it installs a signal handler")]
-mod timestamps;
 mod tracee;
 mod vdso;
-mod vector_state;
 mod watchdog;
 
 pub use address_space::{AddressSpace, Area, Backing};
+pub use arch::Sysno;
+pub use cpu::{CPUS, Cpu};
 pub use go_loops::loop_of_client_go;
 pub use host_instructions::{Effect, Site, host_instructions};
 pub use library_paths::library_paths_of;
@@ -55,7 +57,6 @@ pub use regions::Region;
 pub use symbols::function_at;
 pub use template::Template;
 pub use tracee::{Fault, NativeCall, Stop, Tracee, checked};
-pub use vector_state::{SAVED_BYTES, SAVED_COMPONENTS};
 
 use crate::activity;
 use crate::host::Trouble;
@@ -71,7 +72,7 @@ pub struct Supervisor {
 /// The parts that a frozen world does not need.
 struct Active {
     watchdog: watchdog::Watchdog,
-    timestamps: timestamps::SharedTrap,
+    timestamps: arch::SharedTrap,
     pinned: affinity::Pinned,
 }
 
@@ -79,12 +80,13 @@ impl Active {
     fn new() -> io::Result<Active> {
         let watchdog =
             watchdog::Watchdog::start().map_err(|error| Trouble::of_call("clone", &error, None).report())?;
-        Ok(Active { watchdog, timestamps: timestamps::SharedTrap::new(), pinned: affinity::Pinned::here() })
+        Ok(Active { watchdog, timestamps: arch::SharedTrap::new(), pinned: affinity::Pinned::here() })
     }
 }
 
 impl Supervisor {
     pub fn new() -> io::Result<Supervisor> {
+        arch::check_host()?;
         let refused = |error| Trouble::of_call("memfd_create", &error, None).report();
         let (active, mut page) = (Some(Active::new()?), Page::create().map_err(refused)?);
         Ok(Supervisor { blank: blank::create(&mut page)?, page, active })
@@ -131,7 +133,7 @@ impl Supervisor {
         let page = layout::SHARED..layout::SHARED + layout::SHARED_SIZE;
         let read_only = |range: &std::ops::Range<u64>| {
             NativeCall::new(
-                syscalls::Sysno::mprotect,
+                Sysno::mprotect,
                 &[range.start, range.end - range.start, linux_raw_sys::general::PROT_READ.into()],
             )
         };

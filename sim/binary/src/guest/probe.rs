@@ -1,108 +1,15 @@
 //! A small program that `doctor` runs. It tries what hosts have been seen to answer differently, and prints all results.
 //!
-//! It is assembly so that every build has the same bytes, and it needs no file of the host.
+//! `arch` has it as assembly, so that every build has the same bytes, and it needs no file of the host.
 
+use super::arch::ELF_MACHINE;
 use super::vdso::put;
 
-/// The digest of its run with seed 1. A change of the simulated kernel may change it, and a test then shows the new one.
-pub const DIGEST: &str = "36e258279084a3e9";
-
-const CODE_SIZE: usize = 2_048;
+pub(super) const CODE_SIZE: usize = 2_048;
 const BASE: u64 = 0x40_0000;
 const HEADERS: u64 = 128;
 
-std::arch::global_asm!(
-    r"
-    .pushsection .rodata
-    .globl firedrill_probe
-    .hidden firedrill_probe
-
-    // Each result is pushed, and the stack is printed at the end.
-    .macro firedrill_try number, a=0, b=0, c=0, d=0, e=0
-    mov rdi, \a
-    mov rsi, \b
-    mov rdx, \c
-    mov r10, \d
-    mov r8, \e
-    mov eax, \number
-    syscall
-    push rax
-    .endm
-
-firedrill_probe:
-    mov rbp, rsp
-    firedrill_try 9, 0, 0x400000, 7, 0x22 // mmap of memory that suits huge pages
-    mov r12, rax
-    firedrill_try 9, 0, 0x1000, 3, 0x62 // mmap with MAP_32BIT
-    firedrill_try 25, rax, 0x1000, 0x300000, 1 // mremap
-    firedrill_try 11, rax, 0x1000 // munmap
-    firedrill_try 28, r12, 0x1000, 8 // MADV_FREE
-    firedrill_try 28, r12, 0x1000, 23 // MADV_POPULATE_WRITE
-    firedrill_try 28, r12, 0x1000, 102 // MADV_GUARD_INSTALL
-    push 0x66 // the name `f`
-    firedrill_try 2, rsp, 0x42, 0x180 // open
-    mov r13, rax
-    firedrill_try 1, r13, r12, 0x1000 // write
-    firedrill_try 74, r13 // fsync
-    firedrill_try 9, 0, 0x400000, 1, 2, r13 // mmap of that file
-    firedrill_try 318, rax, 8 // getrandom into memory that cannot be written
-    firedrill_try 318, rsp, 8
-
-    firedrill_try 435 // clone3, which Docker refuses
-    firedrill_try 41, 2, 1 // socket
-    mov r13, rax
-    push 0
-    push 0x40400002
-    firedrill_try 49, r13, rsp, 16 // bind and listen, which WSL intercepts
-    firedrill_try 50, r13, 1
-
-    mov eax, 1
-    cpuid
-    push rax
-    mov dword ptr [r12], 0xc3a20f // cpuid; ret
-    mov eax, 1
-    call r12
-    push rax
-    rdtsc
-    push rax
-
-    push 0
-    lea rax, [rip + .Lprobe_return]
-    push rax
-    push 0x4000004 // SA_RESTORER and SA_SIGINFO
-    lea rax, [rip + .Lprobe_handler]
-    push rax
-    firedrill_try 13, 17, rsp, 0, 8 // rt_sigaction for SIGCHLD
-    movq xmm1, rbp
-    firedrill_try 57 // fork
-    test rax, rax
-    jz .Lprobe_exit
-    xor eax, eax
-    cmp eax, eax // The frame shows the flags, of which `test` leaves one undefined.
-    firedrill_try 61, -1 // wait4
-    movq rax, xmm1
-    push rax
-    sub rbp, rsp
-    firedrill_try 1, 1, rsp, rbp
-.Lprobe_exit:
-    firedrill_try 231
-
-.Lprobe_handler:
-    sub rbp, rsp
-    firedrill_try 1, 1, rsp, rbp
-    pop rax
-    ret
-.Lprobe_return:
-    firedrill_try 15
-
-    .purgem firedrill_try
-    .org firedrill_probe + {code_size}, 0xcc
-    .popsection
-    ",
-    code_size = const CODE_SIZE,
-);
-
-// SAFETY: the assembly above defines this symbol as exactly `CODE_SIZE` bytes of read-only data.
+// SAFETY: the assembly defines this symbol as exactly `CODE_SIZE` bytes of read-only data.
 unsafe extern "C" {
     #[link_name = "firedrill_probe"]
     safe static CODE: [u8; CODE_SIZE];
@@ -114,7 +21,18 @@ pub fn program() -> Vec<u8> {
     put(
         &mut image,
         16,
-        &[(2, 2), (62, 2), (1, 4), (BASE + HEADERS, 8), (64, 8), (0, 8), (0, 4), (64, 2), (56, 2), (1, 2)],
+        &[
+            (2, 2),
+            (ELF_MACHINE.into(), 2),
+            (1, 4),
+            (BASE + HEADERS, 8),
+            (64, 8),
+            (0, 8),
+            (0, 4),
+            (64, 2),
+            (56, 2),
+            (1, 2),
+        ],
     );
     put(&mut image, 64, &[(1, 4), (5, 4), (0, 8), (BASE, 8), (BASE, 8), (size, 8), (size, 8)]);
     image.resize(HEADERS as usize, 0);

@@ -7,11 +7,6 @@ use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 use std::time::Duration;
 
-/// The register set that holds all vector registers, in the layout of `xsave`.
-const NT_X86_XSTATE: usize = 0x202;
-/// The largest such set, which has Intel's matrix registers, takes 11 KiB.
-const XSTATE_MAX: usize = 32 << 10;
-
 /// The CPU time of a process in its own code, and in the host's kernel.
 #[derive(Clone, Copy, Default)]
 pub struct CpuTimes {
@@ -35,35 +30,20 @@ pub(super) fn continue_to_call(thread: Pid) -> nix::Result<()> {
     Errno::result(unsafe { libc::ptrace(PTRACE_SYSEMU as _, thread.as_raw(), 0_usize, 0_usize) }).map(drop)
 }
 
-fn vector_set() -> usize {
-    if is_x86_feature_detected!("xsave") { NT_X86_XSTATE } else { libc::NT_PRFPREG as usize }
-}
-
-/// The offset of a component in the host's layout of `xsave`, or zero if the host lacks it.
-pub(super) fn offset_in_xsave(component: u32) -> usize {
-    // SAFETY: every x86-64 CPU has the instruction, which newer releases of Rust know.
-    #[allow(unused_unsafe)]
-    let answer = unsafe { std::arch::x86_64::__cpuid_count(0xd, component) };
-    if vector_set() == NT_X86_XSTATE { answer.ebx as usize } else { 0 }
-}
-
-pub(super) fn vector_state(thread: Pid) -> nix::Result<Vec<u8>> {
-    let mut bytes = vec![0u8; XSTATE_MAX];
+/// Returns at most `size` bytes of a set of registers.
+pub(super) fn register_set(thread: Pid, set: usize, size: usize) -> nix::Result<Vec<u8>> {
+    let mut bytes = vec![0u8; size];
     let mut buffer = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
     // SAFETY: the kernel writes at most `iov_len` bytes, and stores their number there.
-    Errno::result(unsafe {
-        libc::ptrace(libc::PTRACE_GETREGSET, thread.as_raw(), vector_set(), &raw mut buffer)
-    })?;
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_GETREGSET, thread.as_raw(), set, &raw mut buffer) })?;
     Ok(bytes[..buffer.iov_len].to_vec())
 }
 
-pub(super) fn set_vector_state(thread: Pid, bytes: &[u8]) -> nix::Result<()> {
+pub(super) fn set_register_set(thread: Pid, set: usize, bytes: &[u8]) -> nix::Result<()> {
     let mut buffer = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
     // SAFETY: the kernel only reads the bytes.
-    Errno::result(unsafe {
-        libc::ptrace(libc::PTRACE_SETREGSET, thread.as_raw(), vector_set(), &raw mut buffer)
-    })
-    .map(drop)
+    Errno::result(unsafe { libc::ptrace(libc::PTRACE_SETREGSET, thread.as_raw(), set, &raw mut buffer) })
+        .map(drop)
 }
 
 /// Waits until a killed thread is gone. For the last thread of a process, the times are those of the whole process.

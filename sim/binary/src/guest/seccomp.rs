@@ -3,8 +3,8 @@
 
 use super::stub::Entry;
 use linux_raw_sys::ptrace::{
-    AUDIT_ARCH_X86_64, BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, SECCOMP_RET_ALLOW,
-    SECCOMP_RET_KILL_PROCESS, SECCOMP_RET_TRACE, seccomp_data,
+    BPF_ABS, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, SECCOMP_RET_ALLOW, SECCOMP_RET_KILL_PROCESS,
+    SECCOMP_RET_TRACE, seccomp_data,
 };
 use std::mem::offset_of;
 
@@ -21,7 +21,7 @@ pub(super) fn filter() -> Vec<[u8; 8]> {
     let (ip, own) = (offset_of!(seccomp_data, instruction_pointer), Entry::AfterNativeCall.address());
     vec![
         load(offset_of!(seccomp_data, arch)),
-        instruction(BPF_JMP | BPF_JEQ | BPF_K, 1, 0, AUDIT_ARCH_X86_64),
+        instruction(BPF_JMP | BPF_JEQ | BPF_K, 1, 0, super::arch::AUDIT_ARCH),
         decide(SECCOMP_RET_KILL_PROCESS),
         load(ip),
         unless_equal(own as u32, 3),

@@ -3,17 +3,16 @@
 //! The process becomes a template, which never runs again. `fork` copies its private memory, and the threads are created
 //! anew with their saved registers. The caller maps the files that each copy must have for itself.
 
+use super::Sysno;
 use super::tracee::Sharing;
-use super::{NativeCall, Page, Region, Tracee, affinity, raw};
+use super::{NativeCall, Page, Region, Tracee, affinity, arch};
 use linux_raw_sys::general::{
     MADV_DOFORK, MADV_DONTFORK, MADV_KEEPONFORK, MADV_WIPEONFORK, MAP_ANONYMOUS, MAP_FIXED, MAP_NORESERVE,
     MAP_PRIVATE, MAP_SHARED, O_RDONLY, O_RDWR, PROT_NONE,
 };
-use nix::libc::user_regs_struct;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use syscalls::Sysno;
 
 /// The flags of regions that `fork` would not copy, each with the advice that clears it and the advice that sets it.
 const NOT_INHERITED: [(&str, u32, u32); 2] =
@@ -28,21 +27,22 @@ pub struct Template {
 }
 
 struct SavedThread {
-    registers: user_regs_struct,
-    vector_state: Vec<u8>,
+    registers: arch::Registers,
+    /// The vector registers, and any others that a stop does not show.
+    further_state: Vec<u8>,
 }
 
 impl SavedThread {
     fn of(tracee: &mut Tracee) -> io::Result<SavedThread> {
         Ok(SavedThread {
             registers: *tracee.registers(),
-            vector_state: raw::vector_state(tracee.memory().0)?,
+            further_state: arch::further_state(tracee.memory().0)?,
         })
     }
 
     fn restore(&self, tracee: &mut Tracee) -> io::Result<()> {
         *tracee.registers() = self.registers;
-        Ok(raw::set_vector_state(tracee.memory().0, &self.vector_state)?)
+        Ok(arch::set_further_state(tracee.memory().0, &self.further_state)?)
     }
 }
 
@@ -107,7 +107,7 @@ fn map(tracee: &mut Tracee, page: &mut Page, region: &Region, path: &Path) -> io
     let access = if region.may_change_file() { O_RDWR } else { O_RDONLY };
     let flags = MAP_FIXED | MAP_NORESERVE | if region.is_shared { MAP_SHARED } else { MAP_PRIVATE };
     let calls = [
-        NativeCall::new(Sysno::open, &[NativeCall::DATA, access.into()]),
+        NativeCall::open(access),
         NativeCall::new(
             Sysno::mmap,
             &[start, length, protection.into(), flags.into(), NativeCall::DESCRIPTOR, offset],

@@ -1,15 +1,17 @@
 //! One thread of a guest under ptrace. It is stopped whenever the supervisor is not waiting for it.
 
+use super::Sysno;
+use super::arch::{self, CounterRead, Registers, Roles};
 use super::layout::{SHARED, field};
 use super::mailbox::Mailbox;
 use super::stub::Entry;
 use super::{CpuTimes, Memory, Page, raw};
 use crate::host::Trouble;
 use linux_raw_sys::general::{
-    CLONE_FILES, CLONE_FS, CLONE_PARENT, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM, SI_KERNEL, SIGCHLD,
+    AT_FDCWD, CLONE_FILES, CLONE_FS, CLONE_PARENT, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM, SI_KERNEL, SIGCHLD,
 };
 use nix::errno::Errno;
-use nix::libc::{PTRACE_EVENT_SECCOMP, user_regs_struct};
+use nix::libc::PTRACE_EVENT_SECCOMP;
 use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
@@ -18,7 +20,6 @@ use std::ffi::OsStr;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
-use syscalls::Sysno;
 
 /// Why a thread stopped.
 #[derive(Clone, Copy, Debug)]
@@ -28,13 +29,18 @@ pub enum Stop {
         number: u64,
         arguments: [u64; 6],
     },
-    /// It executed `rdtsc` or `rdtscp`. [`Tracee::finish_timestamp`] continues behind the instruction.
-    Timestamp {
-        with_cpu: bool,
-    },
+    /// It stands at an instruction that reads the CPU's counter of time.
+    Counter(CounterRead),
     Fault(Fault),
     /// It has computed for too long without a system call.
     Busy,
+}
+
+impl Stop {
+    fn at_call(of_host: (u64, [u64; 6])) -> Stop {
+        let (number, arguments) = arch::common_call(of_host);
+        Stop::Call { number, arguments }
+    }
 }
 
 /// A signal that a thread caused by its own instruction.
@@ -60,6 +66,11 @@ impl NativeCall {
         arguments[..given.len()].copy_from_slice(given);
         NativeCall(call, arguments)
     }
+
+    /// Opens the file whose path is at [`NativeCall::DATA`].
+    pub fn open(flags: u32) -> NativeCall {
+        NativeCall::new(Sysno::openat, &[AT_FDCWD as u64, NativeCall::DATA, flags.into()])
+    }
 }
 
 pub(super) enum Sharing {
@@ -74,7 +85,9 @@ pub struct Tracee {
     thread: Pid,
     process: Pid,
     /// The registers with which the thread continues. They are out of date while there is a mailbox.
-    registers: user_regs_struct,
+    registers: Registers,
+    /// It has stopped at a system call, where the host hides one of them.
+    has_hidden_register: bool,
     mailbox: Option<Mailbox>,
     /// The address and the length of the last output that was written from outside, which has proved to be writable.
     writable: (u64, usize),
@@ -112,6 +125,7 @@ impl Tracee {
                 thread,
                 process,
                 registers: ptrace::getregs(thread)?,
+                has_hidden_register: false,
                 mailbox: None,
                 writable: (0, 0),
                 cpu: None,
@@ -124,24 +138,50 @@ impl Tracee {
         Memory(self.thread)
     }
 
-    /// The registers with which the thread continues. One that has stopped in the stub leaves it, as if it had made its call itself.
-    pub fn registers(&mut self) -> &mut user_regs_struct {
-        if let Some(mailbox) = self.mailbox.take() {
-            // If the host has killed the thread, the next attempt to continue it says so.
-            let real = ptrace::getregs(self.thread).unwrap_or(self.registers);
-            let (rax, rip) = (mailbox.deliver(self.memory()), mailbox.returns_to);
-            self.registers = user_regs_struct { rax, rip, rcx: rip, r11: real.eflags, ..real };
+    /// The registers with which the thread continues. If the host has killed it, the next attempt to continue it says so.
+    pub fn registers(&mut self) -> &mut Registers {
+        let registers = *self.visible_registers();
+        if self.has_hidden_register {
+            let _ = self.run_to_breakpoint(registers, super::stub::BREAKPOINT);
         }
         &mut self.registers
     }
 
-    /// The address of the thread's next instruction, unless it has stopped in the stub.
+    /// The registers apart from a hidden one. A thread that has stopped in the stub leaves it, as if it had made its call itself.
+    fn visible_registers(&mut self) -> &mut Registers {
+        if let Some(mailbox) = self.mailbox.take() {
+            self.registers = ptrace::getregs(self.thread).unwrap_or(self.registers);
+            *self.registers.result() = mailbox.deliver(self.memory());
+            self.registers.leave_stub(self.memory(), mailbox.returns_to);
+        }
+        &mut self.registers
+    }
+
+    /// The address of the thread's next instruction.
+    pub fn pc(&mut self) -> u64 {
+        *self.visible_registers().pc()
+    }
+
+    pub fn jump(&mut self, address: u64) {
+        *self.visible_registers().pc() = address;
+    }
+
+    /// The address of the breakpoint at which the thread has stopped.
+    pub fn breakpoint(&mut self) -> u64 {
+        self.pc().wrapping_sub(arch::PAST_BREAKPOINT)
+    }
+
+    pub fn stack_pointer(&mut self) -> u64 {
+        *self.visible_registers().stack_pointer()
+    }
+
+    /// As [`Tracee::pc`], unless the thread has stopped in the stub.
     pub fn next_instruction(&self) -> Option<u64> {
-        self.mailbox.is_none().then_some(self.registers.rip)
+        self.mailbox.is_none().then_some(self.registers).map(|mut it| *it.pc())
     }
 
     pub fn set_result(&mut self, result: u64) {
-        *self.mailbox.as_mut().map_or(&mut self.registers.rax, |mailbox| &mut mailbox.result) = result;
+        *self.mailbox.as_mut().map_or(self.registers.result(), |mailbox| &mut mailbox.result) = result;
     }
 
     /// Writes the only output of the present call. Where that cannot fail, it is left to the stub, which is cheaper.
@@ -200,9 +240,8 @@ impl Tracee {
         Some((size("Pss:")? + shared) << 10)
     }
 
-    /// The number -1 keeps the host from running or repeating the system call at which the thread may have stopped.
-    fn load(&self, registers: user_regs_struct) -> io::Result<()> {
-        ptrace::setregs(self.thread, user_regs_struct { orig_rax: u64::MAX, ..registers }).map_err(lost)
+    fn load(&self, registers: Registers) -> io::Result<()> {
+        ptrace::setregs(self.thread, registers.without_call()).map_err(lost)
     }
 
     pub(super) fn resume(&mut self, page: &mut Page) -> io::Result<Stop> {
@@ -218,29 +257,32 @@ impl Tracee {
                 WaitStatus::Stopped(_, signal) => Some(signal),
                 other => return Err(unexpected(other)),
             };
+            self.has_hidden_register = signal.is_none() && self.registers.hidden_at_calls().is_some();
             if signal.is_none()
-                && let Some((mailbox, number, arguments)) = Mailbox::take(page)
+                && let Some((mailbox, call)) = Mailbox::take(page)
             {
                 self.mailbox = Some(mailbox);
-                return Ok(Stop::Call { number, arguments });
+                return Ok(Stop::at_call(call));
             }
             self.registers = ptrace::getregs(self.thread).map_err(lost)?;
-            let user_regs_struct { orig_rax, rdi, rsi, rdx, r10, r8, r9, rcx, rip, .. } = self.registers;
+            let pc = self.pc();
+            let is_between = |from: Entry, to: Entry| (from.address()..to.address()).contains(&pc);
             match signal {
-                // Unlike `int 0x80`, the instruction `syscall` leaves its return address in `rcx`.
-                None if rcx != rip && matches!(status, WaitStatus::PtraceSyscall(_)) => {
+                None if self.registers.has_32_bit_call()
+                    && matches!(status, WaitStatus::PtraceSyscall(_)) =>
+                {
                     return Err(io::Error::other("it made a 32-bit system call"));
                 }
-                None => return Ok(Stop::Call { number: orig_rax, arguments: [rdi, rsi, rdx, r10, r8, r9] }),
+                None => return Ok(Stop::at_call(self.registers.call())),
                 Some(Signal::SIGSTOP) => return Ok(Stop::Busy),
                 // The guest passed a bad pointer. The supervisor's own access finds that too, and answers EFAULT.
-                Some(Signal::SIGSEGV | Signal::SIGBUS)
-                    if (Entry::FastPath.address()..Entry::FastPathEnd.address()).contains(&rip) =>
-                {
-                    self.registers.rip = Entry::FastPathAbort.address();
+                Some(Signal::SIGSEGV | Signal::SIGBUS) if is_between(Entry::FastPath, Entry::FastPathEnd) => {
+                    self.jump(Entry::FastPathAbort.address());
                 }
-                Some(Signal::SIGSEGV | Signal::SIGBUS) if rip == Entry::CopyOutput.address() => {
-                    self.registers.rip = Entry::OutputFailed.address();
+                Some(Signal::SIGSEGV | Signal::SIGBUS)
+                    if is_between(Entry::CopyOutput, Entry::OutputFailed) =>
+                {
+                    self.jump(Entry::OutputFailed.address());
                 }
                 Some(signal) => {
                     if let Some(stop) = self.classify(signal)? {
@@ -252,14 +294,13 @@ impl Tracee {
     }
 
     /// Signals from other processes of the host are no part of the simulation, and give `None`.
-    fn classify(&self, signal: Signal) -> io::Result<Option<Stop>> {
+    fn classify(&mut self, signal: Signal) -> io::Result<Option<Stop>> {
         let (code, address) = super::blank::fault_of(&ptrace::getsiginfo(self.thread)?);
-        if signal == Signal::SIGSEGV && code == SI_KERNEL as i32 {
-            match self.memory().read(self.registers.rip, 3).as_deref() {
-                Ok([0x0f, 0x31, _]) => return Ok(Some(Stop::Timestamp { with_cpu: false })),
-                Ok([0x0f, 0x01, 0xf9]) => return Ok(Some(Stop::Timestamp { with_cpu: true })),
-                _ => {}
-            }
+        if signal == Signal::SIGSEGV
+            && code == SI_KERNEL as i32
+            && let Some(read) = CounterRead::at(self.memory(), self.pc())
+        {
+            return Ok(Some(Stop::Counter(read)));
         }
         Ok((code > 0).then_some(Stop::Fault(Fault { signal: signal as u32, code, address })))
     }
@@ -267,6 +308,11 @@ impl Tracee {
     /// Executes one instruction, which must be no system call. Returns false if it causes a signal instead, which it does again
     /// when the thread continues.
     pub fn step(&mut self) -> io::Result<bool> {
+        arch::step(self)
+    }
+
+    /// As [`Tracee::step`], also within a sequence that works only as a whole.
+    pub(super) fn single_step(&mut self) -> io::Result<bool> {
         let registers = *self.registers();
         self.load(registers)?;
         loop {
@@ -285,30 +331,26 @@ impl Tracee {
         Ok(true)
     }
 
-    /// The registers of the floating-point unit and of SSE.
-    pub(super) fn vector_registers(&self) -> io::Result<Vec<u32>> {
-        let all = ptrace::getregset::<ptrace::regset::NT_PRFPREG>(self.thread)?;
-        Ok([&all.st_space[..], &all.xmm_space].concat())
-    }
-
-    pub fn finish_timestamp(&mut self, with_cpu: bool, counter: u64) {
-        let registers = &mut self.registers;
-        (registers.rax, registers.rdx) = (counter & 0xffff_ffff, counter >> 32);
-        registers.rip += if with_cpu { 3 } else { 2 };
-        if with_cpu {
-            registers.rcx = 0;
-        }
-    }
-
     /// Makes the thread execute its last system call again when it continues.
-    pub fn repeat_call(&mut self, number: u64) {
-        let registers = self.registers();
-        (registers.rax, registers.rip) = (number, registers.rip - 2);
+    pub fn repeat_call(&mut self, number: u64, first_argument: u64) {
+        self.visible_registers().repeat_call(number, first_argument);
     }
 
-    /// Runs from `rip` to a breakpoint. The thread's own registers stay as they are.
-    pub(super) fn run_to_breakpoint(&self, registers: user_regs_struct) -> io::Result<()> {
+    /// Runs with these registers from an address to a breakpoint. The thread's own stay as they are, and none is hidden afterwards.
+    pub(super) fn run_to_breakpoint(&mut self, mut registers: Registers, from: u64) -> io::Result<()> {
+        *registers.pc() = from;
         self.load(registers)?;
+        self.await_breakpoint()?;
+        if std::mem::take(&mut self.has_hidden_register) {
+            let mut real = ptrace::getregs(self.thread).map_err(lost)?;
+            if let Some((own, real)) = self.registers.hidden_at_calls().zip(real.hidden_at_calls()) {
+                *own = *real;
+            }
+        }
+        Ok(())
+    }
+
+    fn await_breakpoint(&self) -> io::Result<()> {
         super::memory_file::forget_mappings();
         loop {
             ptrace::cont(self.thread, None).map_err(lost)?;
@@ -327,7 +369,7 @@ impl Tracee {
     fn list_calls(page: &mut Page, calls: &[NativeCall]) {
         assert!(calls.len() <= field::NATIVE_CALLS_MAX, "callers split longer lists");
         for (NativeCall(call, arguments), at) in calls.iter().zip((field::NATIVE_CALLS..).step_by(64)) {
-            page.set(at, call.id() as u64);
+            page.set(at, arch::host_number(*call));
             arguments.iter().zip(1..).for_each(|(argument, word)| page.set(at + 8 * word, *argument));
         }
         page.set(field::NATIVE_CALLS + 64 * calls.len(), u64::MAX);
@@ -336,11 +378,11 @@ impl Tracee {
     /// Runs system calls for real in this thread, and returns their results. `data` lies at [`NativeCall::DATA`] meanwhile.
     pub fn native(&mut self, page: &mut Page, data: &[u8], calls: &[NativeCall]) -> io::Result<Vec<i64>> {
         let mut results = Vec::with_capacity(calls.len());
-        let registers = *self.registers();
+        self.visible_registers();
         page.write(field::NATIVE_DATA, data);
         for calls in calls.chunks(field::NATIVE_CALLS_MAX) {
             Tracee::list_calls(page, calls);
-            self.run_to_breakpoint(user_regs_struct { rip: Entry::NativeCalls.address(), ..registers })?;
+            self.run_to_breakpoint(self.registers, Entry::NativeCalls.address())?;
             results.extend((0..calls.len()).map(|at| page.get(field::NATIVE_CALLS + 64 * at + 56) as i64));
         }
         Ok(results)

@@ -1,14 +1,8 @@
 //! The ELF headers that present our clock functions to a guest as its vDSO. C libraries and Go look the functions up there.
 
+use super::arch::{ELF_MACHINE, VDSO_FUNCTIONS, VDSO_VERSION};
 use super::layout::{CODE, PAGE_SIZE, STUB};
-use super::stub::Entry;
-
-const FUNCTIONS: [(&str, Entry); 4] = [
-    ("__vdso_clock_gettime", Entry::ClockGettime),
-    ("__vdso_gettimeofday", Entry::Gettimeofday),
-    ("__vdso_time", Entry::Time),
-    ("__vdso_getcpu", Entry::Getcpu),
-];
+use super::stub;
 
 // Offsets of the tables in the image.
 const DYNAMIC: u64 = 0x100;
@@ -18,8 +12,8 @@ const VERSION_OF_SYMBOLS: u64 = 0x380;
 const VERSIONS: u64 = 0x3a0;
 const STRINGS: u64 = 0x400;
 
-/// The ELF hash of `LINUX_2.6`, and the offset of that name among the strings.
-const VERSION: (u64, u64) = (0x3ae_75f6, 17);
+/// The ELF hash of the version, and the offset of its name among the strings.
+const VERSION: (u64, u64) = (VDSO_VERSION.1, 17);
 
 /// Appends numbers, each with its width in bytes, from an offset on.
 pub(super) fn put(image: &mut Vec<u8>, offset: u64, fields: &[(u64, usize)]) {
@@ -29,18 +23,18 @@ pub(super) fn put(image: &mut Vec<u8>, offset: u64, fields: &[(u64, usize)]) {
 
 /// The page before the code. The symbols have the version of the real ones, without which Go crashes.
 pub(super) fn headers() -> Vec<u8> {
-    let mut strings = b"\0linux-vdso.so.1\0LINUX_2.6\0".to_vec();
-    let names = FUNCTIONS.map(|(name, _)| {
+    let mut strings = format!("\0linux-vdso.so.1\0{}\0", VDSO_VERSION.0).into_bytes();
+    let names = VDSO_FUNCTIONS.map(|name| {
         let at = strings.len() as u64;
         strings.extend(name.bytes().chain([0]));
         at
     });
     let mut image = b"\x7fELF\x02\x01\x01".to_vec();
-    // A shared object for x86-64 with two program headers.
+    // A shared object with two program headers.
     put(
         &mut image,
         16,
-        &[(3, 2), (62, 2), (1, 4), (0, 8), (64, 8), (0, 8), (0, 4), (64, 2), (56, 2), (2, 2)],
+        &[(3, 2), (ELF_MACHINE.into(), 2), (1, 4), (0, 8), (64, 8), (0, 8), (0, 4), (64, 2), (56, 2), (2, 2)],
     );
     let size = CODE + PAGE_SIZE - STUB;
     // PT_LOAD, readable and executable, and PT_DYNAMIC, readable.
@@ -57,15 +51,15 @@ pub(super) fn headers() -> Vec<u8> {
         put(&mut image, DYNAMIC, &[(tag, 8), (value, 8)]);
     }
     // One bucket, whose chain runs from the last symbol to the first.
-    let count = FUNCTIONS.len() as u64;
+    let count = VDSO_FUNCTIONS.len() as u64;
     put(&mut image, HASH, &[(1, 4), (count + 1, 4), (count, 4), (0, 4)]);
     (0..count).for_each(|previous| put(&mut image, 0, &[(previous, 4)]));
-    for (name, (_, entry)) in names.into_iter().zip(FUNCTIONS) {
+    for (index, name) in names.into_iter().enumerate() {
         // A global function in some section, behind the empty first symbol.
         put(
             &mut image,
             SYMBOLS + 24,
-            &[(name, 4), (0x12, 1), (0, 1), (1, 2), (entry.address() - STUB, 8), (1, 8)],
+            &[(name, 4), (0x12, 1), (0, 1), (1, 2), (stub::function(index) - STUB, 8), (1, 8)],
         );
     }
     (0..count).for_each(|_| put(&mut image, VERSION_OF_SYMBOLS + 2, &[(2, 2)]));

@@ -42,13 +42,7 @@ pub fn examine() -> Vec<Check> {
         Err(Error::Host(error)) => {
             Some(error.downcast().unwrap_or_else(|it| Trouble::of_call("ptrace", &it, None)))
         }
-        Err(_) => {
-            let cure = "use such a machine. An emulated x86-64 container on Arm lacks ptrace";
-            return vec![check(
-                "the platform",
-                vec![obstacle(Trouble::new("real programs need x86-64 Linux", cure))],
-            )];
-        }
+        Err(_) => return vec![check("the platform", vec![obstacle(Trouble::other_platform())])],
     };
     let cache = match firedrill_images::Cache::of_user() {
         Ok(cache) => folder(cache.folder(), true),
@@ -106,9 +100,9 @@ fn limits() -> Vec<Finding> {
     all.into_iter().flatten().collect()
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 fn probe() -> Vec<Finding> {
-    use crate::guest::probe::DIGEST;
+    use crate::guest::arch::PROBE_DIGEST as DIGEST;
     const CURE: &str = "report this with the kernel and the CPU, and use another machine meanwhile";
     let run = match super::tolerating(crate::world::digest_of_probe) {
         Ok(digest) if digest == DIGEST => None,
@@ -120,7 +114,7 @@ fn probe() -> Vec<Finding> {
             Some(error.downcast().unwrap_or_else(|it| Trouble::new(format!("it cannot run: {it}"), CURE)))
         }
     };
-    let missing = crate::linux::cpu::Cpu::missing().join(", ");
+    let missing = crate::guest::Cpu::missing().join(", ");
     let cpu = (!missing.is_empty()).then(|| {
         let cure = "replay its runs on a like CPU. A virtual machine may only need the CPU model `host`";
         warning(Trouble::new(
@@ -131,7 +125,7 @@ fn probe() -> Vec<Finding> {
     run.map(obstacle).into_iter().chain(cpu).collect()
 }
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
 fn probe() -> Vec<Finding> {
     unreachable!("the platform is checked first")
 }

@@ -70,11 +70,19 @@ pub fn kernel() -> &'static str {
     &RELEASE
 }
 
-/// Further properties, by their names. No run should depend on them, but they are the first suspects if one differs.
+const ARCHITECTURE: &str = "the architecture";
+
+/// The architecture in the [`surroundings`] of a run. Releases that did not store it ran only on x86-64.
+pub fn architecture_in(surroundings: &BTreeMap<String, String>) -> &str {
+    surroundings.get(ARCHITECTURE).map_or("x86_64", String::as_str)
+}
+
+/// The architecture and further properties, by their names. No run should depend on the latter, but they are the first suspects if one differs.
 pub fn surroundings() -> &'static BTreeMap<String, String> {
     static ALL: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
         let cache = firedrill_images::Cache::of_user().ok().and_then(|it| mount_of(it.folder()));
         let all = [
+            (ARCHITECTURE, Some(std::env::consts::ARCH.to_owned())),
             ("the seccomp filter", Some(if has("Seccomp:") { "on" } else { "off" }.to_owned())),
             ("the file system of the temporary folder", mount_of(&std::env::temp_dir()).map(|it| it.kind)),
             (

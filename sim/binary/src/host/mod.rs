@@ -5,5 +5,5 @@ mod facts;
 mod trouble;
 
 pub use checks::{Check, Finding, examine};
-pub use facts::{kernel, surroundings};
+pub use facts::{architecture_in, kernel, surroundings};
 pub use trouble::{Trouble, in_file, listen, tolerating};

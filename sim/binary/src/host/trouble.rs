@@ -18,6 +18,8 @@ thread_local! {
     static TOLERATED: RefCell<Option<Vec<Trouble>>> = const { RefCell::new(None) };
 }
 
+/// The manual has the same line, which a system test runs.
+const IN_CONTAINER: &str = r#"docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:$PWD" --workdir "$PWD" firedrill run compose.yaml --real --images images.tar --out results"#;
 const ALLOW_CALLS: &str =
     "allow it in that filter; with Docker, use its default profile or `--security-opt seccomp=unconfined`";
 
@@ -189,6 +191,11 @@ impl Trouble {
         })
     }
 
+    pub fn other_platform() -> Trouble {
+        let cure = format!("use Firedrill's container image (`firedrill manual container`): {IN_CONTAINER}");
+        Trouble::new("real programs need Linux on x86-64 or 64-bit Arm", cure)
+    }
+
     pub fn of_limit(error: &io::Error) -> Option<Trouble> {
         Some(match Errno::from_io_error(error)? {
             Errno::MFILE | Errno::NFILE => Trouble::too_few_files(),
@@ -240,9 +247,21 @@ impl Trouble {
             ),
             (io::ErrorKind::Unsupported, _) if !has("Seccomp:") => Trouble::new(
                 "the host lacks ptrace, as an emulated x86-64 container on Arm does",
-                "use a real x86-64 machine, or emulate a whole one",
+                "use the Firedrill for this machine's own architecture, in a container without `--platform`",
             ),
             _ => Trouble::of_call("ptrace", error, None),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn another_platform_gets_the_command_that_the_manual_has() {
+        let page =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/manual/container.md"));
+        let page = page.unwrap();
+        let line = page.lines().find(|it| it.starts_with("docker run ")).unwrap();
+        assert!(super::Trouble::other_platform().cure.ends_with(line));
     }
 }

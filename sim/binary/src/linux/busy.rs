@@ -15,8 +15,9 @@ use super::table::cases;
 use super::traps::Trap;
 use super::{Linux, ProcessId, SECOND, ThreadId};
 use crate::KnownLoop;
+use crate::guest::arch::{BREAKPOINT, Covered};
 use crate::guest::layout::field;
-use crate::guest::loops::{self, BREAKPOINT};
+use crate::guest::loops;
 use crate::guest::{Stop, Tracee, function_at};
 use linux_raw_sys::general::SIGTRAP;
 use std::collections::BTreeMap;
@@ -89,7 +90,7 @@ impl Linux {
         stretch
             .lifted
             .iter()
-            .try_for_each(|address| self.threads[id].tracee.memory().poke(*address, &[BREAKPOINT]))?;
+            .try_for_each(|address| self.threads[id].tracee.memory().poke(*address, &BREAKPOINT))?;
         Ok(stop)
     }
 
@@ -103,7 +104,7 @@ impl Linux {
     /// A loop may release and take a mutex in each turn, and sleep where it holds it. The thread that it has woken must therefore run
     /// before the next turn, or would never get that mutex.
     pub(super) fn step_aside_after_wake(&mut self, call: &super::calls::Call, result: i64) {
-        let (id, has_woken) = (call.thread, call.number == syscalls::Sysno::futex as u64 && result > 0);
+        let (id, has_woken) = (call.thread, call.number == crate::guest::Sysno::futex as u64 && result > 0);
         if has_woken && std::mem::take(&mut self.threads[id].has_spun) {
             self.threads[id].call = Some(self.sleeping_call(id, 10_000));
             self.supervisor.page.set(field::CALLS_LEFT, 0);
@@ -114,7 +115,7 @@ impl Linux {
         let thread = &mut self.threads[id];
         let traps = &self.processes[thread.process].traps;
         thread.spin =
-            loops::find_spin(&mut thread.tracee, steps, &|address| traps.get(&address)?.hidden_byte())?;
+            loops::find_spin(&mut thread.tracee, steps, &|address| traps.get(&address)?.hidden_bytes())?;
         Ok(thread.spin.is_some())
     }
 
@@ -122,7 +123,7 @@ impl Linux {
     fn judge_busy_thread(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<bool> {
         stretch.alarms += 1;
         let (alarms, process) = (stretch.alarms, self.threads[id].process);
-        let address = self.threads[id].tracee.registers().rip;
+        let address = self.threads[id].tracee.pc();
         tracing::debug!("a thread is busy at {}, alarm {alarms}", self.describe_address(process, address));
         if alarms == LONG_ALARMS {
             let (program, node) =
@@ -142,7 +143,7 @@ impl Linux {
         let (tracee, traps) = (&mut self.threads[id].tracee, &self.processes[process].traps);
         if alarms >= *COUNTING_ALARMS.start()
             && let Some(address) =
-                loops::find_counting_loop(tracee, &|address| traps.get(&address)?.hidden_byte())?
+                loops::find_counting_loop(tracee, &|address| traps.get(&address)?.hidden_bytes())?
         {
             // If the place had its breakpoint already, a copy of this process cannot show that the loop is endless.
             let is_certain =
@@ -155,7 +156,7 @@ impl Linux {
         let used = tracee.cpu_nanos().unwrap_or(u64::from(alarms) * SECOND / 4);
         if used - *stretch.cpu_at_first_alarm.get_or_insert(used) >= COMPUTES_FOR {
             let (address, what) =
-                (tracee.registers().rip, format!("has computed for {} minutes", COMPUTES_FOR / SECOND / 60));
+                (tracee.pc(), format!("has computed for {} minutes", COMPUTES_FOR / SECOND / 60));
             return Err(self.endless(process, address, &what));
         }
         Ok(false)
@@ -173,7 +174,7 @@ impl Linux {
     /// Takes a thread past the breakpoint of a remembered place, and tells whether it waits there. `None` if it has stopped elsewhere.
     fn pass_remembered(&mut self, id: ThreadId, stretch: &mut Stretch) -> io::Result<Option<bool>> {
         let (process, now) = (self.threads[id].process, self.supervisor.page.get(field::NOW));
-        let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
+        let address = self.threads[id].tracee.breakpoint();
         let (original, counts) = match self.processes[process].traps.get(&address).copied() {
             Some(Trap::Spin(original)) => (original, false),
             Some(Trap::Suspect(original)) if self.is_certain(process, address) => {
@@ -183,7 +184,7 @@ impl Linux {
             Some(Trap::Suspect(original)) => (original, true),
             _ => return Ok(None),
         };
-        self.threads[id].tracee.registers().rip = address;
+        self.threads[id].tracee.jump(address);
         if std::mem::replace(&mut stretch.passes.0, now) != now {
             stretch.passes.1.clear();
         }
@@ -196,7 +197,7 @@ impl Linux {
                 return Ok(Some(true));
             }
             PASSES_MAX.. => {
-                self.threads[id].tracee.memory().poke(address, &[original])?;
+                self.threads[id].tracee.memory().poke(address, &original)?;
                 stretch.lifted.push(address);
             }
             // A thread that does not have to wait passes only once or twice.
@@ -208,12 +209,12 @@ impl Linux {
 
     /// Tells whether a thread spins at a remembered place, and forgets a place at which threads mostly compute. An interpreter's
     /// loop is such a place, and following each thread there would slow it down a thousandfold.
-    fn spins_again(&mut self, id: ThreadId, address: u64, original: u8) -> io::Result<bool> {
+    fn spins_again(&mut self, id: ThreadId, address: u64, original: Covered) -> io::Result<bool> {
         let (spins, process) = (self.finds_spin(id, STEPS)?, self.threads[id].process);
         let misses = self.false_alarms.entry(address).or_default();
         *misses = if spins { 0 } else { *misses + 1 };
         if *misses >= FALSE_ALARMS_MAX && !self.processes[process].borrows_memory {
-            self.threads[id].tracee.memory().poke(address, &[original])?;
+            self.threads[id].tracee.memory().poke(address, &original)?;
             self.processes[process].traps.remove(&address);
             if let Some((path, offset)) = self.code_at(process, address)
                 && let Some(file) = self.real_file(process, &path)
@@ -238,7 +239,7 @@ impl Linux {
         let mut copy = supervisor.isolated_copy(&mut self.threads[id].tracee, &shared)?;
         let mut observe = || {
             for (at, trap) in &process.traps {
-                trap.hidden_byte().into_iter().try_for_each(|byte| copy.memory().poke(*at, &[byte]))?;
+                trap.hidden_bytes().into_iter().try_for_each(|bytes| copy.memory().poke(*at, &bytes))?;
             }
             for alarms in 1..=*COUNTING_ALARMS.end() {
                 if !matches!(supervisor.run(&mut copy)?, Stop::Busy)
@@ -274,8 +275,8 @@ impl Linux {
             (self.memory_of(id).expect("a thread of it has run"), self.code_at(id, address).is_some());
         let process = &mut self.processes[id];
         if is_of_file && !process.borrows_memory && !process.traps.contains_key(&address) {
-            process.traps.insert(address, Trap::Spin(memory.read(address, 1)?[0]));
-            memory.poke(address, &[BREAKPOINT])?;
+            process.traps.insert(address, Trap::Spin(memory.read_array(address)?));
+            memory.poke(address, &BREAKPOINT)?;
         }
         Ok(())
     }

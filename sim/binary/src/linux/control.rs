@@ -340,7 +340,10 @@ impl Linux {
                 Ok(_) => return Ok(()),
                 Err(Halt::Errno(Errno::NOENT | Errno::NOTDIR)) => {}
                 Err(Halt::Errno(Errno::NOEXEC)) => {
-                    return Err(io::Error::other("it is neither a script nor a program for x86-64 Linux"));
+                    let own = std::env::consts::ARCH.replace('_', "-");
+                    return Err(io::Error::other(format!(
+                        "it is neither a script nor a program for {own} Linux"
+                    )));
                 }
                 Err(Halt::Errno(errno)) => return Err(errno.into()),
                 Err(Halt::Host(error)) => return Err(error),

@@ -51,12 +51,13 @@ impl Linux {
             random,
             users: [credentials.user.real, credentials.user.effective],
             groups: [credentials.group.real, credentials.group.effective],
+            cpu: &self.cpu,
         };
         let mut tracee = self.supervisor.blank_process()?;
         let files = (&program.executable, interpreter.as_ref().map(|found| &found.executable));
         let loaded = loader::load(&mut tracee, &mut self.supervisor.page, files, &start);
         let loaded = loaded.inspect_err(|_| _ = crate::guest::Tracee::kill_process(&[&tracee]))?;
-        let [_, first_argument] = tracee.memory().read_words(tracee.registers().rsp)?;
+        let [_, first_argument] = tracee.memory().read_words(tracee.stack_pointer())?;
 
         self.leave_program(id);
         let process = &mut self.processes[id];

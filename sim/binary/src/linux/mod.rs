@@ -18,7 +18,6 @@ mod clocks;
 mod container;
 mod control;
 mod costs;
-pub mod cpu;
 mod credentials;
 mod disk;
 mod disk_history;
@@ -54,7 +53,7 @@ pub use snapshot::{Frozen, Mappings};
 pub use strace::shown_bytes;
 pub use table::refusal_names;
 
-use crate::guest::Supervisor;
+use crate::guest::{CPUS, Supervisor};
 use clocks::Machine;
 use disk::Disk;
 use files::OpenFile;
@@ -78,7 +77,6 @@ use waiting::Channel;
 pub const SECOND: u64 = 1_000_000_000;
 
 /// What every simulated machine appears to be.
-const CPUS: u32 = 2;
 const MEMORY_BYTES: u64 = 8 << 30;
 const KERNEL_RELEASE: &str = "6.1.0";
 /// The user and group of all processes of a plain node. It is not root, which several servers refuse to run as.
@@ -159,7 +157,7 @@ pub struct Linux {
     last_refusal: Option<&'static str>,
     /// The missing calls and options that may fail without making the run inconclusive.
     pub accepted_refusals: Vec<String>,
-    pub cpu: cpu::Cpu,
+    pub cpu: crate::guest::Cpu,
     /// Whether the run learns the passwords that programs are given.
     pub learns_passwords: bool,
     /// The nodes and paths of the files that containers have opened during that time, which show their libraries.

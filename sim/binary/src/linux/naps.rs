@@ -6,8 +6,8 @@
 
 use super::calls::Call;
 use super::{Linux, SECOND, ThreadId};
+use crate::guest::Sysno;
 use crate::guest::layout::{TIMER_SLACK, field};
-use syscalls::Sysno;
 
 /// The work that a wake-up causes in the background, such as the search for changed pages, must not be put off for long.
 const NAPS_FOR: u64 = SECOND / 10;

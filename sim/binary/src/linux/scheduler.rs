@@ -4,6 +4,7 @@
 use super::calls::{Call, Halt};
 use super::{Linux, SECOND, ThreadId};
 use crate::guest::Stop;
+use crate::guest::arch::CounterRead;
 use crate::guest::layout::{CALL_NANOS, CALL_YIELD, READING_NANOS, field};
 use firedrill_contract::{ChaCha8Rng, Random, stream};
 use firedrill_simulator::shared::net::Net;
@@ -169,15 +170,7 @@ impl Linux {
                 self.consider_patching(&call);
                 self.threads[id].call = (!self.takes_nap(&call)).then_some(call);
             }
-            Stop::Timestamp { with_cpu } => {
-                self.set_now(self.now + READING_NANOS);
-                // The simulated CPU has 2 GHz.
-                let counter = 2 * self.monotonic(self.threads[id].node);
-                self.threads[id].tracee.finish_timestamp(with_cpu, counter);
-                if self.spend(field::READINGS_LEFT) < 0 {
-                    self.threads[id].call = Some(self.yield_for_clock(id));
-                }
-            }
+            Stop::Counter(read) => self.read_counter(id, read),
             Stop::Fault(fault) if fault.signal == SIGTRAP && self.spring_trap(id)? => {}
             Stop::Fault(fault) => {
                 self.spend(field::CALLS_LEFT);
@@ -190,6 +183,15 @@ impl Linux {
             }
         }
         Ok(())
+    }
+
+    pub(super) fn read_counter(&mut self, id: ThreadId, read: CounterRead) {
+        self.set_now(self.now + READING_NANOS);
+        let nanos = self.monotonic(self.threads[id].node);
+        read.finish(self.threads[id].tracee.registers(), nanos);
+        if self.spend(field::READINGS_LEFT) < 0 {
+            self.threads[id].call = Some(self.yield_for_clock(id));
+        }
     }
 
     pub(super) fn set_now(&mut self, now: u64) {
@@ -246,7 +248,7 @@ impl Linux {
                 return Ok(Next::Rest);
             }
             Err(Halt::Restart) => {
-                self.threads[id].tracee.repeat_call(call.number);
+                self.threads[id].tracee.repeat_call(call.number, call.arguments[0]);
                 return Ok(Next::Run);
             }
             Err(Halt::Done) => return Ok(if self.threads.contains_key(id) { Next::Run } else { Next::Rest }),

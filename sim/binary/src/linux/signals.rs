@@ -8,9 +8,9 @@ use crate::guest::Fault;
 use crate::guest::signal_frame::{Frame, Saved};
 use firedrill_simulator::kernel::lateness::Wake;
 use linux_raw_sys::general::{
-    SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SI_KERNEL, SI_TIMER, SIGALRM, SIGBUS, SIGCHLD, SIGCONT,
-    SIGFPE, SIGILL, SIGKILL, SIGRTMIN, SIGSEGV, SIGSTOP, SIGSYS, SIGTRAP, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG,
-    SIGWINCH,
+    SA_NODEFER, SA_ONSTACK, SA_RESETHAND, SA_RESTART, SA_RESTORER, SI_KERNEL, SI_TIMER, SIGALRM, SIGBUS,
+    SIGCHLD, SIGCONT, SIGFPE, SIGILL, SIGKILL, SIGRTMIN, SIGSEGV, SIGSTOP, SIGSYS, SIGTRAP, SIGTSTP, SIGTTIN,
+    SIGTTOU, SIGURG, SIGWINCH,
 };
 use std::io;
 
@@ -234,13 +234,13 @@ impl Linux {
             info: &info.to_bytes(),
             fault: (OF_FAULTS & bit(signal) != 0 && info.code > 0).then_some(info.details[0]),
             handler: action.handler,
-            restorer: action.restorer,
+            restorer: action.has(SA_RESTORER).then_some(action.restorer),
             saved: Saved {
                 mask: thread.saved_mask.take().unwrap_or(thread.mask),
                 stack: thread.signal_stack.to_words(),
             },
         };
-        let top = thread.signal_stack.enter(thread.tracee.registers().rsp, action.has(SA_ONSTACK));
+        let top = thread.signal_stack.enter(thread.tracee.stack_pointer(), action.has(SA_ONSTACK));
         if !top.map_or(Ok(false), |top| thread.tracee.push_signal_frame(top, &frame))? {
             if signal == SIGSEGV {
                 process.actions[SIGSEGV as usize].handler = DEFAULT;

@@ -4,9 +4,9 @@ use super::calls::Call;
 use super::calls::arguments::Type;
 use super::calls::table::types_of;
 use super::{Linux, ThreadId};
+use crate::guest::Sysno;
 use firedrill_secrets::{CUT, MASK};
 use firedrill_simulator::trace::StableHasher;
-use syscalls::Sysno;
 
 /// Codes of traced events. The world's own have other numbers.
 const CALL: u32 = 100;

@@ -5,7 +5,8 @@
 //! does not depend on real time.
 
 use super::{Linux, ThreadId};
-use crate::guest::loops::{BREAKPOINT, FLAGS, general, step_over};
+use crate::guest::arch::{BREAKPOINT, Covered, Question, Roles, replacement};
+use crate::guest::loops::step_over;
 use crate::guest::{Effect, Site};
 use std::io;
 use std::path::Path;
@@ -16,18 +17,18 @@ const SLEEP_NANOS: u64 = 500_000;
 #[derive(Clone, Copy)]
 pub enum Trap {
     Replaced(Site),
-    /// It stands in place of this byte, in a loop that counts its turns.
-    BusyLoop(u8),
-    /// It stands in place of this byte, in a counting loop in which no thread of this run has been stuck yet.
-    Suspect(u8),
-    /// It stands in place of this byte, in a loop that changes nothing.
-    Spin(u8),
+    /// It stands in place of these bytes, in a loop that counts its turns.
+    BusyLoop(Covered),
+    /// It stands in place of these bytes, in a counting loop in which no thread of this run has been stuck yet.
+    Suspect(Covered),
+    /// It stands in place of these bytes, in a loop that changes nothing.
+    Spin(Covered),
 }
 
 impl Trap {
-    /// The byte in whose place it stands, if passing it has no effect on the run.
-    pub(super) fn hidden_byte(&self) -> Option<u8> {
-        if let Trap::Spin(byte) | Trap::Suspect(byte) = self { Some(*byte) } else { None }
+    /// The bytes in whose place it stands, if passing it has no effect on the run.
+    pub(super) fn hidden_bytes(&self) -> Option<Covered> {
+        if let Trap::Spin(bytes) | Trap::Suspect(bytes) = self { Some(*bytes) } else { None }
     }
 }
 
@@ -48,7 +49,7 @@ impl Linux {
         if let Some(known) = crate::guest::loop_of_client_go(real, end - start)
             .filter(|it| (offset..offset + end - start).contains(it))
         {
-            new.push((start + known - offset, Trap::BusyLoop(memory.read(start + known - offset, 1)?[0])));
+            new.push((start + known - offset, Trap::BusyLoop(memory.read_array(start + known - offset)?)));
         }
         // Each place gets one breakpoint, and that of a loop which counts also serves if the loop changes nothing.
         let mut places = super::busy::remembered_loops(real);
@@ -66,11 +67,14 @@ impl Linux {
             if new.iter().all(|(taken, _)| *taken != address) {
                 new.push((
                     address,
-                    if *counts { Trap::Suspect } else { Trap::Spin }(memory.read(address, 1)?[0]),
+                    if *counts { Trap::Suspect } else { Trap::Spin }(memory.read_array(address)?),
                 ));
             }
         }
-        new.iter().try_for_each(|(address, _)| memory.poke(*address, &[BREAKPOINT]))?;
+        for (address, trap) in &new {
+            let code = if let Trap::Replaced(site) = trap { replacement(site.effect) } else { BREAKPOINT };
+            memory.poke(*address, &code)?;
+        }
         traps.extend(new);
         Ok(())
     }
@@ -78,30 +82,27 @@ impl Linux {
     /// Handles the breakpoint at which a thread has stopped, and tells whether it was one of ours.
     pub(super) fn spring_trap(&mut self, id: ThreadId) -> io::Result<bool> {
         let process = self.threads[id].process;
-        let address = self.threads[id].tracee.registers().rip.wrapping_sub(1);
+        let tracee = &mut self.threads[id].tracee;
+        let address = tracee.breakpoint();
         match self.processes[process].traps.get(&address).copied() {
             None | Some(Trap::Spin(_) | Trap::Suspect(_)) => return Ok(false),
-            Some(Trap::Replaced(Site { length, effect: Effect::Cpuid, .. })) => {
-                self.answer_cpuid(id);
-                self.threads[id].tracee.registers().rip = address + u64::from(length);
+            Some(Trap::Replaced(Site { length, effect: Effect::Asks(question), .. })) => {
+                tracee.jump(address);
+                self.answer(id, question, length);
             }
-            Some(Trap::Replaced(Site { length, effect: Effect::Xgetbv, .. })) => {
-                self.answer_xgetbv(id);
-                self.threads[id].tracee.registers().rip = address + u64::from(length);
-            }
-            Some(Trap::Replaced(Site { length, effect: Effect::Random { register, bytes }, .. })) => {
-                self.answer_rdrand(id, register, bytes);
-                self.threads[id].tracee.registers().rip = address + u64::from(length);
+            Some(Trap::Replaced(Site { effect: Effect::ReadsCounter(read), .. })) => {
+                tracee.jump(address);
+                self.read_counter(id, read);
             }
             Some(Trap::Replaced(Site { length, effect: Effect::Pause, .. })) => {
-                self.threads[id].tracee.registers().rip = address + u64::from(length);
+                tracee.jump(address + u64::from(length));
                 if self.has_turned_enough(id) {
                     self.threads[id].call = Some(self.spin_sleep(id));
                 }
             }
             Some(Trap::BusyLoop(original)) => {
-                self.threads[id].tracee.registers().rip = address;
-                step_over(&mut self.threads[id].tracee, address, original)?;
+                tracee.jump(address);
+                step_over(tracee, address, original)?;
                 if self.has_turned_enough(id) {
                     self.threads[id].has_spun = true;
                     self.threads[id].call = Some(self.sleeping_call(id, SLEEP_NANOS));
@@ -111,23 +112,12 @@ impl Linux {
         Ok(true)
     }
 
-    pub(super) fn answer_cpuid(&mut self, id: ThreadId) {
-        let it = self.threads[id].tracee.registers();
-        [it.rax, it.rbx, it.rcx, it.rdx] = self.cpu.answer(it.rax as u32, it.rcx as u32).map(u64::from);
-    }
-
-    pub(super) fn answer_xgetbv(&mut self, id: ThreadId) {
-        let it = self.threads[id].tracee.registers();
-        (it.rax, it.rdx) = (self.cpu.enabled_components().into(), 0);
-    }
-
-    pub(super) fn answer_rdrand(&mut self, id: ThreadId, register: u8, bytes: u8) {
-        let random = rand_core::Rng::next_u64(&mut self.nodes[self.threads[id].node].random);
-        let it = self.threads[id].tracee.registers();
-        it.eflags = it.eflags & !FLAGS | 1;
-        let register = general(it).into_iter().nth(register.into()).expect("there are sixteen");
-        let kept = if bytes == 2 { *register & !0xffff } else { 0 };
-        *register = kept | random >> (64 - 8 * bytes);
+    /// Gives a thread the result of the instruction at which it stands, and continues behind that.
+    pub(super) fn answer(&mut self, id: ThreadId, question: Question, length: u8) {
+        let thread = &mut self.threads[id];
+        let (random, registers) = (&mut self.nodes[thread.node].random, thread.tracee.registers());
+        self.cpu.answer(question, registers, || rand_core::Rng::next_u64(random));
+        *registers.pc() += u64::from(length);
     }
 
     /// Counts a turn of a busy loop. Any call or reading of the clock lets time pass, and begins the count anew.

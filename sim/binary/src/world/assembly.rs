@@ -5,7 +5,7 @@ use super::models::{Models, ModelsOf};
 use super::programs::RealNode;
 use super::real_time::RealTime;
 use super::{BinaryWorld, Member, Shared, Surveyed, Task, built_in, dns, docker, images};
-use crate::linux::cpu::Cpu;
+use crate::guest::Cpu;
 use crate::linux::{Linux, NodeSpec};
 use crate::{Command, Deployment, Error, Report, Values};
 use firedrill_contract::System;

@@ -3,7 +3,7 @@
 
 use super::last_lines::LastLines;
 use crate::activity::{self, Activity, Phase};
-use crate::linux::cpu::Cpu;
+use crate::guest::Cpu;
 use crate::linux::fs::Tree;
 use crate::linux::{Event, HostFiles, JobId, Linux, NAME_SERVER, NodeSpec, SECOND};
 use crate::{Command, Error, Exit, KnownLoop, LoneFailure, Program, Sandbox, Start};
@@ -308,11 +308,6 @@ fn run(linux: &mut Linux, command: &Command) -> Result<String, LoneFailure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_program_of_doctor_has_its_stored_digest() {
-        assert_eq!(digest_of_probe().unwrap(), crate::guest::probe::DIGEST);
-    }
 
     #[test]
     fn the_images_of_a_world_with_many_nodes_are_prepared_once() {

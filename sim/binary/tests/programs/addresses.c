@@ -4,6 +4,13 @@
 #define PAGE 4096L
 #define RW (PROT_READ | PROT_WRITE)
 #define MAP(address, length, protection, flags) ((char *)mmap(address, length, protection, MAP_PRIVATE | MAP_ANONYMOUS | (flags), -1, 0))
+#ifdef __x86_64__
+// This is `pushf; popf; lea eax, [rdi + 1]; ret`.
+#define INCREMENT "\x9c\x9d\x8d\x47\x01\xc3"
+#else
+// This is `again: ldxr x1, [sp]; stxr w2, x1, [sp]; cbnz w2, again; add w0, w0, 1; ret`.
+#define INCREMENT "\xe1\x7f\x5f\xc8\xe1\x7f\x02\xc8\xc2\xff\xff\x35\x00\x04\x00\x11\xc0\x03\x5f\xd6"
+#endif
 
 // Tells with a call whether a byte can be read, and whether it can be written.
 static int access_to(char *byte) {
@@ -18,7 +25,9 @@ int main(void) {
     T(MAP(0, 1L << 60, RW, 0));
     T(MAP(0, -1, RW, 0));
     T(mmap(0, PAGE, RW, MAP_ANONYMOUS, -1, 0));
+#ifdef MAP_32BIT
     T(MAP(0, PAGE, RW, MAP_32BIT) < (char *)(1L << 31));
+#endif
     char *area = MAP(0, 16 * PAGE, RW, 0), *gap = area + 4 * PAGE;
     T(MAP(area + 1, PAGE, RW, MAP_FIXED));
     T(MAP(area, PAGE, RW, MAP_FIXED_NOREPLACE));
@@ -76,8 +85,9 @@ int main(void) {
     T(status_of(child));
     T(MAP(gap, PAGE, RW, MAP_FIXED_NOREPLACE));
 
-    // This generated code is `pushf; popf; lea eax, [rdi + 1]; ret`. It runs more often than the supervisor follows it.
-    int (*next)(int) = memcpy(MAP(0, PAGE, RW | PROT_EXEC, 0), "\x9c\x9d\x8d\x47\x01\xc3", 6), sum = 0;
+    // The generated code runs more often than the supervisor follows it.
+    int (*next)(int) = memcpy(MAP(0, PAGE, RW | PROT_EXEC, 0), INCREMENT, sizeof INCREMENT), sum = 0;
+    __builtin___clear_cache((char *)next, (char *)next + sizeof INCREMENT);
     for (int round = 0; round < 400; round++) sum = next(sum);
     T(sum + access_to((char *)next));
     return DONE;

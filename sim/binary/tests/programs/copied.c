@@ -1,9 +1,9 @@
 // Holds each kind of state that `fork` alone would lose or share, and prints it once a second.
 #include "check.h"
+#include "cpu.h"
 #include <linux/futex.h>
 #include <sys/random.h>
 #include <sys/shm.h>
-#include <xmmintrin.h>
 
 #define RW (PROT_READ | PROT_WRITE)
 
@@ -18,11 +18,11 @@ static void on_signal(int number) {
 
 static void *worker(void *number) {
     sigaltstack(&(stack_t){.ss_sp = signal_stack = malloc(65536), .ss_size = 65536}, 0);
-    _mm_setcsr(0x1f80 | (long)number << 13);
+    SET_ROUNDING((long)number);
     for (;;) {
         syscall(SYS_futex, &futex, FUTEX_WAIT_PRIVATE, 0, 0);
         raise(SIGUSR1);
-        dprintf(1, "thread %ld: %d signals on its stack, mode %d\n", (long)number, own, _mm_getcsr() >> 13);
+        dprintf(1, "thread %ld: %d signals on its stack, mode %d\n", (long)number, own, ROUNDING());
     }
 }
 

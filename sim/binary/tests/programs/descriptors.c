@@ -71,7 +71,9 @@ int main(void) {
     T(select(ends[1] + 1, &reads, &writes, 0, 0));
     T(read(ends[0], buffer, 9));
     struct timeval time = {0, 5000};
+#ifdef SYS_select
     T(syscall(SYS_select, ends[0] + 1, &reads, 0, 0, &time) + FD_ISSET(ends[0], &reads) + time.tv_usec);
+#endif
     FD_SET(60, &reads);
     T(pselect(61, &reads, 0, 0, 0, 0));
     T(ppoll(0, 0, &(struct timespec){0, 1000}, 0));

@@ -48,11 +48,25 @@ static void interests_and_bytes(void) {
 
 // Rust's `rustix` tells the compiler that a system call keeps the flags. The stub answers the first of these calls, the supervisor
 // the second, and the host the third.
+#ifdef __x86_64__
 #define FLAGS_AFTER(number, a, b) ({ \
     char less, below, equal; \
     __asm__ volatile("cmp %4, %3; mov %5, %%eax; syscall; setl %0; setb %1; sete %2" : "=&r"(less), "=&r"(below), "=&r"(equal) \
                      : "r"(a), "r"(b), "i"(number), "D"(1), "S"(1), "d"(PROT_WRITE) : "rax", "rcx", "r11"); \
     less + 2 * below + 4 * equal; })
+// As in the C library, no instruction that could be moved follows this FUTEX_WAKE_PRIVATE.
+#define WAKE(word) __asm__ volatile("mov $202, %%eax; syscall; nop" : : "D"(word), "S"(129), "d"(1) : "rax", "rcx", "r11")
+#else
+// Here a call keeps all other registers too, and Linux ignores the upper half of its number.
+#define EACH(code) ".irp n, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16, 17; " code "; .endr;"
+#define FLAGS_AFTER(number, a, b) ({ \
+    long sum; \
+    __asm__ volatile(EACH("mov x\\n, \\n") "cmp %w1, %w2; mov x0, 1; mov x8, %3; svc 0; mrs %0, nzcv; eor %0, x8, %0, lsr 28;" \
+                     EACH("madd %0, x\\n, x\\n, %0") : "=r"(sum) : "r"(a), "r"(b), "r"(number + (a == b ? 1L << 32 : 0) + ((long)(a & b) << 32)) \
+                     : "cc", "x0", "x1", "x2", "x3", "x4", "x5", "x6", "x7", "x8", "x9", "x10", "x11", "x12", "x13", "x14", "x15", "x16", "x17"); \
+    sum ^ sum >> 32; })
+#define WAKE(word) syscall(SYS_futex, word, 129, 1)
+#endif
 
 static void flags(void) {
     for (int turn = 0; turn < 200; turn++) {
@@ -70,8 +84,7 @@ static void repeat(const char *group) {
         if (!strcmp(group, "seek")) lseek(file, turn, SEEK_SET);
         if (!strcmp(group, "interest")) epoll_ctl(epoll, EPOLL_CTL_MOD, client, &event);
         if (!strcmp(group, "byte")) turn % 2 ? read(ends[0], buffer, 1) : write(ends[1], "x", 1);
-        // As in the C library, no instruction that could be moved follows this FUTEX_WAKE_PRIVATE.
-        if (!strcmp(group, "futex")) __asm__ volatile("mov $202, %%eax; syscall; nop" : : "D"(ends), "S"(129), "d"(1) : "rax", "rcx", "r11");
+        if (!strcmp(group, "futex")) WAKE(ends);
     }
 }
 

@@ -1,5 +1,6 @@
 // Programs that do what a simulation must notice, prevent or repeat. The first argument chooses one.
 #include "check.h"
+#include "cpu.h"
 #include <linux/if_ether.h>
 #include <linux/rtnetlink.h>
 #include <netpacket/packet.h>
@@ -22,6 +23,16 @@ static void *raise_locked_flag(void *unused) {
     return (void *)(long)pthread_mutex_unlock(&flag_lock);
 }
 
+static void await_flag_atomically(void) {
+#ifdef __x86_64__
+    while (!__sync_val_compare_and_swap(&flag, 0, 0)) {}
+#else
+    // A thread that is only stepped through the first loop never gets to look at the flag.
+    do __asm__ volatile("1: ldxr x9, [%0]; stxr w10, x9, [%0]; cbnz w10, 1b" : : "r"(buffer) : "x9", "x10");
+    while (!flag);
+#endif
+}
+
 // Prints everything that would differ between two native runs.
 static void differ(void) {
     pthread_t threads[3];
@@ -33,8 +44,8 @@ static void differ(void) {
     struct rusage usage;
     getrandom(random, 8, 0), read(open("/dev/urandom", O_RDONLY), random + 1, 8);
     fstat(creat("file", 0600), &status), getrusage(RUSAGE_SELF, &usage);
-    dprintf(1, "%lx %lx %lx %llx %f %d\n", random[0], random[1], *(long *)getauxval(AT_RANDOM), __builtin_ia32_rdtsc(), seconds(CLOCK_REALTIME), getpid());
-    __asm__ volatile("1: rdrand %0; jnc 1b; rdseed %k1" : "=r"(random[0]), "=r"(random[1]));
+    dprintf(1, "%lx %lx %lx %llx %f %d\n", random[0], random[1], *(long *)getauxval(AT_RANDOM), COUNTER(), seconds(CLOCK_REALTIME), getpid());
+    DRAW(random);
     dprintf(1, "%lx %lx\n", random[0], random[1]);
     dprintf(1, "%p %p %p %p %p\n", &status, differ, printf, malloc(9), malloc(9 << 20));
     dprintf(1, "%ld %ld %ld %s %d\n", status.st_ino, status.st_mtim.tv_nsec, usage.ru_utime.tv_usec, getcwd(buffer, 999), getuid());
@@ -125,8 +136,9 @@ int main(int count, char **words) {
     }
     if (IS("pause")) {
         pthread_create(&(pthread_t){0}, 0, raise_flag, 0);
-        for (register long turns = 0; !flag && turns < 1L << 60; turns++) __builtin_ia32_pause();
+        for (register long turns = 0; !flag && turns < 1L << 60; turns++) PAUSE();
     }
+    if (IS("atomic")) pthread_create(&(pthread_t){0}, 0, raise_flag, 0), await_flag_atomically();
     if (IS("relock")) {
         pthread_create(&(pthread_t){0}, 0, raise_locked_flag, 0);
         for (pthread_mutex_lock(&flag_lock); !flag; pthread_mutex_lock(&flag_lock)) pthread_mutex_unlock(&flag_lock);
@@ -146,7 +158,9 @@ int main(int count, char **words) {
     if (IS("differ")) differ();
     if (IS("escape")) escape(atoi(words[2]), words[3], words[4]);
     if (IS("remap")) for (ualarm(1, 0);;) munmap(mmap(0, 1, 0, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), 1);
+#ifdef __x86_64__
     if (IS("32-bit")) __asm__ volatile("int $0x80" : : "a"(20));
+#endif
     if (IS("journal")) journal(words[2]);
     if (IS("mapped")) mapped();
     if (IS("orphan")) mkdir("a", 0700), mkdir("a/b", 0700), chdir("a/b"), rmdir("/data/a/b"), rmdir("/data/a"), sync(), T(access("..", F_OK));

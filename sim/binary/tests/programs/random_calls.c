@@ -17,17 +17,23 @@ static unsigned long draw(unsigned long bound) { return state = state * 63641362
 // The letters say what an argument usually is: a descriptor, a folder, a path, a buffer, words, a vector, a message, a socket address, a
 // length, a tiny or a small number, flags, or zero. Now and then it is anything.
 #define C(name, arguments) {SYS_##name, arguments}
+// Arm has only the successors of these calls.
+#ifdef __x86_64__
+#define OLD(name, arguments) C(name, arguments),
+#else
+#define OLD(name, arguments)
+#endif
 static const struct { int number; const char *arguments; } CALLS[] = {
     C(read, "dbl"), C(readv, "dvt"), C(pread64, "dbll"), C(preadv2, "dvtl0s"), C(write, "dbl"), C(writev, "dvt"), C(pwrite64, "dbll"),
     C(pwritev2, "dvtl0s"), C(sendfile, "ddwl"), C(fsync, "d"), C(fdatasync, "d"), C(sync, ""), C(syncfs, "d"), C(sync_file_range, "dlls"),
     C(truncate, "pl"), C(ftruncate, "dl"), C(fallocate, "dsll"), C(lseek, "dlt"), C(fadvise64, "dllt"), C(close, "d"), C(dup, "d"),
-    C(dup3, "dd0"), C(dup2, "dd"), C(fcntl, "dsw"), C(fcntl, "dfl"), C(fcntl, "dfw"), C(ioctl, "dfw"), C(flock, "ds"), C(eventfd2, "lt"),
-    C(epoll_create1, "0"), C(epoll_ctl, "dtdw"), C(epoll_ctl, "dtdw"), C(epoll_pwait, "dbss0"), C(poll, "wss"), C(select, "swwww"),
-    C(pipe2, "wf"), C(open, "pff"), C(open, "pff"), C(openat, "apff"), C(faccessat2, "apt0"), C(fchmod, "df"), C(mkdir, "pf"),
-    C(mkdirat, "apf"), C(mknod, "pf"), C(unlink, "p"), C(rmdir, "p"), C(unlinkat, "apf"), C(rename, "pp"), C(renameat2, "apapt"),
-    C(link, "pp"), C(linkat, "apapf"), C(symlink, "pp"), C(chdir, "p"), C(fchdir, "d"), C(readlinkat, "apbl"), C(getcwd, "bl"),
+    C(dup3, "dd0"), OLD(dup2, "dd") C(fcntl, "dsw"), C(fcntl, "dfl"), C(fcntl, "dfw"), C(ioctl, "dfw"), C(flock, "ds"), C(eventfd2, "lt"),
+    C(epoll_create1, "0"), C(epoll_ctl, "dtdw"), C(epoll_ctl, "dtdw"), C(epoll_pwait, "dbss0"), OLD(poll, "wss") OLD(select, "swwww")
+    C(pipe2, "wf"), OLD(open, "pff") OLD(open, "pff") C(openat, "apff"), C(faccessat2, "apt0"), C(fchmod, "df"), OLD(mkdir, "pf")
+    C(mkdirat, "apf"), OLD(mknod, "pf") OLD(unlink, "p") OLD(rmdir, "p") C(unlinkat, "apf"), OLD(rename, "pp") C(renameat2, "apapt"),
+    OLD(link, "pp") C(linkat, "apapf"), OLD(symlink, "pp") C(chdir, "p"), C(fchdir, "d"), C(readlinkat, "apbl"), C(getcwd, "bl"),
     C(memfd_create, "pt"), C(getdents64, "dbl"), C(fstat, "db"), C(newfstatat, "apbf"), C(fstatfs, "db"), C(fchownat, "apll0"),
-    C(utimensat, "apw0"), C(utimes, "pw"), C(utime, "pw"), C(socket, "tt0"), C(socketpair, "ts0w"), C(bind, "dnl"), C(listen, "dt"),
+    C(utimensat, "apw0"), OLD(utimes, "pw") OLD(utime, "pw") C(socket, "tt0"), C(socketpair, "ts0w"), C(bind, "dnl"), C(listen, "dt"),
     C(accept4, "d000"), C(connect, "dnl"), C(shutdown, "dt"), C(getsockname, "dbw"), C(getpeername, "dbw"), C(setsockopt, "dtsws"),
     C(setsockopt, "dssws"), C(getsockopt, "dtsbw"), C(sendto, "dblf0l"), C(sendto, "dbl0nl"), C(recvfrom, "dblfbw"), C(sendmsg, "dm0"),
     C(sendmsg, "dm0"), C(recvmsg, "dmt"), C(sendmmsg, "dmt0"), C(recvmmsg, "dmt00"), C(futex, "wstwwt"), C(set_robust_list, "wl"),

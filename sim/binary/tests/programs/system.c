@@ -1,4 +1,5 @@
 #include "check.h"
+#include "cpu.h"
 #include <sched.h>
 #include <sys/random.h>
 #include <sys/resource.h>
@@ -43,7 +44,7 @@ int main(void) {
     T(syscall(SYS_getrandom, BAD, 1, 0));
     T(syscall(SYS_getrandom, buffer, 1, 99));
     struct utsname name;
-    T(uname(&name) ?: strcmp(name.sysname, "Linux") + strcmp(name.machine, "x86_64"));
+    T(uname(&name) ?: strcmp(name.sysname, "Linux") + strcmp(name.machine, MACHINE));
     T(uname(BAD));
     struct sysinfo machine;
     T(sysinfo(&machine) ?: machine.totalram > machine.freeram);

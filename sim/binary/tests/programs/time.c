@@ -1,4 +1,5 @@
 #include "check.h"
+#include "cpu.h"
 #include <sys/resource.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
@@ -25,15 +26,17 @@ int main(void) {
     double wall = seconds(CLOCK_REALTIME), begun = seconds(CLOCK_MONOTONIC);
     T(gettimeofday(&day, 0) ?: day.tv_usec < 1000000 && day.tv_sec + day.tv_usec / 1e6 - wall < 5 && day.tv_sec + 1 > wall);
     T(syscall(SYS_gettimeofday, &day, 0) ?: labs(day.tv_sec - time(0)) < 5);
+#ifdef SYS_time
     T(labs(syscall(SYS_time, 0) - (long)wall) < 5);
+#endif
     T(syscall(SYS_clock_gettime, CLOCK_MONOTONIC, &now) ?: now.tv_sec + now.tv_nsec / 1e9 >= begun);
     T(nanosleep(&(struct timespec){0, 1000000000}, 0));
     T(syscall(SYS_nanosleep, &(struct timespec){0, 20000000}, 0) ?: seconds(CLOCK_MONOTONIC) - begun >= 0.02);
     T(clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &(struct timespec){1, 0}, 0));
     // A loop that only reads a clock must see it advance.
-    unsigned long counter = __builtin_ia32_rdtsc();
+    unsigned long counter = COUNTER();
     while (seconds(CLOCK_MONOTONIC) < begun + 0.1) {}
-    T(__builtin_ia32_rdtsc() > counter);
+    T(COUNTER() > counter);
     struct rusage usage;
     T(getrusage(RUSAGE_SELF, &usage));
     T(getrusage(9, &usage));

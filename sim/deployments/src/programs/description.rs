@@ -30,7 +30,7 @@ settings! {
         /// The path of the installation that the fault `upgrade` changes to. `--upgrade-to` sets this.
         #[serde(skip_serializing_if = "Option::is_none")]
         upgrade_to: Option<String> = None,
-        /// The features that the CPU shows in addition to those of x86-64-v3, such as `avx512f` or `sha_ni`. The host must have them.
+        /// The features that the CPU shows in addition to the usual ones, such as `avx512f` on x86-64 or `sha3` on Arm. The host must have them.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         cpu_features: Vec<String> = Vec::new(),
         /// The system calls and options that are not simulated, and whose failure the servers can do without. Any other one makes

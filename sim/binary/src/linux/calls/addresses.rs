@@ -4,6 +4,8 @@
 use super::mappings::pages;
 use super::memory::Mapping;
 use super::{Call, Reply};
+use crate::guest::Sysno;
+use crate::guest::arch::MAP_32BIT;
 use crate::guest::layout::{
     PAGE_SIZE, SHARED, SHARED_SIZE, STACK_SIZE, STACK_TOP, STUB, USER_END, USER_START,
 };
@@ -14,7 +16,6 @@ use linux_raw_sys::general::*;
 use rustix::io::Errno;
 use std::io;
 use std::ops::Range;
-use syscalls::Sysno;
 
 const ACCESS: u32 = PROT_READ | PROT_WRITE | PROT_EXEC;
 /// The flags that `MAP_SHARED_VALIDATE` accepts on ext4 without DAX.

@@ -4,6 +4,7 @@ use super::addresses::aligned;
 use super::mappings::{SharedMapping, pages};
 use super::space::{FILE_SIZE_MAX, WRITE_SEALS};
 use super::{Call, Halt, Reply};
+use crate::guest::Sysno;
 use crate::guest::layout::{LOADER_CACHE, PAGE_SIZE, page_up};
 use crate::guest::{Area, Backing, NativeCall, checked};
 use crate::linux::abi::encode;
@@ -17,7 +18,6 @@ use nix::libc::{
 };
 use rustix::io::Errno;
 use std::os::unix::ffi::OsStrExt;
-use syscalls::Sysno;
 
 /// A segment of System V shared memory.
 #[derive(Clone, Copy)]
@@ -107,10 +107,7 @@ impl Linux {
         let content = self.stores[call.node].tree.content(inode).expect("it is a regular file");
         let path = [content.real_path(may_change)?.as_os_str().as_bytes(), &[0]].concat();
         let calls = [
-            NativeCall::new(
-                Sysno::open,
-                &[NativeCall::DATA, (if may_change { O_RDWR } else { O_RDONLY }).into()],
-            ),
+            NativeCall::open(if may_change { O_RDWR } else { O_RDONLY }),
             NativeCall::new(
                 Sysno::mmap,
                 &[address, length, area.real_protection(), flags.into(), NativeCall::DESCRIPTOR, offset],

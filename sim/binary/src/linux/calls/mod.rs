@@ -67,9 +67,9 @@ use super::table::cases;
 use super::waiting::{OnSignal, Timeout};
 use super::{FileId, Linux, ProcessId, ThreadId};
 use crate::guest::Memory;
+use crate::guest::Sysno;
 use crate::guest::layout::CALL_YIELD;
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 /// A system call of a thread.
 #[derive(Clone)]
@@ -224,7 +224,7 @@ impl Linux {
         match Sysno::new(call.number as usize) {
             Some(number) => table::handle(self, call, number),
             None => Err(Halt::Unsupported(
-                format!("the system call with the number {}", call.number),
+                format!("the system call with the number {}", call.number as i32),
                 Errno::NOSYS,
             )),
         }

@@ -158,7 +158,7 @@ impl Linux {
         event: u64,
     ) -> Reply {
         let event = if operation == EPOLL_CTL_DEL {
-            vec![0; 12]
+            vec![0; size_of::<epoll_event>()]
         } else {
             call.memory.read(event, size_of::<epoll_event>())?
         };

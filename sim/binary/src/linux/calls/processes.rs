@@ -1,6 +1,7 @@
 //! Starting, ending and configuring threads and processes.
 
 use super::{Call, Halt, Reply};
+use crate::guest::arch::{Roles, set_thread_pointer};
 use crate::guest::loader::ARGUMENTS_MAX;
 use crate::linux::exec::Exec;
 use crate::linux::processes::THREADS_MAX;
@@ -60,10 +61,13 @@ impl Linux {
                 self.threads[child].signal_stack = self.threads[call.thread].signal_stack;
             }
             let thread = &mut self.threads[child];
-            let registers = thread.tracee.registers();
-            registers.rax = 0;
-            registers.rsp = if stack == 0 { registers.rsp } else { stack };
-            registers.fs_base = if flags & CLONE_SETTLS == 0 { registers.fs_base } else { tls };
+            thread.tracee.set_result(0);
+            if stack != 0 {
+                *thread.tracee.registers().stack_pointer() = stack;
+            }
+            if flags & CLONE_SETTLS != 0 {
+                set_thread_pointer(&mut thread.tracee, tls)?;
+            }
             thread.clear_tid = if flags & CLONE_CHILD_CLEARTID == 0 { 0 } else { child_tid };
             // Linux ignores bad addresses here too.
             let tid = thread.tid.to_le_bytes();

@@ -1,7 +1,7 @@
 //! Keeps the alternate stack on which a thread's signal handlers may run.
 
 use super::{Call, Reply};
-use crate::guest::signal_frame::{RED_ZONE, places_below};
+use crate::guest::arch::{RED_ZONE, frame_below};
 use crate::linux::Linux;
 use linux_raw_sys::general::{MINSIGSTKSZ, SS_AUTODISARM, SS_DISABLE, SS_ONSTACK};
 use rustix::io::Errno;
@@ -48,7 +48,7 @@ impl SignalStack {
         let below = pointer.wrapping_sub(RED_ZONE);
         let switches = is_wanted && self.size > 0 && !self.is_in_use(below);
         let top = if switches { self.start.wrapping_add(self.size) } else { below };
-        let overflows = (switches || self.is_in_use(pointer)) && !self.holds(places_below(top).0);
+        let overflows = (switches || self.is_in_use(pointer)) && !self.holds(frame_below(top));
         if self.disarms {
             *self = SignalStack::default();
         }
@@ -59,7 +59,7 @@ impl SignalStack {
 impl Linux {
     pub(super) fn sigaltstack(&mut self, call: &Call, new: u64, old: u64) -> Reply {
         let thread = &mut self.threads[call.thread];
-        let (pointer, mut before) = (thread.tracee.registers().rsp, thread.signal_stack.to_words());
+        let (pointer, mut before) = (thread.tracee.stack_pointer(), thread.signal_stack.to_words());
         if thread.signal_stack.is_in_use(pointer) {
             before[1] |= u64::from(SS_ONSTACK);
         }

@@ -59,8 +59,7 @@ impl Linux {
 
     pub(super) fn sigreturn(&mut self, call: &Call) -> Reply {
         let thread = &mut self.threads[call.thread];
-        let pointer = thread.tracee.registers().rsp;
-        let Some(saved) = thread.tracee.pop_signal_frame()? else {
+        let Some((saved, pointer)) = thread.tracee.pop_signal_frame()? else {
             self.deliver_fault(call.thread, BAD_FRAME)?;
             return Err(Halt::Done);
         };

@@ -26,7 +26,8 @@ impl Linux {
 
     pub(super) fn uname(&mut self, call: &Call, address: u64) -> Reply {
         const FIELD: usize = 65;
-        let fields = ["Linux", self.host_name(call.node), KERNEL_RELEASE, "#1", "x86_64", "(none)"];
+        let fields =
+            ["Linux", self.host_name(call.node), KERNEL_RELEASE, "#1", crate::guest::arch::MACHINE, "(none)"];
         let bytes: Vec<u8> = fields
             .iter()
             .flat_map(|text| text.bytes().take(FIELD - 1).chain([0; FIELD]).take(FIELD))

@@ -8,6 +8,8 @@ use super::paths::At;
 use super::poll::Limit;
 use super::processes::NewTask;
 use super::{Call, Halt, Reply, scheduling, system, users};
+use crate::guest::Sysno;
+use crate::guest::arch;
 use crate::linux::Linux;
 use crate::linux::credentials::Change;
 use crate::linux::table::{EXACT, MISSING, Row, Support, approximate, refused};
@@ -17,7 +19,6 @@ use linux_raw_sys::general::{
     CLONE_VFORK, CLONE_VM, O_CREAT, O_TRUNC, O_WRONLY, SIGCHLD,
 };
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 const PERMISSIONS: Support = approximate(
     "A container checks owners and modes. It has no access control lists, and the settings `fs.protected_*` are off. A plain node \
@@ -303,7 +304,8 @@ calls! { linux, call;
         semtimedop(id: Int, operations: Address, count: Uint, timeout: Address) ANY_WAITER =>
             linux.semop(call, id, (operations, count), timeout);
         prctl(option: Uint, value: Address, second: Address) EXACT => linux.prctl(call, option, [value, second]);
-        arch_prctl(option: Uint, value: Address) EXACT => linux.arch_prctl(call, option, value);
+        arch_prctl(option: Uint, value: Address) EXACT =>
+            Ok(arch::arch_prctl(&mut linux.threads[call.thread].tracee, option, value)?);
         sched_yield() EXACT => linux.wait(call, &[], Timeout::After(1), OnSignal::Defer).map(|()| 0);
         sched_get_priority_min(policy: Uint) EXACT => scheduling::priorities(policy).map(|range| *range.start());
         sched_get_priority_max(policy: Uint) EXACT => scheduling::priorities(policy).map(|range| *range.end());

@@ -2,12 +2,12 @@
 
 use super::Call;
 use super::socket_addresses::Address;
+use crate::guest::Sysno;
 use crate::linux::files::Kind;
 use crate::linux::fs::{InodeId, Target};
 use crate::linux::{Event, Linux};
 use firedrill_simulator::world::{Point, Syscall};
 use linux_raw_sys::general::PATH_MAX;
-use syscalls::Sysno;
 
 /// A call that changes or syncs a file.
 pub struct DiskCall {

@@ -2,13 +2,13 @@
 //! thread hands work to another: they wake a futex, signal an eventfd, look into an epoll instance, and ask for the thread's id.
 //! A thread may also close the regular file or the directory that it has just used.
 
+use crate::guest::Sysno;
 use crate::guest::layout::field;
 use crate::linux::calls::Call;
 use crate::linux::files::Kind;
 use crate::linux::waiting::{Channel, FutexKey};
 use crate::linux::{FileId, Linux, ThreadId};
 use linux_raw_sys::general::{EPOLL_CTL_MOD, FUTEX_WAKE_PRIVATE};
-use syscalls::Sysno;
 
 /// A field of the page has this value if it offers no descriptor.
 pub(super) const NONE: u64 = u64::MAX;

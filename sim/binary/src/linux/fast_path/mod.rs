@@ -14,11 +14,12 @@ mod self_pipes;
 use super::calls::Call;
 use super::files::Kind;
 use super::{FileId, Linux, ProcessId, ThreadId};
+use crate::guest::Sysno;
+use crate::guest::arch::{CALL_LENGTH, common_number};
 use crate::guest::layout::{SHARED_SIZE, field, record, slot};
 use crate::guest::patch::Trampolines;
 use firedrill_simulator::shared::net::SocketId;
 use std::collections::BTreeMap;
-use syscalls::Sysno;
 
 const SERVED: [Sysno; 5] = [Sysno::read, Sysno::write, Sysno::writev, Sysno::recvfrom, Sysno::sendto];
 /// Unwinders recognise a signal frame by the bytes of its return. A new thread or process needs its parent's registers anyway.
@@ -115,21 +116,21 @@ impl Linux {
         let Some(trampolines) = process.fast_path.trampolines.as_mut().filter(|_| is_due) else { return };
         let memory = thread.tracee.memory();
         if !UNPATCHED.iter().any(|it| it.id() as u64 == call.number)
-            && trampolines.patch_before(memory, returns_to, call.number).is_some()
+            && trampolines.patch_in_place(memory, returns_to, call.number).is_some()
         {
             *calls = u32::MAX;
         // A signal frame may hold the old return address.
         } else if process.signal_frames == 0
-            && let Some(moved_to) = trampolines.patch_behind(memory, returns_to)
+            && let Some(moved_to) = trampolines.move_call(memory, returns_to)
         {
             process.fast_path.sites.insert(moved_to, u32::MAX);
             for other in &process.threads {
-                // A thread stands behind the `syscall` instruction, or on it if its call is to be repeated.
+                // A thread stands behind the call's instruction, or on it if its call is to be repeated.
                 let tracee = &mut self.threads[*other].tracee;
-                if let Some(distance @ (0 | 2)) =
-                    tracee.next_instruction().map(|rip| returns_to.wrapping_sub(rip))
+                if let Some(distance @ (0 | CALL_LENGTH)) =
+                    tracee.next_instruction().map(|next| returns_to.wrapping_sub(next))
                 {
-                    tracee.registers().rip = moved_to - distance;
+                    tracee.jump(moved_to - distance);
                 }
             }
         }
@@ -198,7 +199,10 @@ impl Linux {
         let mut at = field::LOG;
         while at + record::SIZE <= end {
             let page = &self.supervisor.page;
-            let (number, result) = (page.get_u32(at + record::NUMBER), page.get(at + record::RESULT) as i64);
+            let (number, result) = (
+                common_number(page.get_u32(at + record::NUMBER).into()),
+                page.get(at + record::RESULT) as i64,
+            );
             let (detail, length) = (page.get_u32(at + record::SLOT) as usize, result.max(0) as usize);
             let Some(call) = Sysno::new(number as usize) else { return };
             self.set_now(page.get(at + record::TIME).min(self.now + super::SECOND));
@@ -227,7 +231,7 @@ impl Linux {
                 }
                 _ => self.replay_answer(id, call, detail, length),
             }
-            self.digest_call(self.threads[id].node, self.threads[id].tid, (number.into(), result, written));
+            self.digest_call(self.threads[id].node, self.threads[id].tid, (number, result, written));
             self.usage.fast_calls += 1;
         }
     }

@@ -1,11 +1,11 @@
 //! Offers a thread the next bytes of the regular file that it is reading in small pieces, as the C library's streams do.
 
+use crate::guest::Sysno;
 use crate::guest::layout::{field, slot};
 use crate::linux::calls::Call;
 use crate::linux::files::Kind;
 use crate::linux::{FileId, Linux, ThreadId};
 use linux_raw_sys::general::{IN_ACCESS, O_DIRECT};
-use syscalls::Sysno;
 
 /// Larger reads get no bytes in advance, because only a few of them would fit into the page.
 const PIECE_MAX: u64 = 16 << 10;

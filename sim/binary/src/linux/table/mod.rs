@@ -65,7 +65,7 @@ pub fn refusal_names() -> Vec<&'static str> {
     let options = options::ALL.iter().flat_map(|options| options.rows).map(|(_, row)| row);
     // A stored scenario may name an option that was missing in its release.
     let missing = options.chain(cases::ALL).filter(|row| row.support.state != State::Exact);
-    syscalls::Sysno::iter().map(|call| call.name()).chain(missing.map(|row| row.name)).collect()
+    crate::guest::Sysno::iter().map(|call| call.name()).chain(missing.map(|row| row.name)).collect()
 }
 
 impl Linux {

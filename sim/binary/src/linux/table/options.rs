@@ -62,6 +62,9 @@ options! {
             approximate("The answer is always the same.");
         PR_GET_AUXV PR_SET_SECCOMP PR_SET_MDWE PR_SET_MM PR_CAP_AMBIENT PR_GET_SPECULATION_CTRL =>
             refused(Errno::INVAL, "Older kernels lack it, or only root may use it.");
+        PR_SVE_GET_VL PR_SVE_SET_VL PR_SME_GET_VL PR_SME_SET_VL PR_PAC_RESET_KEYS PR_PAC_GET_ENABLED_KEYS
+            PR_PAC_SET_ENABLED_KEYS PR_GET_TAGGED_ADDR_CTRL PR_SET_TAGGED_ADDR_CTRL =>
+            refused(Errno::INVAL, "The simulated machine lacks this extension of Arm.");
         PR_CAPBSET_DROP PR_SET_SECUREBITS PR_SET_TSC
             PR_GET_TSC PR_GET_TID_ADDRESS PR_MCE_KILL PR_SET_SPECULATION_CTRL PR_SET_IO_FLUSHER => MISSING;
     }

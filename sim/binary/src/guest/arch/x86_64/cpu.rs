@@ -1,8 +1,9 @@
-//! The CPU that programs see. Libraries choose their code by `cpuid`, and the loader searches folders that are named after its
-//! answers, so every host shows the same one: two cores of the level x86-64-v3, with the instructions for AES.
+//! The simulated CPU has two cores of the level x86-64-v3, with the instructions for AES.
 
-use super::CPUS;
-use crate::guest::{SAVED_BYTES, SAVED_COMPONENTS};
+use super::registers::{FLAGS, general};
+use super::vector_state::{SAVED_BYTES, SAVED_COMPONENTS};
+use crate::guest::arch::Registers;
+use crate::guest::{CPUS, Cpu, Memory};
 
 /// The answer of `cpuid`: `eax`, `ebx`, `ecx` and `edx`.
 type Answer = [u32; 4];
@@ -14,10 +15,10 @@ const EXTENDED: u32 = 0x8000_0000;
 const NAME: &str = "Simulated CPU";
 
 /// A feature with its name in `/proc/cpuinfo`, and its leaf, register and bit.
-type Feature = (&'static str, u32, usize, u32);
+pub type Feature = (&'static str, u32, usize, u32);
 
 #[rustfmt::skip]
-const USUAL: [Feature; 34] = [
+pub const USUAL_FEATURES: [Feature; 34] = [
     ("fpu", 1, EDX, 0), ("tsc", 1, EDX, 4), ("cx8", 1, EDX, 8), ("cmov", 1, EDX, 15), ("clflush", 1, EDX, 19),
     ("mmx", 1, EDX, 23), ("fxsr", 1, EDX, 24), ("sse", 1, EDX, 25), ("sse2", 1, EDX, 26), ("ht", 1, EDX, 28),
     ("syscall", EXTENDED + 1, EDX, 11), ("nx", EXTENDED + 1, EDX, 20), ("rdtscp", EXTENDED + 1, EDX, 27),
@@ -29,7 +30,7 @@ const USUAL: [Feature; 34] = [
 ];
 
 #[rustfmt::skip]
-const OPTIONAL: [Feature; 18] = [
+pub const OPTIONAL_FEATURES: [Feature; 18] = [
     ("rdrand", 1, ECX, 30), ("rdseed", 7, EBX, 18), ("adx", 7, EBX, 19), ("sha_ni", 7, EBX, 29), ("gfni", 7, ECX, 8),
     ("vaes", 7, ECX, 9), ("vpclmulqdq", 7, ECX, 10), ("avx512f", 7, EBX, 16), ("avx512dq", 7, EBX, 17),
     ("avx512ifma", 7, EBX, 21), ("avx512cd", 7, EBX, 28), ("avx512bw", 7, EBX, 30), ("avx512vl", 7, EBX, 31),
@@ -37,61 +38,77 @@ const OPTIONAL: [Feature; 18] = [
     ("avx512_vpopcntdq", 7, ECX, 14),
 ];
 
-#[derive(Clone, Hash)]
-pub struct Cpu(Vec<Feature>);
-
 /// Linux does not list `osxsave`, and every CPU can execute what `erms` recommends.
-fn host_has(name: &str) -> bool {
+pub fn host_has(name: &str) -> bool {
     let name = if name == "osxsave" { "xsave" } else { name };
     ["erms", "ht"].contains(&name)
         || crate::fingerprint::cpu_field("flags").split(' ').any(|flag| flag == name)
 }
 
-impl Default for Cpu {
-    /// An older host shows only the features that it has.
-    fn default() -> Cpu {
-        Cpu(USUAL.into_iter().filter(|(name, ..)| host_has(name)).collect())
+/// An instruction whose result the supervisor gives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// It fills some bytes of the register with this number, in the CPU's order.
+    Random {
+        register: u8,
+        bytes: u8,
+    },
+    Cpuid,
+    Xgetbv,
+}
+
+/// The instruction `rdtsc`, or `rdtscp`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CounterRead {
+    with_cpu: bool,
+}
+
+impl CounterRead {
+    pub fn at(memory: Memory, address: u64) -> Option<CounterRead> {
+        match memory.read(address, 3).ok()?[..] {
+            [0x0f, 0x31, _] => Some(CounterRead { with_cpu: false }),
+            [0x0f, 0x01, 0xf9] => Some(CounterRead { with_cpu: true }),
+            _ => None,
+        }
+    }
+
+    /// Continues behind the instruction. The simulated CPU has 2 GHz.
+    pub fn finish(self, registers: &mut Registers, nanos: u64) {
+        (registers.rax, registers.rdx) = ((2 * nanos) & 0xffff_ffff, (2 * nanos) >> 32);
+        registers.rip += if self.with_cpu { 3 } else { 2 };
+        if self.with_cpu {
+            registers.rcx = 0;
+        }
     }
 }
 
 impl Cpu {
-    /// The usual features that this host lacks.
-    pub fn missing() -> Vec<&'static str> {
-        USUAL.into_iter().map(|(name, ..)| name).filter(|name| !host_has(name)).collect()
-    }
-
-    /// With every feature that a scenario could ask for on this host.
-    pub fn complete() -> Cpu {
-        Cpu(USUAL.into_iter().chain(OPTIONAL).filter(|(name, ..)| host_has(name)).collect())
-    }
-
-    /// # Errors
-    /// A feature is unknown, or the host lacks it.
-    pub fn with(names: &[String]) -> Result<Cpu, String> {
-        let mut cpu = Cpu::default();
-        for name in names {
-            let Some(feature) =
-                USUAL.iter().chain(&OPTIONAL).find(|(known, ..)| known.eq_ignore_ascii_case(name))
-            else {
-                let known = OPTIONAL.map(|(name, ..)| name).join(", ");
-                return Err(format!("`cpu_features` has the unknown feature `{name}`: choose among {known}"));
-            };
-            if !host_has(feature.0) {
-                return Err(format!(
-                    "`cpu_features` asks for `{name}`, which this machine's CPU lacks: use another machine"
-                ));
+    pub fn answer(&self, question: Question, it: &mut Registers, random: impl FnOnce() -> u64) {
+        match question {
+            Question::Cpuid => {
+                [it.rax, it.rbx, it.rcx, it.rdx] = self.cpuid(it.rax as u32, it.rcx as u32).map(u64::from);
             }
-            cpu.0.extend((!cpu.0.contains(feature)).then_some(*feature));
+            Question::Xgetbv => (it.rax, it.rdx) = (self.enabled_components().into(), 0),
+            Question::Random { register, bytes } => {
+                it.eflags = it.eflags & !FLAGS | 1;
+                let register = general(it).into_iter().nth(register.into()).expect("there are sixteen");
+                let kept = if bytes == 2 { *register & !0xffff } else { 0 };
+                *register = kept | random() >> (64 - 8 * bytes);
+            }
         }
-        Ok(cpu)
+    }
+
+    /// Programs ask `cpuid`, and need no entries in their auxiliary vector.
+    pub fn auxiliary(&self) -> Vec<(u32, u64)> {
+        Vec::new()
     }
 
     /// The answer of `xgetbv`: the registers of x87, SSE and AVX, and those of AVX-512 if the CPU has that.
-    pub(super) fn enabled_components(&self) -> u32 {
+    fn enabled_components(&self) -> u32 {
         if self.0.iter().any(|(name, ..)| name.starts_with("avx512")) { SAVED_COMPONENTS } else { 0b111 }
     }
 
-    pub(super) fn answer(&self, leaf: u32, subleaf: u32) -> Answer {
+    fn cpuid(&self, leaf: u32, subleaf: u32) -> Answer {
         let mut answer = match leaf {
             0 => {
                 let [ebx, edx, ecx, _] = words(b"GenuineIntel");
@@ -130,7 +147,7 @@ impl Cpu {
     }
 
     /// The flags leave out `constant_tsc`, so that servers read the vDSO's clock and not `rdtsc`, which is slow to emulate.
-    pub(super) fn info(&self) -> String {
+    pub fn info(&self) -> String {
         let flags: Vec<&str> =
             self.0.iter().map(|(name, ..)| *name).filter(|name| *name != "osxsave").collect();
         let core = |core| {

@@ -20,12 +20,12 @@ thread_local! {
 static PREVIOUS: OnceLock<libc::sigaction> = OnceLock::new();
 
 /// While this lives, the calling thread may trap on `rdtsc`. Where that cannot be arranged, runs are only slower.
-pub(super) struct SharedTrap {
+pub struct SharedTrap {
     is_usable: bool,
 }
 
 impl SharedTrap {
-    pub(super) fn new() -> SharedTrap {
+    pub fn new() -> SharedTrap {
         PREVIOUS.get_or_init(|| {
             let previous = action(None);
             let flags = libc::SA_SIGINFO | libc::SA_ONSTACK;
@@ -38,7 +38,7 @@ impl SharedTrap {
     }
 
     /// Switches the trap on, unless it is on.
-    pub(super) fn arm(&self) {
+    pub fn arm(&self) {
         if self.is_usable && !TRAPS.replace(true) {
             set_mode(libc::PR_TSC_SIGSEGV);
         }

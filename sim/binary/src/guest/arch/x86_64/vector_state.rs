@@ -1,6 +1,7 @@
 //! Converts a thread's vector registers between the host's layout of `xsave` and that of the simulated CPU, which signal frames have.
 
-use super::raw;
+use crate::guest::raw;
+use nix::libc;
 use nix::unistd::Pid;
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -21,11 +22,37 @@ const SOFTWARE_BYTES: usize = 464;
 const HEADER: usize = 512;
 const MAGIC: [u32; 2] = [0x4650_5853, 0x4650_5845];
 
+/// The register set that holds all vector registers, in the layout of `xsave`.
+const NT_X86_XSTATE: usize = 0x202;
+/// The largest such set, which has Intel's matrix registers, takes 11 KiB.
+const XSTATE_MAX: usize = 32 << 10;
+
 pub(super) type State = [u8; SIZE];
+
+fn vector_set() -> usize {
+    if is_x86_feature_detected!("xsave") { NT_X86_XSTATE } else { libc::NT_PRFPREG as usize }
+}
+
+/// The offset of a component in the host's layout of `xsave`, or zero if the host lacks it.
+fn offset_in_xsave(component: u32) -> usize {
+    // SAFETY: every x86-64 CPU has the instruction, which newer releases of Rust know.
+    #[allow(unused_unsafe, unsafe_code)]
+    let answer = unsafe { std::arch::x86_64::__cpuid_count(0xd, component) };
+    if vector_set() == NT_X86_XSTATE { answer.ebx as usize } else { 0 }
+}
+
+/// All vector registers in the host's layout.
+pub fn of_host(thread: Pid) -> nix::Result<Vec<u8>> {
+    raw::register_set(thread, vector_set(), XSTATE_MAX)
+}
+
+pub fn set_of_host(thread: Pid, bytes: &[u8]) -> nix::Result<()> {
+    raw::set_register_set(thread, vector_set(), bytes)
+}
 
 /// The bit of each component that the host has, with its place in our layout and in the host's.
 fn components(host_size: usize) -> impl Iterator<Item = (u8, Range<usize>, Range<usize>)> {
-    static OFFSETS: LazyLock<[usize; 4]> = LazyLock::new(|| EXTENDED.map(|it| raw::offset_in_xsave(it.0)));
+    static OFFSETS: LazyLock<[usize; 4]> = LazyLock::new(|| EXTENDED.map(|it| offset_in_xsave(it.0)));
     let all = EXTENDED.into_iter().zip(*OFFSETS);
     all.map(|((number, own, size), host)| (1 << number, own..own + size, host..host + size))
         .filter(move |(.., host)| host.start != 0 && host.end <= host_size)
@@ -45,7 +72,7 @@ pub(super) fn initial() -> State {
 
 /// Gives a thread new registers, and returns its old ones.
 pub(super) fn exchange(thread: Pid, new: &State) -> nix::Result<State> {
-    let (mut host, mut old) = (raw::vector_state(thread)?, initial());
+    let (mut host, mut old) = (of_host(thread)?, initial());
     for part in LEGACY {
         old[part.clone()].copy_from_slice(&host[part.clone()]);
         host[part.clone()].copy_from_slice(&new[part]);
@@ -62,5 +89,5 @@ pub(super) fn exchange(thread: Pid, new: &State) -> nix::Result<State> {
         }
     }
     host.get_mut(HEADER).into_iter().for_each(|header| *header = in_use);
-    raw::set_vector_state(thread, &host).map(|()| old)
+    set_of_host(thread, &host).map(|()| old)
 }

@@ -1,0 +1,15 @@
+//! Takes a thread through one instruction of the code that its program has generated.
+
+use super::cpu::effect_of;
+use super::instruction::Instruction;
+use crate::guest::arch::Step;
+use crate::guest::{Page, Site, Tracee};
+
+pub fn step_in_generated_code(tracee: &mut Tracee, _: &mut Page) -> std::io::Result<Step> {
+    let it = Instruction::next_of(tracee);
+    Ok(match effect_of(it.0) {
+        Some(effect) => Step::Asks(Site { offset: 0, length: 4, effect }),
+        None if it.is_special() => Step::Lost,
+        None => Step::of(tracee.step()?),
+    })
+}
