@@ -419,9 +419,11 @@ fn verdict(job: &Job, line: &RunLine) -> Exit {
 
 fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> {
     let capsule = Capsule::read(path)?;
+    let fingerprints = Capsule::read_fingerprints(path);
+    fingerprints.iter().try_for_each(original::check_architecture)?;
     let ((loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend };
-    let original = Original::Capsule(&capsule, Capsule::read_fingerprints(path).map(Box::new));
+    let original = Original::Capsule(&capsule, fingerprints.map(Box::new));
     replay(cli, args, &job, Some(&original))
 }
 

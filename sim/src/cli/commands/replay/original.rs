@@ -1,8 +1,10 @@
 //! Compares a replay with the run that it should repeat, and names what differs.
 
 use super::Replay;
+use crate::backends::host;
 use crate::campaign::{Capsule, Circumstance, ENGINE, Job, RunDigest};
 use crate::cli::Exit;
+use crate::cli::Failure;
 use crate::cli::support::changes::{self, Change};
 use crate::cli::support::real::warn_once;
 use crate::run::Detail;
@@ -156,6 +158,19 @@ fn name_circumstance(it: Circumstance, now: &Fingerprints, written: &Scenario, f
         _ => return found.suspects.push(differs("the host's kernel", &now.kernel)),
     };
     found.reasons.push(reason);
+}
+
+/// Refuses the capsule of a run on another architecture, whose programs are other files and make other calls.
+pub(super) fn check_architecture(earlier: &Fingerprints) -> Result<(), Failure> {
+    let (then, now) = (host::architecture_in(&earlier.surroundings), std::env::consts::ARCH);
+    if then == now || earlier.cpu.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Usage(format!(
+        "this capsule has a run of real programs on {then}, and its seed gives another run on {now}\n  \
+         help: replay it on {then} Linux, or look for the same failure here with `firedrill run DRILL --real --runs 10`",
+        then = firedrill_reports::text::printable(then)
+    )))
 }
 
 fn name_fingerprints(earlier: &Fingerprints, now: &Fingerprints, found: &mut Comparison) {
