@@ -16,7 +16,7 @@ use std::sync::{Mutex, PoisonError};
 /// Each turn of the loop calls this function.
 const FUNCTION: &[u8] = b"k8s.io/apimachinery/pkg/watch.(*broadcasterWatcher).ResultChan\0";
 /// The beginning of the table since Go 1.20 (`pcHeader` in `runtime/symtab.go`).
-const MAGIC: [u8; 8] = [0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8];
+const MAGIC: [u8; 8] = [0xf1, 0xff, 0xff, 0xff, 0, 0, super::arch::INSTRUCTION_MIN, 8];
 /// client-go alone has more code than this, so smaller programs are not searched.
 const CODE_MIN: u64 = 4 << 20;
 

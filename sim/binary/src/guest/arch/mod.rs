@@ -18,7 +18,7 @@ pub use host::cpu::{CounterRead, Question};
 pub(super) use host::cpu::{Feature, OPTIONAL_FEATURES, USUAL_FEATURES, host_has};
 pub use host::generated_code::step_in_generated_code;
 pub use host::instruction::{BREAKPOINT, INSTRUCTION_MAX, PAST_BREAKPOINT};
-pub(super) use host::instruction::{Instruction, step};
+pub(super) use host::instruction::{INSTRUCTION_MIN, Instruction, step};
 pub(super) use host::patch::JUMP_REACH;
 pub use host::probe::PROBE_DIGEST;
 pub use host::registers::set_thread_pointer;

@@ -10,6 +10,7 @@ use std::io;
 pub const BREAKPOINT: [u8; 4] = 0xd420_0000_u32.to_le_bytes();
 /// A thread stops this many bytes behind the beginning of a breakpoint.
 pub const PAST_BREAKPOINT: u64 = 0;
+pub const INSTRUCTION_MIN: u8 = 4;
 pub const INSTRUCTION_MAX: u64 = 4;
 
 const NOP: u32 = 0xd503_201f;

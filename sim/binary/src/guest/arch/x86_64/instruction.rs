@@ -8,6 +8,7 @@ use iced_x86::{Decoder, DecoderOptions, MemorySize, Mnemonic, OpKind, Register};
 pub const BREAKPOINT: [u8; 1] = [0xcc];
 /// A thread stops this many bytes behind the beginning of a breakpoint.
 pub const PAST_BREAKPOINT: u64 = 1;
+pub const INSTRUCTION_MIN: u8 = 1;
 pub const INSTRUCTION_MAX: u64 = 15;
 
 #[derive(Clone, Copy)]
