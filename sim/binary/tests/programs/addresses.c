@@ -85,6 +85,14 @@ int main(void) {
     T(status_of(child));
     T(MAP(gap, PAGE, RW, MAP_FIXED_NOREPLACE));
 
+#ifdef __aarch64__
+    // Redis checks in this way that a child inherits a dirty page as dirty.
+    char *dirty = MAP(MAP(0, 3 * PAGE, PROT_READ, 0) + PAGE, PAGE, RW, MAP_FIXED), start[20];
+    *dirty = 1, sprintf(start, "\n%lx-", dirty);
+    if (!(child = fork())) fread(buffer, 1, sizeof buffer - 1, fopen("/proc/self/smaps", "r")), _exit(atoi(strstr(strstr(buffer, start), "Shared_Dirty:") + 13));
+    T(status_of(child));
+#endif
+
     // The generated code runs more often than the supervisor follows it.
     int (*next)(int) = memcpy(MAP(0, PAGE, RW | PROT_EXEC, 0), INCREMENT, sizeof INCREMENT), sum = 0;
     __builtin___clear_cache((char *)next, (char *)next + sizeof INCREMENT);

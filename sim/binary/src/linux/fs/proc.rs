@@ -64,7 +64,7 @@ const COMPUTED: [&str; 10] = [
     "/uptime",
     "/version",
 ];
-const PROCESS_FILES: [&str; 12] = [
+const PROCESS_FILES: &[&str] = &[
     "cgroup",
     "cmdline",
     "comm",
@@ -74,6 +74,9 @@ const PROCESS_FILES: [&str; 12] = [
     "mountinfo",
     "mounts",
     "oom_score_adj",
+    // Redis and Valkey do not start without this file on Arm. Elsewhere it would only change the runs of stored seeds.
+    #[cfg(target_arch = "aarch64")]
+    "smaps",
     "stat",
     "statm",
     "status",
@@ -160,7 +163,7 @@ impl Linux {
             && let Some(credentials) = self.confined(reader)
             && let Some((process, rest)) = self.proc_subject(reader, path)
             && process != reader
-            && (rest.starts_with("fd/") || ["cwd", "environ", "exe", "maps", "root"].contains(&rest))
+            && (rest.starts_with("fd/") || ["cwd", "environ", "exe", "maps", "root", "smaps"].contains(&rest))
             && !credentials.may_inspect(&self.processes[process].credentials)
         {
             return Err(Errno::ACCESS);
@@ -287,7 +290,7 @@ impl Linux {
             "environ" => return terminated(&process.started_with.environment),
             "io" => "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n".to_owned(),
             "limits" => limits_of(process),
-            "maps" => self.memories.get(process.memory).map(|it| it.listing()).unwrap_or_default(),
+            "maps" | "smaps" => self.memories.get(process.memory).map(|it| it.listing(file == "smaps")).unwrap_or_default(),
             "mountinfo" | "mounts" if self.is_container(process.node) => {
                 self.nodes[process.node].mounts.table(&self.stores[process.node].tree, file == "mountinfo")
             }
