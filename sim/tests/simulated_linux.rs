@@ -61,6 +61,11 @@ fn an_installation_gives_the_same_run_from_any_folder_and_replay_names_a_file_th
     assert!(!replay("a.capsule").contains("since the capsule was made"));
     folder.write("here/greeting", "good morning\n");
     assert!(replay("a.capsule").contains("here/greeting has changed"));
+    folder.write(
+        "a.capsule",
+        &folder.read("a.capsule").replace(&format!("\"{}\"", std::env::consts::ARCH), "\"riscv64\""),
+    );
+    assert!(replay("a.capsule").contains("help: replay it on riscv64 Linux"));
 }
 
 #[test]
