@@ -52,7 +52,7 @@ fn every_host_shows_the_same_cpu_unless_more_features_are_asked_for() {
     let (usual, feature, with_feature) = match std::env::consts::ARCH {
         "x86_64" => (["306f2 20800", "0 0 8388608", "xgetbv 7"], "rdrand", "0 1 8388608"),
         _ => {
-            (["413fd0c1 100010211120 8444c004 14 1000000000", "1197fb 0", "signed 1000"], "cpuid", "119ffb 0")
+            (["413fd0c1 100010211120 8444c004 4 1000000000", "1197fb 0", "signed 1000"], "cpuid", "119ffb 0")
         }
     };
     assert_eq!(stage("cpu", Deployment::default()).finish().lines(), usual);

@@ -42,7 +42,8 @@ impl ProcessMemory {
         let line = |(Range { start, end }, access): (Range<u64>, String)| {
             let name = if start >= STACK_TOP - STACK_SIZE && end == STACK_TOP { "[stack]" } else { "" };
             let (size, dirty) = ((end - start) >> 10, if access.contains('w') { 4 } else { 0 });
-            let pages = with_pages.then(|| format!("Size: {size} kB\nRss: {dirty} kB\nShared_Dirty: {dirty} kB\n"));
+            let pages =
+                with_pages.then(|| format!("Size: {size} kB\nRss: {dirty} kB\nShared_Dirty: {dirty} kB\n"));
             format!("{start:08x}-{end:08x} {access} 00000000 00:00 0 {name}\n{}", pages.unwrap_or_default())
         };
         ranges.into_iter().map(line).collect()

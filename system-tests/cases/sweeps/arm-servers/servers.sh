@@ -1,6 +1,6 @@
 # Each server runs in the simulation, and doubles the number that a client sends.
 set -eu
-ask() { firedrill exec -- sh -c '"$@" & until (echo 21; sleep 5) | busybox nc 127.0.0.1 8000 2> /dev/null; do sleep 1; done' sh "$@"; }
+ask() { firedrill exec -- sh -c '"$@" & sleep 5; (echo 21; sleep 5) | busybox nc 127.0.0.1 8000' sh "$@"; }
 
 ask python3 -c 'import socket
 client = socket.create_server(("", 8000)).accept()[0]

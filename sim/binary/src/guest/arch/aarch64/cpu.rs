@@ -29,8 +29,8 @@ const CNTFRQ: u32 = 0xdf00;
 const CNTVCT: u32 = 0xdf02;
 const CNTVCTSS: u32 = 0xdf06;
 
-/// This value of `DCZID` forbids `dc zva`, which clears as many bytes as the host likes.
-const NO_ZEROING: u32 = 0x14;
+/// With this value of `DCZID`, `dc zva` clears 64 bytes. Java 17 crashes on a CPU that forbids the instruction.
+const ZEROING: u32 = 4;
 
 #[rustfmt::skip]
 pub const USUAL_FEATURES: [Feature; 14] = [
@@ -49,6 +49,15 @@ pub const OPTIONAL_FEATURES: [Feature; 8] = [
 
 pub fn host_has(name: &str) -> bool {
     crate::fingerprint::cpu_field("Features").split(' ').any(|flag| flag == name)
+}
+
+/// Whether the host's `dc zva` clears as many bytes as programs are told.
+#[expect(unsafe_code, reason = "it reads a system register")]
+pub fn host_zeroes_alike() -> bool {
+    let value: u64;
+    // SAFETY: every program may read this register, which has no side effect.
+    unsafe { std::arch::asm!("mrs {}, dczid_el0", out(reg) value) };
+    value == u64::from(ZEROING)
 }
 
 /// An `mrs` whose result the supervisor gives.
@@ -78,7 +87,7 @@ pub fn effect_of(word: u32) -> Option<Effect> {
 impl Question {
     /// A `mov` with the same result, for the register that `memset` reads at most calls.
     pub(super) fn as_move(self) -> Option<u32> {
-        (self.source == DCZID).then_some(0xd280_0000 | NO_ZEROING << 5 | self.target)
+        (self.source == DCZID).then_some(0xd280_0000 | ZEROING << 5 | self.target)
     }
 }
 
@@ -113,7 +122,7 @@ impl Cpu {
             MMFR0 => 0x111_ff00_0000,
             // The caches have lines of 64 bytes, and new code must be flushed from both. That is safe on a host that needs less.
             CTR => 0x8444_c004,
-            DCZID => NO_ZEROING.into(),
+            DCZID => ZEROING.into(),
             _ => 0,
         };
         let features = self.0.iter().filter(|it| it.2 == question.source).map(|it| it.3);

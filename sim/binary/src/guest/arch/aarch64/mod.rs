@@ -39,6 +39,15 @@ impl SharedTrap {
 
 /// Kernels are built with various pages and address spaces, but all guests must have the same addresses.
 pub fn check_host() -> io::Result<()> {
+    if !cpu::host_zeroes_alike() {
+        let cause =
+            "the CPU's instruction `dc zva` does not clear 64 bytes, as that of the simulated CPU does";
+        return Err(Trouble::new(
+            cause,
+            "use a machine with cores of the families Neoverse or Cortex-A, or of Apple",
+        )
+        .report());
+    }
     // The program's path lies on its first stack, at the end of the address space.
     let highest = rustix::param::linux_execfn().as_ptr() as u64;
     unfit_memory(rustix::param::page_size() as u64, highest).map_or(Ok(()), |it| Err(it.report()))
