@@ -242,7 +242,8 @@ fn every_figure_and_claim_of_the_summary_agrees_with_the_runs() {
             case.check_findings(&words(screen.split("\nsummary ").nth(1).unwrap()));
         }
         for (drill, result) in case.drills.iter().zip(&campaign.scenarios) {
-            let row = page.split("<tr>").find(|row| row.contains(&format!(">{}</a>", drill.name))).unwrap();
+            let row =
+                page.split("<tr>").skip(1).find(|row| row.contains(&format!(">{}</a>", drill.name))).unwrap();
             case.check_row(drill, row.split("</tr>").next().unwrap(), result.summary.verdict == Verdict::Ok);
         }
         let heading = without_tags(

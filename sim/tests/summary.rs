@@ -281,3 +281,33 @@ fn losing_all_data_meets_no_limit_on_the_window_of_loss() {
         crate::program::ends(&["run", text(&file)], 6, &[]);
     }
 }
+
+#[test]
+fn the_first_page_has_the_method_plain_titles_a_diff_both_pictures_and_the_provenance() {
+    let folder = Folder::new("first-page");
+    folder.write(
+        "sentinel.conf",
+        "sentinel monitor shop 10.0.0.1 6379 2\nsentinel down-after-milliseconds shop 3000\n",
+    );
+    let summary_with = |redis: &str| {
+        folder.write("redis.conf", redis);
+        folder.run("run sentinel.conf redis.conf --rpo 0s --drill long-cut --seeds 4 --jobs 1 --out out", 1);
+        folder.read("out/report.html").split("Details for engineers").next().expect("it begins").to_owned()
+    };
+    let page = summary_with("min-replicas-to-write 0\n");
+    for words in [
+        "(model)</h1>",
+        "<b>The primary is cut off</b>",
+        ">Network</td>",
+        "- min-replicas-to-write 0",
+        "+ min-replicas-to-write 1",
+        "data-1, primary",
+        "class=\"timeline\"",
+        "<dd>firedrill run sentinel.conf redis.conf --rpo 0s --drill long-cut --seeds 4</dd>",
+        firedrill::campaign::ENGINE,
+    ] {
+        assert!(page.contains(words), "no `{words}`: {}", folder.read("out/report.md"));
+    }
+    let inputs = |page: &str| page.lines().find(|it| it.contains("Input digests")).map(str::to_owned);
+    assert_ne!(inputs(&page), inputs(&summary_with("appendonly yes\n")));
+}

@@ -94,10 +94,14 @@ impl<'a> Account<'a> {
 
     /// Returns a row for each scenario, in the order of the campaign.
     pub fn rows(&self) -> impl Iterator<Item = Row<'a>> {
-        let cover = &self.campaign.cover;
-        self.campaign.scenarios.iter().enumerate().map(|(index, result)| {
-            row(index, result, cover.proposed.get(&result.summary.name).map_or(&[], Vec::as_slice))
-        })
+        (0..self.campaign.scenarios.len()).map(|index| self.row(index))
+    }
+
+    pub fn row(&self, index: usize) -> Row<'a> {
+        let (cover, result) = (&self.campaign.cover, &self.campaign.scenarios[index]);
+        let plain = row(index, result, cover.proposed.get(&result.summary.name).map_or(&[], Vec::as_slice));
+        let (title, topic) = cover.titles.get(&result.summary.name).map(|it| (it.0.as_str(), it.1)).unzip();
+        Row { title, topic, ..plain }
     }
 
     /// The sentences about recovery, data loss, split-brain and consistency.
@@ -147,7 +151,6 @@ impl<'a> Account<'a> {
             self.controls(),
             partial,
             self.other_databases(),
-            super::data_size::sentences(self.summaries()),
             self.limits_of_evidence(),
             self.caveat(),
         ];
@@ -244,20 +247,16 @@ impl<'a> Account<'a> {
                 false => "There were never two primaries that accepted writes (split-brain).".to_owned(),
             });
         };
-        let what = match damage::runs_with_two_primaries(&s.split_brain) {
-            0 => "Two machines held one address",
-            _ => "Two primaries accepted writes",
-        };
-        let unused = if damage::is_unused(&s.split_brain) {
-            format!(", but {}", damage::UNUSED)
-        } else {
-            String::new()
-        };
-        Some(format!(
-            "{what} (split-brain) for {} in the scenario {}{unused}.",
-            seconds(s.split_brain.ms_max),
-            s.name
-        ))
+        let (time, name) = (seconds(s.split_brain.ms_max), &s.name);
+        Some(match damage::runs_with_two_primaries(&s.split_brain) {
+            _ if damage::is_unused(&s.split_brain) => {
+                format!(
+                    "A second primary was writable for {time} in the scenario {name}, but no client wrote to it."
+                )
+            }
+            0 => format!("Two machines held one address (split-brain) for {time} in the scenario {name}."),
+            _ => format!("Two primaries accepted writes (split-brain) for {time} in the scenario {name}."),
+        })
     }
 
     /// Describes enough scenarios to name each kind of anomaly that occurred, and counts the others.
@@ -334,8 +333,9 @@ impl<'a> Account<'a> {
                 "No failover took place in any run, so these results do not show that one works.".to_owned(),
             );
         }
-        let real: Vec<&String> = without.iter().filter(|s| s.programs.is_some()).map(|s| &s.name).collect();
-        (!real.is_empty()).then(|| format!("No failover took place in {}.", some_scenarios(&real)))
+        let passed = without.iter().filter(|s| s.programs.is_some() && s.verdict == Verdict::Ok);
+        let passed = Vec::from_iter(passed.map(|s| &s.name));
+        (!passed.is_empty()).then(|| format!("No failover was needed to pass {}.", some_scenarios(&passed)))
     }
 
     fn controls(&self) -> Option<String> {
@@ -406,13 +406,30 @@ impl<'a> Account<'a> {
         (!missing.is_empty()).then(|| format!("No run has tested these failures: {}.", listed(&missing)))
     }
 
-    /// Returns the causes of the scenarios that did not pass, with the worst verdicts first.
+    /// Returns the causes of the scenarios that did not pass, with the most harmful ones first.
     pub fn causes(&self) -> Vec<Explanation<'a>> {
         let mut failed: Vec<_> = self.indexed().filter(|(_, s)| s.verdict != Verdict::Ok).collect();
-        failed.sort_by_key(|(_, s)| {
-            (s.is_accepted(), std::cmp::Reverse(Verdict::BY_WEIGHT.iter().position(|it| *it == s.verdict)))
+        failed.sort_by_cached_key(|(index, s)| (s.is_accepted(), std::cmp::Reverse(self.row(*index).harm())));
+        // The simplest failure explains a cause best: a cut, and not a cut while clocks drift.
+        let identities =
+            Vec::from_iter(failed.iter().map(|(_, s)| (&s.name, s.identity_of_cause(self.campaign))));
+        failed.sort_by_cached_key(|(_, s)| {
+            let own = s.identity_of_cause(self.campaign);
+            let first =
+                identities.iter().position(|(name, it)| own.is_some() && *it == own || **name == s.name);
+            (
+                first,
+                s.is_accepted(),
+                self.campaign.cover.faults.as_ref().and_then(|it| it.get(&s.name)).map(Vec::len),
+            )
         });
-        grouped(failed.into_iter().map(|(index, s)| (index, s, s.why(), s.identity_of_cause(self.campaign))))
+        let why = |s: &ScenarioSummary| match s.why() {
+            none if none.is_empty() && s.runs > 0 => {
+                vec![format!("Firedrill has not found why the verdict is “{}”.", s.verdict.phrase())]
+            }
+            sentences => sentences,
+        };
+        grouped(failed.into_iter().map(|(index, s)| (index, s, why(s), s.identity_of_cause(self.campaign))))
     }
 
     /// Returns the trouble that no cause states, also that of the scenarios which passed.
@@ -451,8 +468,10 @@ fn grouped<'a>(
 impl Explanation<'_> {
     /// Returns the sentences, and names the other scenarios to which they apply.
     pub fn text(&self) -> String {
-        let others = (!self.others.is_empty())
-            .then(|| format!("The same happened in {}.", some_scenarios(&self.others)));
+        const NAMED_MAX: usize = 8;
+        let names =
+            if self.others.len() > NAMED_MAX { some_scenarios(&self.others) } else { listed(&self.others) };
+        let others = (!self.others.is_empty()).then(|| format!("The same happened in {names}."));
         self.sentences.iter().cloned().chain(others).collect::<Vec<_>>().join(" ")
     }
 }

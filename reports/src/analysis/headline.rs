@@ -62,7 +62,7 @@ impl ScenarioSummary {
     pub(crate) fn phrase(&self) -> &'static str {
         match () {
             () if self.is_accepted() => "accepted",
-            () if self.only_lacks_application() => "application not back",
+            () if self.only_lacks_application() => "no recovery of the application",
             () if self.only_lacks_redundancy() => "not whole again",
             () => self.verdict.phrase(),
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod account;
 pub(crate) mod application;
+mod broken;
 pub mod clients;
 pub(crate) mod consistency;
 pub mod cover;

@@ -206,6 +206,8 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
     let mut out = Vec::from_iter(s.acceptance_in_words());
     for e in s.expectations.iter().filter(|e| e.verdict != Judgement::Ok) {
         let words = if e.text.is_empty() { &e.expect } else { &e.text };
+        // Users' tests match the line with the formula, so the sentence has a line of its own.
+        out.extend(e.in_words());
         out.push(format!("{}: {words}", crate::result::judgement_word(e.verdict)));
         if let Some((seed, what)) =
             s.clients.first_disagreement.as_ref().filter(|_| e.expect.trim() == "converged")
@@ -214,12 +216,6 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
         }
         if e.verdict == Judgement::Broken && e.expect.trim() == "whole" {
             out.extend(crate::analysis::whole::flaws(s));
-        }
-        if e.verdict == Judgement::Broken && e.expect.trim() == "sentinels.primaries <= 1" {
-            out.push(
-                "at the end, the sentinels follow different primaries, so a failover may find no quorum"
-                    .to_owned(),
-            );
         }
     }
     if let Some(first) = s.backup.as_ref().and_then(|backup| backup.first_broken.as_ref()) {

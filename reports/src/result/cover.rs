@@ -14,6 +14,18 @@ pub struct Cover {
     pub title: String,
     /// The day of the last run in UTC, such as `2026-03-01`. It is empty if that was not recorded.
     pub date: String,
+    /// The facts that are needed to repeat the campaign. Earlier releases stored none.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub provenance: Option<Provenance>,
+    /// For each standard drill, the failure in a few plain words, and its topic.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub titles: BTreeMap<String, (String, Topic)>,
+    /// The requests and commands with which the user's application was checked.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub checks: Vec<String>,
     /// The files that describe the deployment.
     pub sources: Vec<String>,
     /// For each generated drill that the user has not edited, the first file of its deployment.
@@ -70,6 +82,35 @@ pub struct Cover {
     pub advice: Option<Advice>,
 }
 
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Provenance {
+    /// Firedrill's version and build id.
+    pub version: String,
+    /// The command, without passwords and without the options that change no result.
+    pub command: String,
+    /// Each distinct set of seeds that was planned for a scenario, as `1..3`, and the number of all these runs.
+    pub seeds: Vec<String>,
+    pub planned_runs: u64,
+    /// The digest of each input, by its name.
+    pub inputs: BTreeMap<String, String>,
+}
+
+/// The groups in which a report lists failures.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Topic {
+    Crashes,
+    Network,
+    Clocks,
+    Disks,
+    Operations,
+}
+
 /// A series of changes. Each one was measured together with the ones before it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -111,6 +152,10 @@ pub struct Step {
     /// The lines to change in the user's files, if they were found.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub lines: Vec<ChangedLine>,
+    /// The scenarios whose causes it fits, if it was not measured.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fits: Vec<String>,
 }
 
 /// One line of a user's file, before and after a change. Passwords are masked.

@@ -187,7 +187,7 @@ impl Verdict {
             Verdict::Inconclusive => "inconclusive",
             Verdict::Regressed => "worse than the baseline",
             Verdict::TargetMissed => "target missed",
-            Verdict::Stuck => "no progress after heal",
+            Verdict::Stuck => "no recovery",
             Verdict::Safety => "safety broken",
             Verdict::CanaryMissed => "canary not caught",
             Verdict::Nondeterministic => "not deterministic",

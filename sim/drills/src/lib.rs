@@ -34,7 +34,7 @@ pub mod standard;
 mod upgrade;
 
 #[doc(hidden)]
-pub use catalog::manual_page;
+pub use catalog::{manual_page, title_of};
 pub use containers::check_hints;
 pub use draft::Draft;
 pub use experiment::Experiment;

@@ -10,7 +10,7 @@ mod translation;
 
 #[doc(hidden)]
 pub use firedrill_drills::ByteRate;
-pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run};
+pub use firedrill_drills::{NodeConfig, Report, check_hints, detection_of_run, title_of};
 pub use firedrill_input::Error;
 pub use options::{ChartVersion, Options, ServerVersion};
 

@@ -73,21 +73,20 @@ fn met(scenarios: &[Figures]) -> usize {
 impl Step {
     /// A change with its cost and the figures that were measured with it.
     pub fn new(change: &str, cost: &str, scenarios: Vec<Figures>) -> Step {
-        Step { change: change.to_owned(), cost: cost.to_owned(), scenarios, lines: Vec::new() }
+        Step { change: change.to_owned(), cost: cost.to_owned(), scenarios, ..Step::default() }
     }
 
-    /// The first lines to change, each with its place.
-    pub(crate) fn lines_in_words(&self) -> Vec<String> {
-        let words =
-            |ChangedLine { file, line, before, after }: &ChangedLine| match (before.as_str(), after.as_str())
-            {
-                ("", _) => format!("{file}:{line}: add `{after}` below this line"),
-                (_, "") => format!("{file}:{line}: remove `{before}`"),
-                _ => format!("{file}:{line}: change `{before}` to `{after}`"),
-            };
+    /// The first lines to change, as a diff in which each change follows its place.
+    pub(crate) fn diff(&self) -> Vec<String> {
+        let hunk = |ChangedLine { file, line, before, after }: &ChangedLine| {
+            let place = format!("@@ {}{file}:{line}", if before.is_empty() { "below " } else { "" });
+            let signed =
+                |sign: char, text: &str| Vec::from_iter(text.lines().map(|it| format!("{sign} {it}")));
+            [vec![place], signed('-', before), signed('+', after)].concat()
+        };
         let more = self.lines.len().saturating_sub(LINES_MAX) as u64;
-        let rest = (more > 0).then(|| format!("cover.json has {}", plural(more, "more line")));
-        self.lines.iter().take(LINES_MAX).map(words).chain(rest).collect()
+        let rest = (more > 0).then(|| format!("@@ cover.json has {}", plural(more, "more line")));
+        self.lines.iter().take(LINES_MAX).flat_map(hunk).chain(rest).collect()
     }
 }
 
@@ -149,7 +148,7 @@ impl Advice {
         let subject = if self.on_real_programs { "the real programs" } else { "the model" };
         let method = match (self.tried, self.steps.len()) {
             (0, _) if !self.untested.is_empty() || !self.rejected.is_empty() => {
-                "Firedrill measured no change.".to_owned()
+                "Firedrill could not try any change.".to_owned()
             }
             (0, _) if self.on_real_programs => {
                 "Firedrill knows no setting that fits what happened, so it tried no change.".to_owned()
@@ -273,7 +272,7 @@ pub(crate) fn paragraph(label: &str, text: &str, width: usize) -> String {
 /// Numbers the changes for a terminal.
 pub(crate) fn steps(all: &[Step], width: usize) -> String {
     let step = |(step, number): (&Step, u32)| {
-        let lines: String = step.lines_in_words().iter().map(|line| paragraph("", line, width)).collect();
+        let lines: String = step.diff().iter().map(|line| paragraph("", line, width)).collect();
         paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost), width) + &lines
     };
     all.iter().zip(1..).map(step).collect()

@@ -6,8 +6,10 @@
 //! the results into sentences that both formats share.
 
 pub mod advice;
+pub(crate) mod findings;
 pub(crate) mod objectives;
 pub(crate) mod sentences;
+pub(crate) mod subject;
 
 /// Begins the warning about a part that no drill tests, such as a second database. The verdict repeats it up to its first bracket.
 #[doc(hidden)]

@@ -3,8 +3,10 @@
 
 use super::seconds;
 use crate::analysis::account::{Account, SCENARIOS_MAX};
+use crate::analysis::application::length;
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
+use crate::result::cover::Topic;
 use crate::result::{ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::CompactSort;
@@ -32,6 +34,9 @@ pub(crate) struct Row<'a> {
     /// Its position in the campaign.
     pub index: usize,
     pub summary: &'a ScenarioSummary,
+    /// The failure of a standard drill in a few words, and its group.
+    pub title: Option<&'a str>,
+    pub topic: Option<Topic>,
     /// What happens, in plain words.
     pub failure: String,
     pub recovery: Measured,
@@ -43,6 +48,27 @@ pub(crate) struct Row<'a> {
 }
 
 impl Row<'_> {
+    /// Orders failures. A loss of all data weighs most, then the verdict, a loss beyond its limit, and the outage.
+    pub fn harm(&self) -> impl Ord + use<> {
+        let size = |it: &Measured| {
+            (it.is_missed || it.broken_default.is_some()).then_some((it.is_open, it.ms.unwrap_or(0.0) as u64))
+        };
+        let verdict = Verdict::BY_WEIGHT.iter().position(|it| *it == self.summary.verdict);
+        (size(&self.loss).is_some_and(|it| it.0), verdict, size(&self.loss), size(&self.recovery))
+    }
+
+    /// The heading under which it stands among the standard drills.
+    pub fn group(&self) -> &'static str {
+        match self.topic {
+            Some(Topic::Crashes) => "Crashes",
+            Some(Topic::Network) => "Network",
+            Some(Topic::Clocks) => "Clocks",
+            Some(Topic::Disks) => "Disks",
+            Some(Topic::Operations) => "Operations",
+            None => "Other scenarios",
+        }
+    }
+
     /// Describes split-brain, if there was any, and the consistency of the data. The second part counts the anomalies.
     pub fn consistency(&self) -> [String; 2] {
         let (s, split) = (self.summary, &self.summary.split_brain);
@@ -53,6 +79,7 @@ impl Row<'_> {
         let what = match damage::runs_with_two_primaries(split) {
             _ if split.runs == 0 => return [verdict, anomalies],
             0 => "two machines with one address",
+            _ if damage::is_unused(split) => "unused 2nd primary",
             _ => "two primaries",
         };
         [format!("{what} for {}; {verdict}", seconds(split.ms_max)), anomalies]
@@ -110,6 +137,7 @@ pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) 
     let weight = |s: &ScenarioSummary| Verdict::BY_WEIGHT.iter().position(|verdict| *verdict == s.verdict);
     all.compact_sort_by_key(|row| (std::cmp::Reverse(weight(row.summary)), row.index));
     let others = all.split_off(if account.lists_each() { all.len() } else { SCENARIOS_MAX });
+    all.compact_sort_by_key(|row| (row.topic.is_none(), row.topic));
     let passed = others.iter().filter(|row| row.summary.verdict == Verdict::Ok).count();
     let note = (!others.is_empty()).then(|| {
         format!(
@@ -152,11 +180,22 @@ pub(crate) fn row<'a>(index: usize, result: &'a ScenarioResult, proposed: &[Stri
         }
         (_, Verdict::TargetMissed | Verdict::Safety) => ("Missed".to_owned(), Mood::Bad),
         _ if s.only_lacks_redundancy() => ("Not whole again".to_owned(), Mood::Bad),
-        (_, Verdict::Stuck) => ("Did not recover".to_owned(), Mood::Bad),
+        (_, Verdict::Stuck) => ("No recovery".to_owned(), Mood::Bad),
         (_, other) => (capitalised(other.phrase()), mood(other)),
     };
     let failure = if s.story.is_empty() { s.name.clone() } else { shortened(&s.story, STORY_MAX) };
-    Row { index, summary: s, failure, recovery, loss, verdict, mood, reasons: reasons.join("; ") }
+    Row {
+        index,
+        summary: s,
+        title: None,
+        topic: None,
+        failure,
+        recovery,
+        loss,
+        verdict,
+        mood,
+        reasons: reasons.join("; "),
+    }
 }
 
 /// The verdict of a scenario that passed. It is green only if an objective of the user's covers all harm.
@@ -305,13 +344,18 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
     let (it, (limit, judged)) = (s.application.as_ref()?, limit(s, &APPLICATION_METRICS)?);
     let is_delay = limit.subject.name() == APPLICATION_METRICS[1];
     let span = if is_delay { it.delay? } else { it.recovery? };
+    // The figure counts from the failure, as every other recovery time does.
     let beside = match it.database {
-        _ if is_delay => format!(" after an outage of {}", seconds(it.possible_ms - it.began_ms)),
+        _ if is_delay => format!(" (its own delay, which is judged: {})", length(span.ms)),
         Some(database) => format!(" (database: {})", outage_in_words(database)),
         None => String::new(),
     };
     Some(Measured {
-        value: outage_in_words(span) + &beside,
+        value: format!(
+            "{}{}{beside}",
+            if span.censored { "at least " } else { "" },
+            length(it.recovery.unwrap_or(span).ms)
+        ),
         objective: exact_seconds(limit.bound) + &scope(&limit),
         is_missed: judged.verdict == Judgement::Broken,
         ms: Some(span.ms),
@@ -393,7 +437,7 @@ fn loss(s: &ScenarioSummary) -> Measured {
 }
 
 /// The broken expectations that are neither about recovery time nor about data loss.
-fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
+pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
     let broken = s.expectations.iter().filter(|result| result.verdict == Judgement::Broken);
     let words = |result: &ExpectationResult| {
         let limit = parse(&result.expect).ok().filter(Expectation::is_limit);

@@ -24,7 +24,6 @@ const RESERVATION_LENGTH_MAX: usize = 600;
 const IMAGE: &str = "image ";
 
 /// More explanations would not fit on two pages.
-const CAUSES_MAX: usize = 6;
 const TROUBLE_MAX: usize = 3;
 
 /// Stands in the place of advice that was not asked for.
@@ -46,39 +45,26 @@ pub(crate) fn no_advice(campaign: &Campaign) -> &'static str {
     }
 }
 
-/// Returns the causes and the further trouble, each under its heading and with a sentence about those that do not fit.
-pub(crate) fn explanations<'a>(
-    account: &Account<'a>,
-) -> [(&'static str, Vec<Explanation<'a>>, Option<String>); 2] {
-    [("Why it did not pass", account.causes(), CAUSES_MAX), ("Also seen", account.trouble(), TROUBLE_MAX)]
-        .map(|(heading, mut all, most)| {
-            let more = all.split_off(all.len().min(most)).len() as u64;
-            (heading, all, (more > 0).then(|| format!("The details have {} more.", count(more))))
-        })
+/// Returns the trouble that is no finding, and a sentence about that which does not fit.
+pub(crate) fn also_seen<'a>(account: &Account<'a>) -> (Vec<Explanation<'a>>, Option<String>) {
+    let mut all = account.trouble();
+    let more = all.split_off(all.len().min(TROUBLE_MAX)).len() as u64;
+    (all, (more > 0).then(|| format!("The details have {} more.", count(more))))
 }
 
-fn summaries(campaign: &Campaign) -> impl Iterator<Item = &ScenarioSummary> + Clone {
+pub(super) fn summaries(campaign: &Campaign) -> impl Iterator<Item = &ScenarioSummary> + Clone {
     campaign.scenarios.iter().map(|result| &result.summary)
 }
 
-fn distinct<'a>(texts: impl Iterator<Item = &'a String>) -> Vec<String> {
+pub(super) fn distinct<'a>(texts: impl Iterator<Item = &'a String>) -> Vec<String> {
     texts.filter(|text| !text.is_empty()).cloned().collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// The software that ran. Real programs report their own release, which may differ from the scenario's.
-fn software(campaign: &Campaign) -> Vec<String> {
+pub(super) fn software(campaign: &Campaign) -> Vec<String> {
     let real = distinct(summaries(campaign).filter_map(|s| Some(&s.programs.as_ref()?.software)));
     let named = [real, campaign.cover.software.clone(), distinct(summaries(campaign).map(|s| &s.system))];
     named.into_iter().find(|names| !names.is_empty()).unwrap_or_default()
-}
-
-/// The report's title.
-pub(crate) fn title(campaign: &Campaign) -> String {
-    match (campaign.cover.title.as_str(), software(campaign).as_slice()) {
-        ("", [one]) => format!("Failover test of {one}"),
-        ("", _) => "Failover test".to_owned(),
-        (title, _) => format!("Failover test: {title}"),
-    }
 }
 
 /// What was tested, when and how, as labels with their texts.
@@ -102,7 +88,11 @@ pub(crate) fn facts(campaign: &Campaign) -> Vec<(&'static str, String)> {
         ("Method", method(campaign)),
         ("Fingerprints", programs(campaign)),
     ];
-    facts.into_iter().filter(|(_, text)| !text.is_empty()).collect()
+    facts
+        .into_iter()
+        .chain(super::subject::provenance(campaign))
+        .filter(|(_, text)| !text.is_empty())
+        .collect()
 }
 
 fn unknown_release(campaign: &Campaign) -> &'static str {
@@ -209,7 +199,7 @@ pub(crate) fn changed_files(campaign: &Campaign) -> Vec<String> {
     distinct(summaries(campaign).filter_map(|s| s.programs.as_ref()).flat_map(|programs| &programs.changes))
 }
 
-/// The lists of exceptions, which stand directly below the results.
+/// The lists of exceptions, which stand directly below the findings.
 pub(crate) fn exceptions(campaign: &Campaign) -> [(&'static str, Vec<String>); 2] {
     [
         ("Accepted risks", Account::of(campaign).risks()),
@@ -246,7 +236,20 @@ fn assumptions(campaign: &Campaign) -> Vec<String> {
         "strict" => "A power loss may take all that POSIX allows (disk mode strict).".to_owned(),
         _ => format!("A power loss takes what it would on {mode} with its default options."),
     });
-    caveats.chain(changed).chain(modes).chain(campaign.cover.assumptions.iter().cloned()).collect()
+    caveats
+        .chain(changed)
+        .chain(modes)
+        .chain(campaign.cover.assumptions.iter().map(|it| without_hint(it)))
+        .collect()
+}
+
+/// Removes the closing bracket that tells an engineer how to change an assumption. The terminal and `cover.json` have it.
+fn without_hint(assumption: &str) -> String {
+    let start = [" (`", " (the hint `"].iter().filter_map(|it| assumption.rfind(it)).max();
+    match start.filter(|at| assumption.ends_with(").") && assumption[*at..].matches(')').count() == 1) {
+        Some(at) => format!("{}.", &assumption[..at]),
+        None => assumption.to_owned(),
+    }
 }
 
 /// Why results are inconclusive, and what the scenarios leave out.
@@ -354,6 +357,13 @@ mod tests {
         assert!(Account::of(&campaign).findings().concat().contains("No failover took place"));
         campaign.cover.without_roles.push(String::new());
         assert!(!Account::of(&campaign).findings().concat().contains("failover"));
+    }
+
+    #[test]
+    fn an_assumption_loses_only_its_hint() {
+        assert_eq!(without_hint("Assumed: 2 s (`x-firedrill: {a: TIME}` sets yours)."), "Assumed: 2 s.");
+        let kept = "Assumed: one node (`a`) is slow (median).";
+        assert_eq!(without_hint(kept), kept);
     }
 
     #[test]

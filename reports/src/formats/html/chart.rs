@@ -13,8 +13,7 @@ use maud::{Markup, PreEscaped, html};
 /// The longest bar takes this share of its column, which leaves room for the arrow of a bar without an end.
 const FULL_PERCENT: f64 = 92.0;
 
-pub(super) const LEGEND: &str =
-    "The upright lines are your objectives. A bar with an arrow had not ended, or took all data.";
+pub(super) const LEGEND: &str = "The upright lines are your objectives. An arrow means that the outage had not ended when the run did, or that all data was lost.";
 
 /// The scale of a column, and the objective if most of its rows have the same one.
 struct Column<'a> {
@@ -52,7 +51,7 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
         "Verdict",
     ];
     let cells = |row: &Row<'_>| {
-        let story = html! { span.story.small.screen { (with_code(&row.failure)) } };
+        let story = html! { span.story.small.screen[row.title.is_some()] { (with_code(&row.failure)) } };
         // On paper, the counts have no room, so they stand there only if nothing else shows the damage.
         let ([consistency, anomalies], is_violated) =
             (row.consistency(), row.summary.linearizable.violated > 0);
@@ -63,16 +62,23 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
             }
         };
         [
-            cell(
-                html! { a href=(link(row)) { (row.summary.name) } " " @if row.failure != row.summary.name { (story) } },
-            ),
+            cell(html! {
+                a href=(link(row)) { (row.title.unwrap_or(&row.summary.name)) } " "
+                @if row.title.is_some() { small.soft { (row.summary.name) } " " }
+                @if row.failure != row.summary.name { (story) }
+            }),
             bar(&row.recovery, &recovery),
             bar(&row.loss, &loss),
             cell(html! { small { (consistency) span.screen[is_violated] { (anomalies) } } }),
             styled_cell(class(row.mood), verdict),
         ]
     };
-    html! { div.picture { (table(&headings, rows.iter().map(cells))) } }
+    let mut all = Vec::new();
+    for group in rows.chunk_by(|a, b| a.topic == b.topic) {
+        all.extend(rows[0].topic.map(|_| vec![styled_cell("group", group[0].group())]));
+        all.extend(group.iter().map(|row| Vec::from(cells(row))));
+    }
+    html! { div.picture { (table(&headings, all)) } }
 }
 
 fn bar(figure: &Measured, &Column { longest, objective }: &Column<'_>) -> Cell {

@@ -12,7 +12,9 @@ mod backups;
 mod chart;
 mod compared;
 mod cover;
+mod deployment;
 mod figures;
+mod findings;
 #[doc(hidden)]
 pub mod frame;
 mod incident;
@@ -132,15 +134,23 @@ pub fn pages(campaign: &Campaign) -> Vec<(String, String)> {
     std::iter::once(("report.html".to_owned(), report)).chain(own).chain(timelines).collect()
 }
 
+/// Returns the run that stands for a scenario, if any was recorded.
+fn worst_run(campaign: &Campaign, index: usize) -> Option<std::borrow::Cow<'_, crate::result::StoredRun>> {
+    let ScenarioResult { summary: s, stored, .. } = &campaign.scenarios[index];
+    let seeds = [
+        s.cause.as_ref().map(|cause| cause.seed),
+        s.failures.first().map(|failure| failure.seed),
+        s.gathered.as_ref().and_then(|it| it.drawn),
+    ];
+    let worst = seeds.into_iter().find_map(|seed| stored.iter().find(|run| Some(run.seed) == seed));
+    campaign.recorded(&s.name, worst.or(stored.first())?)
+}
+
 /// Returns each timeline's name and content, after the position of its scenario.
 fn timelines(campaign: &Campaign) -> impl Iterator<Item = (usize, (String, String))> {
     let (rows, _) = crate::analysis::cover::objectives::rows(&Account::of(campaign));
     rows.into_iter().filter_map(|row| {
-        let (s, stored) = (row.summary, &campaign.scenarios[row.index].stored);
-        let worst =
-            s.failures.first().map(|failure| failure.seed).or(s.gathered.as_ref().and_then(|it| it.drawn));
-        let run = campaign
-            .recorded(&s.name, stored.iter().find(|run| Some(run.seed) == worst).or(stored.first())?)?;
+        let (s, run) = (row.summary, worst_run(campaign, row.index)?);
         Some((row.index, (timeline_of(s), crate::watch::page_in_report(s, &run))))
     })
 }
@@ -167,7 +177,7 @@ fn page(campaign: &Campaign, details: Details, timelines: Option<&[usize]>) -> S
         }
         "\n"
     };
-    report_page(&crate::analysis::cover::sentences::title(campaign), timelines.map(|_| ""), content)
+    report_page(&crate::analysis::cover::subject::title(campaign), timelines.map(|_| ""), content)
 }
 
 /// Renders the page with the details of one scenario.

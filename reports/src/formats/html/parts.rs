@@ -30,13 +30,15 @@ pub(super) fn code_cell(text: &str) -> Cell {
 
 /// Renders a table. A heading that begins with `#` marks a column of numbers.
 ///
-/// On a phone each row becomes a card. The first cell is the card's title, and the others repeat their heading.
+/// On a phone each row becomes a card. The first cell is the card's title, and the others repeat their heading. The
+/// sentence with the meaning of a row needs none.
 pub(super) fn table(
     headings: &[&str],
     rows: impl IntoIterator<Item = impl IntoIterator<Item = Cell>>,
 ) -> Markup {
     let label = |column: usize| {
-        let heading = headings.get(column).filter(|heading| column > 0 && !heading.is_empty())?;
+        let heading =
+            headings.get(column).filter(|heading| column > 0 && !["", "meaning"].contains(heading))?;
         Some(heading.trim_start_matches('#'))
     };
     html! {

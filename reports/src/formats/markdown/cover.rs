@@ -3,10 +3,12 @@
 use super::text;
 use crate::analysis::account::Account;
 use crate::analysis::cover::advice::Effects;
+use crate::analysis::cover::findings::{Finding, Findings};
 use crate::analysis::cover::objectives::{EXPLANATION, HEADINGS, Measured, Row, rows};
 use crate::analysis::cover::sentences::{
-    changed_files, changes, exceptions, explanations, facts, files, no_advice, reservations, title,
+    also_seen, changed_files, changes, exceptions, facts, files, no_advice, reservations,
 };
+use crate::analysis::cover::subject::{introduction, title};
 use crate::analysis::headline::{Mood, answers};
 use crate::result::Campaign;
 use crate::result::cover::Step;
@@ -17,20 +19,20 @@ pub(super) fn cover(campaign: &Campaign) -> String {
         facts(campaign).iter().map(|(label, fact)| format!("- **{label}:** {}\n", text(fact))).collect();
     let account = Account::of(campaign);
     let mut out = format!(
-        "## Firedrill: {}\n\n**{} {}.** {}\n\n",
+        "## Firedrill: {}\n\n**{} {}.** {}\n\n{}\n\n",
         text(&title(campaign)),
         verdict.question,
         text(&verdict.short),
         text(&account.findings().join(" ")),
+        with_code(&introduction(campaign)),
     );
     if !campaign.scenarios.is_empty() {
-        out += &results(&account);
+        out += &findings(campaign);
         out.extend(exceptions(campaign).map(|(heading, items)| list(heading, &items)));
-        for (heading, all, more) in explanations(&account) {
-            let items = all.iter().map(|one| format!("{}: {}", one.summary.name, one.text())).chain(more);
-            out += &list(heading, &items.collect::<Vec<_>>());
-        }
-        out += &advice(campaign);
+        out += &results(&account);
+        let (all, more) = also_seen(&account);
+        let items = all.iter().map(|one| format!("{}: {}", one.summary.name, one.text())).chain(more);
+        out += &list("Also seen", &items.collect::<Vec<_>>());
     }
     out += &format!("### What was tested\n\n{facts}\n");
     if let Some(comparison) = &campaign.comparison {
@@ -49,10 +51,15 @@ pub(super) fn programs(campaign: &Campaign) -> [String; 2] {
 
 fn results(account: &Account<'_>) -> String {
     let (rows, others) = rows(account);
+    let group = |own: &[Row<'_>]| {
+        let heading =
+            rows[0].topic.map(|_| format!("| **{}** |{}\n", own[0].group(), " |".repeat(HEADINGS.len() - 1)));
+        String::from_iter(heading.into_iter().chain(own.iter().map(row)))
+    };
     format!(
         "### Results against the objectives\n\n| {} |\n|---|--:|--:|--:|--:|---|---|\n{}\n{}{EXPLANATION}\n\n",
         HEADINGS.join(" | "),
-        rows.iter().map(row).collect::<String>(),
+        rows.chunk_by(|a, b| a.topic == b.topic).map(group).collect::<String>(),
         others.map_or(String::new(), |others| others + " "),
     )
 }
@@ -65,7 +72,7 @@ fn row(row: &Row<'_>) -> String {
     let reasons = if row.reasons.is_empty() { String::new() } else { format!(": {}", text(&row.reasons)) };
     format!(
         "| {} ({}) | {} | {} | {}{reasons} | {} |\n",
-        with_code(&row.failure.replace('|', "/")),
+        with_code(&row.title.unwrap_or(&row.failure).replace('|', "/")),
         text(&row.summary.name),
         measured(&row.recovery),
         measured(&row.loss),
@@ -74,29 +81,45 @@ fn row(row: &Row<'_>) -> String {
     )
 }
 
-fn advice(campaign: &Campaign) -> String {
-    let heading = "### Changes that would help most\n\n";
-    let Some(advice) = &campaign.cover.advice else {
-        return format!("{heading}{}\n\n{}", no_advice(campaign), steps(&campaign.cover.candidates));
-    };
-    let notes = advice.rejected.iter().map(String::as_str).chain(advice.about_untested());
-    format!(
-        "{heading}{}\n\n{}{}{}{}",
-        with_code(&advice.method()),
-        steps(&advice.steps),
-        advice.effects().map_or(String::new(), |found| effects(&found)),
-        notes.map(|note| with_code(note) + "\n\n").collect::<String>(),
-        steps(&advice.untested),
-    )
+fn findings(campaign: &Campaign) -> String {
+    let Findings { all, more, other_changes } = Findings::of(campaign);
+    let mut out = String::from_iter(all.first().map(|_| "### Findings, the most harmful first\n\n"));
+    out.extend(all.iter().zip(1..).map(finding).chain(more.as_deref().map(paragraph)));
+    out.extend(other_changes.first().map(|_| "### Further changes that would help\n\n"));
+    out.extend(other_changes.iter().map(|(number, step)| change(Some(*number), step)));
+    let Some(advice) = &campaign.cover.advice else { return out + no_advice(campaign) + "\n\n" };
+    out += &paragraph(&advice.method());
+    out.extend(advice.effects().as_ref().map(effects));
+    out.extend(advice.rejected.iter().map(String::as_str).chain(advice.about_untested()).map(paragraph));
+    out.extend(advice.untested.iter().map(|step| change(None, step)));
+    out
 }
 
-fn steps(all: &[Step]) -> String {
-    let item = |(step, number): (&Step, u32)| {
-        let lines: String =
-            step.lines_in_words().iter().map(|line| format!("   - {}\n", with_code(line))).collect();
-        format!("{number}. **{}** {}\n{lines}", with_code(&step.change), with_code(&step.cost))
-    };
-    all.iter().zip(1..).map(item).chain(all.first().map(|_| "\n".to_owned())).collect()
+fn paragraph(sentences: &str) -> String {
+    with_code(sentences) + "\n\n"
+}
+
+fn finding((one, number): (&Finding<'_>, usize)) -> String {
+    let title = with_code(one.row.title.unwrap_or(&one.row.failure).trim_end_matches('.'));
+    let mut out =
+        format!("**{number}. {title}** ({}). {}", text(&one.row.summary.name), paragraph(&one.harm()));
+    out += &paragraph(&format!("Cause: {}", one.cause.text()));
+    out.extend(one.reference().as_deref().map(paragraph));
+    out.extend(one.changes.iter().map(|(number, step)| change(Some(*number), step)));
+    out
+}
+
+/// No line of a diff begins with a backtick, so none can end its block.
+fn change(number: Option<usize>, step: &Step) -> String {
+    let diff =
+        String::from_iter(step.diff().iter().map(|line| format!("{}\n", crate::text::printable(line))));
+    format!(
+        "Change{}: **{}** {}{}",
+        number.map(|it| format!(" {it}")).unwrap_or_default(),
+        with_code(&step.change),
+        paragraph(&step.cost),
+        if diff.is_empty() { diff } else { format!("```diff\n{diff}```\n\n") }
+    )
 }
 
 fn effects(Effects { headings, rows, note }: &Effects) -> String {

@@ -228,7 +228,9 @@ mod tests {
     #[cfg_attr(not(debug_assertions), ignore = "long")]
     fn a_thousand_failing_scenarios_still_fit_into_a_comment() {
         let mut campaign = sample::campaign(sample::Size::Small);
-        let bad = campaign.scenarios[1].clone();
+        let mut bad = campaign.scenarios[1].clone();
+        // A comment draws no runs, and a thousand copies of their records would take gigabytes.
+        bad.stored.clear();
         campaign.scenarios.extend(std::iter::repeat_n(bad, 1_000));
         let page = render(&campaign);
         assert!(page.len() < 65_536, "{}", page.len());

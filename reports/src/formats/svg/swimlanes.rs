@@ -59,6 +59,17 @@ pub fn swimlanes(id: &str, scenario: &str, run: &StoredRun) -> Vec<Picture> {
     out
 }
 
+/// A small drawing of a run, with its data nodes and two of its clients, and without the steps of the failover.
+pub(crate) fn brief(id: &str, scenario: &str, run: &StoredRun) -> String {
+    let (mut drawn, mut clients) = (lanes(&run.records), 0..2);
+    let whole = window(run, &drawn);
+    drawn.lanes.retain(|it| {
+        it.class == NodeClass::Data || it.class == NodeClass::Client && clients.next().is_some()
+    });
+    drawn.marks.clear();
+    picture(id, scenario, run, &drawn, whole).svg
+}
+
 type Window = (SimTime, SimTime);
 
 /// From a little before the first fault until a little after the last thing of interest.

@@ -1,7 +1,7 @@
 //! Lists the drills that test an application: the failures between any database and its users, and those of a managed database.
 
 use super::Planner::One;
-use super::{Drill, Group, Need};
+use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{Action, Fault, Restart, Target};
@@ -99,6 +99,7 @@ fn with_standby(fit: &Fit<'_>, mut plan: Plan) -> Plan {
 const IDLE_DROPPED: Drill = Drill {
     name: "idle-dropped",
     title: "A gateway drops idle connections",
+    topic: Topic::Network,
     about: "No request comes for a while, and the gateway tells neither side. Keepalives prevent that.",
     needs: &[],
     evidence: &[],
@@ -120,6 +121,7 @@ const IDLE_DROPPED: Drill = Drill {
 const NAME_SERVER_DOWN: Drill = Drill {
     name: "name-server-down",
     title: "The name server fails",
+    topic: Topic::Network,
     about: "Look-ups fail for a minute, and the application's connections are reset.",
     needs: &[],
     evidence: &[],
@@ -140,6 +142,7 @@ const NAME_SERVER_DOWN: Drill = Drill {
 const CONNECTIONS_RESET: Drill = Drill {
     name: "connections-reset",
     title: "All connections are reset",
+    topic: Topic::Network,
     about: "The address stays, as when a proxy fails over.",
     needs: &[Need::ManagedDatabase],
     evidence: &[],
@@ -152,6 +155,7 @@ const CONNECTIONS_RESET: Drill = Drill {
 const DATABASE_RESTART: Drill = Drill {
     name: "database-restart",
     title: "The database restarts",
+    topic: Topic::Operations,
     about: "It is stopped for 2 s.",
     needs: &[Need::ManagedDatabase],
     evidence: &[],
@@ -165,6 +169,7 @@ const DATABASE_RESTART: Drill = Drill {
 const DATABASE_AWAY: Drill = Drill {
     name: "database-away",
     title: "The database is away",
+    topic: Topic::Operations,
     about: "It is stopped for a minute.",
     needs: &[Need::ManagedDatabase],
     evidence: &[],
@@ -179,6 +184,7 @@ const DATABASE_AWAY: Drill = Drill {
 const START_WHILE_AWAY: Drill = Drill {
     name: "start-while-away",
     title: "The application starts without its database",
+    topic: Topic::Operations,
     about: "The database is stopped for a minute, and the application is restarted meanwhile.",
     needs: &[Need::ManagedDatabase],
     evidence: &[],
@@ -197,6 +203,7 @@ const START_WHILE_AWAY: Drill = Drill {
 const PRIMARY_SILENT: Drill = Drill {
     name: "primary-silent",
     title: "The primary falls silent",
+    topic: Topic::Network,
     about: "Its address never answers again, and the name moves to the standby.",
     needs: &[Need::Standby],
     evidence: &[],
@@ -214,6 +221,7 @@ const PRIMARY_SILENT: Drill = Drill {
 const PRIMARY_READ_ONLY: Drill = Drill {
     name: "primary-read-only",
     title: "The primary turns read-only",
+    topic: Topic::Operations,
     about: "It keeps its connections but refuses writes, and the name moves to the standby.",
     needs: &[Need::Standby],
     evidence: &[],
@@ -230,6 +238,7 @@ const PRIMARY_READ_ONLY: Drill = Drill {
 const OLD_ANSWER: Drill = Drill {
     name: "old-answer",
     title: "The name server gives the old address",
+    topic: Topic::Network,
     about: "The name moves, the old primary's connections are reset, and look-ups still give its address for a while.",
     needs: &[Need::ManagedDatabase, Need::Standby],
     evidence: &[],

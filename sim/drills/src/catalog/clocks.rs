@@ -1,7 +1,7 @@
 //! Lists the drills in which the clocks of machines disagree.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need};
+use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Skew, Target};
@@ -28,6 +28,7 @@ fn jump(fit: &Fit<'_>) -> u64 {
 const CLOCK_JUMP: Drill = Drill {
     name: "clock-jump",
     title: "A clock jumps",
+    topic: Topic::Clocks,
     about: "The primary's clock is ahead for a long time, and later behind. The variants `-replica` and `-arbiter` strike the other roles.",
     needs: &[],
     evidence: &[],
@@ -57,6 +58,7 @@ const CLOCK_JUMP: Drill = Drill {
 const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     name: "clock-jump-in-failover",
     title: "Clocks jump during a failover",
+    topic: Topic::Clocks,
     about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward. Writes may stop until the \
             machine is back.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
@@ -83,6 +85,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
 const CLOCK_DRIFT: Drill = Drill {
     name: "clock-drift",
     title: "Clocks drift during a partition",
+    topic: Topic::Clocks,
     about: "The primary's clocks run 4 % slow, and those of the other members 4 % fast. The primary is then cut off, as in `long-cut`.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
     evidence: &[Evidence::Writer],

@@ -1,7 +1,7 @@
 //! Defines the drill which shows that the others could find a loss.
 
 use super::Planner::One;
-use super::{Drill, Group, Need};
+use super::{Drill, Group, Need, Topic};
 use crate::fit::{Fit, Plan};
 use serde_json::json;
 
@@ -17,6 +17,7 @@ pub(super) const GROUP: Group = Group {
 const UNSAFE_SETTINGS: Drill = Drill {
     name: NAME,
     title: "Unsafe settings lose writes",
+    topic: Topic::Operations,
     about: "Another drill runs with unsafe settings, and must lose writes.",
     needs: &[Need::UnsafeSettings],
     evidence: &[],

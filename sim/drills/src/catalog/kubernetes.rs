@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Group, Need};
+use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect::{NoFailover, Recovery, WriteGap, WriteGapWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, Fault, Target};
@@ -44,6 +44,7 @@ fn deletion(fit: &Fit<'_>) -> Result<Strike, Reason> {
 const POD_DELETED: Drill = Drill {
     name: "pod-deleted",
     title: "The primary's pod is deleted",
+    topic: Topic::Operations,
     about: "The pod ends with its hooks and its grace period.",
     needs: &[],
     evidence: &[],
@@ -55,6 +56,7 @@ const POD_DELETED: Drill = Drill {
 const POD_FORCE_DELETED: Drill = Drill {
     name: "pod-force-deleted",
     title: "The primary's pod is deleted by force",
+    topic: Topic::Operations,
     about: "The successor starts at once, while the old pod has about 2 s to end.",
     needs: &[],
     evidence: &[],
@@ -73,6 +75,7 @@ const POD_FORCE_DELETED: Drill = Drill {
 const NODE_DRAINED: Drill = Drill {
     name: "node-drained",
     title: "The primary's node is drained",
+    topic: Topic::Operations,
     about: "`kubectl drain` evicts its pods. If a disruption budget blocks that, the drill is inconclusive.",
     needs: &[],
     evidence: &[],
@@ -99,6 +102,7 @@ const NODE_DRAINED: Drill = Drill {
 const ZONE_LOST: Drill = Drill {
     name: "zone-lost",
     title: "The primary's zone fails",
+    topic: Topic::Crashes,
     about: "The zone loses power for six minutes, so that its pods are evicted.",
     needs: &[],
     evidence: &[],
@@ -123,6 +127,7 @@ const ZONE_LOST: Drill = Drill {
 const ROLLING_UPDATE: Drill = Drill {
     name: "rolling-update",
     title: "A rolling update replaces the pods",
+    topic: Topic::Operations,
     about: "The StatefulSets of the data nodes are restarted. If they do not finish, the drill is inconclusive.",
     needs: &[],
     evidence: &[],
@@ -145,6 +150,7 @@ const ROLLING_UPDATE: Drill = Drill {
 const API_SERVER_DOWN: Drill = Drill {
     name: "api-server-down",
     title: "The API server hangs",
+    topic: Topic::Crashes,
     about: "It answers no request for a long time. No failover may follow.",
     needs: &[],
     evidence: &[],
@@ -167,6 +173,7 @@ const API_SERVER_DOWN: Drill = Drill {
 const DNS_DOWN: Drill = Drill {
     name: "dns-down",
     title: "A pod is replaced while the DNS is down",
+    topic: Topic::Network,
     about: "The primary's pod is deleted while all look-ups of pods fail.",
     needs: &[],
     evidence: &[],

@@ -1,7 +1,7 @@
 //! Lists the drills that cut only some links of the primary, so that the members disagree about its state.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Group, Need};
+use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect::{self, WriteGap, WriteGapAfter, WriteGapWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, Link, Target};
@@ -38,6 +38,7 @@ fn plan(fit: &Fit<'_>, story: &str, link: Link, gap: Expect) -> Plan {
 const PARTIAL_CUT: Drill = Drill {
     name: "partial-cut",
     title: "One link is cut",
+    topic: Topic::Network,
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
             The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node. \
             Writes may stop while the primary reaches no replica.",
@@ -77,6 +78,7 @@ const PARTIAL_CUT: Drill = Drill {
 const ONE_WAY_CUT: Drill = Drill {
     name: "one-way-cut",
     title: "The network fails in one direction",
+    topic: Topic::Network,
     about: "The primary receives nothing from the other members for a long time. In the variant `-outbound`, they receive nothing from it. \
             Without `--rto`, the first variant allows one more round of a manager, whose next renewal of its lease still arrives.",
     needs: &[],
@@ -102,6 +104,7 @@ const ONE_WAY_CUT: Drill = Drill {
 const FLAPPING_LINK: Drill = Drill {
     name: "flapping-link",
     title: "One link flaps",
+    topic: Topic::Network,
     about: "The link between the primary and one replica fails again and again, each time for longer than the detection takes.",
     needs: &[],
     evidence: &[],

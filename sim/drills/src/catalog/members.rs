@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need};
+use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{
     OneHolder, OneHolderDuringFailover, Recovery, WriteGap, WriteGapAfter, WriteGapWithin,
 };
@@ -67,6 +67,7 @@ fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
 const REPLICA_LOST: Drill = Drill {
     name: "replica-lost",
     title: "A replica's machine fails",
+    topic: Topic::Crashes,
     about: "The machine of a replica loses power for a long time.",
     needs: &[Need::Failover],
     evidence: &[],
@@ -82,6 +83,7 @@ const REPLICA_LOST: Drill = Drill {
 const REPLICA_VOLUME_LOST: Drill = Drill {
     name: "replica-volume-lost",
     title: "A replica loses its disk",
+    topic: Topic::Disks,
     about: "It restarts with a new disk, as in `volume-lost`. Each replica that differs from the others gets a variant.",
     needs: &[Need::Failover],
     evidence: &[Evidence::DataGone],
@@ -107,6 +109,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
 const ARBITER_LOST: Drill = Drill {
     name: "arbiter-lost",
     title: "An arbiter's machine fails",
+    topic: Topic::Crashes,
     about: "The machine of one arbiter loses power for a long time.",
     needs: &[Need::Arbiter],
     evidence: &[],
@@ -123,6 +126,7 @@ const ARBITER_LOST: Drill = Drill {
 pub(super) const MEMBER_LOST: Drill = Drill {
     name: "member-lost",
     title: "An unusual member's machine fails",
+    topic: Topic::Crashes,
     about: "Each member that differs from the others of its role loses power for a long time, as in `member-lost-db-3`.",
     needs: &[],
     evidence: &[],
@@ -145,6 +149,7 @@ pub(super) const MEMBER_LOST: Drill = Drill {
 const COORDINATOR_DOWN: Drill = Drill {
     name: "coordinator-down",
     title: "All arbiters are down",
+    topic: Topic::Crashes,
     about: "The arbiters are down for a long time. The system `patroni` and an imported `patroni.yml` call it `store-down`.",
     needs: &[Need::Coordinator],
     evidence: &[],
@@ -166,6 +171,7 @@ const COORDINATOR_DOWN: Drill = Drill {
 const PROXY_LOST: Drill = Drill {
     name: "proxy-lost",
     title: "A proxy's machine fails",
+    topic: Topic::Crashes,
     about: "The machine of each proxy in turn loses power for a long time. Two machines must never hold the same address.",
     needs: &[Need::Proxy],
     evidence: &[],
@@ -187,6 +193,7 @@ const PROXY_LOST: Drill = Drill {
 const PROXY_KILLED: Drill = Drill {
     name: "proxy-killed",
     title: "A proxy crashes",
+    topic: Topic::Crashes,
     about: "The process of each proxy in turn is down for a long time, while its machine runs on.",
     needs: &[Need::Proxy, Need::NoContainers],
     evidence: &[],
@@ -210,6 +217,7 @@ const PROXY_KILLED: Drill = Drill {
 const ALL_RESTART: Drill = Drill {
     name: "all-restart",
     title: "All machines lose power",
+    topic: Topic::Crashes,
     about: "All machines lose power at once, and restart after 2 s.",
     needs: &[],
     evidence: &[],
@@ -225,6 +233,7 @@ const ALL_RESTART: Drill = Drill {
 const CERTIFICATE_EXPIRED: Drill = Drill {
     name: "certificate-expired",
     title: "A certificate expires",
+    topic: Topic::Operations,
     about: "The first [certificate](tls.md) expires, and an operator renews it 30 s later.",
     needs: &[Need::Renewal],
     evidence: &[],

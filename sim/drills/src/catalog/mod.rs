@@ -21,6 +21,7 @@ pub use manual::manual_page;
 
 use crate::fit::{Fit, Plan};
 use crate::platform::Reason;
+use firedrill_reports::result::cover::Topic;
 use firedrill_scenario::Evidence;
 use needs::Need;
 use serde::{Deserialize, Serialize};
@@ -54,6 +55,7 @@ struct Drill {
     name: &'static str,
     /// The failure in a few plain words.
     title: &'static str,
+    topic: Topic,
     /// The description of the failure in the manual.
     about: &'static str,
     needs: &'static [Need],
@@ -101,6 +103,13 @@ fn find(name: &str) -> Option<Entry> {
             .is_some_and(|rest| rest.is_empty() || has_variants && rest.starts_with('-'))
     });
     fitting.max_by_key(|entry| entry.drill.name.len())
+}
+
+/// Returns the failure of a standard drill in a few plain words, and its topic. The drills of models have the same names.
+#[doc(hidden)]
+pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
+    let entry = entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?;
+    Some((entry.drill.title, entry.drill.topic))
 }
 
 impl Entry {

@@ -1,7 +1,7 @@
 //! Lists the drills that strike the primary.
 
 use super::Planner::{One, Variants};
-use super::{Drill, Evidence, Group, Need};
+use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Link, Target};
@@ -44,6 +44,7 @@ fn take_out(fit: &Fit<'_>, drill: &str, strike: &dyn Fn(&Victim) -> Strike, expe
 const PROCESS_KILLED: Drill = Drill {
     name: "process-killed",
     title: "The primary crashes",
+    topic: Topic::Crashes,
     about: "Its process is killed. Docker's restart policy, the kubelet or a supervisor starts it again.",
     needs: &[],
     evidence: &[],
@@ -60,6 +61,7 @@ const PROCESS_KILLED: Drill = Drill {
 const MACHINE_LOST: Drill = Drill {
     name: "machine-lost",
     title: "The primary's machine fails",
+    topic: Topic::Crashes,
     about: "The machine loses power for a long time.",
     needs: &[],
     evidence: &[],
@@ -76,6 +78,7 @@ const MACHINE_LOST: Drill = Drill {
 const LONG_OUTAGE: Drill = Drill {
     name: "long-outage",
     title: "The primary is away for many minutes",
+    topic: Topic::Crashes,
     about: "Its machine has no power for so long that replicas may give up. Writes may stop meanwhile. MySQL and MariaDB get this drill.",
     needs: &[Need::Failover, Need::LongOutage],
     evidence: &[],
@@ -94,6 +97,7 @@ const LONG_OUTAGE: Drill = Drill {
 const FROZEN: Drill = Drill {
     name: "frozen",
     title: "The primary hangs",
+    topic: Topic::Crashes,
     about: "Its process stops for a long time.",
     needs: &[],
     evidence: &[],
@@ -113,6 +117,7 @@ const FROZEN: Drill = Drill {
 const LONG_CUT: Drill = Drill {
     name: "long-cut",
     title: "The primary is cut off",
+    topic: Topic::Network,
     about: "The primary and one client are cut off for a long time. A proxy or your application keeps its way to the primary, so that \
             writes still arrive. The variant `-machine` then cuts that way too.",
     needs: &[],
@@ -134,6 +139,7 @@ const LONG_CUT: Drill = Drill {
 const SHORT_CUT: Drill = Drill {
     name: "short-cut",
     title: "The network fails for a moment",
+    topic: Topic::Network,
     about: "The primary and one client are cut off for half the detection time, and at most 2.5 s. No failover may follow.",
     needs: &[],
     evidence: &[],
@@ -156,6 +162,7 @@ const SHORT_CUT: Drill = Drill {
 const SWITCHOVER: Drill = Drill {
     name: "switchover",
     title: "The primary hands over",
+    topic: Topic::Operations,
     about: "An operator hands the primary's role to a replica.",
     needs: &[Need::Switchover],
     evidence: &[],
@@ -188,6 +195,7 @@ const SWITCHOVER: Drill = Drill {
 const PLANNED_RESTART: Drill = Drill {
     name: "planned-restart",
     title: "The primary is restarted",
+    topic: Topic::Operations,
     about: "Its process gets SIGTERM, and restarts.",
     needs: &[Need::NoKubernetes],
     evidence: &[],
@@ -204,6 +212,7 @@ const PLANNED_RESTART: Drill = Drill {
 const VOLUME_LOST: Drill = Drill {
     name: "volume-lost",
     title: "The primary loses its disk",
+    topic: Topic::Disks,
     about: "It restarts with a new disk, which has only what `set_up` has put there. A pod is deleted with its claims.",
     needs: &[],
     evidence: &[Evidence::DataGone],
@@ -229,6 +238,7 @@ const VOLUME_LOST: Drill = Drill {
 const SLOW_DISK: Drill = Drill {
     name: "slow-disk",
     title: "The primary's disk is slow",
+    topic: Topic::Disks,
     about: "Each sync takes 200 ms longer. No failover may follow.",
     needs: &[],
     evidence: &[],
@@ -247,6 +257,7 @@ const SLOW_DISK: Drill = Drill {
 const DISK_FULL: Drill = Drill {
     name: "disk-full",
     title: "The primary's disk is full",
+    topic: Topic::Disks,
     about: "The disk has no free space for a long time. etcd, MariaDB, MySQL, PostgreSQL, Redis and Valkey get this drill.",
     needs: &[Need::GrowingFiles],
     evidence: &[],
@@ -266,6 +277,7 @@ const DISK_FULL: Drill = Drill {
 const DISK_HANGS: Drill = Drill {
     name: "disk-hangs",
     title: "The primary's disk hangs",
+    topic: Topic::Disks,
     about: "The disk answers nothing for a long time, while the process runs on.",
     needs: &[Need::Peer, Need::Syncs],
     evidence: &[],
@@ -280,6 +292,7 @@ const DISK_HANGS: Drill = Drill {
 const MANAGER_HANGS: Drill = Drill {
     name: "manager-hangs",
     title: "The primary's manager hangs",
+    topic: Topic::Crashes,
     about: "A manager such as Patroni stops for a long time, while its database runs on. Without a proxy, one client loses its way to \
             that database, and tries any second primary.",
     needs: &[Need::Failover, Need::Manager, Need::UnattendedRejoin],

@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need};
+use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect;
 use crate::fault::{Action, At, Fault, Restart, Target};
 use crate::fit::{Fit, Load, Plan};
@@ -86,6 +86,7 @@ fn after(fit: &Fit<'_>, what: &str, failure: Option<(Action, u64)>) -> Result<Pl
 const RESTORE: Drill = Drill {
     name: "restore",
     title: "A backup is restored",
+    topic: Topic::Operations,
     about: "The clients first write until at least three backups have been due.",
     needs: &[],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
@@ -95,6 +96,7 @@ const RESTORE: Drill = Drill {
 const LATE: Drill = Drill {
     name: "restore-late",
     title: "A backup is restored late",
+    topic: Topic::Operations,
     about: "The operator begins ten backup intervals after the loss, and at most a day. Meanwhile the failing job must not destroy the backups.",
     needs: &[Need::BackupJob],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
@@ -118,6 +120,7 @@ const LATE: Drill = Drill {
 const AFTER_FAILOVER: Drill = Drill {
     name: "restore-after-failover",
     title: "A backup is restored after a failover",
+    topic: Topic::Operations,
     about: "The primary first loses power.",
     needs: &[Need::Failover, Need::BackupJob],
     evidence: &[Evidence::Failover, Evidence::DataGone, Evidence::Inventory],
@@ -130,6 +133,7 @@ const AFTER_FAILOVER: Drill = Drill {
 const AFTER_OUTAGE: Drill = Drill {
     name: "restore-after-outage",
     title: "A backup is restored after an outage of the archive",
+    topic: Topic::Operations,
     about: "The archive is first cut off for two backup intervals.",
     needs: &[Need::Archive],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
@@ -146,6 +150,7 @@ const AFTER_OUTAGE: Drill = Drill {
 const AFTER_FULL_ARCHIVE: Drill = Drill {
     name: "restore-after-full-archive",
     title: "A backup is restored after the archive was full",
+    topic: Topic::Operations,
     about: "The archive's disk is first full for two backup intervals.",
     needs: &[Need::Archive],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
@@ -162,6 +167,7 @@ const AFTER_FULL_ARCHIVE: Drill = Drill {
 const AFTER_CRASH: Drill = Drill {
     name: "restore-after-crash",
     title: "A backup is restored after a crash of the archive",
+    topic: Topic::Operations,
     about: "The archive is first killed when it next sends something, as in a backup, and restarts. What it leaves behind, such as a lock, must not stop the \
             later backups.",
     needs: &[Need::Archive, Need::BackupJob],
@@ -178,6 +184,7 @@ const AFTER_CRASH: Drill = Drill {
 const TO_POINT: Drill = Drill {
     name: "restore-to-point",
     title: "A mistake is undone",
+    topic: Topic::Operations,
     about: "The commands of `mistake` delete data, and the next backup includes that. The moment before is restored.",
     needs: &[Need::Mistake],
     evidence: &[Evidence::DataGone, Evidence::Inventory],

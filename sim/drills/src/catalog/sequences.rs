@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::needs::require;
-use super::{Drill, Evidence, Group, Need};
+use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Restart, Target};
@@ -45,6 +45,7 @@ fn after_failover(fit: &Fit<'_>, then: &str, step: Step, loss: Loss) -> Plan {
 const ROLLING_RESTART: Drill = Drill {
     name: "rolling-restart",
     title: "Each member is restarted",
+    topic: Topic::Operations,
     about: "Each arbiter, proxy and data node is restarted in turn. Kubernetes deletes the pods that `rolling-update` leaves.",
     needs: &[],
     evidence: &[],
@@ -69,6 +70,7 @@ const ROLLING_RESTART: Drill = Drill {
 const ROLLING_KILL: Drill = Drill {
     name: "rolling-kill",
     title: "Each member crashes",
+    topic: Topic::Crashes,
     about: "Each arbiter, proxy and data node is killed in turn. No operator starts a container that has no restart policy.",
     needs: &[],
     evidence: &[],
@@ -91,6 +93,7 @@ const ROLLING_KILL: Drill = Drill {
 const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
     name: "failover-without-arbiter",
     title: "The primary crashes while an arbiter is down",
+    topic: Topic::Crashes,
     about: "One arbiter is killed, and the primary 10 s later. Both stay down for a long time.",
     needs: &[Need::Failover, Need::Arbiter],
     evidence: &[],
@@ -117,6 +120,7 @@ const FAILOVER_WITHOUT_ARBITER: Drill = Drill {
 const SECOND_FAILOVER: Drill = Drill {
     name: "second-failover",
     title: "The new primary fails too",
+    topic: Topic::Crashes,
     about: "The primary's machine is lost, and then that of the new primary, in each shard.",
     needs: &[Need::Failover],
     evidence: &[Evidence::Failover],
@@ -140,6 +144,7 @@ const SECOND_FAILOVER: Drill = Drill {
 const ARBITERS_RESTART: Drill = Drill {
     name: "arbiters-restart",
     title: "The arbiters restart after a failover",
+    topic: Topic::Operations,
     about: "The primary's machine is lost, and then all arbiters are restarted together.",
     needs: &[Need::Failover, Need::Arbiter],
     evidence: &[Evidence::Failover],
@@ -158,6 +163,7 @@ const ARBITERS_RESTART: Drill = Drill {
 const PROXIES_RESTART: Drill = Drill {
     name: "proxies-restart",
     title: "The proxies restart while a replica is down",
+    topic: Topic::Operations,
     about: "A replica's process is killed, and stays down for a long time. All proxies are killed 2 s later, and must start although its \
             name does not resolve.",
     needs: &[Need::Failover, Need::Proxy, Need::DockerNames, Need::UnattendedRejoin],
@@ -177,6 +183,7 @@ const PROXIES_RESTART: Drill = Drill {
 const RESTART_AFTER_FAILOVER: Drill = Drill {
     name: "restart-after-failover",
     title: "All machines lose power after a failover",
+    topic: Topic::Crashes,
     about: "The primary's machine is lost, and then all machines lose power at once.",
     needs: &[Need::Failover, Need::UnattendedStart],
     evidence: &[Evidence::Failover],
@@ -190,6 +197,7 @@ const RESTART_AFTER_FAILOVER: Drill = Drill {
 const FAILOVER_UNDER_LAG: Drill = Drill {
     name: "failover-under-lag",
     title: "The primary fails while its replicas lag",
+    topic: Topic::Crashes,
     about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. The \
             recovery time counts from that loss. Asynchronous replication loses the writes of the stall, and so misses a shorter RPO.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
@@ -212,6 +220,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
 const STALE_REPLICA: Drill = Drill {
     name: "stale-replica",
     title: "The primary fails while one replica lags",
+    topic: Topic::Crashes,
     about: "One of several replicas gets nothing for 10 s more than the RPO, and the primary's machine is then lost. The writes that another \
             replica has must survive. Where the first primary is fixed, each replica that differs from the others gets a variant.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
@@ -242,6 +251,7 @@ const STALE_REPLICA: Drill = Drill {
 const OLD_PRIMARY_RETURNS: Drill = Drill {
     name: "old-primary-returns",
     title: "The old primary returns while its successor is down",
+    topic: Topic::Crashes,
     about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long. Writes may \
             stop until both are back.",
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],

@@ -1,7 +1,7 @@
 //! Lists the drills that strike a whole site.
 
 use super::Planner::Variants;
-use super::{Drill, Group, Need};
+use super::{Drill, Group, Need, Topic};
 use crate::expect::Expect;
 use crate::expect::Loss;
 use crate::fault::{Action, Target};
@@ -59,6 +59,7 @@ fn of_each_site(
 const SITE_LOST: Drill = Drill {
     name: "site-lost",
     title: "A site fails",
+    topic: Topic::Crashes,
     about: "The site loses power, and returns after the failover.",
     needs: &[],
     evidence: &[],
@@ -70,6 +71,7 @@ const SITE_LOST: Drill = Drill {
 const SITE_CUT: Drill = Drill {
     name: "site-cut",
     title: "A site is cut off",
+    topic: Topic::Network,
     about: "The site is cut off together with one client, and returns after the failover.",
     needs: &[],
     evidence: &[],

@@ -1,7 +1,7 @@
 //! Lists the drills that replace the members' release, fail over in between, and go back.
 
 use super::Planner::One;
-use super::{Drill, Evidence, Group, Need};
+use super::{Drill, Evidence, Group, Need, Topic};
 use crate::expect::Expect::{RunbookSucceeds, WriteGap};
 use crate::expect::Loss;
 use crate::fault::{Action, Target};
@@ -52,6 +52,7 @@ fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, loss: Loss) -> Result<Plan,
 const UPGRADE: Drill = Drill {
     name: "upgrade",
     title: "The members are upgraded",
+    topic: Topic::Operations,
     about: "The arbiters and proxies come first, then the replicas, and last the primary, after its `switchover` if it has \
             one. A StatefulSet chooses its own order.",
     needs: &[],
@@ -62,6 +63,7 @@ const UPGRADE: Drill = Drill {
 const UPGRADE_FAILOVER: Drill = Drill {
     name: "upgrade-failover",
     title: "The primary fails during an upgrade",
+    topic: Topic::Operations,
     about: "All members but the primary are upgraded, and the primary then loses power. It returns with the old release, \
             and must follow a primary with the new one.",
     needs: &[Need::Failover],
@@ -76,6 +78,7 @@ const UPGRADE_FAILOVER: Drill = Drill {
 const UPGRADE_ROLLBACK: Drill = Drill {
     name: "upgrade-rollback",
     title: "An upgrade is rolled back",
+    topic: Topic::Operations,
     about: "All members are upgraded, and then return to the old release in the same order.",
     needs: &[],
     evidence: &[Evidence::OtherRelease, Evidence::Inventory],

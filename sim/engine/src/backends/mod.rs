@@ -22,7 +22,7 @@ pub mod turmoil;
 
 pub use choose::Backend;
 #[doc(hidden)]
-pub use firedrill_binary::{activity, host};
+pub use firedrill_binary::{activity, file_fingerprint, host};
 
 use crate::run::Outcome;
 use crate::trace::TraceHash;

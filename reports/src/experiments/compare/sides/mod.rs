@@ -112,7 +112,7 @@ impl NewlyFailing {
         match counts {
             true => format!("Only B breaks `{broken}`: {scenario}, {seeds}"),
             false => format!(
-                "`{broken}` describes A and is no upper limit; it does not hold for B: {scenario}, {seeds}"
+                "B breaks `{broken}` ({scenario}, {seeds}). An expectation that is no upper limit does not count against B"
             ),
         }
     }
@@ -195,15 +195,18 @@ impl Sides {
 
     /// The result for a terminal.
     pub fn text(&self, width: usize, style: Style) -> String {
-        let mut table =
-            Table::new(&["", "figure", "A", "B", "worse", "better", "equal", "scenario"]).right(&[4, 5, 6]);
+        let has_several = self.metrics.iter().any(|it| it.scenario != self.metrics[0].scenario)
+            || !self.unpaired.is_empty();
+        let mut headings = vec!["", "figure", "A", "B", "worse", "better", "equal"];
+        headings.extend(has_several.then_some("scenario"));
+        let mut table = Table::new(&headings).right(&[4, 5, 6]);
         for metric in self.changed() {
             let (label, a, b) = metric.in_tables();
             let numbers = [metric.worse, metric.better, metric.equal].map(count);
             let mut row = vec![Cell::new(metric.first_word(), metric.mood())];
             row.extend([label, metric.metric.show(a), metric.metric.show(b)].map(Cell::from));
             row.extend(numbers.map(Cell::from));
-            row.push(Cell::from(metric.scenario.clone()));
+            row.extend(has_several.then(|| Cell::from(metric.scenario.clone())));
             table.row(row);
         }
         let mut out = format!("A  {}\nB  {}\n", printable(&self.a), printable(&self.b));

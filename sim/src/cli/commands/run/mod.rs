@@ -112,6 +112,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     args.accept.iter().try_for_each(|path| accept::add_from(path, &mut whole))?;
     cover.title = args.title.clone().unwrap_or_default();
     cover.date = cover::today()?;
+    cover::add_command(&mut cover, &whole);
     let known = args.known.as_deref().map(|path| Known::read(path, &mut whole, &args.real)).transpose()?;
     let budget = args.r#for.map(|time| Budget::new(time, whole.len()));
     known.iter().for_each(|known| known.add_to(&mut whole));
@@ -119,6 +120,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
         Some(part) => part_of(part, args, seeds.as_ref(), &whole)?,
         None => (Plan::of(&whole, None), whole),
     };
+    cover::set_seeds(cover.provenance.get_or_insert_default(), &plan);
     let (mut store, runs) = match &args.out {
         Some(folder) => open(folder, &plan, &jobs, args.resume).map(|(store, runs)| (Some(store), runs))?,
         None => (None, Runs::in_memory()),

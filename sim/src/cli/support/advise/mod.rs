@@ -115,6 +115,10 @@ pub(crate) fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<Step> {
             listed.extend(candidate.step(files.as_ref()).map(|step| (candidate, step)));
         }
     }
+    for (candidate, step) in &mut listed {
+        step.fits =
+            candidate.scenarios.iter().map(|at| campaign.scenarios[*at].summary.name.clone()).collect();
+    }
     listed.into_iter().map(|(_, step)| step).collect()
 }
 

@@ -5,7 +5,10 @@ mod containers;
 mod limits;
 mod origin;
 mod programs;
+mod provenance;
 mod system;
+
+pub(crate) use provenance::{add_command, set_seeds};
 
 use crate::campaign::{COVER, Job};
 use crate::cli::Failure;
@@ -32,6 +35,9 @@ pub(crate) fn of(jobs: &[Job]) -> Cover {
     cover.accuracy = distinct(systems.iter().map(|system| system.accuracy.clone()));
     cover.configuration = distinct(scenarios().flat_map(containers::configuration));
     cover.faults = Some(scenarios().map(|scenario| (scenario.name.clone(), kinds(scenario))).collect());
+    let applications = scenarios().filter_map(|it| crate::systems::servers::tested_application(&it.system));
+    cover.checks = distinct(applications.flat_map(|it| it.titles.clone()));
+    cover.provenance = Some(provenance::of(jobs));
     origin::add(jobs, &mut cover);
     programs::add(jobs, &mut cover);
     cover.assumptions.extend(limits::assumptions(jobs));

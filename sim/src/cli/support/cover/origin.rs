@@ -1,12 +1,13 @@
 //! Says where the scenarios come from, and how they differ from the deployment that they were generated from.
 
 use super::distinct;
-use crate::backends::Backend;
+use super::provenance::add_inputs;
+use crate::backends::{Backend, file_fingerprint};
 use crate::campaign::Job;
 use crate::gallery::{BUILT_IN, DEPLOYMENT};
 use firedrill_engine::reservations::{RESERVATIONS, Reservations};
 use firedrill_reports::cover::listed;
-use firedrill_reports::result::cover::Cover;
+use firedrill_reports::result::cover::{Cover, Topic};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -50,7 +51,16 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
     }
     let place = if folder == "." { "the working folder" } else { folder };
     let import = read(&Path::new(folder).join("import.lock")).and_then(|lock| Import::deserialize(lock).ok());
-    let Some(import) = import else { return cover.sources.push(format!("Scenarios in {place}")) };
+    let Some(import) = import else {
+        add_digests(jobs.iter().map(|job| job.loaded.path.clone()), cover);
+        return cover.sources.push(format!("Scenarios in {place}"));
+    };
+    let files =
+        jobs.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str()).chain([DEPLOYMENT]);
+    add_digests(
+        files.filter(|name| import.is_edited(folder, name)).map(|name| format!("{folder}/{name}")),
+        cover,
+    );
     let is_recorded = import.generated.get(DEPLOYMENT).is_some_and(|file| file.get(RESERVATIONS).is_some());
     let is_removed =
         read(&Path::new(folder).join(DEPLOYMENT)).is_some_and(|file| file.get(RESERVATIONS).is_none());
@@ -70,6 +80,8 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         cover.sources.push(format!("{what}, with the reservations below (scenarios in {place})"));
         cover.are_drills = true;
         cover.derived_from.extend(derived.iter().filter_map(|job| import.source_of(job, folder)));
+        cover.titles.extend(derived.iter().filter_map(|job| import.title_of(job, folder)));
+        add_inputs(cover.provenance.get_or_insert_default(), import.inputs());
         cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
         cover.waived.extend(import.waived(folder, &Vec::from_iter(names.clone())));
@@ -80,6 +92,12 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         });
     }
     cover.sources.extend((!own.is_empty()).then(|| format!("Scenarios with their own system in {place}")));
+}
+
+/// Records the scenarios that the user has written or edited as inputs.
+fn add_digests(paths: impl Iterator<Item = String>, cover: &mut Cover) {
+    let digests = paths.filter_map(|path| Some((path.clone(), file_fingerprint(path.as_ref())?)));
+    add_inputs(cover.provenance.get_or_insert_default(), digests);
 }
 
 const WITHOUT_DRILL: &str = "The deployment gets no standard drill for: ";
@@ -124,6 +142,9 @@ struct Import {
     /// The same for the copies of configuration files.
     #[serde(default)]
     copies: BTreeMap<String, String>,
+    /// The digest of each file that was translated.
+    #[serde(default)]
+    sources: BTreeMap<String, String>,
 }
 
 impl Import {
@@ -133,6 +154,20 @@ impl Import {
             name => name.to_owned(),
         };
         listed(&self.from.iter().map(name).collect::<Vec<_>>())
+    }
+
+    /// Their paths begin at the folder of the drills, which is no part of a result.
+    fn inputs(&self) -> impl Iterator<Item = (String, String)> {
+        self.sources.iter().map(|(path, digest)| (path.trim_start_matches("../").to_owned(), digest.clone()))
+    }
+
+    /// Returns the name of a drill with its plain title, unless its faults were edited.
+    fn title_of(&self, job: &Job, folder: &str) -> Option<(String, (String, Topic))> {
+        let file = Path::new(&job.loaded.path).file_name()?.to_str()?;
+        let (title, topic) = firedrill_import::title_of(file.strip_suffix(".json")?)?;
+        let has_its_faults =
+            read(&Path::new(folder).join(file))?["faults"] == self.generated.get(file)?["faults"];
+        has_its_faults.then(|| (job.loaded.scenario.name.clone(), (title.to_owned(), topic)))
     }
 
     /// Returns the name of an unedited drill, with the path of the first input from the working folder.

@@ -1,0 +1,113 @@
+//! Joins each cause of a failure with its harm and with the changes that cure it.
+
+use super::advice::helps;
+use super::objectives::{Measured, Row};
+use crate::analysis::account::{Account, Explanation};
+use crate::result::Campaign;
+use crate::result::cover::Step;
+use crate::text::{capitalised, plural};
+use std::slice;
+
+/// More findings would not fit on the first page.
+const FINDINGS_MAX: usize = 4;
+
+pub(crate) struct Finding<'a> {
+    /// The scenario that stands for all with this cause.
+    pub row: Row<'a>,
+    /// The worst of the others, if it did more harm.
+    worse: Option<Row<'a>>,
+    pub cause: Explanation<'a>,
+    /// The changes that no earlier finding has, with their numbers.
+    pub changes: Vec<(usize, &'a Step)>,
+    /// The numbers of its other changes.
+    earlier_changes: Vec<usize>,
+}
+
+pub(crate) struct Findings<'a> {
+    /// The most harmful one comes first.
+    pub all: Vec<Finding<'a>>,
+    /// A sentence about those that do not fit.
+    pub more: Option<String>,
+    /// The changes that belong to none of them.
+    pub other_changes: Vec<(usize, &'a Step)>,
+}
+
+/// Returns the changes in the order of their numbers, each with the scenarios that it helps.
+fn changes(campaign: &Campaign) -> Vec<(&Step, Vec<&String>)> {
+    let Some(advice) = &campaign.cover.advice else {
+        return campaign.cover.candidates.iter().map(|step| (step, step.fits.iter().collect())).collect();
+    };
+    let (mut all, mut before) = (Vec::new(), &advice.today);
+    for step in &advice.steps {
+        let improved =
+            before.iter().zip(&step.scenarios).filter(|(a, b)| helps(slice::from_ref(a), slice::from_ref(b)));
+        all.push((step, improved.map(|(it, _)| &it.name).collect()));
+        before = &step.scenarios;
+    }
+    all
+}
+
+impl<'a> Findings<'a> {
+    pub fn of(campaign: &'a Campaign) -> Findings<'a> {
+        let (account, changes) = (Account::of(campaign), changes(campaign));
+        let mut other_changes = Vec::from_iter((1..).zip(changes.iter().map(|(step, _)| *step)));
+        let mut causes = account.causes();
+        let rest = causes.split_off(causes.len().min(FINDINGS_MAX));
+        let finding = |cause: Explanation<'a>| {
+            let applies = |number: &usize| changes[number - 1].1.contains(&&cause.summary.name);
+            let is_shown = |number: &usize| other_changes.iter().all(|(open, _)| open != number);
+            let earlier_changes = (1..=changes.len()).filter(applies).filter(is_shown).collect();
+            let changes = other_changes.extract_if(.., |(number, _)| applies(number)).collect();
+            let row = account.row(cause.index);
+            let others = account.rows().filter(|it| cause.others.contains(&it.summary.name.as_str()));
+            let worse = others.filter(|it| it.harm() > row.harm()).max_by_key(Row::harm);
+            Finding { row, worse, cause, changes, earlier_changes }
+        };
+        let all = causes.into_iter().map(finding).collect();
+        let more = (!rest.is_empty()).then(|| {
+            let names = Vec::from_iter(rest.iter().map(|it| &it.summary.name));
+            let count = plural(rest.len() as u64, "further finding");
+            format!("The details explain {count}, in {}.", super::advice::some_scenarios(&names))
+        });
+        Findings { all, more, other_changes }
+    }
+}
+
+fn harm_of(row: &Row<'_>) -> String {
+    let figure = |name: &str, it: &Measured| match &it.broken_default {
+        Some(limit) => Some(format!("{name}: {}, against a default limit of {limit}.", it.value)),
+        None => {
+            it.is_missed.then(|| format!("{name}: {}, against an objective of {}.", it.value, it.objective))
+        }
+    };
+    let others = super::objectives::other_reasons(row.summary).join("; ");
+    let all = [
+        row.summary.is_accepted().then(|| "This risk is accepted.".to_owned()),
+        figure("Data loss", &row.loss),
+        figure("Recovery time", &row.recovery),
+        (!others.is_empty()).then(|| format!("{}.", capitalised(&others))),
+    ];
+    all.into_iter()
+        .flatten()
+        .reduce(|text, next| text + " " + &next)
+        .unwrap_or_else(|| format!("{}.", row.verdict))
+}
+
+impl Finding<'_> {
+    /// Says what the failure has cost, in sentences.
+    pub fn harm(&self) -> String {
+        let worst = |it: &Row<'_>| {
+            format!(
+                " The worst case is {} (data loss: {}; recovery time: {}).",
+                it.summary.name, it.loss.value, it.recovery.value
+            )
+        };
+        harm_of(&self.row) + &self.worse.as_ref().map(worst).unwrap_or_default()
+    }
+
+    /// Points to the changes that stand with an earlier finding.
+    pub fn reference(&self) -> Option<String> {
+        let numbers = Vec::from_iter(self.earlier_changes.iter().map(|it| format!("change {it}")));
+        (!numbers.is_empty()).then(|| format!("See {} above.", super::listed(&numbers)))
+    }
+}
