@@ -14,6 +14,9 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
     ("Check Firedrill itself", &["calibrate", "bench", "node"]),
 ];
 
+/// `-h` shows only these.
+const EVERYDAY: [&str; 7] = ["run", "replay", "report", "new", "hunt", "doctor", "manual"];
+
 const EXAMPLES: &str = "Examples:
   firedrill run sentinel/primary-crash                    try a built-in scenario
   firedrill run compose.yaml --real --out results         test the containers of a Compose file
@@ -87,22 +90,27 @@ fn with_groups(mut run: Command) -> Command {
 pub(super) fn command() -> Command {
     let command = Cli::command().mut_subcommand("run", with_groups);
     let heading = command.get_styles().get_header();
-    let mut groups = String::new();
-    for (task, names) in GROUPS {
-        groups += &format!("{heading}{task}:{heading:#}\n");
+    let group = |(task, names): (&str, &[&str])| {
+        let mut lines = format!("{heading}{task}:{heading:#}");
         for one in names.iter().filter_map(|name| command.find_subcommand(name)) {
             let about = one.get_about().map(ToString::to_string).unwrap_or_default();
             let aliases: String =
                 one.get_visible_aliases().map(|alias| format!(" (also: {alias})")).collect();
-            groups += &format!("  {:<13} {about}{aliases}\n", one.get_name());
+            lines += &format!("\n  {:<13} {about}{aliases}", one.get_name());
         }
-        groups.push('\n');
-    }
+        lines
+    };
+    let (few, all) = (group(("Commands", &EVERYDAY)), GROUPS.map(group).join("\n\n"));
     let template = format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{groups}{heading}Options:{heading:#}\n{{options}}{{after-help}}"
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{{before-help}}{heading}Options:{heading:#}\n{{options}}{{after-help}}"
     );
     let codes: Vec<String> = CODES.iter().map(|(code, name, _)| format!("{code} {name}")).collect();
-    command.help_template(template).after_help(format!("{EXAMPLES}\n\nExit codes: {}", codes.join(", ")))
+    command
+        .help_template(template)
+        .before_help(few)
+        .before_long_help(all)
+        .after_help(format!("{EXAMPLES}\n\n`firedrill --help` shows all commands and the exit codes."))
+        .after_long_help(format!("{EXAMPLES}\n\nExit codes: {}", codes.join(", ")))
 }
 
 #[cfg(test)]
@@ -110,9 +118,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_help_shows_every_command_once() {
+    fn the_long_help_shows_every_command_once_and_the_short_one_a_few() {
         let mut command = command();
-        let help = command.render_help().to_string();
+        let (short, help) = (command.render_help().to_string(), command.render_long_help().to_string());
+        assert!(short.contains("\n  run ") && !short.contains("\n  bench "), "{short}");
         let shown = command.get_subcommands().filter(|command| !command.is_hide_set());
         for name in shown.map(Command::get_name).filter(|name| *name != "help") {
             assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}: {help}");

@@ -56,7 +56,7 @@ enum Command {
     Compare(compare::Args),
     /// Replay one run and print its timeline.
     Replay(replay::Args),
-    /// Search for the worst case by varying faults, times and load, or with --bugs for unknown bugs.
+    /// Search for the worst faults and times, or with --bugs for unknown bugs.
     Hunt(hunt::Args),
     /// Reduce a failing run to the fewest faults, nodes and clients.
     Shrink(shrink::Args),
