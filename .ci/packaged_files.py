@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks, without compiling, that the package of each crate has the files that its library and its programs include.
+"""Checks, without compiling, that the package of each crate has its licences, a README, and the files that its code includes.
 
 A path that leaves the crate's folder works in a checkout, and fails once the crate is published. `.ci/packages` proves the same
 with a release build.
@@ -25,6 +25,9 @@ def main() -> int:
     for package in json.loads(cargo("metadata", "--no-deps", "--format-version", "1"))["packages"]:
         folder = Path(package["manifest_path"]).parent
         files = set(cargo("package", "--list", "--allow-dirty", "--quiet", "--package", package["name"]).splitlines())
+        for name in sorted({"LICENSE-APACHE", "LICENSE-MIT", "README.md"} - files):
+            print(f"{package['name']}: its package lacks {name}")
+            missing += 1
         for source in sorted(name for name in files if name.endswith(".rs") and not {"tests", "tests.rs"} & set(name.split("/"))):
             for path in INCLUDE.findall(DOCTEST.sub("", (folder / source).read_text())):
                 included += 1
