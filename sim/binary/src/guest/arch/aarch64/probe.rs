@@ -3,7 +3,7 @@
 use crate::guest::probe::CODE_SIZE;
 
 /// The digest of its run with seed 1. A change of the simulated kernel may change it, and a test then shows the new one.
-pub const PROBE_DIGEST: &str = "295af43891863b80";
+pub const PROBE_DIGEST: &str = "38a06e21f0683a26";
 
 std::arch::global_asm!(
     r"
