@@ -116,7 +116,7 @@ advice:
     when: "'pika' not in version and release >= [5]"
     helps: [stale-primary]
     edits:
-      - {option: min-replicas-to-write, to: 1, below: 1, default: 0, except: sentinel, beside: &usual [appendonly, save, masterauth, protected-mode, maxmemory]}
+      - {option: min-replicas-to-write, to: 1, below: 1, default: 0, except: sentinel, beside: &usual [appendonly, save, masterauth, protected-mode, maxmemory, min-replicas-to-write]}
       - {option: min-replicas-max-lag, to: 2, above: 2, default: 10, except: sentinel, beside: *usual}
   - change: Set `appendonly yes`, which by default syncs every second.
     cost: The servers then write to disk constantly, and a disk that hangs blocks them.
