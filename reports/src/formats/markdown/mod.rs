@@ -229,7 +229,7 @@ mod tests {
     fn a_thousand_failing_scenarios_still_fit_into_a_comment() {
         let mut campaign = sample::campaign(sample::Size::Small);
         let mut bad = campaign.scenarios[1].clone();
-        // A comment draws no runs, and a thousand copies of their records would take gigabytes.
+        // A comment draws no runs, so their records need not be copied a thousand times.
         bad.stored.clear();
         campaign.scenarios.extend(std::iter::repeat_n(bad, 1_000));
         let page = render(&campaign);
