@@ -14,8 +14,13 @@ jobs:
   nightly:
     uses: ./.github/workflows/nightly.yml
 
-  linux-x86_64:
-    runs-on: ubuntu-24.04
+  linux:
+    strategy:
+      matrix:
+        include:
+          - {runner: ubuntu-24.04, platform: linux-x86_64}
+          - {runner: ubuntu-24.04-arm, platform: linux-aarch64}
+    runs-on: ${{ matrix.runner }}
     # The image of the Compose drill is built from the packages of Debian 12, as root.
     container:
       image: rust:1.95-bookworm
@@ -27,11 +32,22 @@ jobs:
         if: github.ref_type == 'tag'
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - uses: ./.github/actions/prepare
+      # The gate has done this on x86-64.
+      - name: Let this kernel judge the simulated one
+        if: matrix.platform == 'linux-aarch64'
+        run: cargo test --locked --profile gate -p firedrill-binary -p firedrill-images
       - name: Build the static program and the wheel, and run a Compose drill with each
         run: .ci/packages
-      - run: .ci/dist linux-x86_64
+      - run: .ci/dist ${{ matrix.platform }}
+      - name: Build the container image
+        run: |
+          .ci/container-image target/packages/bin/firedrill target/dist/firedrill-image-${{ matrix.platform }}.tar
+          gzip target/dist/*.tar
       - uses: actions/upload-artifact@v6
-        with: {name: linux-x86_64, path: target/dist, if-no-files-found: error}
+        with:
+          name: ${{ matrix.platform }}
+          path: target/dist
+          if-no-files-found: error
 
   from-source:
     runs-on: ubuntu-24.04
@@ -48,47 +64,34 @@ jobs:
       - name: Install with cargo install --git, and run a Compose drill
         run: .ci/build-times install drill
 
-  # These platforms have never been built. Their files stay with the workflow run, and the release does not wait for them.
-  unproven:
+  # This platform has never been built. Its files stay with the workflow run, and the release does not wait for them.
+  macos:
     continue-on-error: true
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - {runner: ubuntu-24.04-arm, platform: linux-aarch64}
-          - {runner: macos-15, platform: macos-aarch64}
-    runs-on: ${{ matrix.runner }}
+    runs-on: macos-15
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
-      - name: Build the static program and the wheel
-        if: runner.os == 'Linux'
-        run: .ci/packages
       - name: Build the program and the wheel
-        if: runner.os == 'macOS'
         run: |
           python3 -m venv target/venv
-          target/venv/bin/pip install --quiet 'maturin>=1.7,<2'
+          target/venv/bin/pip install --quiet 'maturin>=1.9,<2'
           target/venv/bin/maturin build --locked --release --strip --manifest-path sim/Cargo.toml --out target/packages/wheels
           target/venv/bin/pip install --quiet --no-index target/packages/wheels/*.whl
           mkdir -p target/packages/bin
           cp target/venv/bin/firedrill target/packages/bin/
-      - run: .ci/dist ${{ matrix.platform }}
+      - run: .ci/dist macos-aarch64
       - uses: actions/upload-artifact@v6
-        with:
-          name: ${{ matrix.platform }}
-          path: target/dist
-          if-no-files-found: error
+        with: {name: macos-aarch64, path: target/dist, if-no-files-found: error}
 
   publish:
     if: github.event_name == 'push'
-    needs: [gate, nightly, linux-x86_64, from-source]
+    needs: [gate, nightly, linux, from-source]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v7
-        with: {name: linux-x86_64, path: dist}
+        with: {pattern: linux-*, merge-multiple: true, path: dist}
       - name: Publish the files with their checksums
         working-directory: dist
         env:
