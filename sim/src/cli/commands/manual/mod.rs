@@ -11,6 +11,8 @@ const KUBERNETES_GUIDE: &str = "helm";
 /// Name and text of every page, in reading order.
 const PAGES: &[(&str, &str)] = &[
     ("install", include_str!("../../../../manual/install.md")),
+    ("container", include_str!("../../../../manual/container.md")),
+    ("tutorial", include_str!("../../../../manual/tutorial.md")),
     ("first-run", include_str!("../../../../manual/first-run.md")),
     ("reports", include_str!("../../../../manual/reports.md")),
     ("troubleshooting", include_str!("../../../../manual/troubleshooting.md")),
