@@ -173,9 +173,28 @@ fn levels_of_libraries(file: &Path) -> usize {
     *KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(file.to_owned()).or_insert_with(search)
 }
 
-/// The first number with a dot in what a program says of itself.
+/// The first number with a dot in what a program says of itself. It skips timestamps, because a program may log a warning first.
 pub fn release_in(text: &str) -> Option<&str> {
-    let mut numbers =
-        text.split(|c: char| !c.is_ascii_digit() && c != '.').map(|number| number.trim_matches('.'));
-    numbers.find(|number| number.contains('.'))
+    const DIGITS_OF_UNIX_TIME: usize = 9;
+    let is_time_of_day = |word: &str| word.trim_matches(':').matches(':').count() >= 2;
+    text.split(|c: char| !c.is_ascii_digit() && !".:".contains(c))
+        .filter(|word| !is_time_of_day(word))
+        .flat_map(|word| word.split(':'))
+        .map(|number| number.trim_matches('.'))
+        .find(|number| number.find('.').is_some_and(|digits| digits < DIGITS_OF_UNIX_TIME))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timestamp_is_no_release() {
+        for before in ["", "2025-01-01 00:00:00.003174 W | unsupported\n", "{\"ts\":1735689600.003}\n"] {
+            for line in ["etcd Version: 3.4.23", "version:3.4.23, built at 10:30:00", "1:3.4.23-4"] {
+                assert_eq!(release_in(&format!("{before}{line}")), Some("3.4.23"), "{before}{line}");
+            }
+            assert_eq!(release_in(before), None);
+        }
+    }
 }
