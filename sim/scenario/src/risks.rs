@@ -50,7 +50,9 @@ pub fn read(path: &Path) -> Result<Risks, Error> {
     let documents = yaml::documents(&ledger, &text::read(&ledger, path)?, &place)?;
     let top = documents.first().filter(|_| documents.len() == 1).map(|it| it.cursor());
     let all = top.map(|top| {
-        if top.fields().count() == 1 && top.get("accept").exists() { top.get("accept") } else { top }
+        ["x-firedrill", "accept"].into_iter().fold(top, |outer, key| {
+            if outer.fields().count() == 1 && outer.get(key).exists() { outer.get(key) } else { outer }
+        })
     });
     let all = all
         .filter(|all| all.is_map())
