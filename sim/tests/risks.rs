@@ -47,6 +47,32 @@ fn a_worse_figure_another_kind_and_a_passed_date_fail_again() {
 }
 
 #[test]
+fn a_file_of_risks_may_have_the_form_of_a_hint() {
+    let folder = accepting("as-hint", &["rpo.writes_max == 0"], "");
+    folder.write("risks.yaml", "x-firedrill: {accept: {cut: {reason: RISK-12, rpo: 10m}}}");
+    folder.says("run cut.json --accept risks.yaml", 0, &["1 accepted"]);
+}
+
+#[test]
+fn an_outage_beyond_the_rto_is_named_even_if_its_drill_allows_it() {
+    let folder = Folder::new("beyond-rto");
+    folder.write(
+        "sentinel.conf",
+        "sentinel monitor a 10.0.0.1 6379 2\nsentinel down-after-milliseconds a 5000\nsentinel failover-timeout a 6000\n",
+    );
+    folder.write(
+        "redis.conf",
+        "protected-mode no\nappendonly yes\nmin-replicas-to-write 1\nmin-replicas-max-lag 2\n",
+    );
+    let command =
+        "run sentinel.conf redis.conf --rto 10s --drill old-primary-returns --runs 3 --rpo 1s --out out";
+    let words = "longer than the RTO of 10 s in old-primary-returns";
+    folder.says(command, 0, &[words]);
+    let page = folder.read("out/report.md");
+    assert!(page.contains(words) && page.contains("your RTO plus their length"), "{page}");
+}
+
+#[test]
 fn a_result_without_evidence_is_not_accepted() {
     let folder = accepting("unproven", &[], "");
     folder.scenario(

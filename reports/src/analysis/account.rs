@@ -3,7 +3,9 @@
 
 use super::clients::answered_before;
 use super::cover::advice::some_scenarios;
-use super::cover::objectives::{Row, longest_outage, loss_in_words, outage_of, row, shown_gap};
+use super::cover::objectives::{
+    Row, exact_seconds, longest_outage, loss_in_words, outage_of, row, shown_gap,
+};
 use super::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK, listed, seconds};
 use super::damage;
 use super::headline::{expected_damage, runs_without_success};
@@ -115,9 +117,29 @@ impl<'a> Account<'a> {
         [self.slowest_application()]
             .into_iter()
             .chain(of_database)
-            .chain([self.worst_restore()])
+            .chain([self.worst_restore(), self.passes_beyond_rto()])
             .flatten()
             .collect()
+    }
+
+    /// Returns the user's RTO if the row's drill allows a longer outage.
+    pub fn extended_rto_ms(&self, row: &Row<'_>) -> Option<f64> {
+        let given = *self.campaign.cover.given_rto_ms.get(&row.summary.name)? as f64;
+        (row.recovery.bound_ms? > given).then_some(given)
+    }
+
+    /// Names the drills whose outage exceeds the user's RTO, and meets only their extended limit.
+    pub fn passes_beyond_rto(&self) -> Option<String> {
+        let exceeded = |row: Row<'a>| {
+            let given = self.extended_rto_ms(&row)?;
+            (!row.recovery.is_missed && row.recovery.ms? > given).then_some((given, &row.summary.name))
+        };
+        let (given, names): (Vec<f64>, Vec<&String>) = self.rows().filter_map(exceeded).unzip();
+        Some(format!(
+            "Writes stopped for longer than the RTO of {} in {}. That is allowed there, because the RTO counts from the end of the faults.",
+            exact_seconds(given.into_iter().reduce(f64::min)?),
+            listed(&names)
+        ))
     }
 
     fn worst_restore(&self) -> Option<String> {

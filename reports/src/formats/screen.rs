@@ -210,7 +210,7 @@ impl Screen {
             some @ 1.. if !account.lists_each() => {
                 vec![format!("The data was inconsistent in {}; --full shows how.", plural(some, "scenario"))]
             }
-            _ => Vec::new(),
+            _ => Vec::from_iter(account.passes_beyond_rto()),
         };
         let sentences: Vec<String> = results
             .into_iter()
@@ -295,7 +295,8 @@ fn reasons(s: &ScenarioSummary) -> Table {
     let complaints = complaints(s).into_iter().take(COMPLAINTS);
     if let Some(cause) = s.cause.as_ref().filter(|cause| !cause.clues.is_empty() && s.programs.is_some()) {
         let mut table = Table::new(&["", ""]);
-        complaints.for_each(|complaint| table.row(["", &complaint]));
+        // The cause quotes the line of the log that matters.
+        complaints.for_each(|complaint| table.row(["", Sentence::without_last_lines(&complaint)]));
         if damage::runs_with_two_primaries(&s.split_brain) > 0 {
             table.row(["two primaries", &two_primaries(s)]);
         }

@@ -32,6 +32,10 @@ pub struct Cover {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub derived_from: BTreeMap<String, String>,
+    /// The user's RTO in milliseconds, for each drill whose limit on the write gap Firedrill has derived from it.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub given_rto_ms: BTreeMap<String, u64>,
     /// Whether the scenarios include the standard drills of a deployment.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -29,6 +29,9 @@ pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Reco
     again and are kept. A write gap is the longest time between two writes that were kept. Data loss is the time during which \
     writes were acknowledged and later lost. Linearizable means that clients saw what a single server would show.";
 
+const EXTENDED: &str =
+    "Where a drill's faults may stop the writes, its objective is your RTO plus their length.";
+
 /// One scenario.
 pub(crate) struct Row<'a> {
     /// Its position in the campaign.
@@ -131,7 +134,7 @@ impl Measured {
     }
 }
 
-/// The rows to show, and a sentence about the others. A campaign that is too large shows its worst scenarios.
+/// The rows to show, and a note about the others and about extended limits. A campaign that is too large shows its worst scenarios.
 pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) {
     let mut all: Vec<Row<'a>> = account.rows().collect();
     let weight = |s: &ScenarioSummary| Verdict::BY_WEIGHT.iter().position(|verdict| *verdict == s.verdict);
@@ -145,7 +148,8 @@ pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) 
             plural(others.len() as u64, "more scenario")
         )
     });
-    (all, note)
+    let extended = all.iter().any(|row| account.extended_rto_ms(row).is_some()).then(|| EXTENDED.to_owned());
+    (all, note.into_iter().chain(extended).reduce(|first, second| format!("{first} {second}")))
 }
 
 /// `proposed` has the expectations whose limits Firedrill chose.
@@ -251,7 +255,7 @@ fn scope(limit: &Expectation) -> String {
 }
 
 /// An objective as the user wrote it, without rounding.
-fn exact_seconds(ms: f64) -> String {
+pub(crate) fn exact_seconds(ms: f64) -> String {
     format!("{} s", number(ms / 1e3))
 }
 

@@ -29,7 +29,8 @@ value, as with TLS, any traffic counts, and the result says so.
 ## Limits
 
 `--rto` and `--rpo` apply to every drill. Where several faults at once may stop the writes, the recovery time counts from their end, so
-the limit in the result includes their length.
+the limit in the result includes their length. A cut of all the primary's links to its replicas counts as such a case. The summary names
+each drill in which writes stopped for longer than `--rto` for this reason.
 
 Without `--rpo`, a deployment with asynchronous replication may lose only what its settings allow:
 

@@ -83,6 +83,7 @@ fn add_source(folder: &str, jobs: &[&Job], cover: &mut Cover) {
         cover.titles.extend(derived.iter().filter_map(|job| import.title_of(job, folder)));
         add_inputs(cover.provenance.get_or_insert_default(), import.inputs());
         cover.proposed.extend(derived.iter().filter_map(|job| import.proposed(job)));
+        cover.given_rto_ms.extend(derived.iter().filter_map(|job| import.given_rto_ms(job)));
         let names = derived.iter().filter_map(|job| Path::new(&job.loaded.path).file_name()?.to_str());
         cover.waived.extend(import.waived(folder, &Vec::from_iter(names.clone())));
         let is_edited = names.chain([DEPLOYMENT]).any(|name| import.is_edited(folder, name));
@@ -215,10 +216,20 @@ impl Import {
             || name == DEPLOYMENT && self.copies.iter().any(differs)
     }
 
+    fn generated_expectations(&self, job: &Job) -> Option<&Vec<Value>> {
+        self.generated.get(Path::new(&job.loaded.path).file_name()?.to_str()?)?["expect"].as_array()
+    }
+
+    /// Returns the name of a scenario with the user's RTO, if the scenario still has its generated limit on the write gap.
+    fn given_rto_ms(&self, job: &Job) -> Option<(String, u64)> {
+        let (generated, scenario) = (self.generated_expectations(job)?, &job.loaded.scenario);
+        let limit = scenario.expect.iter().find(|text| text.starts_with("write_gap.max"))?;
+        generated.iter().any(|it| it == limit).then_some((scenario.name.clone(), self.rto_ms?))
+    }
+
     /// Returns the name of a scenario with its limits on recovery time and data loss that the user has neither given nor edited.
     fn proposed(&self, job: &Job) -> Option<(String, Vec<String>)> {
-        let generated =
-            self.generated.get(Path::new(&job.loaded.path).file_name()?.to_str()?)?["expect"].as_array()?;
+        let generated = self.generated_expectations(job)?;
         let is_proposed = |text: &&String| {
             let is_about = |metrics: [&str; 2]| metrics.iter().any(|metric| text.starts_with(metric));
             let is_open = self.rto_ms.is_none()
