@@ -181,6 +181,22 @@ pub fn failure_word(failure: Failure) -> &'static str {
     }
 }
 
+/// Returns a lane for each check of the user's application, which can go on failing when the database's clients have recovered.
+pub(crate) fn lanes_of_checks(records: &Records) -> Vec<Lane> {
+    let checks = records.programs.iter().flat_map(|it| &it.application).flat_map(|it| &it.checks);
+    let outcome = |has_failed| if has_failed { Seen::Fail } else { Seen::Ok };
+    Vec::from_iter(checks.map(|check| Lane {
+        // A check is no node, so its index points beyond them.
+        node: NodeIndex(u16::MAX),
+        name: format!("{} (check)", check.service),
+        class: NodeClass::Client,
+        roles: Vec::new(),
+        writable: Vec::new(),
+        absences: Vec::new(),
+        operations: check.attempts.iter().map(|it| (it.ended, outcome(it.error.is_some()))).collect(),
+    }))
+}
+
 /// Lays a run out in lanes.
 pub fn lanes(records: &Records) -> Lanes {
     let mut lanes: Vec<Lane> = (0..records.topology.nodes.len()).map(|i| lane(records, i)).collect();

@@ -6,8 +6,8 @@
 use super::{CHAR_WIDTH, Drawing, Scale, round_step, unit};
 use crate::result::StoredRun;
 use crate::run::lanes::{
-    Absence, Interval, Lane, Lanes, MarkAt, Seen, lanes, mark_word, node_name, outage_fault, role_letter,
-    role_word,
+    Absence, Interval, Lane, Lanes, MarkAt, Seen, lanes, lanes_of_checks, mark_word, node_name, outage_fault,
+    role_letter, role_word,
 };
 use crate::text::{clock, count, ms};
 use firedrill_checkers::CompactSort;
@@ -428,7 +428,8 @@ impl Painter<'_> {
     }
 
     fn client_lanes(&mut self, drawn: &Lanes) {
-        let clients: Vec<&Lane> = drawn.lanes.iter().filter(|lane| is_client(lane)).collect();
+        let checks = lanes_of_checks(&self.run.records);
+        let clients: Vec<&Lane> = checks.iter().chain(&drawn.lanes).filter(|lane| is_client(lane)).collect();
         let shown: Vec<&Lane> = clients.iter().copied().take(CLIENT_LANES_MAX).collect();
         if clients.len() > shown.len() {
             self.caption.push(format!("{} more clients have no lane.", clients.len() - shown.len()));
@@ -609,6 +610,19 @@ mod tests {
         ] {
             assert!(svg.contains(part), "{part} is missing");
         }
+    }
+
+    #[test]
+    fn the_checks_of_an_application_get_a_lane() {
+        let mut run = sample::campaign(sample::Size::Small).scenarios.remove(0).stored.remove(0);
+        let before = brief("b", "s", &run);
+        let attempt = serde_json::json!({ "ended": run.records.journal.faults[0].began.at, "error": "500" });
+        let application = serde_json::json!({ "checks": [{ "service": "web", "attempts": [attempt] }] });
+        run.records.programs.get_or_insert_default().application =
+            serde_json::from_value(application).unwrap();
+        let after = brief("b", "s", &run);
+        assert!(after.contains(">web (check)<"), "{after}");
+        assert_eq!(after.matches("tick-fail").count(), before.matches("tick-fail").count() + 1);
     }
 
     #[test]
