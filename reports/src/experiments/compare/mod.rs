@@ -511,10 +511,10 @@ impl ScenarioComparison {
         }
         let changed = self.metrics.iter().filter(|m| m.verdict != Change::WithinNoise);
         out.extend(changed.map(|m| format!("{}  ({})", m.sentence(), self.name)));
-        // One is enough to ask for more runs.
-        if let Some(m) =
-            self.metrics.iter().find(|m| m.leans_to_worse()).filter(|_| self.verdict != Change::Regressed)
-        {
+        // One is enough to ask for more runs, but it must not hide a loss or a split-brain.
+        let unsure = self.metrics.iter().filter(|m| m.leans_to_worse() && self.verdict != Change::Regressed);
+        let is_damage = |m: &MetricComparison| ["rpo.writes", "split_brain.ms"].contains(&m.metric.as_str());
+        for (_, m) in unsure.enumerate().filter(|(at, m)| *at == 0 || is_damage(m)) {
             let rule = match m.outside {
                 Some(it) if it.runs >= PAIRS_MIN as u64 => "a baseline with --runs 20 can decide".to_owned(),
                 _ => format!("{PAIRS_MIN} such runs make it certain"),
