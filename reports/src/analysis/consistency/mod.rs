@@ -108,6 +108,10 @@ impl ScenarioSummary {
             false => format!(" in {} of {}", count(some), plural(self.runs, "run")),
         };
         let verdict = match self.linearizable.violated {
+            // The clients move on to new keys, so they may never read a key again after its loss.
+            0 if self.is_linearizable() && self.rpo.runs_with_loss > 0 => {
+                "linearizable only because no client saw the loss".to_owned()
+            }
             0 if self.is_linearizable() => "linearizable".to_owned(),
             0 => format!(
                 "linearizability not checked{}",

@@ -67,7 +67,10 @@ impl<'a> Findings<'a> {
         let more = (!rest.is_empty()).then(|| {
             let names = Vec::from_iter(rest.iter().map(|it| &it.summary.name));
             let count = plural(rest.len() as u64, "further finding");
-            format!("The details explain {count}, in {}.", super::advice::some_scenarios(&names))
+            format!(
+                "The details, which are not printed, explain {count}, in {}.",
+                super::advice::some_scenarios(&names)
+            )
         });
         Findings { all, more, other_changes }
     }

@@ -73,7 +73,7 @@ fn load(scenario: &Scenario) -> String {
         rate => number((rate * 100.0).round() / 100.0),
     };
     format!(
-        "{} with {rate} operation{} per second in total, {} % of them reads, and a timeout of {}{}",
+        "{} with {rate} operation{} per second in total, {} % of them reads, and a timeout of {}{}, plus the writes of probes",
         plural(load.clients as u64, "client"),
         if rate == "1" { "" } else { "s" },
         number(f64::from(load.reads.ppm) / 1e4),
