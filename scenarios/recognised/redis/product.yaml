@@ -126,7 +126,7 @@ advice:
     helps: [not-stored]
     edits: [{option: appendonly, to: "yes", default: "no", except: sentinel, beside: *usual}]
   - change: Set `appendfsync always`.
-    cost: Each write then waits for the disk.
+    cost: Each write then waits for the disk, and a server exits when its disk is full.
     helps: [before they were safe on a disk]
     edits: [{option: appendfsync, to: always, default: everysec, beside: [appendonly]}]
   - change: Make the application send `WAIT 1 100` after each write, and treat a reply of 0 as an error.
