@@ -12,6 +12,7 @@ use super::headline::{expected_damage, runs_without_success};
 use crate::result::cause::Clue;
 use crate::result::{Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{capitalised, plural};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Sentence;
 
 /// The failures that a reviewer may ask about, each with the kinds of faults that test it.
@@ -295,7 +296,7 @@ impl<'a> Account<'a> {
                 }
             });
         }
-        affected.sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
+        affected.compact_sort_by_key(|s| std::cmp::Reverse(s.reads.staleness_ms_max.map(|age| age as u64)));
         let (mut named, mut sentences, mut others) =
             (std::collections::BTreeSet::new(), Vec::new(), Vec::new());
         for s in affected {

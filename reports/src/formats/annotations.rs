@@ -5,6 +5,7 @@ use crate::Report;
 use crate::result::comparison::Change;
 use crate::result::{Campaign, FailureLine, ScenarioSummary, Verdict};
 use crate::text::printable;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::Verdict as Judgement;
 use serde_json::json;
 use std::io;
@@ -69,7 +70,7 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
             finding.text = lines.cloned().collect::<Vec<_>>().join("\n");
         }
     }
-    found.sort_by_key(|finding| !finding.is_certain);
+    found.compact_sort_by_key(|finding| !finding.is_certain);
     found
 }
 

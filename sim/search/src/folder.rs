@@ -4,6 +4,7 @@ use crate::finding::Finding;
 use crate::lab::Shown;
 use crate::search::Search;
 use crate::{Error, page};
+use firedrill_checkers::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::campaign::{Capsule, Job, line_from};
 use firedrill_engine::explore::terse;
@@ -166,7 +167,7 @@ impl Folder {
             .iter()
             .flat_map(|(path, part)| part.findings.iter().enumerate().map(move |it| (path, it)))
             .collect();
-        all.sort_by_key(|(_, (_, finding))| {
+        all.compact_sort_by_key(|(_, (_, finding))| {
             (finding.replays != Some(true), finding.plan.ingredients().len(), finding.faults.len())
         });
         for (path, (from, finding)) in all {
@@ -192,7 +193,7 @@ impl Folder {
 fn in_order(folders: &[PathBuf]) -> Result<Vec<(&PathBuf, Search)>, Error> {
     let mut parts =
         folders.iter().map(|path| Ok((path, stored(path)?))).collect::<Result<Vec<_>, Error>>()?;
-    parts.sort_by_key(|(_, search)| search.part);
+    parts.compact_sort_by_key(|(_, search)| search.part);
     let help = "help: name each part once, and make all with the same arguments but for K in `--partition slice:K/N`";
     let identity = |search: &Search| search.part.map(|part| (part.of, search.seed, search.inputs.clone()));
     let wanted = parts.last().and_then(|(_, last)| identity(last));

@@ -4,6 +4,7 @@
 use crate::result::StoredRun;
 use crate::run::lanes::{Interval, failure_word, lanes, outage_fault, role_word};
 use crate::run::timeline::{Weight, timeline};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::meter::{MeterOptions, lost_writes};
 use firedrill_checkers::record::{
     FAILOVER_BLOCKED, Fact, Instant, MessageRecord, Outcome, Purpose, Records, SimTime,
@@ -53,7 +54,7 @@ fn nodes(records: &Records) -> Vec<Value> {
         intervals.into_iter().map(|(what, from, until)| json!([what, ms(from), ms(until)])).collect()
     };
     let mut lanes = lanes(records).lanes;
-    lanes.sort_by_key(|lane| lane.node);
+    lanes.compact_sort_by_key(|lane| lane.node);
     let node = |(lane, info): (&crate::run::lanes::Lane, &firedrill_checkers::record::NodeInfo)| {
         let span = |interval: &Interval<_>, word| (word, interval.from, interval.until);
         json!({

@@ -2,6 +2,7 @@
 //! bug's own scenario.
 
 use crate::Error;
+use firedrill_checkers::CompactSort;
 use firedrill_engine::backends::Backend;
 use firedrill_engine::gallery::DEPLOYMENT;
 use firedrill_engine::scenario::{Loaded, load_at, merge};
@@ -153,7 +154,7 @@ pub(super) fn of_folder(bugs: &Path, servers: &Path) -> Result<Vec<Case>, Error>
     let mut files = Vec::from_iter(
         entries.flatten().map(|entry| entry.path().join("bug.json")).filter(|it| it.is_file()),
     );
-    files.sort();
+    files.compact_sort();
     let case = |file: &Path| -> Result<Case, String> {
         let bug: Bug = serde_json::from_slice(&std::fs::read(file).map_err(|why| why.to_string())?)
             .map_err(|why| why.to_string())?;

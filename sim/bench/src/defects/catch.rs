@@ -1,5 +1,6 @@
 //! Decides which results catch a weakness.
 
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::Verdict;
 
 /// These drills are cheap and fail often, so they run before the others.
@@ -29,7 +30,7 @@ impl Drill {
 /// Returns the weak deployment's drills whose failure would count, in the order in which they should run.
 pub(super) fn candidates(cured: &[Drill], mut weak: Vec<String>) -> Vec<String> {
     weak.retain(|name| counterparts(cured, name).iter().all(|drill| drill.passed()));
-    weak.sort_by_key(|name| FIRST.iter().position(|first| first == name).unwrap_or(FIRST.len()));
+    weak.compact_sort_by_key(|name| FIRST.iter().position(|first| first == name).unwrap_or(FIRST.len()));
     weak
 }
 

@@ -8,6 +8,7 @@ use crate::Error;
 use crate::figure::{Bar, Table};
 use crate::programs::children_seconds;
 use catch::Drill;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::text::printable;
 use pairs::{Defect, Deployment};
 use program::{Half, Program, Stop};
@@ -84,7 +85,7 @@ fn selected(options: &DefectOptions) -> Result<Vec<Deployment>, Error> {
     let root = options.defects.as_deref().unwrap_or(Path::new("sim/bench/defects"));
     let mut deployments = pairs::read_all(root)?;
     let unknown = |what: String, mut known: Vec<String>| {
-        known.sort();
+        known.compact_sort();
         known.dedup();
         Err(Error::BadInput(format!("{what}\n  help: choose from {}", known.join(", "))))
     };

@@ -1,6 +1,7 @@
 //! Reads the sound deployments with their defects, and writes the files of either half of a pair.
 
 use crate::Error;
+use firedrill_checkers::CompactSort;
 use firedrill_input::yaml::{self, Cursor};
 use firedrill_input::{Ledger, Place};
 use serde::Deserialize;
@@ -60,7 +61,7 @@ pub(super) fn read_all(root: &Path) -> Result<Vec<Deployment>, Error> {
     })?;
     let mut folders = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>, Error>>()?;
     folders.retain(|path| path.is_dir());
-    folders.sort();
+    folders.compact_sort();
     let located = |folder: &PathBuf| {
         read(folder)
             .map_err(|what| Error::BadInput(format!("{}: {what}", folder.join(DESCRIPTION).display())))

@@ -4,6 +4,7 @@ use super::DefectOptions;
 use super::catch::Drill;
 use super::pairs::{Deployment, Files};
 use crate::Error;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::Verdict;
 use serde::Deserialize;
 use std::ffi::OsString;
@@ -98,7 +99,7 @@ impl Half<'_> {
         if names.is_empty() {
             return Err(Stop::Failed("it has none of the drills of --drill".to_owned()));
         }
-        names.sort();
+        names.compact_sort();
         Ok(names)
     }
 

@@ -10,6 +10,7 @@ mod tape;
 
 use crate::world::{Clients, Servers, Snapshot, Surveyed};
 use crate::{Branching, Error, ProgramWorld, Report};
+use firedrill_checkers::CompactSort;
 use player::Player;
 use std::rc::{Rc, Weak};
 use tape::Tape;
@@ -71,7 +72,8 @@ impl Store {
             tape.last().is_none_or(|last| way.get(tape.len() - 1).is_some_and(|step| Rc::ptr_eq(step, last)))
         };
         // All snapshots on the way count as used, and the early ones most, because they serve more runs.
-        self.snapshots[1..].sort_by_key(|(tape, _)| is_on_way(tape).then_some(std::cmp::Reverse(tape.len())));
+        self.snapshots[1..]
+            .compact_sort_by_key(|(tape, _)| is_on_way(tape).then_some(std::cmp::Reverse(tape.len())));
         let on_way = self.snapshots.iter().filter(|(tape, _)| is_on_way(tape));
         on_way
             .map(|(tape, it)| (tape.len(), it))

@@ -2,6 +2,7 @@
 
 use super::table::cases;
 use super::{Event, Linux};
+use firedrill_checkers::CompactSort;
 use firedrill_simulator::shared::net::{PREFIX, host_bits};
 use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::netlink::{IFA_F_NOPREFIXROUTE, IFA_F_PERMANENT, IFA_F_SECONDARY};
@@ -157,7 +158,7 @@ impl Linux {
             let flags = added.flags | if is_secondary { IFA_F_SECONDARY } else { 0 };
             all.push(InterfaceAddress { flags, ..added.clone() });
         }
-        all.sort_by_key(|address| (address.interface, address.flags & IFA_F_SECONDARY));
+        all.compact_sort_by_key(|address| (address.interface, address.flags & IFA_F_SECONDARY));
         all
     }
 

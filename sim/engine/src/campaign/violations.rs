@@ -2,6 +2,7 @@
 
 use crate::run::meter_options;
 use crate::scenario::Scenario;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{self, Expectation, Operator};
 use firedrill_checkers::measure::Measurement;
 use firedrill_checkers::meter::lost_writes;
@@ -20,7 +21,7 @@ pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurem
     if broken.iter().any(|expectation| expectation.subject.name().starts_with("rpo.")) {
         found.extend(losses(scenario, records));
     }
-    found.sort_by_key(|violation| violation.at);
+    found.compact_sort_by_key(|violation| violation.at);
     found
 }
 

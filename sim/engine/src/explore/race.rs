@@ -3,6 +3,7 @@
 
 use super::points::{Combined, Points};
 use crate::campaign::{Interrupt, Progress, Task, beginnings, execute_alike, judge};
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::RunLine;
 use firedrill_reports::sweep::{Grid, Made, Runs, Standing, Sweep};
 use std::io;
@@ -95,7 +96,7 @@ impl<'a> Race<'a> {
         let mut tasks: Vec<(usize, Task)> = jobs.iter().flat_map(missing).collect();
         // Seed by seed, so that an interrupted sweep has as many runs of one setting as of another.
         // Those of one seed that begin alike are made together.
-        tasks.sort_by_key(|(at, task)| (*at, self.beginnings[task.job], task.job));
+        tasks.compact_sort_by_key(|(at, task)| (*at, self.beginnings[task.job], task.job));
         let tasks: Vec<Task> = tasks.into_iter().map(|(_, task)| task).collect();
         if tasks.is_empty() {
             return Ok(false);

@@ -11,6 +11,7 @@ use crate::setting::{STRICT_DISK, Setting};
 use crate::step::Step;
 use crate::subject::Subject;
 use crate::variant::Variant;
+use firedrill_checkers::CompactSort;
 use serde_json::{Value, json};
 
 /// The milliseconds from one command of a tour to the next, with small arguments and with the largest.
@@ -200,7 +201,7 @@ impl History {
             }
             History::Tour => dice.tour(&harmless, node, PACE, variant),
             History::RiskyTour => {
-                others.sort_by_key(|it| it.risky);
+                others.compact_sort_by_key(|it| it.risky);
                 dice.tour(&others, node, SLOW_PACE, variant)
             }
             History::Failover(kind) if has_peers => {

@@ -10,6 +10,7 @@ use crate::dice::Dice;
 use crate::plan::Plan;
 use crate::rule_name::RuleName;
 use crate::subject::Subject;
+use firedrill_checkers::CompactSort;
 use std::collections::BTreeMap;
 
 /// This many trials share one pass through their history. The first ones get a verdict at once, and the others first get a glance.
@@ -129,8 +130,9 @@ impl Classes {
                 plan.as_ref().filter(|it| it.is_glance() && !it.excuses(RuleName::NotWhole)).map(|_| way);
             plans.extend(plan);
         }
-        plans
-            .sort_by_key(|plan| plan.storm.iter().find(|it| it.wider.is_some()).map(|it| (it.at, it.micros)));
+        plans.compact_sort_by_key(|plan| {
+            plan.storm.iter().find(|it| it.wider.is_some()).map(|it| (it.at, it.micros))
+        });
         plans
     }
 }

@@ -12,6 +12,7 @@ use crate::step::Step;
 use crate::subject::Subject;
 use crate::template::{path_pattern, path_template};
 use crate::variant::Variant;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::{FaultRecord, Life, NodeClass, Records};
 use firedrill_engine::backends::binary::DurableStep;
 use serde::{Deserialize, Serialize};
@@ -228,7 +229,7 @@ impl Way {
     fn later_work(&self, plan: &Plan, depth: Depth, variant: &Variant, dice: &mut Dice) -> Vec<Step> {
         let is_recent = |it: &&Step| it.is_command() && !it.source.is_empty() && it.at + RECENT > self.at();
         let mut recent = Vec::from_iter(plan.storm.iter().filter(is_recent).cloned());
-        recent.sort_by_key(|step| step.at);
+        recent.compact_sort_by_key(|step| step.at);
         recent.drain(..recent.len().saturating_sub(REPEATED_COMMANDS_MAX));
         if !variant.data.contains(&self.node) {
             return recent;

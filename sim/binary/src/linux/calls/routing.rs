@@ -9,6 +9,7 @@ use crate::linux::Linux;
 use crate::linux::abi::encode;
 use crate::linux::interfaces::{ETHERNET, Interface, InterfaceAddress, Ipv6Address, LOOPBACK};
 use crate::linux::table::cases;
+use firedrill_checkers::CompactSort;
 use firedrill_simulator::shared::net::host_bits;
 use firedrill_simulator::world::HostIndex;
 use linux_raw_sys::net::{AF_INET, AF_INET6, AF_UNSPEC, IFNAMSIZ};
@@ -185,7 +186,7 @@ impl Linux {
     fn routes(&self, host: HostIndex) -> Vec<Vec<u8>> {
         let mut addresses = self.addresses(host);
         addresses.retain(InterfaceAddress::has_route);
-        addresses.sort_by_key(InterfaceAddress::network);
+        addresses.compact_sort_by_key(InterfaceAddress::network);
         [None].into_iter().chain(addresses.iter().map(Some)).map(route_message).collect()
     }
 

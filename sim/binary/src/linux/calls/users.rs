@@ -4,6 +4,7 @@ use super::socket_addresses::word_at;
 use super::{Call, Reply};
 use crate::linux::credentials::{Change, Credentials, Ids, UNCHANGED, permit};
 use crate::linux::{Linux, USER};
+use firedrill_checkers::CompactSort;
 use linux_raw_sys::general::{CAP_SETGID, NGROUPS_MAX};
 use rustix::io::Errno;
 
@@ -61,7 +62,7 @@ impl Linux {
         if groups.contains(&UNCHANGED) {
             return Err(Errno::INVAL.into());
         }
-        groups.sort_unstable();
+        groups.compact_sort();
         self.processes[call.process].credentials.groups = groups;
         Ok(0)
     }

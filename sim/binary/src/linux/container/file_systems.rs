@@ -5,6 +5,7 @@ use crate::linux::credentials::Owner;
 use crate::linux::fs::{Body, Format, InodeId, Mounted, Mounts, Tree, sys};
 use crate::linux::table::cases;
 use crate::{Mount, Sandbox, Source};
+use firedrill_checkers::CompactSort;
 use rustix::io::Errno;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -213,7 +214,7 @@ impl Linux {
         container.in_memory =
             all.iter().filter(|(_, it)| it.format != Format::EXT4).map(|(_, it)| it.root).collect();
         // A mount must come after the one that contains it.
-        all.sort_by_key(|(target, _)| Path::new(target).components().count());
+        all.compact_sort_by_key(|(target, _)| Path::new(target).components().count());
         all.into_iter().try_for_each(|(target, mounted)| {
             node.mounts.mount(tree, target, mounted).map_err(|errno| mount_error(target, errno))
         })?;

@@ -1,6 +1,7 @@
 //! Damages a file behind the back of its program.
 
 use super::{Body, InodeId, Tree};
+use firedrill_checkers::CompactSort;
 use firedrill_simulator::world::FileHarm;
 use std::io;
 
@@ -30,7 +31,7 @@ impl Tree {
                 }
             }
         }
-        files.sort();
+        files.compact_sort();
         files
     }
 

@@ -2,6 +2,7 @@
 
 use super::InodeId;
 use crate::linux::{FileId, ProcessId};
+use firedrill_checkers::CompactSort;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum LockOwner {
@@ -63,7 +64,7 @@ impl Locks {
             ]
         });
         let mut own: Vec<Lock> = rests.filter(|rest| rest.start < rest.end).chain(new).collect();
-        own.sort_by_key(|lock| lock.start);
+        own.compact_sort_by_key(|lock| lock.start);
         own.dedup_by(|next, lock| {
             let continues = lock.end == next.start && lock.is_exclusive == next.is_exclusive;
             lock.end = if continues { next.end } else { lock.end };

@@ -4,6 +4,7 @@ use super::Target;
 use crate::linux::credentials::{Credentials, Ids, Owner};
 use crate::linux::processes::Process;
 use crate::linux::{CPUS, FileId, KERNEL_RELEASE, Linux, MEMORY_BYTES, ProcessId, SECOND};
+use firedrill_checkers::CompactSort;
 use rustix::io::Errno;
 
 pub enum ProcEntry {
@@ -205,7 +206,7 @@ impl Linux {
             let pids = self.processes_seen_by(self.processes[reader].node).map(|id| self.processes[id].pid);
             names.extend(pids.map(|pid| pid.to_string()).chain(["self".to_owned()]));
         }
-        names.sort_unstable();
+        names.compact_sort();
         names.dedup();
         names
     }

@@ -4,6 +4,7 @@ use super::User;
 use crate::Values;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, Task, owner};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Action, Address, Failure, Operation, Protocol, Reply, Request, Settings};
 use firedrill_contract::{self as contract, Key, Op, Outcome};
@@ -91,7 +92,7 @@ impl BinaryWorld {
         let others = || drivers.range(User::Replaced(node, 0)..=User::Replaced(node, u64::MAX));
         settings
             .servers
-            .sort_by_key(|server| others().filter(|(_, it)| it.awaited() == Some(server)).count());
+            .compact_sort_by_key(|server| others().filter(|(_, it)| it.awaited() == Some(server)).count());
         self.start_load_client(node, settings);
     }
 

@@ -3,6 +3,7 @@
 
 use crate::roll_call::{Answer, Question, Way};
 use crate::world::BinaryWorld;
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::NodeClass;
 use firedrill_clients::{Address, Request};
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,7 +78,7 @@ impl Inventories {
         }
         let Some([first, latest]) = self.answers.get(&at) else { return answer };
         let mut shrunk = Vec::from_iter(first.iter().filter(|(name, count)| latest.get(*name) < Some(count)));
-        shrunk.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+        shrunk.compact_sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let mut losses =
             Vec::from_iter(shrunk.iter().take(NAMED).map(|(name, count)| match latest.get(*name) {
                 None if **count == 0 => format!("{name} is gone"),

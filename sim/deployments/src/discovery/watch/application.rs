@@ -7,6 +7,7 @@ use crate::programs::application::{TestedApplication, Trial};
 use firedrill_binary::Exit;
 use firedrill_binary::activity::{self, Phase};
 use firedrill_binary::application::{Application, Check, Way};
+use firedrill_checkers::CompactSort;
 use firedrill_reports::cover::{UNTESTED_DATABASE, listed};
 use firedrill_secrets::run::{mask, with_passwords};
 use firedrill_servers::Purpose;
@@ -71,7 +72,9 @@ impl Watch<'_> {
             Requests::read(subject.hints.scripts.get(text).map_or(text, |(_, content)| content))?;
         let title = requests.title();
         let mut instances = Vec::from_iter(subject.watched().map(|node| &subject.instances[node]));
-        instances.sort_by_key(|it| !it.host_names.iter().any(|name| title.contains(&format!("://{name}"))));
+        instances.compact_sort_by_key(|it| {
+            !it.host_names.iter().any(|name| title.contains(&format!("://{name}")))
+        });
         let secrets =
             requests.resolve(&|name| instances.iter().find_map(|it| it.environment.get(name).cloned()))?;
         with_passwords(|all| secrets.iter().for_each(|secret| all.learn(secret)));

@@ -5,6 +5,7 @@ use crate::campaign::Job;
 use crate::cli::support::compose::environment;
 use crate::gallery::{BUILT_IN, DEPLOYMENT};
 use crate::systems::SystemConfig;
+use firedrill_checkers::CompactSort;
 use firedrill_import::Options;
 use firedrill_reports::result::cover::ChangedLine;
 use firedrill_secrets::Passwords;
@@ -39,7 +40,7 @@ pub(super) struct Files {
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let mut all: Vec<PathBuf> =
         fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
-    all.sort();
+    all.compact_sort();
     all
 }
 

@@ -12,6 +12,7 @@ use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job};
 use crate::systems::servers;
 use files::Files;
+use firedrill_checkers::CompactSort;
 use firedrill_reports::result::cause::Clue;
 use firedrill_reports::result::cover::{Advice, Step};
 use firedrill_reports::result::{Campaign, ScenarioSummary};
@@ -104,7 +105,9 @@ fn summaries<'a>(
 /// Returns the changes that a report names as untested. Those for failed scenarios come first.
 pub(crate) fn candidates(jobs: &[Job], campaign: &Campaign) -> Vec<Step> {
     let mut all = fitting(summaries(jobs, campaign));
-    all.sort_by_key(|it| it.scenarios.iter().all(|at| campaign.scenarios[*at].summary.cause.is_none()));
+    all.compact_sort_by_key(|it| {
+        it.scenarios.iter().all(|at| campaign.scenarios[*at].summary.cause.is_none())
+    });
     let mut listed: Vec<(&Candidate, Step)> = Vec::new();
     for candidate in &all {
         // Without figures, alternative values of one setting would only contradict each other.

@@ -8,6 +8,7 @@ use super::{Candidate, fitting, is_control};
 use crate::backends::activity;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::{self, ProgressBar};
+use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Sentence;
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::cover::listed;
@@ -99,7 +100,7 @@ impl Search<'_> {
         all.retain(|it| !self.seen.contains(&it.advice.change));
         // A scenario that passes with a loss is worth a change too, but the failed ones come first.
         all.iter_mut()
-            .for_each(|it| it.scenarios.sort_by_key(|at| self.results[*at].summary.cause.is_none()));
+            .for_each(|it| it.scenarios.compact_sort_by_key(|at| self.results[*at].summary.cause.is_none()));
         if all.iter().any(|it| self.has_failure(it) && matches!(self.files.locate(it), Located::Lines(_))) {
             all.retain(|it| self.has_failure(it));
         }
@@ -115,7 +116,7 @@ impl Search<'_> {
         let tried = self.seen.len();
         let mut promising: Vec<Promising> =
             self.candidates().into_iter().filter_map(|candidate| self.try_out(candidate)).collect();
-        promising.sort_by(|a, b| b.gain.total_cmp(&a.gain));
+        promising.compact_sort_by(|a, b| b.gain.total_cmp(&a.gain));
         for Promising { candidate, files, copies, .. } in promising {
             let change = &candidate.advice.change;
             progress::say(&format!("advice: running all scenarios with this change: {}", printable(change)));

@@ -3,6 +3,7 @@
 use super::{cell, code, table};
 use crate::scenario::form::form;
 use crate::systems::SystemConfig;
+use firedrill_checkers::CompactSort;
 use serde_json::Value;
 
 /// The definitions that stand for a text with a unit, and what to call them.
@@ -170,7 +171,7 @@ pub(super) fn systems() -> String {
     let defaults: Vec<Value> =
         SystemConfig::defaults().iter().map(|system| serde_json::json!(system)).collect();
     let mut all: Vec<_> = variants("SystemConfig").collect();
-    all.sort_by_key(|(name, ..)| {
+    all.compact_sort_by_key(|(name, ..)| {
         ["programs", "memgraph", "cluster", "sentinel"].iter().position(|first| first == name)
     });
     for (name, variant, schema) in all.into_iter().rev() {
