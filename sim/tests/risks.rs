@@ -94,3 +94,29 @@ fn a_mistake_in_a_risk_is_refused_with_its_place() {
         );
     }
 }
+
+#[test]
+fn a_risk_that_several_scenarios_share_is_stated_once() {
+    let folder = accepting("shared-risk", &["rpo.writes_max == 0"], "");
+    folder.scenario("other", &json!({"name": "other", "seeds": "1", "expect": ["rpo.writes_max == 0"]}));
+    folder.write("risks.yaml", "{cut: {reason: RISK-12, rpo: 10m}, other: {reason: RISK-12, rpo: 10m}}");
+    folder.run("run cut.json other.json --accept risks.yaml --out out", 0);
+    let page = folder.read("out/report.md");
+    assert!(page.contains("cut and other: they fail, which is accepted"), "{page}");
+}
+
+#[test]
+fn the_replay_of_a_failure_mentions_its_accepted_risk() {
+    let folder = Folder::new("replayed-risk");
+    folder.write(
+        "sentinel.conf",
+        "sentinel monitor a 10.0.0.1 6379 2\nsentinel down-after-milliseconds a 1000\n",
+    );
+    let command = "run sentinel.conf --rpo 0s --drill process-killed --seeds 1 --out out";
+    let (replay, words) = ("replay out/capsules/process-killed-1.json", "has an accepted risk");
+    folder.run(command, 1);
+    assert!(!folder.run(replay, 1).contains(words));
+    folder.write("risks.yaml", "process-killed: {reason: RISK-12}");
+    folder.run(&format!("{command} --accept risks.yaml"), 0);
+    folder.says(replay, 1, &[words]);
+}

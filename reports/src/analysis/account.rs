@@ -410,11 +410,20 @@ impl<'a> Account<'a> {
         (!named.is_empty()).then(|| format!("No drill tested {}.", named.join(", nor ")))
     }
 
-    /// Returns a sentence for each scenario with an accepted risk.
+    /// Returns a sentence for each accepted risk. Scenarios with the same risk and the same outcome share it.
     pub fn risks(&self) -> Vec<String> {
-        self.indexed()
-            .filter_map(|(_, s)| Some(format!("{}: {}", s.name, s.acceptance_in_words()?)))
-            .collect()
+        let mut groups: Vec<(&ScenarioSummary, Vec<&String>)> = Vec::new();
+        for (_, s) in self.indexed().filter(|(_, s)| s.acceptance.is_some()) {
+            match groups.iter_mut().find(|(first, _)| first.acceptance_in_words() == s.acceptance_in_words())
+            {
+                Some((_, names)) => names.push(&s.name),
+                None => groups.push((s, vec![&s.name])),
+            }
+        }
+        let sentence = |(first, names): &(&ScenarioSummary, Vec<&String>)| {
+            Some(format!("{}: {}", listed(names), first.acceptance_shared_by(names.len())?))
+        };
+        groups.iter().filter_map(sentence).collect()
     }
 
     /// Names the failures that no run of the deployment has met with an effect.

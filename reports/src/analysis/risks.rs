@@ -13,11 +13,17 @@ impl ScenarioSummary {
 
     /// Returns a sentence about its accepted risk, without its name.
     pub(crate) fn acceptance_in_words(&self) -> Option<String> {
+        self.acceptance_shared_by(1)
+    }
+
+    /// Returns that sentence for this number of scenarios.
+    pub(crate) fn acceptance_shared_by(&self, scenarios: usize) -> Option<String> {
         let it = self.acceptance.as_ref()?;
         let terms = if it.terms.is_empty() { String::new() } else { format!(" ({})", it.terms.join(", ")) };
         let risk = format!("\u{201c}{}\u{201d}{terms}", it.reason.trim());
         Some(match &it.objection {
             Some(why) => format!("the accepted risk {risk} does not apply, because {why}."),
+            None if it.applies && scenarios > 1 => format!("they fail, which is accepted: {risk}."),
             None if it.applies => format!("it fails, which is accepted: {risk}."),
             None => format!("the accepted risk {risk} did not show in these runs."),
         })

@@ -1,7 +1,8 @@
 //! Applies the risks that the user has accepted, in a hint or with `--accept`.
 
-use crate::campaign::Job;
+use crate::campaign::{Job, read_plan};
 use crate::cli::Failure;
+use crate::scenario::load_recorded;
 use crate::scenario::risks::{self, Risk};
 use firedrill_reports::result::Campaign;
 use firedrill_reports::text::printable;
@@ -9,6 +10,13 @@ use std::path::Path;
 
 pub(crate) fn risk_of(job: &Job) -> Option<Risk> {
     job.loaded.reservations()?.accepted.remove(&job.loaded.scenario.name)
+}
+
+/// Returns the risk that a campaign has accepted for the scenario of one of its capsules. The capsule itself has no risks.
+pub(crate) fn risk_beside(capsule: &Path, name: &str) -> Option<Risk> {
+    let plan = read_plan(capsule.canonicalize().ok()?.parent()?.parent()?).ok()?;
+    let mut all = plan.jobs.iter().filter_map(|job| load_recorded(&job.text, &job.path).ok());
+    all.find(|it| it.scenario.name == name)?.reservations()?.accepted.remove(name)
 }
 
 /// Writes the risks of a file into the texts of their scenarios, which a campaign stores.

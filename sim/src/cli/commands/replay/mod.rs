@@ -4,6 +4,7 @@ mod original;
 
 use crate::backends::Backend;
 use crate::campaign::{Capsule, ENGINE, Job, line_from, violations};
+use crate::cli::support::accept;
 use crate::cli::support::changes;
 use crate::cli::support::outputs::{Kind, must_be_free, warn_of_passwords};
 use crate::cli::support::real::BackendArgs;
@@ -421,7 +422,10 @@ fn replay_capsule(cli: &Cli, args: &Args, path: &Path) -> Result<Exit, Failure> 
     let capsule = Capsule::read(path)?;
     let fingerprints = Capsule::read_fingerprints(path);
     fingerprints.iter().try_for_each(original::check_architecture)?;
-    let ((loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);
+    let ((mut loaded, backend), seed) = (args.real.open(&capsule, path)?, capsule.seed.0);
+    if let Some(risk) = accept::risk_beside(path, &capsule.scenario.name) {
+        loaded.accept(risk);
+    }
     let job = Job { loaded, seeds: vec![seed], own_seeds: false, backend };
     let original = Original::Capsule(&capsule, fingerprints.map(Box::new));
     replay(cli, args, &job, Some(&original))
@@ -440,6 +444,11 @@ fn replay(cli: &Cli, args: &Args, job: &Job, original: Option<&Original<'_>>) ->
         return Ok(exit);
     }
     let replayed = tell(cli, args, job, seed)?;
+    if replayed.line.failed() && accept::risk_of(job).is_some() {
+        eprintln!(
+            "note: this drill has an accepted risk; `firedrill run` says whether the failure stays within it"
+        );
+    }
     Ok(original.and_then(|it| it.check(job, &replayed)).unwrap_or_else(|| verdict(job, &replayed.line)))
 }
 

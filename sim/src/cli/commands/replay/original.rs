@@ -128,11 +128,6 @@ impl Original<'_> {
             true => println!("violation: {}", compared(&capsule.violations, &line.failures)),
             false => println!("violation: not checked, because the run is inconclusive"),
         }
-        if line.failed() && crate::cli::support::accept::risk_of(job).is_some() {
-            println!(
-                "this drill has an accepted risk; `firedrill run` says whether the failure stays within it"
-            );
-        }
         None
     }
 }
