@@ -144,9 +144,8 @@ fn the_report_of_a_model_says_that_linux_would_stall_under_a_one_way_cut() {
         let cut = json!({"cut": {"target": "primary", "at": "9s", "for": "8s", "direction": direction}});
         folder.scenario("a", &json!({"faults": [cut], "expect": ["failovers <= 5"]}));
         folder.run(&format!("run a.json --out {direction}"), 0);
-        assert_eq!(
-            folder.read(&format!("{direction}/report.md")).contains("where Linux stalls them"),
-            says_so
-        );
+        let report = folder.read(&format!("{direction}/report.md"));
+        let (first_page, _) = report.split_once("Results against the objectives").expect("it has them");
+        assert_eq!(first_page.contains("Linux stalls connections"), says_so);
     }
 }

@@ -175,6 +175,7 @@ impl<'a> Account<'a> {
             partial,
             self.other_databases(),
             self.limits_of_evidence(),
+            self.limits_of_models(),
             self.caveat(),
         ];
         self.results_in_words().into_iter().chain(limits.into_iter().flatten()).collect()
@@ -397,6 +398,17 @@ impl<'a> Account<'a> {
         all.into_iter()
             .map(|limit| format!("{}.", capitalised(limit)))
             .reduce(|text, next| text + " " + &next)
+    }
+
+    /// Names the results of a model that real servers may not share.
+    pub(crate) fn limits_of_models(&self) -> Option<String> {
+        let names = &self.campaign.cover.unlike_linux;
+        (!names.is_empty()).then(|| {
+            format!(
+                "Confirm {} with --real: under a one-way cut or heavy packet loss, Linux stalls connections, but the model does not.",
+                some_scenarios(names)
+            )
+        })
     }
 
     pub(crate) fn other_databases(&self) -> Option<String> {

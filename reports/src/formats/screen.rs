@@ -218,6 +218,7 @@ impl Screen {
             .chain(account.other_databases())
             .chain(data_size::sentences(account.summaries()))
             .chain(account.limits_of_evidence())
+            .chain(account.limits_of_models().filter(|_| campaign.cover.are_drills))
             .collect();
         if !sentences.is_empty() {
             write!(out, "{}", paragraph("summary", &sentences.join(" "), self.width))?;

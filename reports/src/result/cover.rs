@@ -69,6 +69,10 @@ pub struct Cover {
     /// The scenarios in which a failover would go unnoticed, because no process says that it is the primary.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_roles: Vec<String>,
+    /// The scenarios in which a model meets a one-way cut or heavy packet loss. Its connections go on, where Linux stalls them.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unlike_linux: Vec<String>,
     /// The variables of the shell and the overrides that define the tested configuration, without passwords.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub configuration: Vec<String>,

@@ -33,19 +33,12 @@ pub(super) fn assumptions(jobs: &[Job]) -> Vec<String> {
     } else {
         clients
     };
-    let network = match jobs.iter().any(needs_acknowledgements) {
-        true => {
-            "The models' streams go on under a one-way cut or heavy packet loss, where Linux stalls them. Confirm those results \
-             with --real."
-        }
-        false => "",
-    };
     let docker = if jobs.iter().any(|job| job.backend == Backend::Docker) { ON_DOCKER } else { "" };
-    distinct(clients.into_iter().chain(hardware).chain([docker, network, machines, end].map(str::to_owned)))
+    distinct(clients.into_iter().chain(hardware).chain([docker, machines, end].map(str::to_owned)))
 }
 
 /// Whether a model meets a fault whose effect on Linux comes from lost acknowledgements.
-fn needs_acknowledgements(job: &Job) -> bool {
+pub(super) fn needs_acknowledgements(job: &Job) -> bool {
     const HEAVY_LOSS_PPM: u32 = 200_000;
     !job.backend.has_programs()
         && job.loaded.scenario.faults.iter().any(|fault| match fault {

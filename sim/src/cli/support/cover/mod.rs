@@ -41,6 +41,8 @@ pub(crate) fn of(jobs: &[Job]) -> Cover {
     origin::add(jobs, &mut cover);
     programs::add(jobs, &mut cover);
     cover.assumptions.extend(limits::assumptions(jobs));
+    let unlike_linux = jobs.iter().filter(|job| limits::needs_acknowledgements(job));
+    cover.unlike_linux = unlike_linux.map(|job| job.loaded.scenario.name.clone()).collect();
     cover.untested.extend(limits::untested(jobs));
     cover
 }
