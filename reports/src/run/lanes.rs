@@ -375,6 +375,11 @@ fn conflicts(lanes: &[Lane], end: SimTime) -> Vec<Interval<Shard>> {
     out
 }
 
+/// Returns the label of a fault for a summary. A command's `{group}` is filled only on its way to the server, so it is left out.
+pub(crate) fn label_of(fault: &firedrill_checkers::record::FaultRecord) -> String {
+    fault.label.replace(" {group}", "")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -194,7 +194,7 @@ impl Painter<'_> {
                 if fault.planned { "action" } else { "fault" },
             );
             self.drawing.rect_titled("fault", (x, self.y + 2.0), (width, 11.0), &fault.label);
-            let words = fit(&fault.label, WIDTH - RIGHT - x - 4.0);
+            let words = fit(&crate::run::lanes::label_of(fault), WIDTH - RIGHT - x - 4.0);
             self.drawing.text("fault-label", x + 4.0, self.y + 11.0, &words);
             self.y += LABEL_ROW + 2.0;
         }

@@ -4,6 +4,7 @@ use super::{Scene, clue, terms, time};
 use crate::analysis::cover::seconds;
 use crate::analysis::{consistency, damage};
 use crate::result::cause::{Clue, Symptom};
+use crate::run::lanes::label_of;
 use firedrill_checkers::record::{NodeClass, SimTime};
 
 pub(super) fn clues(scene: &Scene) -> Vec<Clue> {
@@ -27,7 +28,7 @@ fn circumstances(scene: &Scene, at: SimTime) -> String {
         .find(|fault| fault.kind != "command" && fault.healed.is_none_or(|healed| healed.at > at));
     let fault = active.map(|fault| ("during", fault)).or_else(|| Some(("after", begun.next_back()?)));
     fault
-        .map(|(when, fault)| format!(", {when} the fault \u{201c}{}\u{201d}", fault.label))
+        .map(|(when, fault)| format!(", {when} the fault \u{201c}{}\u{201d}", label_of(fault)))
         .unwrap_or_default()
 }
 

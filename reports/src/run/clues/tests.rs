@@ -229,3 +229,12 @@ fn a_disk_that_stops_the_writes_is_their_cause_and_a_known_bug_needs_its_release
         assert_eq!(cause.contains("db/waits"), is_named, "{cause}");
     }
 }
+
+#[test]
+fn a_cause_quotes_a_command_without_its_placeholder() {
+    let mut run = Run::new(&[0], 45).with(44, 1, Fact::Role(Role::Primary));
+    run.records.journal.faults[0].label = "operator to vote-1: redis:SENTINEL FAILOVER {group}".to_owned();
+    run.measured.failover.count = 1;
+    let cause = run.cause(Symptom::Failover);
+    assert!(cause.ends_with("“operator to vote-1: redis:SENTINEL FAILOVER”."), "{cause}");
+}
