@@ -207,8 +207,14 @@ impl<'a> Account<'a> {
             };
             format!(" Clients saw {outage} there{why}.")
         });
+        // The recovery time of such a drill can be a little longer than its gap, because it counts from the fault.
+        let how = if shown_gap(result).is_some() {
+            " There it counts as the gap between two writes that were kept."
+        } else {
+            ""
+        };
         Some(format!(
-            "The longest recovery took {time}, in the scenario {}.{}",
+            "The longest recovery took {time}, in the scenario {}.{how}{}",
             s.name,
             seen.unwrap_or_default()
         ))

@@ -9,7 +9,7 @@ use crate::analysis::clients::{
     remarks, reported, up_to_largest,
 };
 use crate::analysis::cover::advice::{paragraph, steps};
-use crate::analysis::cover::objectives::{Row, shown_gap, unnoticed_ms};
+use crate::analysis::cover::objectives::{Row, shown_gap, unnoticed_ms, write_gaps};
 use crate::analysis::cover::sentences::no_advice;
 use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
@@ -347,7 +347,7 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
         None => table.row(["recovery", &(recovery(result, row) + data_size::mark_of_recovery(s))]),
     }
     data_size::work(s).into_iter().for_each(|work| table.row(["at your size", &work]));
-    if let Some(gap) = shown_gap(result).filter(|_| s.rto_ms.samples > 0) {
+    if let Some(gap) = judged_gap(result) {
         table.row([
             "write gap",
             &format!("{} between two writes that were kept", crate::analysis::clients::waited(&gap)),
@@ -487,10 +487,11 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
     for scenario in scenarios {
         let s = &scenario.summary;
         // The table shows the figure that the objective applies to, as the report does.
-        let [median, slowest] = match shown_gap(scenario).filter(|_| s.rto_ms.samples > 0) {
-            Some(gap) => {
-                ["write gap".to_owned(), format!("{}{}", if gap.censored { "> " } else { "" }, ms(gap.ms))]
-            }
+        let [median, slowest] = match judged_gap(scenario) {
+            Some(gap) => [
+                format!("{GAP_MARK}{}", ms_or(write_gaps(scenario).map(|all| all.p50))),
+                format!("{GAP_MARK}{}{}", if gap.censored { "> " } else { "" }, ms(gap.ms)),
+            ],
             None => ["p50", "max"].map(|name| match unnoticed(scenario) {
                 Some(gap) => format!("< {}", ms(gap)),
                 None => known(s.rto_ms.samples, percentile(&s.rto_ms, name)),
@@ -515,7 +516,18 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
             s.anomaly_in_a_cell().into(),
         ]);
     }
+    if scenarios.iter().any(|it| judged_gap(it).is_some()) {
+        table.note(format!("{GAP_MARK} write gap: the longest time between two writes that were kept"));
+    }
     table
+}
+
+/// Marks a write gap in the columns for recovery times.
+const GAP_MARK: &str = "*";
+
+/// Returns the longest write gap if the scenario's objective applies to it, and not to its recovery time.
+fn judged_gap(result: &ScenarioResult) -> Option<Span> {
+    shown_gap(result).filter(|_| result.summary.rto_ms.samples > 0)
 }
 
 fn split_brain_in_a_cell(s: &ScenarioSummary) -> String {

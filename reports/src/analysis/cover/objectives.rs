@@ -7,7 +7,7 @@ use crate::analysis::application::length;
 use crate::analysis::damage;
 use crate::analysis::headline::{Mood, keeps_loss_target, mood, over_target};
 use crate::result::cover::Topic;
-use crate::result::{ExpectationResult, Judgement, ScenarioResult, ScenarioSummary, Verdict};
+use crate::result::{ExpectationResult, Figure, Judgement, ScenarioResult, ScenarioSummary, Verdict};
 use crate::text::{NOT_MEASURED, bytes, capitalised, number, percent, plural};
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::{Aggregation, Expectation, parse};
@@ -287,9 +287,13 @@ pub(crate) fn outage_in_words(outage: Span) -> String {
 
 /// The longest time between two writes that were kept. It limits an outage that was too short for any probe to fail.
 pub(crate) fn unnoticed_ms(result: &ScenarioResult) -> Option<f64> {
+    write_gaps(result).map(|all| all.max).filter(|ms| *ms > 0.0)
+}
+
+/// The statistics of the longest write gap of each run.
+pub(crate) fn write_gaps(result: &ScenarioResult) -> Option<Figure> {
     let gathered = result.gathered();
-    let gap = gathered.figures.iter().find(|(metric, _)| metric.0.name == "rto.write_gap");
-    gap.map(|(_, figure)| figure.max).filter(|ms| *ms > 0.0)
+    gathered.figures.iter().find(|(metric, _)| metric.0.name == "rto.write_gap").map(|(_, figure)| *figure)
 }
 
 /// The longest recovery of a scenario in words.
