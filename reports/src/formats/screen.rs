@@ -15,6 +15,7 @@ use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
 use crate::analysis::targets;
 use crate::analysis::{damage, data_size};
+use crate::result::cover::Step;
 use crate::result::{Campaign, FailureLine, Figure, ScenarioResult, ScenarioSummary, Verdict};
 use crate::table::{Cell, Table, wrap};
 use crate::text::{
@@ -225,9 +226,12 @@ impl Screen {
         }
         let (cover, is_about_application) =
             (&campaign.cover, account.summaries().any(|s| s.application.is_some()));
-        if cover.advice.is_none()
-            && cover.candidates.iter().any(|step| !step.lines.is_empty() || is_about_application)
-        {
+        let is_open = |s: &ScenarioSummary| s.verdict != Verdict::Ok && !s.is_accepted();
+        let cures_drill = |step: &Step| {
+            cover.are_drills && account.summaries().any(|s| is_open(s) && step.fits.contains(&s.name))
+        };
+        let is_useful = |step: &Step| !step.lines.is_empty() || is_about_application || cures_drill(step);
+        if cover.advice.is_none() && cover.candidates.iter().any(is_useful) {
             write!(
                 out,
                 "{}{}",
@@ -643,6 +647,17 @@ mod tests {
         assert_eq!(lost, "never for long: writes were acknowledged, and lost later");
         assert_eq!(no_answer(&longest(0.0, 0), false), "never");
         assert_eq!(no_answer(&longest(57.0, 1), true), "clients could not write for at least 57 ms");
+    }
+
+    #[test]
+    fn a_change_for_a_failed_drill_is_shown_even_without_its_lines() {
+        let mut campaign = gallery(1);
+        let mut step = Step::new("Wait for a replica.", "", Vec::new());
+        step.fits.push("sentinel/primary-crash".to_owned());
+        (campaign.cover.are_drills, campaign.cover.candidates) = (true, vec![step]);
+        assert!(!screen(&campaign, 100).contains("Wait for a replica."));
+        campaign.cover.candidates[0].fits.push("sentinel/primary-cut-off".to_owned());
+        assert!(screen(&campaign, 100).contains("Wait for a replica."));
     }
 
     #[test]
