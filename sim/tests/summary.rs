@@ -36,6 +36,21 @@ fn read(folder: &Path, name: &str) -> String {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
+fn the_terminal_explains_a_cause_by_its_simplest_drill_and_every_drill_has_a_title() {
+    let folder = Folder::new("simplest-drill");
+    folder.write(
+        "sentinel.conf",
+        "sentinel monitor a 10.0.0.1 6379 2\nsentinel down-after-milliseconds a 1000\n",
+    );
+    let drills = "clock-drift,long-cut,short-stall,rolling-upgrade,short-cut";
+    let command = format!("run sentinel.conf --rpo 0s --drill {drills} --seeds 1 --out out");
+    folder.says(&command, 1, &["safety broken long-cut", "with the same cause: clock-drift"]);
+    let page = folder.read("out/report.html");
+    assert!(page.contains("The servers are upgraded") && !page.contains("Other scenarios"));
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn both_reports_say_what_was_tested_and_which_changes_meet_the_objectives() {
     let (scenario, folder) = slow_deployment("summary");
     let out = folder.join("out");

@@ -158,12 +158,19 @@ impl Screen {
         out: &mut dyn io::Write,
     ) -> io::Result<()> {
         let mut bad: Vec<(&ScenarioSummary, Vec<&str>)> = Vec::new();
+        let kinds_of_faults = |s: &ScenarioSummary| Some(campaign.cover.faults.as_ref()?.get(&s.name)?.len());
         for s in worst_first(begun.iter().copied()) {
             let cause = s.identity_of_cause(campaign);
             match bad
                 .iter_mut()
                 .find(|(first, _)| cause.is_some() && first.identity_of_cause(campaign) == cause)
             {
+                // As in a report, the simplest failure explains a cause: a cut, and not a cut while clocks drift.
+                Some((first, others))
+                    if first.verdict == s.verdict && kinds_of_faults(s) < kinds_of_faults(first) =>
+                {
+                    others.push(&std::mem::replace(first, s).name)
+                }
                 Some((_, others)) => others.push(&s.name),
                 None => bad.push((s, Vec::new())),
             }

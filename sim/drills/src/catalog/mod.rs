@@ -108,9 +108,21 @@ fn find(name: &str) -> Option<Entry> {
 /// Returns the failure of a standard drill in a few plain words, and its topic. The drills of models have the same names.
 #[doc(hidden)]
 pub fn title_of(name: &str) -> Option<(&'static str, Topic)> {
+    if let Some((_, title, topic)) = OF_MODELS.into_iter().find(|(own, ..)| *own == name) {
+        return Some((title, topic));
+    }
     let entry = entries().find(|entry| entry.drill.name == name).or_else(|| find(name))?;
     Some((entry.drill.title, entry.drill.topic))
 }
+
+/// The titles of the drills that only models get, and that therefore have no entry.
+const OF_MODELS: [(&str, &str, Topic); 5] = [
+    ("lone-primary-lost", "A primary without a replica fails", Topic::Crashes),
+    ("pod-lost", "The primary's pod is evicted", Topic::Crashes),
+    ("rolling-upgrade", "The servers are upgraded", Topic::Operations),
+    ("routing-table-expires", "The clients' routing table expires", Topic::Operations),
+    ("short-stall", "The primary hangs for a moment", Topic::Crashes),
+];
 
 impl Entry {
     fn all_needs(self) -> impl Iterator<Item = Need> {
