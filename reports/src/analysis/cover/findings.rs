@@ -11,6 +11,9 @@ use std::slice;
 /// More findings would not fit on the first page.
 const FINDINGS_MAX: usize = 4;
 
+/// This many further findings get only their cause, so that the summary still fits on two pages.
+const BRIEF_MAX: usize = 6;
+
 pub(crate) struct Finding<'a> {
     /// The scenario that stands for all with this cause.
     pub row: Row<'a>,
@@ -26,6 +29,8 @@ pub(crate) struct Finding<'a> {
 pub(crate) struct Findings<'a> {
     /// The most harmful one comes first.
     pub all: Vec<Finding<'a>>,
+    /// The less harmful ones, whose figures stand only in the table of results.
+    pub brief: Vec<Explanation<'a>>,
     /// A sentence about those that do not fit.
     pub more: Option<String>,
     /// The changes that belong to none of them.
@@ -52,7 +57,8 @@ impl<'a> Findings<'a> {
         let (account, changes) = (Account::of(campaign), changes(campaign));
         let mut other_changes = Vec::from_iter((1..).zip(changes.iter().map(|(step, _)| *step)));
         let mut causes = account.causes();
-        let rest = causes.split_off(causes.len().min(FINDINGS_MAX));
+        let mut brief = causes.split_off(causes.len().min(FINDINGS_MAX));
+        let rest = brief.split_off(brief.len().min(BRIEF_MAX));
         let finding = |cause: Explanation<'a>| {
             let applies = |number: &usize| changes[number - 1].1.contains(&&cause.summary.name);
             let is_shown = |number: &usize| other_changes.iter().all(|(open, _)| open != number);
@@ -72,7 +78,7 @@ impl<'a> Findings<'a> {
                 super::advice::some_scenarios(&names)
             )
         });
-        Findings { all, more, other_changes }
+        Findings { all, brief, more, other_changes }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::cover::with_code;
 use super::legend::legend;
 use super::parts::{cell, figure, note, number_cell, table};
-use crate::analysis::account::Account;
+use crate::analysis::account::{Account, Explanation};
 use crate::analysis::cover::advice::Effects;
 use crate::analysis::cover::findings::{Finding, Findings};
 use crate::analysis::cover::sentences::{self, no_advice};
@@ -16,7 +16,7 @@ use maud::{Markup, html};
 type Link<'a> = &'a dyn Fn(usize, &ScenarioSummary) -> String;
 
 pub(super) fn findings(campaign: &Campaign, link: Link<'_>) -> Markup {
-    let Findings { all, more, other_changes } = Findings::of(campaign);
+    let Findings { all, brief, more, other_changes } = Findings::of(campaign);
     let advice = campaign.cover.advice.as_ref();
     html! {
         @if !all.is_empty() {
@@ -25,6 +25,7 @@ pub(super) fn findings(campaign: &Campaign, link: Link<'_>) -> Markup {
                 @for (at, one) in all.iter().enumerate() {
                     li { (finding(one, link)) @if at == 0 { (timeline(campaign, one)) } } "\n"
                 }
+                @for one in &brief { li { (explanation(one, link)) } "\n" }
             }
             @if let Some(more) = more { p { (more) } }
         }
@@ -52,6 +53,10 @@ fn finding(one: &Finding<'_>, link: Link<'_>) -> Markup {
         p { b { "Cause: " } (with_code(&one.cause.text())) @if let Some(words) = one.reference() { " " (words) } }
         @for (number, step) in &one.changes { (change(Some(*number), step)) }
     }
+}
+
+fn explanation(one: &Explanation<'_>, link: Link<'_>) -> Markup {
+    html! { a href=(link(one.index, one.summary)) { (one.summary.name) } ": " (with_code(&one.text())) }
 }
 
 fn timeline(campaign: &Campaign, one: &Finding<'_>) -> Markup {
@@ -93,7 +98,7 @@ pub(super) fn also_seen(account: &Account<'_>, link: Link<'_>) -> Markup {
         @if !all.is_empty() {
             h2 { "Also seen" } "\n"
             ul {
-                @for one in all { li { a href=(link(one.index, one.summary)) { (one.summary.name) } ": " (with_code(&one.text())) } "\n" }
+                @for one in all { li { (explanation(&one, link)) } "\n" }
                 @if let Some(more) = more { li { (more) } "\n" }
             }
         }

@@ -82,9 +82,13 @@ fn row(row: &Row<'_>) -> String {
 }
 
 fn findings(campaign: &Campaign) -> String {
-    let Findings { all, more, other_changes } = Findings::of(campaign);
+    let Findings { all, brief, more, other_changes } = Findings::of(campaign);
     let mut out = String::from_iter(all.first().map(|_| "### Findings, the most harmful first\n\n"));
-    out.extend(all.iter().zip(1..).map(finding).chain(more.as_deref().map(paragraph)));
+    out.extend(all.iter().zip(1..).map(finding));
+    for (one, number) in brief.iter().zip(all.len() + 1..) {
+        out += &format!("**{number}. {}**: {}", text(&one.summary.name), paragraph(&one.text()));
+    }
+    out.extend(more.as_deref().map(paragraph));
     out.extend(other_changes.first().map(|_| "### Further changes that would help\n\n"));
     out.extend(other_changes.iter().map(|(number, step)| change(Some(*number), step)));
     let Some(advice) = &campaign.cover.advice else { return out + no_advice(campaign) + "\n\n" };
