@@ -271,12 +271,14 @@ fn untested(campaign: &Campaign) -> Vec<String> {
 
 /// The changes since the baseline: what is worse, and then what is better.
 pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
-    let seeds = |s: &ScenarioComparison, seeds: usize, what: &str| {
-        (seeds > 0).then(|| format!("{}: {seeds} of {} {what}.", s.name, plural(s.pairs, "run")))
-    };
     let scenarios = || comparison.scenarios.iter();
-    let failing = scenarios().filter_map(|s| seeds(s, s.newly_failing.len(), "passed before and fail now"));
-    let passing = scenarios().filter_map(|s| seeds(s, s.newly_passing.len(), "failed before and pass now"));
+    let flipped = |what: &str, runs: fn(&ScenarioComparison) -> usize| {
+        let all = scenarios().filter(|s| runs(s) > 0);
+        let all = Vec::from_iter(all.map(|s| format!("{} ({} of {})", s.name, runs(s), count(s.pairs))));
+        (!all.is_empty()).then(|| format!("Runs that {what}: {}.", all.join(", ")))
+    };
+    let failing = flipped("passed before and fail now", |s| s.newly_failing.len());
+    let passing = flipped("failed before and pass now", |s| s.newly_passing.len());
     let moved = |applies: fn(&MetricComparison) -> bool, word: &'static str| {
         let all = scenarios().flat_map(|s| s.metrics.iter().map(move |metric| (s, metric)));
         all.filter(move |(_, metric)| applies(metric)).map(move |(s, metric)| {
@@ -290,7 +292,7 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
             )
         })
     };
-    let worse = moved(|m| m.verdict == Change::Regressed, "worse").chain(failing);
+    let worse = failing.into_iter().chain(moved(|m| m.verdict == Change::Regressed, "worse"));
     let mut all = Vec::from_iter(worse.chain(moved(MetricComparison::leans_to_worse, "probably worse")));
     let better = moved(|m| m.verdict == Change::Improved, "better").chain(passing);
     let mut better = better.chain(moved(MetricComparison::leans_to_better, "probably better"));

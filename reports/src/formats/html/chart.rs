@@ -55,10 +55,12 @@ pub(super) fn chart(rows: &[Row<'_>], link: impl Fn(&Row<'_>) -> String) -> Mark
         // On paper, the counts have no room, so they stand there only if nothing else shows the damage.
         let ([consistency, anomalies], is_violated) =
             (row.consistency(), row.summary.linearizable.violated > 0);
+        // On paper, a reason that the column beside it states would only take a further line.
+        let is_repeated = consistency.starts_with(&row.reasons);
         let verdict = html! {
             span {
                 b { (sign(row.mood)) (PreEscaped("&nbsp;")) (row.verdict) }
-                @if !row.reasons.is_empty() { br; small { (row.reasons) } }
+                @if !row.reasons.is_empty() { span.screen[is_repeated] { br; small { (row.reasons) } } }
             }
         };
         [

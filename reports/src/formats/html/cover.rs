@@ -45,10 +45,12 @@ pub(super) fn cover(campaign: &Campaign, details: Details, timelines: &[usize]) 
             }
             h2 { "What was tested" } "\n"
             dl { "\n" @for (label, text) in facts(campaign) { dt { (label) } dd { (text) } "\n" } } "\n"
-            @if let Some(comparison) = &campaign.comparison {
-                (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
+            div.reservations {
+                @if let Some(comparison) = &campaign.comparison {
+                    (list(&format!("Against the baseline: {}", comparison.phrase()), &changes(comparison)))
+                }
+                @for (heading, items) in reservations(campaign) { (list(heading, &items)) }
             }
-            div.reservations { @for (heading, items) in reservations(campaign) { (list(heading, &items)) } }
             // On paper, the person who accepts the results signs here.
             div.signature { span { "Reviewed by" } span { "Date" } span { "Signature" } } "\n"
         }
