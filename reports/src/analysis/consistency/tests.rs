@@ -96,3 +96,11 @@ fn each_metric_of_safety_has_a_planted_anomaly() {
         assert!(planted().iter().any(|(changes, _)| value(changes) != value(&json!({}))), "{}", metric.name);
     }
 }
+
+#[test]
+fn a_history_with_lost_writes_is_not_plainly_called_linearizable() {
+    let words = "linearizable only because no client saw the loss";
+    let loss = json!({ "rpo": { "writes": 7 } });
+    assert!(summaries(&loss, 1).iter().all(|text| text.contains(words)));
+    assert!(summaries(&json!({}), 1).iter().all(|text| !text.contains(words)));
+}

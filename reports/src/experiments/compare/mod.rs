@@ -680,6 +680,17 @@ mod tests {
     }
 
     #[test]
+    fn an_unsure_recovery_does_not_hide_an_unsure_loss() {
+        let runs = |ms, lost| {
+            let mut all = Vec::from_iter((0..3).map(|seed| run(seed, ms)));
+            all.iter_mut().for_each(|line| line.measurement.rpo.writes = Some(lost));
+            all
+        };
+        let lines = compare(&runs(6_000.0, 0), &runs(12_000.0, 500)).lines();
+        assert!(lines.len() == 2 && lines[1].starts_with("UNSURE     lost writes"), "{lines:?}");
+    }
+
+    #[test]
     fn a_slower_tail_is_caught_though_the_median_stands_still() {
         let old: Vec<RunLine> = (0..300).map(|i| run(i, 5_000.0)).collect();
         let new: Vec<RunLine> = (0..300).map(|i| run(i, if i < 9 { 60_000.0 } else { 5_000.0 })).collect();
