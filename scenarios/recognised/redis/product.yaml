@@ -129,6 +129,9 @@ advice:
     cost: Each write then waits for the disk, and a server exits when its disk is full.
     helps: [before they were safe on a disk]
     edits: [{option: appendfsync, to: always, default: everysec, beside: [appendonly]}]
+  - change: Monitor the free space of the data volume, or set `appendfsync everysec`, with which a full disk refuses writes but does not end the server.
+    cost: With `everysec`, a power loss can take the writes of two seconds.
+    helps: [Can't recover from AOF write error]
   - change: Make the application send `WAIT 1 100` after each write, and treat a reply of 0 as an error.
     cost: Each write then waits for a replica.
     models: [sentinel]
