@@ -105,6 +105,7 @@ fn each_template_goes_from_green_over_red_to_an_accepted_risk() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_slower_recovery_within_the_objective_fails_against_three_seeds() {
     let folder = checkout(&fresh("slower"), "project", 5_000);
     let run = format!("firedrill run {MODEL} --drill frozen --rto 12s");
@@ -124,6 +125,7 @@ fn a_compose_file_does_so_in_one_job_and_in_several() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn stored_drills_are_refused_when_a_setting_has_changed_but_not_for_a_comment() {
     let folder = checkout(&fresh("stale"), "project", 5_000);
     let after = |change: &str| {
@@ -151,6 +153,7 @@ fn stored_drills_are_refused_when_a_setting_has_changed_but_not_for_a_comment() 
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_detection_that_has_become_too_eager_meets_the_stall_of_its_baseline() {
     let folder = checkout(&fresh("eager"), "project", 5_000);
     let code = |before: &str, more: &str| {

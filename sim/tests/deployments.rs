@@ -65,6 +65,7 @@ fn a_deployment_under_sentinel_becomes_scenarios_that_run() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_model_survives_a_cut_under_clock_drift_only_with_fencing() {
     let exits = [("fenced", DATA), ("unfenced", "appendonly yes\n")].map(|(name, data)| {
         let (folder, _) = made(name, &[SENTINEL, data]);

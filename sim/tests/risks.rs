@@ -12,6 +12,7 @@ fn accepting(name: &str, expect: &[&str], fields: &str) -> Folder {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_accepted_failure_passes_the_command_and_stands_in_every_report() {
     let folder = accepting("accepted", &["rpo.writes_max == 0"], "rpo: 10m, until: 2999-01-01");
     folder.run("run cut.json", 1);
@@ -30,6 +31,7 @@ fn an_accepted_failure_passes_the_command_and_stands_in_every_report() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_worse_figure_another_kind_and_a_passed_date_fail_again() {
     for (also, fields, why) in [
         ("stuck == 0", "rpo: 1s", "exceeds the accepted 1s"),
@@ -54,6 +56,7 @@ fn a_file_of_risks_may_have_the_form_of_a_hint() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn an_outage_beyond_the_rto_is_named_even_if_its_drill_allows_it() {
     let folder = Folder::new("beyond-rto");
     folder.write(
@@ -96,6 +99,7 @@ fn a_mistake_in_a_risk_is_refused_with_its_place() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_risk_that_several_scenarios_share_is_stated_once() {
     let folder = accepting("shared-risk", &["rpo.writes_max == 0"], "");
     folder.scenario("other", &json!({"name": "other", "seeds": "1", "expect": ["rpo.writes_max == 0"]}));
@@ -106,6 +110,7 @@ fn a_risk_that_several_scenarios_share_is_stated_once() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_replay_of_a_failure_mentions_its_accepted_risk() {
     let folder = Folder::new("replayed-risk");
     folder.write(

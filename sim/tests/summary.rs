@@ -298,6 +298,7 @@ fn losing_all_data_meets_no_limit_on_the_window_of_loss() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_first_page_has_the_method_plain_titles_a_diff_both_pictures_and_the_provenance() {
     let folder = Folder::new("first-page");
     folder.write(

@@ -21,6 +21,7 @@ fn print_the_runs() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn runs_are_the_same_under_the_filters_of_other_hosts_and_from_another_folder() {
     let files = PROGRAMS.map(|name| compiled(name, &[]));
     let (here, folder) = (runs(&files), tempfile::tempdir().unwrap());
@@ -50,6 +51,7 @@ fn generated_code_sees_the_simulated_cpu_and_memory_is_that_of_the_simulated_mac
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn time_passes_in_a_loop_of_untimed_calls() {
     let problems = finished(&compiled("odd", &[]), "remap").problems();
     assert!(problems.contains("ended with signal 14"), "{problems}");

@@ -17,6 +17,7 @@ fn says(folder: &Folder, line: &str, code: i32, words: &[&str]) {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn doctor_needs_nothing_installed_and_names_a_filter_that_forbids_ptrace() {
     let folder = Folder::new("hosts-doctor");
     says(&folder, r#"PATH= "$0" doctor --real"#, 0, &["can run real programs", "No server is installed"]);
@@ -53,6 +54,7 @@ fn a_trouble_of_the_host_gets_exit_74_and_its_cause() {
 }
 
 #[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_printed_replay_checks_its_digest_and_names_what_differs() {
     let folder = Folder::new("hosts-digest");
     scenario(&folder, "a", &json!({}), &json!({}));
