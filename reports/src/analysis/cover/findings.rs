@@ -14,6 +14,8 @@ const FINDINGS_MAX: usize = 4;
 /// This many further findings get only their cause, so that the summary still fits on two pages.
 const BRIEF_MAX: usize = 6;
 
+const ACCEPTED: &str = "This risk is accepted.";
+
 pub(crate) struct Finding<'a> {
     /// The scenario that stands for all with this cause.
     pub row: Row<'a>,
@@ -59,6 +61,9 @@ impl<'a> Findings<'a> {
         let mut causes = account.causes();
         let mut brief = causes.split_off(causes.len().min(FINDINGS_MAX));
         let rest = brief.split_off(brief.len().min(BRIEF_MAX));
+        for one in brief.iter_mut().filter(|it| it.summary.is_accepted()) {
+            one.sentences.insert(0, ACCEPTED.to_owned());
+        }
         let finding = |cause: Explanation<'a>| {
             let applies = |number: &usize| changes[number - 1].1.contains(&&cause.summary.name);
             let is_shown = |number: &usize| other_changes.iter().all(|(open, _)| open != number);
@@ -91,7 +96,7 @@ fn harm_of(row: &Row<'_>) -> String {
     };
     let others = super::objectives::other_reasons(row.summary).join("; ");
     let all = [
-        row.summary.is_accepted().then(|| "This risk is accepted.".to_owned()),
+        row.summary.is_accepted().then(|| ACCEPTED.to_owned()),
         figure("Data loss", &row.loss),
         figure("Recovery time", &row.recovery),
         (!others.is_empty()).then(|| format!("{}.", capitalised(&others))),
@@ -118,5 +123,45 @@ impl Finding<'_> {
     pub fn reference(&self) -> Option<String> {
         let numbers = Vec::from_iter(self.earlier_changes.iter().map(|it| format!("change {it}")));
         (!numbers.is_empty()).then(|| format!("See {} above.", super::listed(&numbers)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::result::{Acceptance, ScenarioResult, ScenarioSummary, Verdict};
+
+    /// Returns a campaign with one scenario for each letter, which fails for a reason of its own.
+    fn failing(letters: &str) -> Campaign {
+        let result = |letter: char| ScenarioResult {
+            summary: ScenarioSummary {
+                name: letter.to_string(),
+                runs: 1,
+                verdict: Verdict::Inconclusive,
+                unproven: vec![format!("reason {letter}")],
+                ..ScenarioSummary::default()
+            },
+            ..ScenarioResult::default()
+        };
+        Campaign { scenarios: letters.chars().map(result).collect(), ..Campaign::default() }
+    }
+
+    #[test]
+    fn each_cause_is_a_finding_or_a_brief_one_or_is_counted() {
+        let campaign = failing("abcdefghijkl");
+        let Findings { all, brief, more, .. } = Findings::of(&campaign);
+        assert_eq!(String::from_iter(all.iter().map(|it| &*it.row.summary.name)), "abcd");
+        assert_eq!(String::from_iter(brief.iter().map(|it| &*it.summary.name)), "efghij");
+        assert_eq!(brief[0].text(), "Reason e.");
+        assert!(more.expect("two are left").ends_with("explain 2 further findings, in k and l."));
+    }
+
+    #[test]
+    fn a_brief_finding_says_that_its_risk_is_accepted() {
+        let mut campaign = failing("abcdef");
+        campaign.scenarios[0].summary.acceptance =
+            Some(Acceptance { applies: true, ..Acceptance::default() });
+        let texts = Vec::from_iter(Findings::of(&campaign).brief.iter().map(Explanation::text));
+        assert_eq!(texts, ["Reason f.", "This risk is accepted. Reason a."]);
     }
 }
