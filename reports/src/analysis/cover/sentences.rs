@@ -275,7 +275,7 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
     let flipped = |what: &str, runs: fn(&ScenarioComparison) -> usize| {
         let all = scenarios().filter(|s| runs(s) > 0);
         let all = Vec::from_iter(all.map(|s| format!("{} ({} of {})", s.name, runs(s), count(s.pairs))));
-        (!all.is_empty()).then(|| format!("Runs that {what}: {}.", all.join(", ")))
+        (!all.is_empty()).then(|| as_many_as_fit(&format!("Runs that {what}: "), &all))
     };
     let failing = flipped("passed before and fail now", |s| s.newly_failing.len());
     let passing = flipped("failed before and pass now", |s| s.newly_passing.len());
@@ -302,6 +302,21 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
     limited(if all.is_empty() { comparison.lines() } else { all }, ITEMS_MAX, ITEM_LENGTH_MAX)
 }
 
+/// Returns a sentence that names the first scenarios and counts the others, so that it need not be cut.
+fn as_many_as_fit(start: &str, scenarios: &[String]) -> String {
+    let (mut sentence, mut rest) = (start.to_owned() + &scenarios[0], &scenarios[1..]);
+    let end = |rest: &[String]| match rest.len() as u64 {
+        0 => ".".to_owned(),
+        more => format!(", and {}.", plural(more, "more scenario")),
+    };
+    while let [next, others @ ..] = rest
+        && format!("{sentence}, {next}{}", end(others)).chars().count() <= ITEM_LENGTH_MAX
+    {
+        (sentence, rest) = (format!("{sentence}, {next}"), others);
+    }
+    sentence + &end(rest)
+}
+
 fn limited(mut items: Vec<String>, items_max: usize, length_max: usize) -> Vec<String> {
     if items.len() > items_max {
         let more = items.split_off(items_max - 1).len();
@@ -317,7 +332,7 @@ fn limited(mut items: Vec<String>, items_max: usize, length_max: usize) -> Vec<S
 mod tests {
     use super::*;
     use crate::analysis::headline::answers;
-    use crate::result::{ScenarioResult, Verdict};
+    use crate::result::{ScenarioResult, Seed, Verdict};
 
     fn campaign(scenarios: &[(u64, u64, Verdict)]) -> Campaign {
         let result = |&(runs, inert, verdict): &(u64, u64, Verdict)| ScenarioResult {
@@ -359,6 +374,23 @@ mod tests {
         assert!(Account::of(&campaign).findings().concat().contains("No failover took place"));
         campaign.cover.without_roles.push(String::new());
         assert!(!Account::of(&campaign).findings().concat().contains("failover"));
+    }
+
+    #[test]
+    fn each_scenario_that_fails_since_the_baseline_is_named_or_counted() {
+        let said = |count: u64| {
+            let one = |number| ScenarioComparison {
+                name: format!("drill-{number}"),
+                pairs: 3,
+                newly_failing: vec![Seed(1)],
+                ..ScenarioComparison::default()
+            };
+            changes(&Comparison { scenarios: (1..=count).map(one).collect(), ..Comparison::default() })
+        };
+        assert_eq!(said(2), ["Runs that passed before and fail now: drill-1 (1 of 3), drill-2 (1 of 3)."]);
+        let many = said(30).concat();
+        let named = many.matches("(1 of 3)").count();
+        assert!(named > 10 && many.ends_with(&format!(", and {} more scenarios.", 30 - named)), "{many}");
     }
 
     #[test]
