@@ -36,7 +36,7 @@ fn read(folder: &Path, name: &str) -> String {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn the_terminal_explains_a_cause_by_its_simplest_drill_and_every_drill_has_a_title() {
+fn the_terminal_explains_a_cause_by_its_simplest_drill_and_the_report_gives_titles() {
     let folder = Folder::new("simplest-drill");
     folder.write(
         "sentinel.conf",
@@ -47,6 +47,25 @@ fn the_terminal_explains_a_cause_by_its_simplest_drill_and_every_drill_has_a_tit
     folder.says(&command, 1, &["safety broken long-cut", "with the same cause: clock-drift"]);
     let page = folder.read("out/report.html");
     assert!(page.contains("The servers are upgraded") && !page.contains("Other scenarios"));
+}
+
+#[test]
+#[cfg_attr(not(debug_assertions), ignore = "long")]
+fn a_write_gap_that_stands_for_a_recovery_time_is_marked_and_explained() {
+    let folder = Folder::new("write-gap");
+    let run = |names: &str| {
+        let command = format!("run raft/leadership-transferred {names} --seeds 1 --out out");
+        (folder.says(&command, 0, &[]), folder.read("out/report.md"))
+    };
+    let sentence = "There it counts as the gap between two writes that were kept.";
+    assert!(run("raft/members-join-and-leave").1.contains(sentence));
+    assert!(!run("raft/leader-killed").1.contains(sentence));
+
+    // Of these, only the first has an objective for its write gap. Both of its figures and the note get the mark.
+    let (table, _) =
+        run("raft/members-join-and-leave raft/leader-killed raft/follower-flaps sentinel/primary-crash");
+    assert!(table.contains("* write gap: the longest time between two writes that were kept"), "{table}");
+    assert_eq!(table.matches('*').count(), 3, "{table}");
 }
 
 #[test]
