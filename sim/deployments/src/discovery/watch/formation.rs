@@ -1,13 +1,12 @@
 //! Checks whether the servers have formed their cluster: it has one primary, takes a write, and every data node gets that write.
 
-use super::accounts::Account;
 use super::redis::Member;
 use super::servers::with_role;
 use super::{Obstacle, Route, Server, Watch};
 use crate::discovery::NodeRole;
 use crate::programs::application::on_test_key;
 use crate::slots::Shards;
-use firedrill_clients::{Action, Failure, Protocol, Reply, Request, Role, Settings};
+use firedrill_clients::{Action, Protocol, Reply, Request, Role, Settings};
 use firedrill_contract::Shard;
 use firedrill_servers::Timing;
 use std::collections::BTreeMap;
@@ -145,35 +144,6 @@ impl Watch<'_> {
         Ok(primaries)
     }
 
-    /// A queue gets its members when it is created, so all nodes must have joined the cluster by then.
-    fn create_queue(&mut self, data: &[Server], formation: &Formation) -> Result<(), Obstacle> {
-        let protocol = data[0].protocol().expect("a server with a queue has a protocol");
-        let servers: Vec<_> = data.iter().map(|server| self.address(server)).collect();
-        let client =
-            |account: &Account| Settings { servers: servers.clone(), ..account.settings(protocol.clone()) };
-        let written = self.write_at(&data[0], &formation.servers, &client);
-        let refusal = |watch: &Self, why: Failure| {
-            watch.obstacle(data[0].node, &format!("takes no write: {}", why.reason))
-        };
-        let account = written.map_err(|why| refusal(self, why))?;
-        for server in data {
-            self.memory.accounts.insert((server.node, server.port), account.clone());
-            if !self.has_trial_write(server, formation) {
-                let what = format!(
-                    "is not in one cluster with {}. {advice}",
-                    self.name(data[0].node),
-                    advice = self.subject.wording().how_to_set_up()
-                );
-                return Err(self.obstacle(server.node, &what));
-            }
-        }
-        let append = Request::Perform(on_test_key(Action::Append("1".to_owned())));
-        self.world
-            .request_exactly(self.clients.start, client(&account), append)
-            .map(drop)
-            .map_err(|why| refusal(self, why))
-    }
-
     fn only_primary(&self, primaries: &[Server], data: &[Server]) -> Result<usize, Obstacle> {
         match primaries {
             [primary] => Ok(primary.node),
@@ -195,7 +165,7 @@ impl Watch<'_> {
         }
     }
 
-    fn has_trial_write(&mut self, server: &Server, formation: &Formation) -> bool {
+    pub(super) fn has_trial_write(&mut self, server: &Server, formation: &Formation) -> bool {
         let Some(protocol) = server.protocol() else { return true };
         let mut settings = self.account(server).settings(protocol);
         if let Some(client) = formation.client.as_ref().filter(|_| formation.route != Route::Application) {

@@ -17,6 +17,7 @@ mod observe;
 mod progress;
 mod proxies;
 mod questions;
+mod queue;
 mod redis;
 mod route;
 mod sample;
@@ -83,6 +84,7 @@ pub(crate) struct Memory {
     /// The names of the servers that have turned out to store nothing in this deployment.
     without_data: BTreeSet<String>,
     standby: standby::Stage,
+    queue: queue::Queue,
     /// How often a command for the standby was denied.
     denials: u32,
     /// The containers that were started once more for the checks of the application.
