@@ -91,11 +91,19 @@ impl Check {
         Check { service, way, usual: Duration::ZERO, is_invariant: false, pace: Pace::default() }
     }
 
+    #[cfg_attr(
+        not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+        expect(dead_code)
+    )]
     pub(crate) fn is_command(&self) -> bool {
         matches!(self.way, Way::Command(..))
     }
 
     /// Commands without a value of their own often share their data, and so must not run at the same time.
+    #[cfg_attr(
+        not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+        expect(dead_code)
+    )]
     pub(crate) fn can_burst(&self) -> bool {
         let has_value = |word: &String| VALUES.iter().any(|it| word.contains(it));
         let is_shared = matches!(&self.way, Way::Command(_, command) if !command.words.iter().any(has_value));
