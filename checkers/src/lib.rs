@@ -42,6 +42,9 @@ pub mod backup;
 pub mod bench;
 pub mod expect;
 pub mod import;
+// Public only so that the engine can use it. It is not part of the API.
+#[doc(hidden)]
+pub mod judge;
 pub mod linear;
 pub mod measure;
 pub mod meter;

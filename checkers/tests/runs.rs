@@ -137,10 +137,17 @@ fn a_read_that_diverges_from_the_spine() {
 }
 
 #[test]
-fn probes_and_final_reads_are_not_judged() {
+fn probes_are_judged_and_so_are_final_reads_that_agree() {
     let mut run = history(&[], vec![operation(0, Action::Read, 1, 2, value(77))]);
-    assert_eq!(check(&run).verdict, Overall::Violated);
-    run.operations[0].purpose = Purpose::FinalRead { node: NodeIndex(1) };
+    for purpose in [Purpose::Workload, Purpose::Probe, Purpose::FinalRead { node: NodeIndex(1) }] {
+        run.operations[0].purpose = purpose;
+        assert_eq!(check(&run).verdict, Overall::Violated, "{purpose:?}");
+        assert_eq!(linear::verdict_of(&run, &Options::default()), Overall::Violated, "{purpose:?}");
+    }
+    // A history alone does not say which of two nodes is the primary.
+    let mut other = operation(1, Action::Read, 3, 4, Outcome::Ok(Returned::Value(None)));
+    other.purpose = Purpose::FinalRead { node: NodeIndex(2) };
+    run.operations.push(other);
     assert_eq!(check(&run).verdict, Overall::Holds);
 }
 

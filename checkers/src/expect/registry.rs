@@ -78,11 +78,21 @@ use WhenMissing::{Inconclusive, LeftOut};
 /// The metric that a scenario must name in an expectation to pass with a fault that was cut short.
 pub const SHORTENED: &str = "faults.shortened";
 
+/// The metric that every scenario expects to be 0, unless one of its expectations names it.
+#[doc(hidden)]
+pub const UNWRITTEN: &str = "reads.unwritten";
+
 /// All metrics that expectations can name.
 #[rustfmt::skip]
 pub const METRICS: &[Metric] = &[
     metric("rto", &["rto.first", "rto_ms"], Time, Target, Inconclusive, EachRun, |m| span(m.rto.first),
         "fault to the first good write after the first bad one, worst shard, clients not on the cut side"),
+    metric("rto.longest", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.longest.map(|it| it.counted)),
+        "longest time after a fault in which no probe of a shard was acknowledged and survived, as the verdict rule counts it"),
+    metric("rto.elapsed", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.longest.map(|it| it.elapsed)),
+        "the same, including the time that the verdict rule leaves out"),
+    metric("rto.client", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.client),
+        "longest outage of a single client of the workload that could reach the deployment"),
     metric("rto.stable", &[], Time, Target, Inconclusive, EachRun, |m| span(m.rto.stable),
         "fault to the end of the last bad window"),
     metric("rto.read", &[], Time, Target, LeftOut, EachRun, |m| span(m.rto.read),
@@ -150,6 +160,8 @@ pub const METRICS: &[Metric] = &[
     metric("rpo.span", &["rpo.span_ms"], Time, Target, Inconclusive, EachRun,
         |m| time_of_loss(m, m.rpo.span_ms.or((m.rpo.writes == Some(0)).then_some(0.0))),
         "for how long writes were acknowledged that were lost: the loss as a time"),
+    metric("rpo.longest", &[], Time, Target, Inconclusive, EachRun, longest_loss,
+        "longest time from the last surviving write before a loss to its last lost write or its fault, as the verdict rule counts it"),
     metric("rpo.survived_between", &[], Count, Target, LeftOut, EachRun, |m| lost(m, m.rpo.survived_between),
         "surviving writes acknowledged after the first lost one: the loss has holes"),
     metric("rpo.visible_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.rpo.visible_writes),
@@ -183,6 +195,8 @@ pub const METRICS: &[Metric] = &[
         "time with two machines that hold the same address"),
     metric("split_brain.divergent_writes", &[], Count, Safety, LeftOut, EachRun,
         |m| number(Some(m.split_brain.divergent_writes)), "acknowledged writes of the workload off the surviving branch"),
+    metric("split_brain.lost_writes", &[], Count, Safety, LeftOut, EachRun, |m| number(Some(m.split_brain.lost_writes)),
+        "lost writes, also of the probes, that were acknowledged while two primaries both acknowledged writes"),
     metric("split_brain.ack_window", &["split_brain.ack_window_ms"], Time, Safety, LeftOut, EachRun,
         |m| exact(m.split_brain.ack_window_ms), "the new primary's first acknowledgement to the old one's last"),
     metric("split_brain.runs", &[], Count, Safety, LeftOut, Sum, |m| count(m.split_brain.grade >= 2),
@@ -220,6 +234,8 @@ pub const METRICS: &[Metric] = &[
         "most writes that such a read missed"),
     metric("reads.dirty", &["dirty_reads"], Count, SafetyIfForbidden, LeftOut, EachRun, |m| number(Some(m.reads.dirty)),
         "reads that showed a write which is not in the final state"),
+    metric(UNWRITTEN, &[], Count, Safety, LeftOut, EachRun, |m| number(Some(m.reads.unwritten)),
+        "reads that returned a value which nobody wrote; they break safety unless the scenario names this metric"),
     metric("sessions.read_your_writes", &[], Count, SafetyIfForbidden, Inconclusive, EachRun,
         |m| number(m.sessions.map(|s| s.read_your_writes)), "reads that missed an acknowledged append of their own client"),
     metric("sessions.monotonic_reads", &[], Count, SafetyIfForbidden, Inconclusive, EachRun,
@@ -238,8 +254,10 @@ pub const METRICS: &[Metric] = &[
         "by calculation, the declared data and writes fit the limits of memory and buffers"),
     metric("application.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.recovery),
         "longest time from a fault until the checks of the application no longer failed or waited"),
+    metric("application.outage", &[], Time, Target, Inconclusive, EachRun, |m| span(Some(m.application.as_ref()?.outage?.counted)),
+        "longest outage of the application's checks, as the verdict rule counts it"),
     metric("application.delay", &[], Time, Target, Inconclusive, EachRun, |m| span(m.application.as_ref()?.delay),
-        "the same from the return of the database or the name server, or from the end of a quiet time"),
+        "the same as application.rto from the return of the database or the name server, or from the end of a quiet time"),
     metric("application.recovers", &[], Flag, NoProgress, Inconclusive, EachRun, |m| count(!m.application.as_ref()?.recovery?.censored),
         "the checks of the application pass again at the end"),
     metric("application.violations", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| number(m.application.as_ref()?.violations),
@@ -252,6 +270,8 @@ pub const METRICS: &[Metric] = &[
         "writes that the restored data lacks although it has later ones"),
     metric("restore.rto", &[], Time, Target, Inconclusive, EachRun, |m| span(m.restore.as_ref()?.total_time()),
         "loss of the data nodes to the first write after the restore, plus the time that was calculated for the real data"),
+    metric("restore.least_time", &[], Time, Target, Inconclusive, EachRun, |m| span(m.restore.as_ref()?.least_time()),
+        "the same, or only the measured time if the size of the real data is not known"),
     metric("stuck", &[], Count, NoProgress, LeftOut, Sum, |m| count(m.stuck),
         "number of runs that served no good write after the last heal, or none in their last 5 s or more"),
     metric("nodes_down", &[], Count, SafetyIfForbidden, Inconclusive, EachRun, |m| exact(m.extra.get("nodes_down").copied()),
@@ -369,6 +389,11 @@ fn time_of_loss(measurement: &Measurement, ms: Option<f64>) -> Option<Sample> {
     at_least_if(measurement.rpo.everything || is_losing(measurement), ms)
 }
 
+fn longest_loss(measurement: &Measurement) -> Option<Sample> {
+    let length = measurement.rpo.longest?.length;
+    at_least_if(length.censored || is_losing(measurement), Some(length.ms))
+}
+
 fn exact(value: Option<f64>) -> Option<Sample> {
     value.map(Sample::exact)
 }
@@ -399,7 +424,8 @@ fn lost(measurement: &Measurement, writes: u64) -> Option<Sample> {
 
 fn linearizable(measurement: &Measurement) -> Option<Sample> {
     match measurement.linearizable {
-        Linearizability::Holds => count(true),
+        // An earlier release has stored runs that it called linearizable without looking at their final reads.
+        Linearizability::Holds => count(!measurement.rpo.lost_any()),
         Linearizability::Violated { .. } => count(false),
         Linearizability::NotChecked | Linearizability::Unknown { .. } => None,
     }

@@ -1,16 +1,17 @@
 //! Converts the record of a run directly to columns, without an intermediate text form.
 
+use super::Reads;
 use super::columns::{Builder, Columns, Interner, KeyMeta, Kind, NIL, Token};
-use crate::record::{Action, History, Instant, Operation, Outcome, Purpose, Returned};
+use crate::record::{Action, History, Instant, Operation, Outcome, Returned};
 use std::collections::VecDeque;
 
-/// The workload's operations, by key.
-pub(super) fn columns(history: &History) -> Columns {
-    collect(history, 0..history.operations.len()).unwrap_or_else(|| {
+/// The operations of a run by key, with these final reads.
+pub(crate) fn columns(history: &History, reads: &Reads) -> Columns {
+    collect(history, reads, 0..history.operations.len()).unwrap_or_else(|| {
         // Runs list their operations in order of invocation; one put together from several recorders may not.
         let mut order: Vec<usize> = (0..history.operations.len()).collect();
         order.sort_by_key(|&i| history.operations[i].invoked);
-        let mut columns = collect(history, order.iter().copied()).expect("just sorted");
+        let mut columns = collect(history, reads, order.iter().copied()).expect("just sorted");
         columns.row =
             (0..columns.len()).map(|i| order[columns.row.get(i).map_or(i, |&r| r as usize)] as u32).collect();
         columns
@@ -18,7 +19,7 @@ pub(super) fn columns(history: &History) -> Columns {
 }
 
 /// The same for operations in this order; `None` if it is not that of their invocation.
-fn collect(history: &History, order: impl Iterator<Item = usize>) -> Option<Columns> {
+fn collect(history: &History, reads: &Reads, order: impl Iterator<Item = usize>) -> Option<Columns> {
     let mut values = Interner::default();
     let mut builder = Builder::with_capacity(history.operations.len());
     for key in &history.keys {
@@ -37,7 +38,8 @@ fn collect(history: &History, order: impl Iterator<Item = usize>) -> Option<Colu
         while let Some(done) = open.next(now) {
             builder.returned(done);
         }
-        let said = said(operation, &mut values, &mut builder);
+        let said =
+            if reads.include(operation) { said(operation, &mut values, &mut builder) } else { NOTHING };
         builder.invoke(operation.key.0, said.kind, said.a, said.b);
         if let Outcome::Ok(Returned::Version(version)) = operation.outcome {
             builder.version(row as u32, version);
@@ -95,11 +97,7 @@ struct ParsedOperation {
 
 const NOTHING: ParsedOperation = ParsedOperation { kind: None, a: NIL, b: NIL, returns: false };
 
-/// Final reads are no part of the check, and probes have keys and a judge of their own.
 fn said(operation: &Operation, values: &mut Interner, builder: &mut Builder) -> ParsedOperation {
-    if operation.purpose != Purpose::Workload {
-        return NOTHING;
-    }
     match &operation.outcome {
         Outcome::Ok(returned) => answered(operation, returned, values, builder),
         Outcome::Fail(_) => match operation.action {

@@ -24,6 +24,7 @@
 
 pub mod columns;
 mod evidence;
+mod final_reads;
 mod from_records;
 pub mod levels;
 pub mod model;
@@ -41,8 +42,11 @@ use columns::{Columns, Kind, Lane, Object};
 pub use evidence::picture;
 use evidence::report::Finding;
 use evidence::{explain, locks, shrink};
+pub(crate) use final_reads::Reads;
 use firedrill_terms::CompactSort;
-use rules::{counters, direct, negative, numbered, screen, sets, strings, versions, zones};
+pub(crate) use from_records::columns as columns_with;
+pub(crate) use rules::direct::holds as holds_certainly;
+use rules::{counters, negative, numbered, screen, sets, strings, versions, zones};
 use search::machine::{Content, Growing, Register};
 use search::{Found, Problem};
 use std::sync::Mutex;
@@ -64,7 +68,7 @@ impl Default for Options {
     }
 }
 
-/// Judges the workload's operations of a run.
+/// Judges the operations of a run: those of the workload and the probes, and the final reads on which all nodes agree.
 ///
 /// ```
 /// use firedrill_checkers::{linear, record::History};
@@ -72,12 +76,12 @@ impl Default for Options {
 /// assert_eq!(report.verdict, linear::Overall::Holds);
 /// ```
 pub fn check_history(history: &History, options: &Options) -> Report {
-    check_columns(&from_records::columns(history), history, options)
+    check_columns(&columns_of(history), history, options)
 }
 
-/// The same for one who knows the run's nodes by name.
+/// Judges the operations of a run, with the final reads of each shard's surviving primary.
 pub fn check_run(records: &Records, options: &Options) -> Report {
-    check_columns(&from_records::columns(&records.history), records, options)
+    check_columns(&columns_of_run(records), records, options)
 }
 
 /// Checks a history that was recorded elsewhere, such as a [`crate::import::ImportedHistory`].
@@ -101,9 +105,16 @@ impl<H: Source + AsRef<Columns>> Checkable for H {
     }
 }
 
-/// The workload's operations of a run as columns, for those who check more than once.
+/// Returns the operations that [`check_history`] judges as columns, for callers that check more than once.
 pub fn columns_of(history: &History) -> Columns {
-    from_records::columns(history)
+    columns_with(history, &Reads::that_agree(history))
+}
+
+/// Returns the operations that [`check_run`] judges as columns.
+#[doc(hidden)]
+pub fn columns_of_run(records: &Records) -> Columns {
+    let history = &records.history;
+    columns_with(history, &Reads::of_survivors(history, &crate::meter::survivors(records)))
 }
 
 /// Judges columns; `source` tells what the operations were, should some of them be evidence.
@@ -118,7 +129,12 @@ pub fn check_columns(columns: &Columns, source: &dyn Source, options: &Options) 
 ///
 /// Takes the numbers of events ([`crate::record::Instant::seq`]) as the order of time.
 pub fn verdict_of(history: &History, options: &Options) -> Overall {
-    if direct::holds(history) { Overall::Holds } else { verdict(&columns_of(history), options) }
+    let reads = Reads::that_agree(history);
+    if holds_certainly(history, &reads) {
+        Overall::Holds
+    } else {
+        verdict(&columns_with(history, &reads), options)
+    }
 }
 
 /// The verdict alone.

@@ -52,7 +52,7 @@ struct Key {
 impl OnlineChecker {
     /// An operation is asked.
     pub fn invoked(&mut self, operation: &Operation) {
-        if operation.purpose != Purpose::Workload {
+        if matches!(operation.purpose, Purpose::FinalRead { .. }) {
             return;
         }
         let key = self.keys.entry(operation.key.0).or_default();
@@ -68,7 +68,7 @@ impl OnlineChecker {
     /// The operation with this index is answered, or given up; the history holds the answer.
     pub fn completed(&mut self, history: &History, index: usize) -> Option<EarlyViolation> {
         let operation = &history.operations[index];
-        if operation.purpose != Purpose::Workload {
+        if matches!(operation.purpose, Purpose::FinalRead { .. }) {
             return None;
         }
         let key = self.keys.entry(operation.key.0).or_default();

@@ -1,8 +1,9 @@
 //! Measures when the database and the application were back after each fault.
 
 use super::ms;
-use crate::measure::{Application, Span};
-use crate::record::application::{Attempt, Check, Finding};
+use super::rule::left_out::{self, Period};
+use crate::measure::{Application, Outage, Span};
+use crate::record::application::{Application as Recorded, Attempt, Check, Finding};
 use crate::record::{NodeClass, NodeIndex, Operation, Purpose, Records, SimTime};
 use std::ops::Range;
 
@@ -67,6 +68,29 @@ fn periods(records: &Records) -> Vec<Range<SimTime>> {
     let starts = Vec::from_iter([first].into_iter().chain(spells.filter(|start| *start > first)));
     let ends = starts.iter().skip(1).copied().chain([SimTime(u64::MAX)]);
     starts.iter().zip(ends).map(|(start, end)| *start..end).collect()
+}
+
+/// Divides the run at each fault that met a working application.
+fn periods_of_outages(records: &Records, checks: &[Check]) -> Vec<Range<SimTime>> {
+    let mut starts = records.journal.faults.iter().map(|fault| fault.began.at).filter(|at| *at < records.end);
+    let mut start = starts.next().unwrap_or_default();
+    let mut periods = Vec::new();
+    for next in starts {
+        let is_back = |check| {
+            let back = return_of(check, &(start..next));
+            !back.is_open && back.at < next && has_succeeded_in(check, back.at..next)
+        };
+        if checks.iter().all(is_back) {
+            periods.push(start..next);
+            start = next;
+        }
+    }
+    periods.push(start..SimTime(u64::MAX));
+    periods
+}
+
+fn has_succeeded_in(check: &Check, period: Range<SimTime>) -> bool {
+    check.attempts.iter().any(|attempt| attempt.error.is_none() && period.contains(&attempt.ended))
 }
 
 /// Says why the successes at the end of a run do not show that the application has recovered.
@@ -205,10 +229,9 @@ fn of_stall(
     })
 }
 
-/// Returns the figures of the check or the stall with the longest recovery. Its `delay` is the longest of all.
-pub(super) fn measure(records: &Records) -> Option<Application> {
-    let recorded = records.programs.as_ref()?.application.as_ref()?;
-    let (probes, periods) = ((!recorded.hides_database).then(|| probes(records)), periods(records));
+/// Returns the figures of each check in each period, and those of the stalls that delayed the application more.
+fn of_periods(records: &Records, recorded: &Recorded, periods: &[Range<SimTime>]) -> Vec<Application> {
+    let probes = (!recorded.hides_database).then(|| probes(records));
     let all = recorded.checks.iter().flat_map(|check| periods.iter().map(move |period| (check, period)));
     let mut all = Vec::from_iter(all.map(|(check, period)| {
         // An invariant need not use the database if another check does.
@@ -218,11 +241,30 @@ pub(super) fn measure(records: &Records) -> Option<Application> {
     let stalls =
         recorded.stalls.iter().map(|it| (it, false)).chain(recorded.open_stalls.iter().map(|it| (it, true)));
     all.extend(Vec::from_iter(stalls.filter_map(|(stall, is_open)| of_stall(records, &all, stall, is_open))));
+    all
+}
+
+/// Returns the longest outage by the verdict rule. `excused` has the times in which several failures left the database unable to work.
+fn longest_outage(records: &Records, recorded: &Recorded, excused: &[Period]) -> Option<Outage> {
+    let withheld = left_out::withheld_from_application(records);
+    let all = of_periods(records, recorded, &periods_of_outages(records, &recorded.checks));
+    let outage = |it: &Application| {
+        let began = SimTime((it.began_ms * 1_000.0).round() as u64);
+        Some(left_out::subtract(began, it.recovery?, excused.iter().chain(&withheld)))
+    };
+    all.iter().filter_map(outage).reduce(Outage::worse)
+}
+
+/// Returns the figures of the check or the stall with the longest recovery. Its `delay` and its `outage` are the longest of all.
+pub(super) fn measure(records: &Records, excused: &[Period]) -> Option<Application> {
+    let recorded = records.programs.as_ref()?.application.as_ref()?;
+    let all = of_periods(records, recorded, &periods(records));
     let invariants = recorded.checks.iter().filter(|it| it.is_invariant);
     let violations = invariants.map(|check| check.attempts.iter().filter(|it| it.is_wrong).count() as u64);
     let worst = all.iter().reduce(|worst, other| if other.is_worse_than(worst) { other } else { worst })?;
     Some(Application {
         is_managed: recorded.is_managed,
+        outage: longest_outage(records, recorded, excused),
         violations: violations.reduce(|all, more| all + more),
         delay: worst.delay.and(all.iter().filter_map(|it| it.delay).reduce(Span::longer)),
         doubt: all

@@ -5,6 +5,7 @@
 //!
 //! | Module | Question |
 //! |---|---|
+//! | `rule` | How long were the longest outage and the longest loss, and did split-brain lose a write? |
 //! | `rto` | How long did clients have no good write or read, per shard and per side of a partition? |
 //! | `clients` | How long did clients get no answers, or answers for writes that were later lost? |
 //! | `all_waited` | When were all clients of the workload waiting? |
@@ -40,6 +41,7 @@ mod failover;
 pub(crate) mod index;
 pub(crate) mod load;
 mod restore;
+mod rule;
 mod sentinels;
 pub mod twin;
 pub(crate) mod unfinished;
@@ -49,7 +51,7 @@ mod whole;
 mod tests;
 
 use crate::measure::{Linearizability, Measurement, Voters};
-use crate::record::{Fact, Operation, Purpose, Records, SENT_AGAIN, SimTime};
+use crate::record::{Fact, NodeIndex, Operation, Purpose, Records, SENT_AGAIN, SimTime};
 pub use availability::windows;
 use availability::{clients, redundancy, rto};
 use data::{reads, rpo};
@@ -135,22 +137,39 @@ pub enum Basis {
 /// Measures one run. The linearizability verdict is left as `NotChecked`, because a separate checker provides
 /// it.
 pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
+    measure_with_survivors(records, options).0
+}
+
+/// Returns the node of each shard whose final state is authoritative.
+pub(crate) fn survivors(records: &Records) -> Vec<Option<NodeIndex>> {
+    Run::new(records, &MeterOptions::default()).finals.survivors()
+}
+
+/// Measures one run, and also returns its [`survivors`].
+pub(crate) fn measure_with_survivors(
+    records: &Records,
+    options: &MeterOptions,
+) -> (Measurement, Vec<Option<NodeIndex>>) {
     let run = Run::new(records, options);
+    // The probes of a long run take much memory, so this frees its own before the others are collected.
+    let outages = rule::outage::measure(&run);
     let probes = rto::Probes::collect(&run);
     let windows = windows::all(&run, &probes);
-    let (rto, headline) = rto::measure(&run, &probes, &windows);
+    let (mut rto, headline) = rto::measure(&run, &probes, &windows);
+    rto.longest = outages.longest;
+    rto.client = rule::client::longest_outage(&run);
     let (load, cost) = load::measure(&run);
     let (under_way, given_up) = unfinished::find(&run, &rto);
     let rpo = rpo::measure(&run, &headline);
     let clients = clients::measure(&run, &probes, &rpo);
     let missing = whole::missing_data_node(records).map(|name| format!("{name} is not running"));
     let disagreement = run.finals.disagreement(&run).or(missing.clone());
-    Measurement {
+    let measured = Measurement {
         missing_evidence: Vec::new(),
         limits_of_evidence: Vec::new(),
         data: None,
         strikes: crate::injections::strikes(records),
-        application: application::measure(records),
+        application: application::measure(records, &outages.excused),
         restore: restore::measure(&run),
         runbooks_succeed: restore::runbooks_succeed(records),
         rpo,
@@ -183,7 +202,8 @@ pub fn measure(records: &Records, options: &MeterOptions) -> Measurement {
         under_way,
         given_up,
         rto,
-    }
+    };
+    (measured, run.finals.survivors())
 }
 
 /// How long requests must keep failing before the system counts as not working.

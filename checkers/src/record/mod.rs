@@ -13,6 +13,7 @@ pub mod application;
 pub mod backups;
 #[doc(hidden)]
 pub mod data;
+pub mod impacts;
 pub mod programs;
 pub mod roll_calls;
 pub mod runbooks;
@@ -111,6 +112,10 @@ pub struct KeyIndex(pub u32);
 /// A value or a list element. Workloads write unique ones; imported histories may repeat them.
 pub type Value = u64;
 
+/// Stands in a read for a value that has not even the form of the workload's values.
+#[doc(hidden)]
+pub const GARBLED: Value = Value::MAX;
+
 /// The operations of all clients, with their results.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct History {
@@ -173,8 +178,8 @@ pub enum Purpose {
     Workload,
     /// The operation is a probe, which measures availability on a fixed schedule and on separate keys.
     Probe,
-    /// The operation reads one specific node at the end of the run, to show which writes survived. It is not
-    /// part of the linearizability check.
+    /// The operation reads one specific node at the end of the run, to show which writes survived. The
+    /// linearizability check includes the reads of the node whose final state is authoritative.
     FinalRead {
         /// The node that was read, whatever its role. For a queue it is the reading client, which chooses the node.
         node: NodeIndex,
@@ -320,6 +325,9 @@ pub struct Journal {
     /// How faults were cut short by `heal_at` or the end of the run, keyed by their index in the scenario.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub shortened: BTreeMap<u32, String>,
+    /// What the faults took away, in the order of their injection. Faults such as a clock jump have no entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub impacts: Vec<impacts::Impact>,
     /// Starts, stops, pauses of processes, in order.
     pub life: Vec<LifeEvent>,
     /// The floating addresses that machines gained and lost, in order.

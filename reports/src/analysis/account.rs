@@ -4,7 +4,7 @@
 use super::clients::answered_before;
 use super::cover::advice::some_scenarios;
 use super::cover::objectives::{
-    Row, exact_seconds, longest_outage, loss_in_words, outage_of, row, shown_gap,
+    Row, exact_seconds, longest_outage, loss_in_words, outage_in_words, outage_of, row, shown_gap,
 };
 use super::cover::{ONE_WAY_CUT, PARTIAL_CUT, STUCK_DISK, listed, seconds};
 use super::damage;
@@ -118,7 +118,12 @@ impl<'a> Account<'a> {
         [self.slowest_application()]
             .into_iter()
             .chain(of_database)
-            .chain([self.worst_restore(), self.passes_beyond_rto()])
+            .chain([
+                self.worst_restore(),
+                self.passes_beyond_rto(),
+                self.time_left_out(),
+                self.slowest_client(),
+            ])
             .flatten()
             .collect()
     }
@@ -140,6 +145,27 @@ impl<'a> Account<'a> {
             "Writes stopped for longer than the RTO of {} in {}. That is allowed there, because the RTO counts from the end of the faults.",
             exact_seconds(given.into_iter().reduce(f64::min)?),
             listed(&names)
+        ))
+    }
+
+    /// Gives the longest outage of which some time did not count.
+    fn time_left_out(&self) -> Option<String> {
+        let all = Vec::from_iter(self.summaries().filter_map(|s| Some((s.shortened_outage()?, &s.name))));
+        let (longest, name) = all.iter().max_by(|a, b| a.0.elapsed.ms.total_cmp(&b.0.elapsed.ms))?;
+        let others = Vec::from_iter(all.iter().map(|(_, other)| *other).filter(|other| other != name));
+        let mut text = format!("The outage in {name} lasted {}.", super::outage::left_out(longest)?);
+        if !others.is_empty() {
+            text += &format!(" Time was also left out in {}.", some_scenarios(&others));
+        }
+        Some(text)
+    }
+
+    fn slowest_client(&self) -> Option<String> {
+        let all = self.summaries().filter_map(|s| Some((s.outage_of_one_client()?, &s.name)));
+        let (longest, name) = all.max_by(|a, b| a.0.ms.total_cmp(&b.0.ms))?;
+        Some(format!(
+            "In {name}, one client could reach the deployment, but kept no write for {}.",
+            outage_in_words(longest)
         ))
     }
 
@@ -231,7 +257,7 @@ impl<'a> Account<'a> {
         };
         let unknown = named(&|s| s.rpo.writes_max.is_none() || s.rpo.runs_unknown > 0);
         let size = |s: &ScenarioSummary| match s.rpo.runs_with_nothing_left {
-            0 => (s.rpo.span_ms_max.unwrap_or(0.0), s.rpo.writes_max),
+            0 => (s.rpo.judged_ms_max().unwrap_or(0.0), s.rpo.writes_max),
             _ => (f64::INFINITY, s.rpo.writes_max),
         };
         let losses = all().filter(|s| s.rpo.runs_with_loss > 0);

@@ -5,8 +5,14 @@ use crate::text::{measured, of_metric};
 use firedrill_checkers::expect::{Aggregation, Subject, parse};
 
 /// The sentence for each metric that the standard drills judge, with `{}` in the place of its value.
-const SENTENCES: [(&str, &str); 27] = [
+const SENTENCES: [(&str, &str); 33] = [
     ("rto", "the recovery took {}"),
+    ("rto.longest", "the longest outage lasted {}"),
+    ("rpo.longest", "the acknowledged writes of {} were lost"),
+    ("split_brain.lost_writes", "two primaries acknowledged writes, of which some were lost: {}"),
+    ("reads.unwritten", "reads returned a value that nobody wrote: {}"),
+    ("application.outage", "the application's longest outage lasted {}"),
+    ("restore.least_time", "the restore took {} even with little data"),
     ("rto.write_gap", "no write was kept for {}"),
     ("rto.after_heal", "the recovery took {} after the fault had ended"),
     ("last_fault.write_gap", "no write was acknowledged for {} during the last fault"),

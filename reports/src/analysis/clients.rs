@@ -176,7 +176,7 @@ pub(crate) fn up_to_largest(figure: &Figure) -> String {
 
 /// How long all clients of the workload waited, if that was clearly longer than the service was gone.
 pub(crate) fn hung(s: &ScenarioSummary) -> Option<AllWaited> {
-    let recovery = s.rto_ms.max.unwrap_or(0.0);
+    let recovery = s.recovery().max.unwrap_or(0.0);
     s.clients.all_waited.filter(|all| all.span.ms - recovery > WORTH_SAYING_MS.max(recovery / 10.0))
 }
 
@@ -191,7 +191,7 @@ pub(crate) fn all_waited(s: &ScenarioSummary, all: &AllWaited) -> String {
         (_, 1) => " that was not cut off",
         _ => " that were not cut off",
     };
-    let back = match s.rto_ms.max.filter(|recovery| *recovery > 0.0 && s.rto_ms.censored == 0) {
+    let back = match s.recovery().max.filter(|recovery| *recovery > 0.0 && s.recovery().censored == 0) {
         Some(recovery) => format!(", though the service was back after {}", ms(recovery)),
         None => String::new(),
     };
@@ -200,19 +200,22 @@ pub(crate) fn all_waited(s: &ScenarioSummary, all: &AllWaited) -> String {
 
 /// Whether clients were answered clearly earlier than their writes were safe again.
 pub fn answered_earlier(s: &ScenarioSummary) -> Option<&Figure> {
-    answered_before(s, s.rto_ms.max?)
+    answered_before(s, s.recovery().max?)
 }
 
 /// The longest time without an answer, if it has ended and is clearly shorter than this recovery time or write gap.
 pub(crate) fn answered_before(s: &ScenarioSummary, recovery: f64) -> Option<&Figure> {
-    let no_answer =
-        s.clients.no_answer_ms.as_ref().filter(|longest| longest.censored == 0 && s.rto_ms.censored == 0)?;
+    let no_answer = s
+        .clients
+        .no_answer_ms
+        .as_ref()
+        .filter(|longest| longest.censored == 0 && s.recovery().censored == 0)?;
     (recovery - no_answer.max > WORTH_SAYING_MS.max(recovery / 10.0)).then_some(no_answer)
 }
 
 /// Whether writes were acknowledged and lost for so long that a short time without answers says little.
 pub(crate) fn answers_did_not_last(s: &ScenarioSummary) -> bool {
-    s.rpo.span_ms_max.is_some_and(|span| span >= WORTH_SAYING_MS)
+    s.rpo.judged_ms_max().is_some_and(|span| span >= WORTH_SAYING_MS)
 }
 
 /// What a reader of the recovery time alone would get wrong, a sentence each; as a rule nothing.
@@ -241,7 +244,7 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
         out.extend(why_lost(false).map(|why| why + settings_of_logs(s)));
     }
     let is_unexplained = reasons(clients).is_empty();
-    let came_back = s.verdict == Verdict::Ok && s.rto_ms.censored == 0 && is_unexplained;
+    let came_back = s.verdict == Verdict::Ok && s.recovery().censored == 0 && is_unexplained;
     if came_back && clients.runs_without_promotion > 0 {
         out.push(format!(
             "no failover took place in {} of {}: the same primary served writes again after the fault had ended",
@@ -260,7 +263,7 @@ pub fn remarks(s: &ScenarioSummary) -> Vec<String> {
         ));
     }
     out.extend(hung(s).map(|all| all_waited(s, &all)));
-    let known = [s.rto_ms.max, clients.no_answer_ms.as_ref().map(|figure| figure.max)];
+    let known = [s.recovery().max, clients.no_answer_ms.as_ref().map(|figure| figure.max)];
     let known = known.into_iter().flatten().fold(0.0, f64::max);
     if let Some(wait) = &clients.longest_wait_ms
         && wait.max - known > WORTH_SAYING_MS.max(known / 10.0)

@@ -22,6 +22,7 @@ const KINDS: [(&str, &[&str]); 4] = [
             "rpo.age",
             "rpo.post",
             "rpo.span",
+            "rpo.longest",
             "rpo.survived_between",
             "rpo.unreplicated",
             "rpo.stale_primary",
@@ -29,6 +30,7 @@ const KINDS: [(&str, &[&str]); 4] = [
             "rpo.other",
             "clients.lost_later",
             "split_brain.divergent_writes",
+            "split_brain.lost_writes",
             "backup.restore_rpo",
             "backup.disaster",
         ],
@@ -86,12 +88,12 @@ impl ScenarioSummary {
 
 /// The loss of one run, such as `writes acknowledged during 32.1 s were lost (820 writes)`. `None`: nothing is known to be lost.
 pub(crate) fn loss(rpo: &Rpo) -> Option<String> {
-    sentence(rpo.span_ms, rpo.writes?, rpo.probe_writes.unwrap_or(0))
+    sentence(rpo.judged_ms(), rpo.writes?, rpo.probe_writes.unwrap_or(0))
 }
 
 /// The same with the longest time and the largest count of many runs.
 pub(crate) fn largest_loss(rpo: &RpoSummary) -> Option<String> {
-    sentence(rpo.span_ms_max, rpo.writes_max?, rpo.probe_writes_max.unwrap_or(0))
+    sentence(rpo.judged_ms_max(), rpo.writes_max?, rpo.probe_writes_max.unwrap_or(0))
 }
 
 fn sentence(span_ms: Option<f64>, writes: u64, probe_writes: u64) -> Option<String> {
@@ -114,7 +116,7 @@ pub(crate) fn most_lost(rpo: &RpoSummary) -> Option<String> {
 
 /// The same with the time of the loss: `820 during 32.1 s`.
 pub(crate) fn in_a_cell(rpo: &RpoSummary) -> String {
-    let during = rpo.span_ms_max.filter(|span| *span > 0.0).map(|span| format!(" during {}", ms(span)));
+    let during = rpo.judged_ms_max().filter(|span| *span > 0.0).map(|span| format!(" during {}", ms(span)));
     most_lost(rpo).map_or_else(|| NOT_MEASURED.to_owned(), |most| most + &during.unwrap_or_default())
 }
 

@@ -90,8 +90,10 @@ impl ScenarioSummary {
 pub fn asked_for(s: &ScenarioSummary) -> Option<String> {
     let (asked, lost) = (s.loss_target?, s.rpo.bytes_max?);
     let word = |kept| if kept { "met" } else { "missed" };
-    let mut out = match s.rto_ms.target {
-        Some(target) => format!("Asked for: recovery in {} ({})", ms(target), word(!over_target(&s.rto_ms))),
+    let mut out = match s.recovery().target {
+        Some(target) => {
+            format!("Asked for: recovery in {} ({})", ms(target), word(!over_target(s.recovery())))
+        }
         None => "Asked for: recovery in no given time".to_owned(),
     };
     out.push_str(&format!(
@@ -252,7 +254,7 @@ fn outage(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> Answer {
         lines.extend(hung.map(|(_, line)| line));
         return Answer { question, short, lines, mood };
     };
-    let rto = &worst.rto_ms;
+    let rto = worst.recovery();
     let mut lines = vec![format!(
         "From the fault to a write that survives: {} of {}, the slowest scenario; its median is {}.",
         percentile_label(99, rto.samples),
@@ -271,13 +273,13 @@ fn outage(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> Answer {
     {
         lines.push(format!("Most of it in {name}: {} of that scenario's recovery time.", percent(share)));
     }
-    let over = scenarios.iter().filter(|s| over_target(&s.rto_ms)).count() as u64;
+    let over = scenarios.iter().filter(|s| over_target(s.recovery())).count() as u64;
     let targets =
-        scenarios.iter().filter(|s| s.rto_ms.target.is_some() && s.rto_ms.samples > 0).count() as u64;
+        scenarios.iter().filter(|s| s.recovery().target.is_some() && s.recovery().samples > 0).count() as u64;
     lines.push(against_targets(targets, over));
     let missed = missed_outages(scenarios);
     lines.extend(missed.iter().map(|(expect, name)| format!("`{expect}` is missed in {name}.")));
-    let censored: u64 = scenarios.iter().map(|s| s.rto_ms.censored).sum();
+    let censored: u64 = scenarios.iter().map(|s| s.recovery().censored).sum();
     if censored > 0 {
         lines.push(format!(
             "{} never recovered; they count as longer than any other.",
@@ -296,7 +298,7 @@ fn outage(account: &Account<'_>, scenarios: &[&ScenarioSummary]) -> Answer {
 
 /// The slowest recovery, and the longest time without an answer, which may be another scenario's.
 fn slowest_in_words(worst: &ScenarioSummary, no_answer: Option<(&ScenarioSummary, &Figure)>) -> String {
-    let rto = &worst.rto_ms;
+    let rto = worst.recovery();
     let recovery = up_to(&ms_or(rto.p99), rto.p99.is_some() && rto.is_lower_bound("p99"));
     outage_and_recovery(&recovery, no_answer.map(|(_, longest)| longest))
 }
@@ -328,7 +330,7 @@ fn missed_outages<'a>(scenarios: &[&'a ScenarioSummary]) -> Vec<(&'a str, &'a st
         let name = s.name.as_str();
         broken.map(|e| e.expect.trim()).filter(|e| is_outage(e)).map(|e| (e, name)).collect::<Vec<_>>()
     };
-    scenarios.iter().filter(|s| !over_target(&s.rto_ms)).flat_map(of).take(OUTAGES_NAMED_MAX).collect()
+    scenarios.iter().filter(|s| !over_target(s.recovery())).flat_map(of).take(OUTAGES_NAMED_MAX).collect()
 }
 
 /// How many scenarios set a recovery target, and how many of them miss it.
@@ -353,7 +355,7 @@ fn all_clients_hung(scenarios: &[&ScenarioSummary]) -> Option<(String, String)> 
 
 /// Where clients were answered again long before their writes were safe: monitoring shows the first figure only.
 fn answers_that_did_not_last(scenarios: &[&ScenarioSummary]) -> Option<String> {
-    let lost = |s: &ScenarioSummary| s.rpo.span_ms_max.unwrap_or(0.0);
+    let lost = |s: &ScenarioSummary| s.rpo.judged_ms_max().unwrap_or(0.0);
     let apart = scenarios.iter().copied().filter_map(|s| Some((s, answered_earlier(s)?)));
     let (worst, no_answer) = apart.max_by(|(a, _), (b, _)| lost(a).total_cmp(&lost(b)))?;
     let answered = match no_answer.max {
@@ -389,8 +391,8 @@ fn longest_gap(account: &Account<'_>) -> Option<(String, String)> {
 
 fn slowest<'a>(scenarios: &[&'a ScenarioSummary]) -> Option<&'a ScenarioSummary> {
     // A lower bound counts as more than any exact figure.
-    let key = |s: &ScenarioSummary| (s.rto_ms.is_lower_bound("p99"), s.rto_ms.p99.unwrap_or(0.0));
-    let measured = scenarios.iter().copied().filter(|s| s.rto_ms.samples > 0);
+    let key = |s: &ScenarioSummary| (s.recovery().is_lower_bound("p99"), s.recovery().p99.unwrap_or(0.0));
+    let measured = scenarios.iter().copied().filter(|s| s.recovery().samples > 0);
     // The first of equals, so that the order of scenarios and not of comparisons decides.
     measured.fold(None, |best: Option<&ScenarioSummary>, s| match best {
         Some(best) if key(best) >= key(s) => Some(best),
@@ -401,6 +403,9 @@ fn slowest<'a>(scenarios: &[&'a ScenarioSummary]) -> Option<&'a ScenarioSummary>
 /// The phase with the largest share of the recovery time; `None` if more time belongs to no phase, or if the
 /// beginning of that phase was not observed. It then includes the phases before it.
 pub fn longest_phase(scenario: &ScenarioSummary) -> Option<(&'static str, PhaseSummary)> {
+    if !scenario.has_phases_of_recovery() {
+        return None;
+    }
     let named = scenario.phases_ms.named();
     let known = || named.iter().filter_map(|(name, _, phase)| Some((*name, (*phase)?)));
     let share = |phase: &PhaseSummary| phase.share.unwrap_or(-1.0);
@@ -429,7 +434,7 @@ fn lost(scenarios: &[&ScenarioSummary]) -> Answer {
     let with_loss: u64 = scenarios.iter().map(|s| s.rpo.runs_with_loss).sum();
     let known = scenarios.iter().any(|s| s.rpo.writes_max.is_some());
     let worst = scenarios.iter().max_by_key(|s| (s.rpo.writes_max, s.rpo.probe_writes_max));
-    let span = |s: &ScenarioSummary| s.rpo.span_ms_max.unwrap_or(0.0);
+    let span = |s: &ScenarioSummary| s.rpo.judged_ms_max().unwrap_or(0.0);
     let short = match worst.map(|s| (s.rpo.writes_max.unwrap_or(0), span(s))) {
         _ if !known => "Not measured".to_owned(),
         Some((writes @ 1.., 0.0)) => format!("Up to {} a run", plural(writes, "write")),
@@ -547,7 +552,7 @@ fn sure(scenarios: &[&ScenarioSummary]) -> Answer {
         lines.push(format!("The chance of a failure is unknown for {lacking} without conclusive evidence."));
     }
     let short_of_p99 =
-        scenarios.iter().filter(|s| s.rto_ms.samples > 0 && s.rto_ms.samples < 299).count() as u64;
+        scenarios.iter().filter(|s| s.recovery().samples > 0 && s.recovery().samples < 299).count() as u64;
     if short_of_p99 > 0 {
         lines.push(format!(
             "{} with fewer than 299 samples: their p99 is the maximum.",
@@ -591,7 +596,7 @@ mod asked {
         let mut s = ScenarioSummary { loss_target: Some(1024), ..ScenarioSummary::default() };
         assert_eq!(asked_for(&s), None, "nothing measured");
         s.rpo.bytes_max = Some(1024);
-        s.rto_ms.target = Some(45_000.0);
+        s.recovery().target = Some(45_000.0);
         assert!(
             asked_for(&s).is_some_and(|text| text.contains("45.0 s (met)") && text.contains("(met: up to 1"))
         );

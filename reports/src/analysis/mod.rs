@@ -9,6 +9,7 @@ pub mod cover;
 pub mod damage;
 pub(crate) mod data_size;
 pub mod headline;
+pub(crate) mod outage;
 pub(crate) mod restore;
 mod risks;
 pub mod side_by_side;

@@ -35,6 +35,15 @@ impl ScenarioResult {
     pub const RECOVERY_METRICS: [&str; 5] =
         ["rto", "rto.write_gap", "application.rto", "application.delay", "restore.rto"];
 
+    /// The recovery times of the verdict rule.
+    const OUTAGE_METRICS: [&str; 3] = ["rto.longest", "application.outage", "restore.least_time"];
+
+    /// Whether an accepted recovery time bounds this metric.
+    #[doc(hidden)]
+    pub fn is_recovery_metric(metric: &str) -> bool {
+        Self::RECOVERY_METRICS.contains(&metric) || Self::OUTAGE_METRICS.contains(&metric)
+    }
+
     /// Returns the largest value of the metrics that were measured, or `None` if it is only a lower bound.
     fn worst(&self, metrics: &[&str]) -> Option<f64> {
         let gathered = self.gathered();
@@ -47,14 +56,8 @@ impl ScenarioResult {
     /// Returns the longest recovery, by the metrics that the scenario limits if it limits any.
     #[doc(hidden)]
     pub fn worst_recovery_ms(&self) -> Option<f64> {
-        let limits = Vec::from_iter(
-            self.summary.expectations.iter().flat_map(|it| firedrill_checkers::expect::parse(&it.expect)),
-        );
-        let limited = Vec::from_iter(
-            Self::RECOVERY_METRICS
-                .into_iter()
-                .filter(|name| limits.iter().any(|it| it.subject.name() == *name)),
-        );
+        let all = Self::RECOVERY_METRICS.into_iter().chain(Self::OUTAGE_METRICS);
+        let limited = Vec::from_iter(all.filter(|metric| self.summary.limits(metric)));
         self.worst(if limited.is_empty() { &Self::RECOVERY_METRICS } else { &limited })
             .filter(|_| self.summary.stuck == 0)
     }
@@ -66,7 +69,10 @@ impl ScenarioResult {
             Some(_) => self.worst(&["restore.loss"])?,
             None if s.rpo.runs_with_nothing_left > 0 => return None,
             // A run in which a fault had no effect is not among the figures, but its loss counts.
-            None => self.worst(&["rpo.span"])?.max(s.rpo.span_ms_max.unwrap_or(0.0)),
+            None => {
+                let metric = if s.rpo.judges_longest { "rpo.longest" } else { "rpo.span" };
+                self.worst(&[metric])?.max(s.rpo.judged_ms_max().unwrap_or(0.0))
+            }
         };
         // A single lost write spans no time, but exceeds a bound of 0.
         (s.rpo.runs_unknown == 0).then_some(if s.rpo.runs_with_loss > 0 { span.max(0.001) } else { span })

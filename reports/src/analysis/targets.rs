@@ -59,10 +59,10 @@ fn row(result: &ScenarioResult) -> Option<Row> {
         0 => String::new(),
         runs => format!(" ({} of {} runs over)", count(runs), count(s.runs)),
     };
-    let measured = percentile(&s.rto_ms, "p99");
-    let recovery = match s.rto_ms.target {
+    let measured = percentile(s.recovery(), "p99");
+    let recovery = match s.recovery().target {
         Some(target) => TargetResult {
-            met: Some(!over_target(&s.rto_ms)),
+            met: Some(!over_target(s.recovery())),
             words: format!("{measured} of {}", ms(target)),
         },
         None => TargetResult { met: None, words: measured },

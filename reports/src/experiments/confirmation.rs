@@ -55,7 +55,7 @@ impl Confirmation {
 /// Returns whether both do, and the figures in words.
 pub fn agreement(model: &[RunLine], real: &[RunLine]) -> (bool, String) {
     let recovery =
-        |m: &Measurement| m.rto.first.map(|span| if span.censored { f64::INFINITY } else { span.ms });
+        |m: &Measurement| m.rto.judged().map(|span| if span.censored { f64::INFINITY } else { span.ms });
     let time = |value: f64| if value.is_finite() { ms(value) } else { "never".to_owned() };
     let figures = [
         compare("recovery", [model, real].map(|lines| sorted(lines, recovery)), RECOVERY_SLACK_MS, &time),

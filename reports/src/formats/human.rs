@@ -128,7 +128,7 @@ fn runs(s: &ScenarioSummary) -> String {
 }
 
 fn recovery(s: &ScenarioSummary) -> String {
-    let rto = &s.rto_ms;
+    let rto = s.recovery();
     if rto.samples == 0 {
         return if s.faults.injected == 0 { "no fault" } else { "recovery not measured" }.to_owned();
     }

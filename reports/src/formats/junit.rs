@@ -106,8 +106,8 @@ fn properties(s: &ScenarioSummary, suite: &mut TestSuite) {
     add("inert", &s.inert.to_string());
     add("sim_seconds", &number(s.sim_seconds));
     add("trace_hash", &s.trace_hash);
-    add("rto p50", &percentile(&s.rto_ms, "p50"));
-    add(&format!("rto {}", percentile_label(99, s.rto_ms.samples)), &percentile(&s.rto_ms, "p99"));
+    add("rto p50", &percentile(s.recovery(), "p50"));
+    add(&format!("rto {}", percentile_label(99, s.recovery().samples)), &percentile(s.recovery(), "p99"));
 }
 
 /// Whether this is one of the expectations that the run broke, which its line names by their texts or metrics.

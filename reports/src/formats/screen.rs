@@ -9,7 +9,7 @@ use crate::analysis::clients::{
     remarks, reported, up_to_largest,
 };
 use crate::analysis::cover::advice::{paragraph, steps};
-use crate::analysis::cover::objectives::{Row, shown_gap, unnoticed_ms, write_gaps};
+use crate::analysis::cover::objectives::{Row, longest_outage, shown_gap, unnoticed_ms, write_gaps};
 use crate::analysis::cover::sentences::no_advice;
 use crate::analysis::headline::{longest_phase, over_target};
 use crate::analysis::side_by_side;
@@ -364,6 +364,13 @@ fn figures(result: &ScenarioResult, row: &Row<'_>) -> Table {
             &format!("{} between two writes that were kept", crate::analysis::clients::waited(&gap)),
         ]);
     }
+    if let Some(words) = s.shortened_outage().and_then(crate::analysis::outage::left_out) {
+        table.row(["outage", &words]);
+    }
+    if let Some(client) = s.outage_of_one_client() {
+        table
+            .row(["one client", &format!("kept no write for {}", crate::analysis::clients::waited(&client))]);
+    }
     let has_waited = s.clients.longest_wait_ms.is_some_and(|wait| wait.max >= WORTH_SAYING_MS);
     // Time before the first answer is part of the recovery only.
     let is_known = |longest: &&Figure| {
@@ -404,7 +411,7 @@ fn worst_first<'a>(scenarios: impl IntoIterator<Item = &'a ScenarioResult>) -> V
 
 /// `median 6.26 s, slowest 6.34 s, target 9.00 s; detect takes 79 % of it`
 fn recovery(result: &ScenarioResult, row: &Row<'_>) -> String {
-    let (s, rto) = (&result.summary, &result.summary.rto_ms);
+    let (s, rto) = (&result.summary, result.summary.recovery());
     if rto.samples == 0 {
         return if s.faults.injected == 0 { "no fault" } else { "not measured" }.to_owned();
     }
@@ -425,8 +432,12 @@ fn recovery(result: &ScenarioResult, row: &Row<'_>) -> String {
 
 /// Returns the limit of an outage that was too short for any probe to fail.
 fn unnoticed(result: &ScenarioResult) -> Option<f64> {
-    let rto = &result.summary.rto_ms;
-    unnoticed_ms(result).filter(|_| rto.max == Some(0.0) && rto.censored == 0)
+    let s = &result.summary;
+    let is_unnoticed = match s.judged_outage() {
+        Some(_) => longest_outage(result) == Some(Span::default()),
+        None => s.rto_ms.max == Some(0.0) && s.rto_ms.censored == 0,
+    };
+    if is_unnoticed { unnoticed_ms(result) } else { None }
 }
 
 fn loss(s: &ScenarioSummary) -> String {
@@ -448,7 +459,9 @@ fn two_primaries(s: &ScenarioSummary) -> String {
 
 /// Puts the recovery of the application beside that of its database.
 fn of_application(scenarios: &[&ScenarioResult]) -> Table {
-    let headings = ["scenario", "result", "runs", "database", "application", "delay", "lost", "anomaly"];
+    let is_by_rule = scenarios.iter().any(|it| it.summary.limits("application.outage"));
+    let judged = if is_by_rule { "counted" } else { "delay" };
+    let headings = ["scenario", "result", "runs", "database", "application", judged, "lost", "anomaly"];
     // The standby of a managed database is ours, so its state says nothing about the user's.
     let is_managed =
         scenarios.iter().any(|it| it.summary.application.as_ref().is_some_and(|it| it.is_managed));
@@ -464,11 +477,13 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
         } else {
             damage::most_lost(&s.rpo)
         };
+        let outage = if s.limits("application.outage") { it.outage } else { None };
+        let database = if s.limits("rto.longest") { s.judged_outage() } else { None };
         let figures = [
             count(s.runs),
-            time(it.database),
-            time(it.recovery),
-            time(it.delay),
+            time(database.map(|it| it.worst.counted).or(it.database)),
+            time(outage.map(|it| it.elapsed).or(it.recovery)),
+            time(outage.map(|it| it.counted).or(it.delay)),
             lost.unwrap_or_else(|| "?".to_owned()),
             if s.split_brain.runs > 0 { "split-brain" } else { s.anomaly_in_a_cell() }.to_owned(),
         ];
@@ -505,13 +520,16 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
             ],
             None => ["p50", "max"].map(|name| match unnoticed(scenario) {
                 Some(gap) => format!("< {}", ms(gap)),
-                None => known(s.rto_ms.samples, percentile(&s.rto_ms, name)),
+                None => known(s.recovery().samples, percentile(s.recovery(), name)),
             }),
         };
         let all_lost = if s.rpo.runs_with_nothing_left > 0 { "> " } else { "" };
         let (outcome, mood) = s.short_outcome();
-        let during =
-            s.rpo.span_ms_max.filter(|span| *span > 0.0).map(|span| format!(" in {all_lost}{}", ms(span)));
+        let during = s
+            .rpo
+            .judged_ms_max()
+            .filter(|span| *span > 0.0)
+            .map(|span| format!(" in {all_lost}{}", ms(span)));
         table.row([
             Cell::from(if runs.is_some() {
                 s.name.clone()
@@ -520,7 +538,7 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
             }),
             Cell::new(&outcome, mood),
             median.into(),
-            slowest.into(),
+            (slowest + if s.shortened_outage().is_some() { LEFT_OUT_MARK } else { "" }).into(),
             (damage::most_lost(&s.rpo).unwrap_or_else(|| "?".to_owned()) + &during.unwrap_or_default())
                 .into(),
             split_brain_in_a_cell(s).into(),
@@ -530,15 +548,23 @@ fn by_scenario(scenarios: &[&ScenarioResult]) -> Table {
     if scenarios.iter().any(|it| judged_gap(it).is_some()) {
         table.note(format!("{GAP_MARK} write gap: the longest time between two writes that were kept"));
     }
+    for s in scenarios.iter().map(|scenario| &scenario.summary) {
+        if let Some(words) = s.shortened_outage().and_then(crate::analysis::outage::left_out) {
+            table.note(format!("{LEFT_OUT_MARK} {}: {words}", s.name));
+        }
+    }
     table
 }
+
+/// Marks an outage of which some time does not count.
+const LEFT_OUT_MARK: &str = "+";
 
 /// Marks a write gap in the columns for recovery times.
 const GAP_MARK: &str = "*";
 
 /// Returns the longest write gap if the scenario's objective applies to it, and not to its recovery time.
 fn judged_gap(result: &ScenarioResult) -> Option<Span> {
-    shown_gap(result).filter(|_| result.summary.rto_ms.samples > 0)
+    shown_gap(result).filter(|_| result.summary.recovery().samples > 0)
 }
 
 fn split_brain_in_a_cell(s: &ScenarioSummary) -> String {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// What reports show of the runs themselves.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Gathered {
-    /// Recovery times; inert runs are left out.
+    /// The recovery times by which the scenario is judged; inert runs are left out.
     pub recovery: Distribution,
     /// Every metric that some run has; inert runs are left out.
     pub figures: Vec<(KnownMetric, Figure)>,

@@ -9,6 +9,9 @@ pub mod cause;
 pub mod comparison;
 pub mod cover;
 pub mod gathered;
+mod outage;
+
+pub use outage::OutageSummary;
 
 use firedrill_checkers::expect::registry::Unit;
 use firedrill_checkers::expect::{Aggregation, ExitClass, Expectation, Judged, Operator, Share, Subject};
@@ -274,8 +277,11 @@ pub struct ScenarioSummary {
     pub acceptance: Option<Acceptance>,
     /// The expectations in the scenario's order.
     pub expectations: Vec<ExpectationResult>,
-    /// Recovery time as clients saw it.
+    /// The time from a fault to the end of its first outage. [`ScenarioSummary::recovery`] has the figures that are judged.
     pub rto_ms: RtoSummary,
+    /// The longest outages, by the verdict rule. Runs that an earlier release stored have none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<OutageSummary>,
     /// The outages that clients noticed, whether or not their writes survived.
     pub clients: ClientsSummary,
     /// The phases of recovery. Percentiles of phases do not add up to the percentile of the whole.
@@ -516,7 +522,7 @@ impl ScenarioSummary {
     /// verdict, the verdict is updated too.
     pub fn take_expectations(&mut self, judged: &[(Expectation, Judged)]) {
         self.expectations = judged.iter().map(|(e, j)| ExpectationResult::of(e, j)).collect();
-        self.rto_ms.target = recovery_target(judged.iter().map(|(e, _)| e));
+        self.set_recovery_target(recovery_target(judged.iter().map(|(e, _)| e)));
         let asked: Vec<Verdict> = self.expectations.iter().map(ExpectationResult::asks_for).collect();
         asked.into_iter().for_each(|verdict| self.worsen(verdict));
     }
@@ -625,6 +631,12 @@ pub struct RpoSummary {
     pub bytes_max: Option<u64>,
     /// The longest time in one run during which writes were acknowledged that were later lost.
     pub span_ms_max: Option<f64>,
+    /// The longest loss of any run, by the verdict rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub longest_ms_max: Option<f64>,
+    /// Whether the scenario is judged by `longest_ms_max`, as the standard drills are, and not by `span_ms_max`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub judges_longest: bool,
     /// The largest loss in a sentence, such as `writes acknowledged during 32.1 s were lost (820 writes)`; empty without a loss.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
@@ -1106,7 +1118,7 @@ pub fn figure(of: Distribution) -> Option<Figure> {
 /// bound on `rto.p99`, on the maximum, or on another percentile above the 90th. A bound on the median does
 /// not count.
 pub fn recovery_target<'a>(expectations: impl Iterator<Item = &'a Expectation>) -> Option<f64> {
-    let of_rto = |e: &&Expectation| matches!(&e.subject, Subject::Known(metric) if metric.0.name == "rto");
+    let of_rto = |e: &&Expectation| ["rto", "rto.longest"].contains(&e.subject.name());
     let upper = |e: &&Expectation| matches!(e.operator, Operator::AtMost | Operator::Below);
     let rank = |e: &Expectation| match e.aggregation {
         Aggregation::Percentile(990) => Some(0),

@@ -3,7 +3,7 @@
 //! these lanes, so they cannot disagree.
 
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::measure::Measurement;
+use firedrill_checkers::measure::{Measurement, Span};
 use firedrill_checkers::record::{
     Fact, Failure, Life, Mark, NodeClass, NodeIndex, Observation, Outcome, Purpose, Records, Role, Shard,
     SimTime,
@@ -116,8 +116,19 @@ pub fn node_name(records: &Records, node: NodeIndex) -> String {
     }
 }
 
-/// When the fault began that the recovery time counts from: the one the meter names, else the first.
+/// Returns the full length of the outage by which a run is judged. It begins at [`outage_fault`].
+pub(crate) fn outage_length(measured: &Measurement) -> Option<Span> {
+    match measured.rto.other_than_first() {
+        Some(outage) => Some(Span { ms: outage.until_ms - outage.from_ms, ..outage.counted }),
+        None => measured.rto.first,
+    }
+}
+
+/// Returns when the outage began by which a run is judged. That is usually the fault that the meter names, or else the first fault.
 pub fn outage_fault(records: &Records, measured: Option<&Measurement>) -> Option<SimTime> {
+    if let Some(outage) = measured.and_then(|m| m.rto.other_than_first()) {
+        return Some(SimTime((outage.from_ms * 1_000.0).round() as u64));
+    }
     let faults = &records.journal.faults;
     let named = measured.and_then(|m| m.rto.fault).and_then(|index| faults.get(index as usize));
     named.map(|fault| fault.began.at).or_else(|| faults.iter().map(|fault| fault.began.at).min())

@@ -11,7 +11,8 @@ use std::path::Path;
 
 const HELP: &str = "`firedrill manual risks` has the fields";
 /// These metrics count only writes that the time of a loss includes.
-const LOSS_METRICS: [&str; 7] = [
+const LOSS_METRICS: [&str; 9] = [
+    "rpo.longest",
     "rpo.span",
     "rpo.writes",
     "rpo.bytes",
@@ -19,6 +20,7 @@ const LOSS_METRICS: [&str; 7] = [
     "clients.lost_later",
     "restore.loss",
     "split_brain.divergent_writes",
+    "split_brain.lost_writes",
 ];
 
 /// The accepted risks, by the names of their drills.
@@ -101,10 +103,12 @@ impl Risk {
         let parsed = firedrill_checkers::expect::parse(expectation).ok();
         let metric = parsed.as_ref().map_or("", |it| it.subject.name());
         self.kinds.is_empty() && self.rto.is_none() && self.rpo.is_none()
-            || self.rto.is_some() && ScenarioResult::RECOVERY_METRICS.contains(&metric)
+            || self.rto.is_some() && ScenarioResult::is_recovery_metric(metric)
             || self.rpo.is_some() && LOSS_METRICS.contains(&metric)
             || self.kinds.iter().any(|kind| match metric {
-                "split_brain.divergent_writes" => [Symptom::Loss, Symptom::SplitBrain].contains(kind),
+                "split_brain.divergent_writes" | "split_brain.lost_writes" => {
+                    [Symptom::Loss, Symptom::SplitBrain].contains(kind)
+                }
                 "restore.holes" | "rpo.duplicates" | "rpo.phantom_writes" | "rpo.unexpected" => {
                     *kind == Symptom::Inconsistency
                 }

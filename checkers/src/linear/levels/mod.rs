@@ -189,7 +189,11 @@ pub fn is_affordable(history: &History) -> bool {
 pub fn grade(history: &History, report: &Report) -> Levels {
     let sorted = Sorted::of(history);
     let violated = |k: &usize| !matches!(report.keys[*k].verdict, Verdict::Holds);
-    let levels = (0..history.keys.len()).filter(violated).map(|k| (k, sorted.key(k)));
+    // The levels describe the sessions of the workload. A probe sends its operations without waiting, so it has none.
+    let is_probed = |k: &usize| sorted.by_key[*k].first().is_some_and(|it| it.purpose == Purpose::Probe);
+    let (of_probes, of_workload): (Vec<_>, Vec<_>) =
+        (0..history.keys.len()).filter(violated).partition(is_probed);
+    let levels = of_workload.into_iter().map(|k| (k, sorted.key(k)));
     let (graded, not_graded): (Vec<_>, Vec<_>) = levels.partition(|(_, level)| level.is_some());
     let key = |(k, level): (usize, Option<Level>)| {
         Some(KeyLevel { key: history.keys[k].name.clone(), level: level? })
@@ -198,7 +202,7 @@ pub fn grade(history: &History, report: &Report) -> Levels {
     let past = registers::past(sorted.of_registers());
     let level = if keys.iter().any(|key| key.level == Level::None) {
         Level::None
-    } else if keys.is_empty() && report.verdict != Overall::Unknown {
+    } else if keys.is_empty() && of_probes.is_empty() && report.verdict != Overall::Unknown {
         Level::Linearizable
     } else {
         sorted.together(past.as_ref())

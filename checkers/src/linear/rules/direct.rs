@@ -11,14 +11,15 @@
 //! list, a version number reported by the store, or large gaps between numbers.
 
 use super::zones::squeeze;
+use crate::linear::Reads;
 use crate::linear::columns::OPEN;
-use crate::record::{Action, History, KeyInfo, Operation, Outcome, Purpose, Returned, Value};
+use crate::record::{Action, History, KeyInfo, Operation, Outcome, Returned, Value};
 use std::hint::select_unpredictable;
 
-/// Whether the workload's operations are linearizable without doubt.
-pub(crate) fn holds(history: &History) -> bool {
+/// Whether the operations, with these final reads, are linearizable without doubt.
+pub(crate) fn holds(history: &History, reads: &Reads) -> bool {
     let mut table = Table::new(history);
-    table.collect(history).is_some()
+    table.collect(history, reads).is_some()
         && table.lists(&history.keys).is_some()
         && table.chains().is_some()
         && table.registers().is_some()
@@ -115,14 +116,14 @@ impl Table {
     }
 
     /// One pass over the operations; `None` where these rules do not reach.
-    fn collect(&mut self, history: &History) -> Option<()> {
+    fn collect(&mut self, history: &History, reads: &Reads) -> Option<()> {
         let mut before = Default::default();
         for operation in &history.operations {
             if operation.invoked < before {
                 return None;
             }
             before = operation.invoked;
-            if operation.purpose == Purpose::Workload {
+            if reads.include(operation) {
                 self.operation(operation, &history.keys)?;
             }
         }
@@ -466,7 +467,7 @@ mod tests {
                     operation.outcome = Outcome::Ok(Returned::Version(place));
                 }
             }
-            assert!(holds(&record), "{record:#?}");
+            assert!(holds(&record, &Reads::that_agree(&record)), "{record:#?}");
             let told =
                 record.operations.iter().position(|o| matches!(o.outcome, Outcome::Ok(Returned::Version(_))));
             let Some(told) = told else { continue };
@@ -474,7 +475,7 @@ mod tests {
             let right = record.operations[told].outcome.clone();
             record.operations[told].outcome = Outcome::Ok(Returned::Version(wrong));
             let same = right == Outcome::Ok(Returned::Version(wrong));
-            assert_eq!(holds(&record), same, "{record:#?}");
+            assert_eq!(holds(&record, &Reads::that_agree(&record)), same, "{record:#?}");
             let columns = crate::linear::columns_of(&record);
             let verdict = crate::linear::verdict(&columns, &crate::linear::Options::default());
             assert_eq!(verdict == crate::linear::Overall::Holds, same, "{record:#?}");
@@ -494,7 +495,11 @@ mod tests {
                 let (one, two) = (draw(&mut rng, flavour), draw(&mut rng, flavour));
                 let Some(record) = to_record(&[&one, &two], flavour) else { continue };
                 let expected = naive(&one) && naive(&two);
-                assert_eq!(holds(&record), expected, "{flavour:?} {one:#?} {two:#?}");
+                assert_eq!(
+                    holds(&record, &Reads::that_agree(&record)),
+                    expected,
+                    "{flavour:?} {one:#?} {two:#?}"
+                );
                 tally[usize::from(expected)] += 1;
             }
             assert!(tally[0] > 1_000 && tally[1] > 1_000, "{flavour:?} {tally:?}");
@@ -506,13 +511,15 @@ mod tests {
     fn a_value_that_nobody_met_is_no_trouble() {
         let mut rng = Rng::new(62);
         let history = (0..1_000).map(|_| draw(&mut rng, Flavour::UniqueCas));
-        let mut record =
-            history.filter_map(|h| to_record(&[&h], Flavour::UniqueCas)).find(holds).expect("one holds");
+        let mut record = history
+            .filter_map(|h| to_record(&[&h], Flavour::UniqueCas))
+            .find(|it| holds(it, &Reads::that_agree(it)))
+            .expect("one holds");
         let mut late = record.operations.last().expect("operations").clone();
         late.action = Action::Cas { from: Some(1_000), to: 1_001 };
         late.outcome = Outcome::Info(crate::record::Failure::Timeout);
         record.operations.push(late);
-        assert!(holds(&record), "{record:#?}");
+        assert!(holds(&record, &Reads::that_agree(&record)), "{record:#?}");
     }
 
     #[test]
@@ -521,7 +528,7 @@ mod tests {
         for _ in 0..10_000 {
             let history = draw(&mut rng, Flavour::RepeatedList);
             let Some(record) = to_record(&[&history], Flavour::RepeatedList) else { continue };
-            assert!(!holds(&record) || naive(&history), "{history:#?}");
+            assert!(!holds(&record, &Reads::that_agree(&record)) || naive(&history), "{history:#?}");
         }
     }
 }

@@ -44,14 +44,19 @@ pub(crate) struct Finals {
     pub ranges: Vec<(u32, u32)>,
     /// For each key, whether it holds a list.
     pub is_list: Vec<bool>,
-    /// For each operation, the position of its element in the key's spine, or `NOWHERE`.
+    /// For each operation, the position of its element in the key's authoritative final list, or `NOWHERE`. The spine stands in for
+    /// a final list that is unknown.
     pub position: Vec<u32>,
     /// The appends whose element occurs more than once in an authoritative list, with one entry for each
     /// extra copy.
     pub duplicates: Vec<u32>,
+    /// For each key, the number of the first elements of its spine that some client has tried to write.
+    pub written_prefix: Vec<u32>,
+    /// For each key, the number of the first elements of its spine among which none is lost.
+    pub kept_prefix: Vec<u32>,
 }
 
-/// The position of an element that is not in the spine.
+/// The position of an element that is not in the list.
 pub(crate) const NOWHERE: u32 = u32::MAX;
 
 /// A write of the history.
@@ -84,6 +89,8 @@ impl Finals {
             is_list: vec![false; keys],
             position: vec![NOWHERE; records.history.operations.len()],
             duplicates: Vec::new(),
+            written_prefix: vec![0; keys],
+            kept_prefix: vec![NOWHERE; keys],
         };
         finals.gather(records);
         finals.authority = (0..shards).map(|shard| finals.choose(records, shard, timeline)).collect();
@@ -212,6 +219,17 @@ impl Finals {
         self.reads[key].iter().find(|(reader, _)| *reader == node).map(|(_, read)| *read)
     }
 
+    /// The node of each shard whose final state is authoritative.
+    pub fn survivors(&self) -> Vec<Option<NodeIndex>> {
+        self.authority.iter().map(|authority| authority.node).collect()
+    }
+
+    /// The answer to the authoritative final read of a key.
+    pub fn final_value<'r>(&self, records: &'r Records, key: usize) -> Option<&'r Returned> {
+        let node = self.authority[records.history.keys[key].shard.0 as usize].node?;
+        Some(returned(records, self.read_of(key, node)?))
+    }
+
     /// The writes of a key.
     pub fn writes_of(&self, key: usize) -> &[WriteRef] {
         let (start, end) = self.ranges[key];
@@ -246,28 +264,41 @@ impl Finals {
             Some(Returned::List { shared, tail }) => (*shared as usize, tail),
             _ => (0, &[]),
         };
-        let spine_then_tail =
-            spine.iter().enumerate().map(|(place, value)| (place < shared, place as u32, *value));
+        let final_list = spine.iter().take(shared).chain(tail);
         let mut next = self.ranges[key].0 as usize;
-        for (final_state, place, value) in
-            spine_then_tail.chain(tail.iter().map(|value| (true, NOWHERE, *value)))
-        {
+        let mut written_prefix = spine.len();
+        for (place, value) in final_list.enumerate() {
             // Lists mostly grow in the order of their values, so try the next write before searching.
-            let writers = self.writers_at(key, next, value).unwrap_or_else(|| self.writers(key, Some(value)));
+            let writers =
+                self.writers_at(key, next, *value).unwrap_or_else(|| self.writers(key, Some(*value)));
             next = writers.end;
+            if writers.is_empty() && place < shared {
+                written_prefix = written_prefix.min(place);
+            }
             for index in writers {
                 let operation = self.writes[index].operation as usize;
-                if place != NOWHERE && self.position[operation] == NOWHERE {
-                    self.position[operation] = place;
+                self.position[operation] = self.position[operation].min(place as u32);
+                if fates[operation] == Survival::Survived && self.is_first(index) {
+                    self.duplicates.push(operation as u32);
                 }
-                if final_state {
-                    if fates[operation] == Survival::Survived && self.is_first(index) {
-                        self.duplicates.push(operation as u32);
-                    }
-                    fates[operation] = Survival::Survived;
+                fates[operation] = Survival::Survived;
+            }
+        }
+        for (place, value) in spine.iter().enumerate().skip(shared) {
+            let writers = self.writers(key, Some(*value));
+            if writers.is_empty() {
+                written_prefix = written_prefix.min(place);
+            }
+            for write in &self.writes[writers] {
+                let operation = write.operation as usize;
+                if read.is_none() {
+                    self.position[operation] = self.position[operation].min(place as u32);
+                } else if fates[operation] != Survival::Survived {
+                    self.kept_prefix[key] = self.kept_prefix[key].min(place as u32);
                 }
             }
         }
+        self.written_prefix[key] = written_prefix as u32;
         let Some(read) = read else { return };
         let asked_at = records.history.operations[read as usize].invoked;
         for write in self.writes_of(key) {

@@ -2,5 +2,6 @@
 
 pub(crate) mod final_state;
 pub(crate) mod reads;
+mod reads_of_lists;
 pub(crate) mod rpo;
 mod unread;

@@ -1,4 +1,4 @@
-//! Counts stale and dirty reads. A stale read misses a write that was acknowledged before the read began. A
+//! Counts stale and dirty reads, and those of values that nobody wrote. A stale read misses a write that was acknowledged before the read began. A
 //! dirty read returns a write that is not in the final state.
 //!
 //! Only surviving writes can make a read stale, because `rpo` already counts the lost ones. The staleness of
@@ -8,6 +8,7 @@
 //! key it tracks the newest write acknowledged so far.
 
 use super::final_state::{NOWHERE, Survival};
+use super::reads_of_lists::{List, missed_by_diverged_read};
 use crate::measure::ReadQuality;
 use crate::meter::index::{Run, acknowledged_write, by_clients, is_probe};
 use crate::meter::ms;
@@ -25,9 +26,12 @@ pub(crate) fn measure(run: &Run) -> ReadQuality {
     for write in &run.finals.writes {
         has_lost[write.key as usize] |= run.survival[write.operation as usize] == Survival::Vanished;
     }
-    for read in
-        operations.iter().filter(|operation| operation.action == Action::Read && by_clients(operation))
-    {
+    for read in operations.iter().filter(|operation| operation.action == Action::Read) {
+        // `rpo.unexpected` counts such values in a queue.
+        quality.unwritten += u64::from(!run.records.is_queue && shows_unwritten(run, read));
+        if !by_clients(read) {
+            continue;
+        }
         while let Some((completed, write)) = acks.next_if(|(completed, _)| *completed < read.invoked) {
             advance(run, &mut frontier, completed, write);
         }
@@ -64,7 +68,7 @@ struct Missed {
 #[derive(Clone, Copy)]
 struct Acknowledgement {
     acknowledged: Instant,
-    /// For a list, this is the position in the spine. For a register, it is the sequence number of the
+    /// For a list, this is the position in the final list. For a register, it is the sequence number of the
     /// write's invocation.
     mark: u64,
 }
@@ -103,7 +107,17 @@ fn advance(run: &Run, frontier: &mut [Vec<Acknowledgement>], acknowledged: Insta
 fn missed(run: &Run, acks: &[Acknowledgement], read: &Operation) -> Option<Missed> {
     let Outcome::Ok(returned) = &read.outcome else { return None };
     let seen = match returned {
-        Returned::List { shared, .. } => u64::from(*shared),
+        Returned::List { .. } if acks.is_empty() => return None,
+        Returned::List { shared, tail } => {
+            let seen = List { shared: *shared as usize, tail };
+            let final_list = final_list(run, read.key.0 as usize);
+            let common = seen.common_prefix(final_list);
+            if common < seen.len() && acks.last().is_some_and(|last| last.mark >= common as u64) {
+                let (first, writes) = missed_by_diverged_read(run, read, seen, final_list)?;
+                return Some(Missed { first, writes });
+            }
+            common as u64
+        }
         Returned::Value(None) | Returned::Mismatch(None) if !was_removed(run, read.key.0 as usize) => 0,
         Returned::Value(value) | Returned::Mismatch(value) => {
             newest_possible(run, read.key.0 as usize, *value)?
@@ -121,6 +135,28 @@ fn missed(run: &Run, acks: &[Acknowledgement], read: &Operation) -> Option<Misse
     Some(Missed { first: first.acknowledged, writes })
 }
 
+/// The spine stands in for a final list that is unknown.
+fn final_list<'a>(run: &Run<'a>, key: usize) -> List<'a> {
+    match run.finals.final_value(run.records, key) {
+        Some(Returned::List { shared, tail }) => List { shared: *shared as usize, tail },
+        Some(_) => List { shared: 0, tail: &[] },
+        None => List { shared: run.records.history.keys[key].spine.len(), tail: &[] },
+    }
+}
+
+/// Whether a read returned a value that no client had tried to write to its key.
+fn shows_unwritten(run: &Run, read: &Operation) -> bool {
+    let key = read.key.0 as usize;
+    let is_unwritten = |value: &u64| run.finals.writers(key, Some(*value)).is_empty();
+    match &read.outcome {
+        Outcome::Ok(Returned::List { shared, tail }) => {
+            *shared > run.finals.written_prefix[key] || tail.iter().any(is_unwritten)
+        }
+        Outcome::Ok(Returned::Value(Some(value))) => is_unwritten(value),
+        _ => false,
+    }
+}
+
 /// Whether a read showed a write that is not in the final state.
 fn shows_lost(run: &Run, read: &Operation) -> bool {
     let Outcome::Ok(returned) = &read.outcome else { return false };
@@ -131,11 +167,8 @@ fn shows_lost(run: &Run, read: &Operation) -> bool {
     };
     match returned {
         Returned::List { shared, tail } => {
-            let spine = &run.records.history.keys[key].spine;
-            let shown = (*shared as usize).min(spine.len());
-            // The surviving part of the spine is a prefix, so it is enough to check the last element that the
-            // read returned.
-            spine[..shown].last().is_some_and(|value| lost(*value)) || tail.iter().any(|value| lost(*value))
+            let shown = run.records.history.keys[key].spine.iter().take(*shared as usize);
+            shown.skip(run.finals.kept_prefix[key] as usize).chain(tail).any(|value| lost(*value))
         }
         Returned::Value(Some(value)) | Returned::Mismatch(Some(value)) => lost(*value),
         Returned::Value(None) | Returned::Mismatch(None) | Returned::Done | Returned::Version(_) => false,

@@ -14,7 +14,7 @@ use crate::measure::{LossCauses, Rpo, RpoChoice};
 use crate::meter::availability::rto::Headline;
 use crate::meter::failover::timeline::{Promotion, ShardLine};
 use crate::meter::index::{Run, acknowledged_write, is_probe};
-use crate::meter::ms;
+use crate::meter::{ms, rule};
 use crate::record::{NodeIndex, Operation, Outcome, SimTime};
 use firedrill_terms::CompactSort;
 
@@ -50,6 +50,7 @@ pub(crate) fn measure(run: &Run, headline: &Headline) -> Rpo {
     rpo.visible_writes = rpo.writes;
     rpo.bytes = Some(of_workload().map(|lost| u64::from(lost.operation.bytes)).sum());
     rpo.time_ms = Some(0.0);
+    rpo.longest = Some(rule::loss::measure(run, &Vec::from_iter(lost.iter().map(|lost| lost.operation))));
     for lost in &lost {
         let causes = if is_probe(lost.operation) { &mut rpo.probe_causes } else { &mut rpo.causes };
         *cause(run, lost, causes) += 1;

@@ -36,6 +36,7 @@ type Period = (SimTime, SimTime);
 /// Measures the overlaps of primaries, and those of the holders of an address.
 pub(crate) fn measure(run: &Run) -> SplitBrain {
     let mut split = of_primaries(run);
+    split.lost_writes = crate::meter::rule::split_brain::lost_writes(run);
     let conflicts = address_conflicts(run.records);
     let Some(longest) = conflicts.iter().max_by_key(|it| it.until.0 - it.from.0) else { return split };
     let shared = || conflicts.iter().map(|conflict| (conflict.from, conflict.until));

@@ -17,7 +17,7 @@ struct Anomaly {
 
 const STALE_READS: &str = "stale_reads";
 
-const ANOMALIES: [Anomaly; 10] = [
+const ANOMALIES: [Anomaly; 11] = [
     Anomaly {
         key: STALE_READS,
         count: |m| m.reads.stale + m.reads.probe_stale,
@@ -48,6 +48,11 @@ const ANOMALIES: [Anomaly; 10] = [
         key: "unexpected_values",
         count: |m| m.rpo.unexpected.unwrap_or(0),
         words: ["value that no client sent", "values that no client sent"],
+    },
+    Anomaly {
+        key: "unwritten_reads",
+        count: |m| m.reads.unwritten,
+        words: ["read of a value that nobody wrote", "reads of values that nobody wrote"],
     },
     Anomaly {
         key: "runs_with_unequal_copies",
@@ -108,10 +113,6 @@ impl ScenarioSummary {
             false => format!(" in {} of {}", count(some), plural(self.runs, "run")),
         };
         let verdict = match self.linearizable.violated {
-            // The clients move on to new keys, so they may never read a key again after its loss.
-            0 if self.is_linearizable() && self.rpo.runs_with_loss > 0 => {
-                "linearizable only because no client saw the loss".to_owned()
-            }
             0 if self.is_linearizable() => "linearizable".to_owned(),
             0 => format!(
                 "linearizability not checked{}",

@@ -33,7 +33,7 @@ impl Figures {
             met: s.verdict == Verdict::Ok,
             inconclusive: false,
             outage: longest_outage(result),
-            loss_ms: s.rpo.writes_max.map(|_| s.rpo.span_ms_max.unwrap_or(0.0)),
+            loss_ms: s.rpo.writes_max.map(|_| s.rpo.judged_ms_max().unwrap_or(0.0)),
             lost_everything: s.rpo.runs_with_nothing_left > 0,
         }
     }

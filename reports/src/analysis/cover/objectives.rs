@@ -25,10 +25,14 @@ pub(crate) const HEADINGS: [&str; 7] =
 pub(crate) const CONSISTENCY: &str = "Split-brain and consistency";
 
 /// What the columns mean.
-pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time lasts from the failure until writes succeed \
-    again and are kept. A write gap is the longest time between two writes that were kept. Data loss is the time during which \
-    writes were acknowledged and later lost. Linearizable means that clients saw what a single server would show.";
+pub(crate) const EXPLANATION: &str = "Each figure is the worst of all runs. Recovery time is the outage until writes succeed \
+    again and are kept. A write gap is the longest time between two writes that were kept. Data loss is the period from which \
+    acknowledged writes were lost. Linearizable means that clients saw what a single server would show.";
 
+const LEFT_OUT: &str =
+    "In “5 s (of 40 s)”, the rest does not count, because no deployment could have worked then.";
+
+/// Only the drills that an earlier release has written have such a limit.
 const EXTENDED: &str =
     "Where a drill's faults may stop the writes, its objective is your RTO plus their length.";
 
@@ -149,7 +153,12 @@ pub(crate) fn rows<'a>(account: &Account<'a>) -> (Vec<Row<'a>>, Option<String>) 
         )
     });
     let extended = all.iter().any(|row| account.extended_rto_ms(row).is_some()).then(|| EXTENDED.to_owned());
-    (all, note.into_iter().chain(extended).reduce(|first, second| format!("{first} {second}")))
+    let left_out =
+        all.iter().any(|row| row.summary.shortened_outage().is_some()).then(|| LEFT_OUT.to_owned());
+    (
+        all,
+        note.into_iter().chain(extended).chain(left_out).reduce(|first, second| format!("{first} {second}")),
+    )
 }
 
 /// `proposed` has the expectations whose limits Firedrill chose.
@@ -226,9 +235,10 @@ pub(crate) fn shortened(text: &str, length_max: usize) -> String {
     }
 }
 
-const RECOVERY_METRICS: [&str; 2] = ["rto", "rto.write_gap"];
-const APPLICATION_METRICS: [&str; 2] = ["application.rto", "application.delay"];
-const LOSS_METRICS: [&str; 5] = ["restore.loss", "rpo.span", "clients.lost_later", "rpo.writes", "rpo.bytes"];
+const RECOVERY_METRICS: [&str; 3] = ["rto.longest", "rto", "rto.write_gap"];
+const APPLICATION_METRICS: [&str; 3] = ["application.outage", "application.rto", "application.delay"];
+const LOSS_METRICS: [&str; 6] =
+    ["restore.loss", "rpo.longest", "rpo.span", "clients.lost_later", "rpo.writes", "rpo.bytes"];
 
 /// The upper limit on one of these metrics. Of several, a broken one comes first, and then one on the worst run.
 fn limit<'a>(s: &'a ScenarioSummary, metrics: &[&str]) -> Option<(Expectation, &'a ExpectationResult)> {
@@ -261,18 +271,27 @@ pub(crate) fn exact_seconds(ms: f64) -> String {
 
 /// The longest recovery of a scenario. A planned switch has no fault to count from, so its longest gap between writes counts.
 pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
-    let rto = &result.summary.rto_ms;
+    let rto = result.summary.recovery();
     let recovery = rto.max.filter(|_| rto.samples > 0).map(|ms| Span { ms, censored: rto.censored > 0 });
-    longest_gap(result).or(recovery)
+    if result.summary.judged_outage().is_none() {
+        return longest_gap(result).or(recovery);
+    }
+    // A figure below the interval of the probes is only the latency of a write, and an outage that short could have gone unseen.
+    let is_unseen = result.gathered().longest_gap.is_some_and(|gap| gap.ms == 0.0)
+        && result.summary.rto_ms.max == Some(0.0);
+    recovery.map(|span| if is_unseen && !span.censored { Span::default() } else { span })
 }
 
 /// The outage in the longest gap between writes, if the objective applies to that gap or if there is no recovery time.
 fn longest_gap(result: &ScenarioResult) -> Option<Span> {
     let s = &result.summary;
-    let limits_gap = limit(s, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() != "rto");
+    if s.judged_outage().is_some() {
+        return None;
+    }
+    let limits_gap = limit(s, &RECOVERY_METRICS).is_some_and(|(e, _)| e.subject.name() == "rto.write_gap");
     // Stored results can have a gap of 0 although no earlier write was kept, and "0 s" would hide that outage.
     let misses_outage = |gap: &Span| gap.ms == 0.0 && s.rpo.runs_with_nothing_left > 0;
-    result.gathered().longest_gap.filter(|gap| limits_gap && !misses_outage(gap) || s.rto_ms.samples == 0)
+    result.gathered().longest_gap.filter(|gap| limits_gap && !misses_outage(gap) || s.recovery().samples == 0)
 }
 
 /// The write gap that a report shows. Unlike its outage, it includes the interval between two probes, as the objective does.
@@ -314,8 +333,14 @@ fn recovery(result: &ScenarioResult) -> Measured {
     if gap.is_some() {
         value += " (write gap)";
     }
-    let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.rto_ms.target) {
-        (_, Some(target)) if over_target(&s.rto_ms) => (Some(target), String::new(), true),
+    if let Some(outage) = s.judged_outage().filter(|outage| outage.worst.left_out.is_some()) {
+        value += &format!(" (of {})", outage_in_words(outage.worst.elapsed));
+    }
+    if let Some(client) = s.outage_of_one_client() {
+        value += &format!(" (one client: {})", outage_in_words(client));
+    }
+    let (bound_ms, scope, is_missed) = match (limit(s, &RECOVERY_METRICS), s.recovery().target) {
+        (_, Some(target)) if over_target(s.recovery()) => (Some(target), String::new(), true),
         (Some((limit, judged)), _) => (Some(limit.bound), scope(&limit), judged.verdict == Judgement::Broken),
         (None, target) => (target, String::new(), false),
     };
@@ -333,7 +358,11 @@ fn recovery(result: &ScenarioResult) -> Measured {
 
 /// The time of a restore, which is judged only if the user has given the size of the real data.
 fn time_of_restore(s: &ScenarioSummary) -> Option<Measured> {
-    let (restore, judged) = (s.restore.as_ref()?, limit(s, &["restore.rto"]));
+    let restore = s.restore.as_ref()?;
+    // A restore of little data can miss an objective, but cannot show that the real data would meet it.
+    let too_slow =
+        limit(s, &["restore.least_time"]).filter(|(_, judged)| judged.verdict == Judgement::Broken);
+    let judged = limit(s, &["restore.rto"]).or(too_slow);
     Some(Measured {
         value: crate::analysis::restore::time(restore),
         objective: judged.as_ref().map_or("not judged".to_owned(), |(limit, _)| exact_seconds(limit.bound)),
@@ -350,20 +379,23 @@ fn time_of_restore(s: &ScenarioSummary) -> Option<Measured> {
 /// The recovery of the application, in the terms of its objective.
 fn of_application(s: &ScenarioSummary) -> Option<Measured> {
     let (it, (limit, judged)) = (s.application.as_ref()?, limit(s, &APPLICATION_METRICS)?);
-    let is_delay = limit.subject.name() == APPLICATION_METRICS[1];
-    let span = if is_delay { it.delay? } else { it.recovery? };
+    let is_delay = limit.subject.name() == "application.delay";
+    let outage = if limit.subject.name() == "application.outage" { it.outage } else { None };
+    let span = match outage {
+        Some(outage) => outage.counted,
+        None if is_delay => it.delay?,
+        None => it.recovery?,
+    };
+    let shown = if is_delay { it.recovery.unwrap_or(span) } else { span };
     // The figure counts from the failure, as every other recovery time does.
-    let beside = match it.database {
+    let beside = match (outage.filter(|outage| outage.left_out.is_some()), it.database) {
+        (Some(outage), _) => format!(" (of {})", length(outage.elapsed.ms)),
         _ if is_delay => format!(" (its own delay, which is judged: {})", length(span.ms)),
-        Some(database) => format!(" (database: {})", outage_in_words(database)),
-        None => String::new(),
+        (None, Some(database)) => format!(" (database: {})", outage_in_words(database)),
+        (None, None) => String::new(),
     };
     Some(Measured {
-        value: format!(
-            "{}{}{beside}",
-            if span.censored { "at least " } else { "" },
-            length(it.recovery.unwrap_or(span).ms)
-        ),
+        value: format!("{}{}{beside}", if span.censored { "at least " } else { "" }, length(shown.ms)),
         objective: exact_seconds(limit.bound) + &scope(&limit),
         is_missed: judged.verdict == Judgement::Broken,
         ms: Some(span.ms),
@@ -376,7 +408,7 @@ fn of_application(s: &ScenarioSummary) -> Option<Measured> {
 
 /// The largest loss of a scenario as a time, with the number of the workload's writes.
 pub(crate) fn loss_in_words(s: &ScenarioSummary) -> String {
-    let (span, writes) = (s.rpo.span_ms_max.unwrap_or(0.0), s.rpo.writes_max);
+    let (span, writes) = (s.rpo.judged_ms_max().unwrap_or(0.0), s.rpo.writes_max);
     match writes {
         None => NOT_MEASURED.to_owned(),
         Some(_) if has_only_our_standby(s) => NOT_MEASURED.to_owned(),
@@ -424,7 +456,8 @@ fn loss(s: &ScenarioSummary) -> Measured {
     };
     let is_time = |limit: &Expectation| {
         limit.forbids_any()
-            || ["rpo.span", "clients.lost_later", "restore.loss"].contains(&limit.subject.name())
+            || ["rpo.longest", "rpo.span", "clients.lost_later", "restore.loss"]
+                .contains(&limit.subject.name())
     };
     Measured {
         value,
@@ -433,7 +466,7 @@ fn loss(s: &ScenarioSummary) -> Measured {
         ms: worst
             .or(before_point)
             .map(|it| it.ms)
-            .or(s.rpo.writes_max.map(|_| s.rpo.span_ms_max.unwrap_or(0.0))),
+            .or(s.rpo.writes_max.map(|_| s.rpo.judged_ms_max().unwrap_or(0.0))),
         bound_ms: limit(s, &LOSS_METRICS)
             .map(|(limit, _)| limit)
             .filter(is_time)
@@ -451,7 +484,12 @@ pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
         let limit = parse(&result.expect).ok().filter(Expectation::is_limit);
         let words = match limit.as_ref().map(|limit| limit.subject.name()) {
             Some(name) if RECOVERY_METRICS.contains(&name) || LOSS_METRICS.contains(&name) => return None,
-            Some(name) if name.starts_with("application.") || name == "restore.rto" => return None,
+            Some(name)
+                if name.starts_with("application.")
+                    || ["restore.rto", "restore.least_time"].contains(&name) =>
+            {
+                return None;
+            }
             Some("restore.holes") => "a wrong state was restored",
             Some("runbook.succeeds") => "a command failed",
             Some("whole") => "redundancy not restored",
@@ -459,6 +497,7 @@ pub(super) fn other_reasons(s: &ScenarioSummary) -> Vec<String> {
             Some("sentinels.primaries") => "sentinels follow different primaries",
             Some("failovers") if s.failovers.unwanted == 0 => "too many failovers",
             Some("failovers" | "unwanted_failovers" | "false_failovers") => "unwanted failover",
+            Some("reads.unwritten") => "a value that nobody wrote",
             Some("linearizable") => "inconsistent reads",
             Some(name) if name.starts_with("split_brain") => match s.split_brain.shared_address {
                 Some(_) => "two machines with one address",

@@ -11,7 +11,7 @@ use firedrill_checkers::expect::KnownMetric;
 use firedrill_checkers::expect::registry::METRICS;
 use firedrill_checkers::injections::InjectionStage;
 use firedrill_checkers::measure::{AllWaited, Linearizability, Span};
-use firedrill_checkers::measure::{Application, Restore};
+use firedrill_checkers::measure::{Application, Outage, Restore};
 use firedrill_checkers::samples::Samples;
 use firedrill_checkers::stats::Distribution;
 use std::borrow::Cow;
@@ -56,6 +56,7 @@ pub struct Gatherer {
 fn add_application(earlier: Option<Application>, run: Option<&Application>) -> Option<Application> {
     let (Some(earlier), Some(run)) = (&earlier, run) else { return earlier.or(run.cloned()) };
     let mut worst = if run.is_worse_than(earlier) { run } else { earlier }.clone();
+    worst.outage = earlier.outage.into_iter().chain(run.outage).reduce(Outage::worse);
     worst.violations = earlier.violations.max(run.violations);
     let delays = earlier.delay.into_iter().chain(run.delay);
     worst.delay = delays.max_by(|a, b| a.censored.cmp(&b.censored).then(a.ms.total_cmp(&b.ms)));
@@ -162,6 +163,13 @@ impl Gatherer {
             }
         }
         self.recovery_ms += m.rto.first.map(|span| span.ms).filter(|ms| ms.is_finite()).unwrap_or(0.0);
+        if let Some(longest) = m.rto.longest {
+            let outage = self.summary.outage.get_or_insert_default();
+            outage.worst = outage.worst.worse(longest);
+            outage.is_judged |= m.rto.judges_longest;
+            outage.client =
+                outage.client.into_iter().chain(m.rto.client).max_by(|a, b| a.ms.total_cmp(&b.ms));
+        }
         let clients: &mut ClientsSummary = &mut self.summary.clients;
         if m.clients.unprovoked.is_some_and(|span| span.ms >= UNPROVOKED_MS) {
             clients.runs_unprovoked += 1;
@@ -200,7 +208,7 @@ impl Gatherer {
         }
         let met: BTreeSet<(&str, InjectionStage)> =
             m.strikes.iter().map(|s| (s.kind.as_str(), s.moment)).collect();
-        let worst = m.rto.first.filter(|span| span.ms.is_finite()).map(|span| (span.censored, span.ms));
+        let worst = m.rto.judged().filter(|span| span.ms.is_finite()).map(|span| (span.censored, span.ms));
         let hit = InjectionOutcomes { runs: 1, failed: u64::from(line.failed()), worst };
         // A run counts once for each kind of fault and moment, even if it had three crashes in a calm
         // cluster.
@@ -212,7 +220,7 @@ impl Gatherer {
 
     /// Keeps the run if it is among the slowest.
     fn add_recovery(&mut self, line: &RunLine) {
-        let Some(span) = line.measurement.rto.first else { return };
+        let Some(span) = line.measurement.rto.judged() else { return };
         let gathered = &mut self.gathered;
         // If several runs are equally slow, the last one is drawn.
         if self.drawn.is_none_or(|drawn| (span.censored, span.ms) >= drawn) {
@@ -226,7 +234,7 @@ impl Gatherer {
             return;
         }
         let time = |line: &RunLine| {
-            let span = line.measurement.rto.first;
+            let span = line.measurement.rto.judged();
             span.map_or(-1.0, |span| if span.censored { f64::MAX } else { span.ms })
         };
         // Equal times are ordered by seed, so that the list is the same in every report.
@@ -245,7 +253,7 @@ impl Gatherer {
         let mut distributions = BTreeMap::new();
         for (metric, column) in METRICS.iter().zip(&columns) {
             let all = column.distribution();
-            if metric.name == "rto" || metric.name.starts_with("phases.") {
+            if ["rto", "rto.longest"].contains(&metric.name) || metric.name.starts_with("phases.") {
                 let finite = all.sorted().iter().filter(|sample| sample.value.is_finite());
                 distributions.insert(metric.name, finite.copied().collect::<Distribution>());
             }
@@ -265,6 +273,13 @@ impl Gatherer {
         gathered.recovery = distributions.remove("rto").unwrap_or_default();
         summary.rpo.text = crate::analysis::damage::largest_loss(&summary.rpo).unwrap_or_default();
         summary.rto_ms = rto(&gathered.recovery);
+        if let Some(outage) = &mut summary.outage {
+            let longest = distributions.remove("rto.longest").unwrap_or_default();
+            outage.longest_ms = rto(&longest);
+            if outage.is_judged {
+                gathered.recovery = longest;
+            }
+        }
         summary.phases_ms = phases(&distributions, recovery_ms);
         let hours = summary.sim_seconds / 3_600.0;
         summary.failovers = with_rates(summary.failovers, summary.faults.effective, hours);

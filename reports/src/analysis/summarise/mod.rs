@@ -96,6 +96,8 @@ pub(crate) fn add_loss(mut sum: RpoSummary, m: &Measurement) -> RpoSummary {
     sum.writes_max = sum.writes_max.max(m.rpo.writes);
     sum.bytes_max = sum.bytes_max.max(m.rpo.bytes);
     sum.span_ms_max = larger(sum.span_ms_max, m.rpo.span_ms);
+    sum.longest_ms_max = larger(sum.longest_ms_max, m.rpo.longest.map(|loss| loss.length.ms));
+    sum.judges_longest |= m.rpo.judges_longest;
     sum.probe_writes_max = sum.probe_writes_max.max(m.rpo.probe_writes);
     sum.runs_with_probe_loss_only += u64::from(writes == 0 && m.rpo.lost_any());
     sum.includes_probes |= !m.probes_apart && writes + m.reads.stale + m.rpo.duplicates > 0;
@@ -147,6 +149,8 @@ pub(crate) fn add_split_brain(mut sum: SplitBrainSummary, m: &Measurement) -> Sp
 
 pub(crate) fn add_linearizable(mut sum: LinearizableSummary, m: &Measurement) -> LinearizableSummary {
     match m.linearizable {
+        // An earlier release has stored runs that it called linearizable without looking at their final reads.
+        Linearizability::Holds if m.rpo.lost_any() => sum.violated += 1,
         Linearizability::Holds => sum.holds += 1,
         Linearizability::Violated { .. } => sum.violated += 1,
         Linearizability::Unknown { .. } => sum.unknown += 1,

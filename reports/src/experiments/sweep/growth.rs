@@ -63,7 +63,8 @@ impl AtSize {
                 whole.runs_not_whole > 0 || !data.exceeded.is_empty(),
             ))
         });
-        let recovery = point.scenarios.iter().filter_map(|s| Some((s.rto_ms.max?, s.rto_ms.censored > 0)));
+        let recovery =
+            point.scenarios.iter().filter_map(|s| Some((s.recovery().max?, s.recovery().censored > 0)));
         AtSize { bytes, recovery_ms: worst(recovery), without_redundancy_ms: worst(whole) }
     }
 }
@@ -77,11 +78,11 @@ impl Growth {
         let (&(smallest, first), &(largest, _)) = points.first().zip(points.last())?;
         let limited = first.scenarios.iter().enumerate().filter_map(|(column, s)| {
             let time = |(bytes, point): &(u64, &Point)| {
-                let rto = &point.scenarios.get(column)?.rto_ms;
+                let rto = point.scenarios.get(column)?.recovery();
                 Some((*bytes, if rto.censored > 0 { f64::INFINITY } else { rto.max? }))
             };
             let (times, limit): (Vec<_>, _) =
-                (points.iter().map(time).collect::<Option<_>>()?, s.rto_ms.target?);
+                (points.iter().map(time).collect::<Option<_>>()?, s.recovery().target?);
             Some((crossing(&times, limit), limit, &s.name))
         });
         let decisive = limited.min_by_key(|(bytes, ..)| bytes.unwrap_or(u64::MAX));

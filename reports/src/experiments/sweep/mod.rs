@@ -663,7 +663,7 @@ fn recovery(point: &Point) -> String {
 /// The longest time from a fault to the end of its run, of the runs that never recovered.
 fn until_the_end(scenarios: &[(ScenarioSummary, Vec<RunLine>)]) -> Option<f64> {
     let lines = scenarios.iter().flat_map(|(_, lines)| lines);
-    let spans = lines.filter_map(|line| line.measurement.rto.first).filter(|span| span.censored);
+    let spans = lines.filter_map(|line| line.measurement.rto.judged()).filter(|span| span.censored);
     spans.map(|span| span.ms).reduce(f64::max)
 }
 

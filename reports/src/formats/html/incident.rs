@@ -96,7 +96,7 @@ fn operator(run: &StoredRun) -> Stage {
 }
 
 fn recovery(m: &Measurement) -> Stage {
-    let (took, words) = match m.rto.first {
+    let (took, words) = match m.rto.judged() {
         Some(Span { ms, censored: false }) => (Some(ms), "a client's write was acknowledged"),
         Some(Span { .. }) | None => (None, "not before the run ended"),
     };

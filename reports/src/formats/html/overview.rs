@@ -108,7 +108,7 @@ pub fn badge(s: &ScenarioSummary) -> Markup {
 }
 
 fn scenarios(campaign: &Campaign, details: Details) -> Markup {
-    let end = axis_end(campaign.scenarios.iter().map(|s| &s.summary.rto_ms));
+    let end = axis_end(campaign.scenarios.iter().map(|s| s.summary.recovery()));
     let headings = [
         "scenario",
         "verdict",
@@ -133,7 +133,7 @@ fn scenarios(campaign: &Campaign, details: Details) -> Markup {
 
 fn row(index: usize, result: &ScenarioResult, end: f64, details: Details) -> [Cell; 11] {
     let s = &result.summary;
-    let rto = &s.rto_ms;
+    let rto = s.recovery();
     let backend = if s.backend == "kernel" { String::new() } else { format!(" ({})", s.backend) };
     let few = if rto.samples > 0 && rto.samples < 299 { "max " } else { "" };
     let phase = longest_phase(s)

@@ -3,6 +3,7 @@
 use super::parts::figure;
 use crate::formats::svg::{Drawing, Scale, round_ticks};
 use crate::result::StoredRun;
+use crate::run::lanes::outage_length;
 use crate::run::pod_steps::{self, PodStep};
 use crate::text::ms;
 use maud::Markup;
@@ -14,7 +15,7 @@ const ROW: f64 = 24.0;
 /// The figure is empty for a run without such steps.
 pub(super) fn of_run(id: &str, run: &StoredRun) -> Markup {
     let Some((pod, steps)) = pod_steps::of(run) else { return Markup::default() };
-    let recovery = run.measurement.rto.first.filter(|span| span.ms > 0.0).map(|span| {
+    let recovery = outage_length(&run.measurement).filter(|span| span.ms > 0.0).map(|span| {
         let (name, event) =
             if span.censored { ("no recovery", "the run ends") } else { ("recovery", "a write succeeds") };
         PodStep { name, event, span: (0.0, span.ms) }

@@ -129,7 +129,7 @@ fn margin(e: &ExpectationResult) -> String {
 
 fn recovery(index: usize, result: &ScenarioResult) -> Markup {
     let s = &result.summary;
-    let rto = &s.rto_ms;
+    let rto = s.recovery();
     let heading = html! { h3 { "How long the outage was" } "\n" };
     if rto.samples == 0 {
         return html! { div.pair { div { (heading) p.soft { "Recovery time was not measured in any run." } } } "\n" };
@@ -171,7 +171,7 @@ fn recovery(index: usize, result: &ScenarioResult) -> Markup {
 
 /// The recovery time beside what clients noticed.
 fn noticed(s: &ScenarioSummary) -> Markup {
-    let (rto, clients) = (&s.rto_ms, &s.clients);
+    let (rto, clients) = (s.recovery(), &s.clients);
     let [median, max] = ["p50", "max"].map(|name| number_cell(percentile(rto, name)));
     let first = [cell("recovery"), median, max, cell("from the fault to a write that survives")];
     let whole = s.whole.as_ref().and_then(|whole| whole.after_ms);
@@ -200,6 +200,9 @@ fn phase_bars(index: usize, s: &ScenarioSummary) -> Markup {
     if s.phases_ms.named().iter().all(|(_, _, phase)| phase.is_none()) {
         return html! { p.soft { "No phases were measured." } "\n" };
     }
+    if !s.has_phases_of_recovery() {
+        return html! { p.soft { "Phases are measured for the first outage after a fault, and a later one was longer." } "\n" };
+    }
     let most = longest_phase(s).map_or(String::new(), |(name, _)| format!("; {name} takes most of it"));
     let most = if s.phases_ms.detect.is_some() {
         most
@@ -223,10 +226,10 @@ fn slowest(runs: &[RunLine]) -> Markup {
     let rows = runs.iter().map(|line| {
         let rto = &line.measurement.rto;
         let span = rto
-            .first
+            .judged()
             .map_or(String::new(), |s| if s.censored { format!("> {}", ms(s.ms)) } else { ms(s.ms) });
         let above = if rto.write_gap.is_some_and(|gap| gap.censored) { "> " } else { "" };
-        let p = &rto.phases;
+        let p = rto.judged_phases();
         let phases = [p.detect, p.elect, p.fence, p.promote, p.redirect];
         let phases = phases.map(|p| number_cell(p.map_or("–".to_owned(), ms)));
         [number_cell(line.seed.0), number_cell(span)]
@@ -427,7 +430,7 @@ fn evidence(s: &ScenarioSummary) -> Markup {
         ("faults injected", count(s.faults.injected)),
         ("faults with a proven effect", count(s.faults.effective)),
         ("failovers a run", failovers),
-        ("never recovered", count(s.rto_ms.censored)),
+        ("never recovered", count(s.recovery().censored)),
         ("simulated", format!("{} s", number(s.sim_seconds.round()))),
         ("scenario file", s.path.clone()),
         ("trace hash", s.trace_hash.clone()),

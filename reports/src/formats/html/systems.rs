@@ -38,8 +38,8 @@ fn row(system: &str, all: &[&ScenarioSummary]) -> [Cell; 6] {
     let passed = all.iter().filter(|s| s.verdict == Verdict::Ok).count();
     let runs = all.iter().map(|s| s.runs).sum();
     let recovery = |s: &&ScenarioSummary| {
-        let longest = s.rto_ms.max.filter(|_| s.rto_ms.samples > 0)?;
-        Some((longest, format!("{} in {}", percentile(&s.rto_ms, "max"), s.name)))
+        let longest = s.recovery().max.filter(|_| s.recovery().samples > 0)?;
+        Some((longest, format!("{} in {}", percentile(s.recovery(), "max"), s.name)))
     };
     let lost = |s: &&ScenarioSummary| {
         let writes = s.rpo.writes_max.filter(|writes| *writes > 0)?;

@@ -15,7 +15,7 @@ pub(super) fn worst(campaign: &Campaign) -> Markup {
     let mut runs: Vec<(f64, usize, &StoredRun)> = Vec::new();
     for (index, result) in campaign.scenarios.iter().enumerate() {
         let time = |run: &StoredRun| {
-            let span = run.measurement.rto.first?;
+            let span = run.measurement.rto.judged()?;
             Some(if span.censored { f64::MAX } else { span.ms }).filter(|ms| *ms > 0.0)
         };
         runs.extend(result.stored.iter().filter_map(|run| Some((time(run)?, index, run))));

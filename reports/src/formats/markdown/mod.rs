@@ -91,7 +91,7 @@ fn table_head() -> &'static str {
 }
 
 fn row(s: &ScenarioSummary) -> String {
-    let rto = &s.rto_ms;
+    let rto = s.recovery();
     let few = if rto.samples > 0 && rto.samples < 299 { " (max)" } else { "" };
     let phase = longest_phase(s)
         .map_or("–".to_owned(), |(name, p)| format!("{name} {}", p.share.map_or(String::new(), percent)));
@@ -138,8 +138,8 @@ fn card(s: &ScenarioSummary) -> String {
     let _ = writeln!(
         out,
         "- recovery {}: {}",
-        percentile_label(99, s.rto_ms.samples),
-        percentile(&s.rto_ms, "p99")
+        percentile_label(99, s.recovery().samples),
+        percentile(s.recovery(), "p99")
     );
     clients::remarks(s).iter().chain(&s.notes).for_each(|note| {
         let _ = writeln!(out, "- {}", text(note));

@@ -7,7 +7,7 @@ use super::{CHAR_WIDTH, Drawing, Scale, round_step, unit};
 use crate::result::StoredRun;
 use crate::run::lanes::{
     Absence, Interval, Lane, Lanes, MarkAt, Seen, lanes, lanes_of_checks, mark_word, node_name, outage_fault,
-    role_letter, role_word,
+    outage_length, role_letter, role_word,
 };
 use crate::text::{clock, count, ms};
 use firedrill_checkers::CompactSort;
@@ -98,7 +98,7 @@ fn around(first: SimTime, last: SimTime, end: SimTime) -> Window {
 /// The outage from its fault to its end, where it takes less than 60 % of the whole picture.
 fn close_up(run: &StoredRun, drawn: &Lanes, whole: Window) -> Option<Window> {
     let fault = outage_fault(&run.records, Some(&run.measurement))?;
-    let first = run.measurement.rto.first.filter(|span| !span.censored && span.ms > 0.0)?;
+    let first = outage_length(&run.measurement).filter(|span| !span.censored && span.ms > 0.0)?;
     let close = around(fault, SimTime(fault.0 + (first.ms * 1_000.0) as u64), drawn.end);
     let part = (close.1.0 - close.0.0) as f64 / (whole.1.0 - whole.0.0) as f64;
     (part < 0.6).then_some(close)
@@ -207,7 +207,7 @@ impl Painter<'_> {
     /// The phases of this run's recovery, which sum exactly to its recovery time.
     fn phases(&mut self, drawn: &Lanes) {
         let Some(fault) = outage_fault(self.records(), Some(&self.run.measurement)) else { return };
-        let Some(first) = self.run.measurement.rto.first else { return };
+        let Some(first) = outage_length(&self.run.measurement) else { return };
         let until = if first.censored { drawn.end } else { SimTime(fault.0 + (first.ms * 1_000.0) as u64) };
         let outage = Interval { from: fault, until, what: () };
         let Some((x, width)) = self.part(&outage).filter(|_| first.ms > 0.0) else { return };
@@ -238,6 +238,11 @@ impl Painter<'_> {
         let sum = if parts.is_empty() { String::new() } else { format!(" = {}", parts.join(" + ")) };
         let sentence =
             if first.censored { "Clients never recovered.".to_owned() } else { format!("The {words}{sum}.") };
+        let rto = &self.run.measurement.rto;
+        let sentence = match rto.longest.filter(|it| rto.judges_longest && it.left_out.is_some()) {
+            Some(outage) => format!("{sentence} Only {} count against the RTO.", ms(outage.counted.ms)),
+            None => sentence,
+        };
         self.drawing.describe(&sentence);
         self.caption.push(sentence);
         self.y += 20.0;
@@ -564,7 +569,7 @@ fn hatch(absence: Absence) -> &'static str {
 }
 
 fn named(m: &Measurement) -> Vec<(&'static str, f64)> {
-    let Phases { detect, elect, fence, promote, redirect } = m.rto.phases;
+    let Phases { detect, elect, fence, promote, redirect } = m.rto.judged_phases();
     let all = [
         ("detect", detect),
         ("elect", elect),

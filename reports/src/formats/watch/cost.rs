@@ -37,7 +37,7 @@ pub(super) fn sentences(m: &Measurement) -> Vec<String> {
 /// How long clients got no answer to writes; `None` where that says little, because answers did not last.
 fn outage(m: &Measurement) -> Option<String> {
     let longest = m.clients.no_answer?;
-    let did_not_last = m.rpo.span_ms.is_some_and(|lost| lost >= WORTH_SAYING_MS);
+    let did_not_last = m.rpo.judged_ms().is_some_and(|lost| lost >= WORTH_SAYING_MS);
     match (longest.ms, longest.censored) {
         (length, true) => Some(format!("Clients could not write for at least {}.", ms(length))),
         (length, false) if did_not_last && length < WORTH_SAYING_MS => None,

@@ -445,7 +445,7 @@ impl TimelineBuilder<'_> {
         let completed = bad.completed.unwrap_or(bad.invoked);
         self.add(completed, Weight::Key, format!("first bad probe: {}", self.outcome(bad)));
         self.refused(bad);
-        let first = measured.and_then(|m| m.rto.first);
+        let first = measured.and_then(super::lanes::outage_length);
         let from = match first {
             Some(span) if span.censored => records.end,
             Some(span) => SimTime(fault.0 + (span.ms * 1_000.0).round() as u64),
@@ -468,7 +468,9 @@ impl TimelineBuilder<'_> {
         if let Some((completed, good)) = answered.find(|(completed, _)| completed.at >= from) {
             self.cause(completed, cause);
             let out = ms((completed.at.0 - fault.0) as f64 / 1_000.0);
-            let text = format!("first good probe: {}, {out} after the fault", self.outcome(good));
+            let is_later = records.journal.faults.iter().all(|it| it.began.at != fault);
+            let since = if is_later { "the last good one" } else { "the fault" };
+            let text = format!("first good probe: {}, {out} after {since}", self.outcome(good));
             self.add(completed, Weight::Key, text);
         }
     }

@@ -5,7 +5,7 @@ use super::built_in::User;
 use super::{BinaryWorld, Purpose, Task};
 use crate::linux::{JobId, SECOND};
 use crate::{Command, Exit, Values};
-use firedrill_checkers::record::{NodeClass, NodeIndex};
+use firedrill_checkers::record::{GARBLED, NodeClass, NodeIndex};
 use firedrill_contract::{
     Failure, Key, Observation, Op, Outcome, RequestId, Role, Shard, SocketAddrV4, Value,
 };
@@ -84,8 +84,8 @@ impl Values {
     /// The outcome that an answer means, and the reason that it gives. `None`: it is no answer to this operation.
     fn outcome<'a>(self, op: &Op, line: &'a str) -> Option<(Outcome, &'a str)> {
         let (word, rest) = line.split_once(' ').map_or((line, ""), |(word, rest)| (word, rest.trim()));
-        let number =
-            |value: &Json| value.as_u64().or_else(|| value.as_str()?.trim_end_matches('.').parse().ok());
+        let of_text = |text: &str| text.trim_end_matches('.').parse().unwrap_or(GARBLED);
+        let number = |value: &Json| value.as_u64().or_else(|| value.as_str().map(of_text));
         let result =
             if rest.is_empty() { Some(None) } else { serde_json::from_str::<Json>(rest).ok().map(Some) };
         let outcome = match (word, op, result) {
@@ -502,6 +502,7 @@ mod tests {
         let outcome =
             |values: Values, op: &Op, line: &str| values.outcome(op, line).map(|(outcome, _)| outcome);
         assert_eq!(outcome(LISTS, &read, r#"ok ["1...", 2]"#), Some(Outcome::List([1, 2].into())));
+        assert_eq!(outcome(LISTS, &read, r#"ok ["x"]"#), Some(Outcome::List([GARBLED].into())));
         assert_eq!(outcome(REGISTERS, &read, "ok null"), Some(Outcome::Value(None)));
         assert_eq!(outcome(REGISTERS, &write, "ok"), Some(Outcome::Done));
         assert_eq!(outcome(REGISTERS, &cas, "ok false"), Some(Outcome::Fail(Failure::Rejected)));
@@ -511,7 +512,7 @@ mod tests {
         );
         let wrong = [
             (LISTS, &read, "ok null"),
-            (LISTS, &read, r#"ok ["x"]"#),
+            (LISTS, &read, "ok [true]"),
             (REGISTERS, &read, "ok"),
             (REGISTERS, &cas, "ok"),
         ];

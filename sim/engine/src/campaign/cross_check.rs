@@ -87,11 +87,11 @@ fn overlap(a: Rate, b: Rate) -> bool {
 
 /// Returns the time until the first successful write in milliseconds, or `None` if there was none.
 fn recovery(line: &RunLine) -> Option<f64> {
-    line.measurement.rto.first.filter(|span| !span.censored).map(|span| span.ms)
+    line.measurement.rto.judged().filter(|span| !span.censored).map(|span| span.ms)
 }
 
 fn median(lines: &[RunLine]) -> Option<f64> {
-    let spans = lines.iter().filter(|line| !line.inert).filter_map(|line| line.measurement.rto.first);
+    let spans = lines.iter().filter(|line| !line.inert).filter_map(|line| line.measurement.rto.judged());
     let all: Distribution = spans.map(|span| Sample { value: span.ms, censored: span.censored }).collect();
     all.quantile(500).filter(|quantile| !quantile.censored).map(|quantile| quantile.value)
 }

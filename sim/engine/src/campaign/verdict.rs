@@ -6,6 +6,7 @@ use super::{Job, checked_replay, warnings};
 use crate::backends::Backend;
 use crate::run::{self, Way, run_alike};
 use crate::scenario::{Scenario, Workload};
+use firedrill_checkers::expect::registry::UNWRITTEN;
 use firedrill_checkers::expect::{self, Aggregation, Expectation, Judging};
 use firedrill_checkers::measure::{Linearizability, Measurement, Rpo};
 use firedrill_reports::result::{
@@ -195,12 +196,12 @@ fn expectations_of_a_run(job: &Job, measurement: &Measurement) -> Vec<RunExpecta
     verdicts
 }
 
-/// Returns what a scenario expects. No delivery guarantee allows a queue to make up messages, so that need not be stated.
+/// Returns what a scenario expects. No guarantee allows a server to make up values or messages, so that need not be stated.
 fn expectations_of(scenario: &Scenario) -> Vec<Expectation> {
     let mut all = parsed(&scenario.expect);
-    let is_stated = all.iter().any(|expectation| expectation.subject.name() == "rpo.unexpected");
-    if matches!(scenario.workload, Workload::Queue(_)) && !is_stated {
-        all.extend(expect::parse("rpo.unexpected == 0"));
+    let metric = if matches!(scenario.workload, Workload::Queue(_)) { "rpo.unexpected" } else { UNWRITTEN };
+    if all.iter().all(|expectation| expectation.subject.name() != metric) {
+        all.extend(expect::parse(&format!("{metric} == 0")));
     }
     all
 }
@@ -262,6 +263,11 @@ pub fn judge_each<L: Borrow<RunLine>, E>(
     let mut listed = Vec::new();
     for ((expectation, judging), worst) in expectations.iter().zip(&judging).zip(worst) {
         let judged = judging.judged();
+        let is_implied = expectation.subject.name() == UNWRITTEN
+            && scenario.expect.iter().all(|text| text.trim() != expectation.text);
+        if is_implied && judged.verdict != Judgement::Broken {
+            continue;
+        }
         if let (true, Some(worst)) = (judged.class.is_some(), worst) {
             let what = if worst.what.is_empty() { expectation.text.clone() } else { worst.what };
             listed.push(FailureLine { what, ..worst });
@@ -321,7 +327,7 @@ fn described(job: &Job, figures: ScenarioSummary) -> ScenarioSummary {
         ..figures
     };
     let target = scenario.targets.and_then(|targets| targets.rto).map(|rto| rto.0.as_secs_f64() * 1e3);
-    summary.rto_ms.target = target.or_else(|| recovery_target(parsed(&scenario.expect).iter()));
+    summary.set_recovery_target(target.or_else(|| recovery_target(parsed(&scenario.expect).iter())));
     summary
 }
 

@@ -27,13 +27,16 @@ pub fn violations(scenario: &Scenario, records: &Records, measurement: &Measurem
 
 fn too_late(expectation: &Expectation, records: &Records, measurement: &Measurement) -> Option<ViolationAt> {
     let limits = matches!(expectation.operator, Operator::AtMost | Operator::Below);
-    if expectation.subject.name() != "rto" || !limits {
-        return None;
-    }
-    let fault = records.journal.faults.get(measurement.rto.fault? as usize)?;
-    let allowed = (expectation.bound * 1_000.0) as u64;
+    let began_ms = match expectation.subject.name() {
+        "rto" if limits => records.journal.faults.get(measurement.rto.fault? as usize)?.began.at.as_ms(),
+        // The time that is left out postpones the moment.
+        "rto.longest" if limits => {
+            measurement.rto.longest.map(|outage| outage.until_ms - outage.counted.ms)?
+        }
+        _ => return None,
+    };
     Some(ViolationAt {
-        at: SimTime(fault.began.at.0 + allowed),
+        at: SimTime(((began_ms + expectation.bound) * 1_000.0).round() as u64),
         what: format!("not recovered in time: {}", expectation.text),
     })
 }

@@ -58,7 +58,7 @@ impl Worst {
     /// outage that ends. `None`: it does not count.
     pub fn of(self, run: &Measurement) -> Option<f64> {
         let seen = self.seen(run)?;
-        let outage = run.rto.first.or(run.clients.no_answer).filter(|_| self == Worst::Rto);
+        let outage = run.rto.judged().or(run.clients.no_answer).filter(|_| self == Worst::Rto);
         Some(if outage.is_some_and(|span| span.censored) { NEVER_MS } else { seen })
     }
 
@@ -67,7 +67,7 @@ impl Worst {
         match self {
             _ if run.never_served => None,
             Worst::Rto if run.inert() => None,
-            Worst::Rto => run.rto.first.or(run.clients.no_answer).map(|span| span.ms),
+            Worst::Rto => run.rto.judged().or(run.clients.no_answer).map(|span| span.ms),
             Worst::Rpo => run.rpo.writes.map(|writes| writes as f64),
             Worst::SplitBrain => Some(run.split_brain.ms),
             Worst::Crashes => run.programs.as_ref().map(|programs| programs.crashes.len() as f64),

@@ -80,7 +80,7 @@ impl Symptom {
     fn of(run: &Measurement) -> Symptom {
         Symptom {
             stuck: run.stuck,
-            recovered: run.rto.first.is_none_or(|span| !span.censored),
+            recovered: run.rto.judged().is_none_or(|span| !span.censored),
             fails_over: run.failover.count > 0,
             hindrance: run.failover.hindrance.map(|missing| (missing.at, missing.down < missing.of)),
         }

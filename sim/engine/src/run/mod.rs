@@ -1,16 +1,13 @@
 //! Executes one run. A scenario and a seed produce records, and the checkers turn the records into a measurement.
 
 mod accounts;
-mod aftermath;
 mod agenda;
 mod backups;
 pub(crate) mod crashes;
-mod data_size;
 mod harness;
 mod judge;
 pub(crate) mod logs;
 mod stoppable;
-mod story;
 
 pub(crate) use harness::drive_with_plans;
 pub(crate) use harness::end_at;

@@ -2,8 +2,9 @@
 
 use crate::scenario::Scenario;
 use firedrill_binary::activity::{self, Activity, Phase};
+use firedrill_checkers::judge::linearizability;
 use firedrill_checkers::measure::Linearizability;
-use firedrill_checkers::record::Records;
+use firedrill_checkers::record::{NodeIndex, Records};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
@@ -15,11 +16,11 @@ const CHECK_GRACE: Duration = Duration::from_millis(400);
 pub(super) fn check(
     scenario: &Scenario,
     records: &Records,
-    checker: fn(u64, &Records) -> Linearizability,
+    survivors: Vec<Option<NodeIndex>>,
 ) -> Linearizability {
     let budget = scenario.linearizability_budget;
     if records.programs.is_none() || budget == 0 {
-        return checker(budget, records);
+        return linearizability(records, &survivors, budget);
     }
     let _listed = activity::begin(Activity {
         name: scenario.name.clone(),
@@ -27,7 +28,7 @@ pub(super) fn check(
         ..Activity::default()
     });
     let ((sender, result), records) = (channel(), records.clone());
-    let thread = std::thread::spawn(move || drop(sender.send(checker(budget, &records))));
+    let thread = std::thread::spawn(move || drop(sender.send(linearizability(&records, &survivors, budget))));
     loop {
         let was_stopped = activity::is_stopped();
         match result.recv_timeout(CHECK_GRACE) {

@@ -418,7 +418,7 @@ fn until_the_end(metric: &SideMetric, lines: &[RunLine]) -> Option<f64> {
     let runs = lines.iter().filter(|line| line.scenario == metric.scenario && !line.inert);
     let spans = runs.filter_map(|line| match metric.name.as_str() {
         "rto.stable" => line.measurement.rto.stable,
-        _ => line.measurement.rto.first,
+        _ => line.measurement.rto.judged(),
     });
     spans.filter(|span| span.censored).map(|span| span.ms).reduce(f64::max)
 }

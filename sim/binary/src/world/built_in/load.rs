@@ -5,7 +5,7 @@ use crate::Values;
 use crate::linux::SECOND;
 use crate::world::{BinaryWorld, Task, owner};
 use firedrill_checkers::CompactSort;
-use firedrill_checkers::record::NodeClass;
+use firedrill_checkers::record::{GARBLED, NodeClass};
 use firedrill_clients::{Action, Address, Failure, Operation, Protocol, Reply, Request, Settings};
 use firedrill_contract::{self as contract, Key, Op, Outcome};
 use std::collections::BTreeMap;
@@ -35,18 +35,30 @@ impl Values {
     }
 }
 
-/// Fails with a text that is no value of the workload.
-fn outcome_of(reply: Reply) -> Result<Outcome, String> {
-    let number = |text: String| text.trim_end_matches('.').parse().map_err(|_| text);
-    Ok(match reply {
+/// Returns the outcome for the history, and a note about the first text that is no value of the workload.
+fn outcome_of(reply: Reply) -> (Outcome, String) {
+    let mut note = String::new();
+    let mut number = |text: String| {
+        text.trim_end_matches('.').parse().unwrap_or_else(|_| {
+            if note.is_empty() {
+                note = format!(
+                    "has read `{}`, which no client has written",
+                    String::from_iter(text.chars().take(100))
+                );
+            }
+            GARBLED
+        })
+    };
+    let outcome = match reply {
         Reply::Done => Outcome::Done,
         Reply::Mismatch => Outcome::Fail(contract::Failure::Rejected),
-        Reply::Value(value) => Outcome::Value(value.map(number).transpose()?),
-        Reply::List(values) => Outcome::List(values.into_iter().map(number).collect::<Result<_, _>>()?),
+        Reply::Value(value) => Outcome::Value(value.map(&mut number)),
+        Reply::List(values) => Outcome::List(values.into_iter().map(&mut number).collect()),
         Reply::Role(..) | Reply::FirstOfGroup | Reply::Inventory(..) | Reply::Visited(..) => {
             unreachable!("the load asks only for operations")
         }
-    })
+    };
+    (outcome, note)
 }
 
 impl BinaryWorld {
@@ -137,13 +149,9 @@ impl BinaryWorld {
         self.see_answer_of_application(&op, answer.is_ok());
         let name = self.values.operation(&op).action.name();
         let (outcome, reason, is_ok) = match answer.map(outcome_of) {
-            Ok(Ok(outcome)) => {
+            Ok((outcome, note)) => {
                 self.built_in.denials.0.insert(name, None);
-                (outcome, String::new(), true)
-            }
-            Ok(Err(text)) => {
-                let shown = text.chars().take(200).collect::<String>();
-                return self.fail(node, &format!("has read `{shown}`, which no client has written"));
+                (outcome, note, true)
             }
             Err(Failure { cause, reason }) if cause.is_mistake() => {
                 return self.fail(node, &format!("cannot work with {reason}"));

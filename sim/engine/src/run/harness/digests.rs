@@ -1,9 +1,9 @@
 //! Asks each data node for a digest of all its data, before the final reads.
 
-use super::super::aftermath::digests_among;
 use super::super::agenda::Alarm;
 use super::Harness;
 use crate::world::World;
+use firedrill_checkers::judge::digests_among;
 use firedrill_checkers::record::SimTime;
 use firedrill_checkers::record::programs::Digest;
 use firedrill_protocols::contract::{Op, Outcome, RequestId};

@@ -7,6 +7,7 @@ use crate::faults::{Command, Fault, Plan};
 use crate::scenario::{Span, shortened};
 use crate::units::{BEGAN, READY, WHOLE};
 use crate::world::{Action, FaultId, World};
+use firedrill_checkers::record::impacts::Impact;
 use firedrill_checkers::record::{Life, NodeIndex, Sentence, SimTime};
 use firedrill_protocols::contract::{self as node, Op, RequestId, stream};
 use firedrill_protocols::flat::FlatMap;
@@ -47,6 +48,7 @@ pub(super) struct InjectedFault {
     back_at: Option<SimTime>,
     /// The intended duration, if the scenario gives one.
     length: Option<Span>,
+    pub(super) impact: Impact,
 }
 
 /// The first request id for operator commands. Lower ids are indices of client operations.
@@ -171,6 +173,7 @@ impl Harness<'_> {
         let id = FaultId(struck as u32);
         self.struck.push(InjectedFault {
             id,
+            impact: self.impact(at, &plan, now),
             fault: at,
             record,
             healed: None,

@@ -3,6 +3,7 @@
 
 mod digests;
 mod faults;
+mod impacts;
 mod injected;
 mod restarts;
 mod runbooks;
@@ -481,13 +482,11 @@ impl<'a> Harness<'a> {
             self.record_faults_that_never_struck(now);
         }
         let roll_calls = self.roll_calls(world);
+        let impacts = self.impacts(now);
         let runbooks = self.runbooks.into_iter().map(|it| it.record).collect();
-        Records {
-            roll_calls,
-            runbooks,
-            digests: self.digests.answers,
-            ..self.clients.recorder.finish(now, self.healed_at, world)
-        }
+        let mut records = self.clients.recorder.finish(now, self.healed_at, world);
+        records.journal.impacts = impacts;
+        Records { roll_calls, runbooks, digests: self.digests.answers, ..records }
     }
 
     /// Collects evidence about backups. The logs of data nodes are collected on every call, and catalogs and restores

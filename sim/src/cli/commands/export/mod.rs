@@ -163,13 +163,13 @@ fn predictions(
     type Figure = fn(&Measurement) -> Option<f64>;
     let figures: [([&str; 2], Figure); 3] = [
         (["predicted-recovery-ms", "predicted-recovery-ms-worst"], |run| {
-            run.rto.first.map(|first| if first.censored { f64::INFINITY } else { first.ms })
+            run.rto.judged().map(|first| if first.censored { f64::INFINITY } else { first.ms })
         }),
         (["predicted-lost-writes", "predicted-lost-writes-worst"], |run| {
             run.rpo.writes.map(|writes| writes as f64)
         }),
         (["predicted-loss-window-ms", "predicted-loss-window-ms-worst"], |run| {
-            run.rpo.writes.map(|_| run.rpo.span_ms.unwrap_or(0.0))
+            run.rpo.writes.map(|_| run.rpo.judged_ms().unwrap_or(0.0))
         }),
     ];
     let text = |value: Option<f64>| match value {

@@ -26,6 +26,7 @@ const PAGES: &[(&str, &str)] = &[
     ("advice", include_str!("../../../../manual/advice.md")),
     ("failures", include_str!("../../../../manual/failures.md")),
     ("search", include_str!("../../../../manual/search.md")),
+    ("verdicts", include_str!("../../../../manual/verdicts.md")),
     ("metrics", include_str!("../../../../manual/metrics.md")),
     ("histories", include_str!("../../../../manual/histories.md")),
     ("real-programs", include_str!("../../../../manual/real-programs.md")),

@@ -4,6 +4,10 @@
 //! Times are milliseconds of true time. `None` means *not measured* or *does not exist*, and never stands
 //! for 0.
 
+mod rule;
+
+pub use rule::{LeftOut, Loss, Outage};
+
 use crate::linear::levels::Levels;
 use crate::record::roll_calls::Flaw;
 use serde::{Deserialize, Serialize};
@@ -212,6 +216,9 @@ pub struct Application {
     pub possible_ms: f64,
     /// The longest time from such a moment until no check failed any more. It is `None` if the database never returned.
     pub delay: Option<Span>,
+    /// The longest time from a fault until no check failed any more, as the verdict rule counts it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
     /// The number of the checks that began after `possible_ms` and failed.
     pub late_failures: u64,
     /// The error of the one in their middle, or else that of an earlier check.
@@ -267,6 +274,11 @@ impl Restore {
         self.age.map(|age| Span { ms: age.ms.max(self.cycle_ms), ..age })
     }
 
+    /// The time that the restore takes at least. Without the size of the real data, that is the measured time alone.
+    pub fn least_time(&self) -> Option<Span> {
+        self.total_time().or(self.took)
+    }
+
     /// The measured time and the calculated one together.
     pub fn total_time(&self) -> Option<Span> {
         self.took.zip(self.calculated_ms).map(|(took, more)| Span { ms: took.ms + more, ..took })
@@ -274,7 +286,7 @@ impl Restore {
 }
 
 /// A duration that may not have ended before the run did.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Span {
     /// The length in milliseconds. If `censored` is set, this is the length observed so far.
     pub ms: f64,
@@ -345,6 +357,15 @@ pub struct Rto {
     /// of the same fault and shard.
     #[serde(default)]
     pub stabilise: Option<Span>,
+    /// The longest outage of any shard. It is `None` if no probe was sent after the first fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest: Option<Outage>,
+    /// The longest outage of a single client of the workload that was not isolated from the deployment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<Span>,
+    /// Whether the scenario is judged by `longest`, as the standard drills are, and not by `first`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub judges_longest: bool,
 }
 
 impl Rto {
@@ -447,6 +468,12 @@ pub struct Rpo {
     /// The time from the first acknowledgement of a lost write to the last, summed over the periods of loss.
     #[serde(default)]
     pub span_ms: Option<f64>,
+    /// The longest loss of any shard. It is `None` if the final state is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest: Option<Loss>,
+    /// Whether the scenario is judged by `longest`, as the standard drills are, and not by `span_ms`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub judges_longest: bool,
     /// The number of separate periods in which lost writes were acknowledged.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub periods: u64,
@@ -555,6 +582,9 @@ pub struct SplitBrain {
     /// The number of acknowledged probe writes on the branch of history that did not survive.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub probe_divergent_writes: u64,
+    /// The number of lost writes, of the workload and the probes, that were acknowledged while two primaries both acknowledged writes.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub lost_writes: u64,
     /// The time from the new primary's first acknowledgement to the old primary's last one, if that came
     /// later.
     pub ack_window_ms: Option<f64>,
@@ -733,6 +763,9 @@ pub struct ReadQuality {
     /// lost.
     #[serde(default)]
     pub dirty: u64,
+    /// Reads of any kind that returned a value which no client had tried to write to that key.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unwritten: u64,
     /// Stale reads of the probes.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub probe_stale: u64,

@@ -1,22 +1,33 @@
 //! Checks that a run has shown the facts of `probe.evidence`. A fault can have an effect and still miss its purpose, as an upgrade does
 //! that restarts the same program.
 
-use crate::scenario::{Evidence, Scenario};
-use firedrill_checkers::measure::Measurement;
-use firedrill_checkers::record::witnessed::Witnessed;
-use firedrill_checkers::record::{
+use crate::measure::Measurement;
+use crate::record::witnessed::Witnessed;
+use crate::record::{
     Fact, FaultRecord, Instant, NodeClass, NodeIndex, NodeInfo, Operation, Outcome, Records, Role,
 };
 use std::collections::BTreeMap;
 
+/// A fact which shows that a fault has served its purpose. The scenario's type of the same name explains each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Evidence {
+    Failover,
+    Writer,
+    Lag,
+    DataGone,
+    OtherRelease,
+    Inventory,
+}
+
 const NO_FAILOVER: &str =
     "no failover took place. If the deployment has no automatic one, leave this drill out with `without`";
 
-pub(super) fn check(scenario: &Scenario, records: &Records, measured: &mut Measurement) {
+pub(super) fn check(required: &[Evidence], records: &Records, measured: &mut Measurement) {
     let witnessed = records.programs.as_ref().and_then(|it| it.witnessed.as_ref());
     let inside = witnessed.filter(|it| it.sees_inside);
-    // A run that is compared with its own faultless copy has no story to prove in that copy.
-    for evidence in scenario.probe.evidence.iter().filter(|_| !scenario.faults.is_empty()) {
+    for evidence in required {
         let (missing, limit) = match (evidence, inside) {
             (Evidence::Failover, _) => ((measured.failover.count == 0).then(|| NO_FAILOVER.to_owned()), None),
             (Evidence::Lag, _) => (

@@ -1,38 +1,37 @@
 //! Measures the state in which many faults have left a system. The usual figures describe one fault, and say little about such a run.
 
-use crate::scenario::{Scenario, Workload};
-use firedrill_checkers::meter::lost_writes;
-use firedrill_checkers::record::programs::Digest;
-use firedrill_checkers::record::{
+use super::Terms;
+use crate::meter::lost_writes;
+use crate::record::programs::Digest;
+use crate::record::{
     Fact, FaultRecord, Life, NodeClass, NodeIndex, Operation, Purpose, Records, Role, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds the figures that the scenario's expectations name.
-pub(super) fn measure(scenario: &Scenario, records: &Records, figures: &mut BTreeMap<String, f64>) {
+pub(super) fn measure(terms: &Terms, records: &Records, figures: &mut BTreeMap<String, f64>) {
     let mut add = |name: &str, figure: &dyn Fn() -> Option<f64>| {
-        if scenario.expect.iter().chain(&scenario.caught_by).any(|text| text.contains(name)) {
+        if terms.mentions(name) {
             figures.extend(figure().map(|value| (name.to_owned(), value)));
         }
     };
-    add("last_fault.write_gap", &|| write_gap(records, load_ends(scenario, records)));
+    add("last_fault.write_gap", &|| write_gap(records, load_ends(terms, records)));
     add("digests", &|| digests_among(&records.digests).map(|count| count as f64));
     add("last_fault.failovers", &|| failovers(records));
-    add("rpo.before_faults", &|| loss_before_faults(scenario, records));
-    add("rpo.holes", &|| holes(scenario, records));
+    add("rpo.before_faults", &|| loss_before_faults(terms, records));
+    add("rpo.holes", &|| holes(terms, records));
     add("nodes_down", &|| Some(nodes_down(records) as f64));
     add("shared_epochs", &|| Some(shared_epochs(records) as f64));
 }
 
 /// With `until_whole`, the load can end long before the scenario's duration.
-fn load_ends(scenario: &Scenario, records: &Records) -> SimTime {
+fn load_ends(terms: &Terms, records: &Records) -> SimTime {
     let last_probe = records.history.operations.iter().rfind(|it| it.purpose == Purpose::Probe);
-    let early = last_probe.filter(|_| scenario.workload.load().until_whole.is_some());
-    early.map_or(SimTime(scenario.duration.micros()), |probe| probe.invoked.at)
+    terms.load_ends.or(last_probe.map(|probe| probe.invoked.at)).unwrap_or(records.end)
 }
 
 /// Returns the most digests that the copies of one shard have, if any two copies could be compared.
-pub(super) fn digests_among(digests: &[Digest]) -> Option<usize> {
+pub fn digests_among(digests: &[Digest]) -> Option<usize> {
     let mut by_shard: BTreeMap<u16, Vec<&str>> = BTreeMap::new();
     digests.iter().filter(|it| it.is_ok).for_each(|it| by_shard.entry(it.shard).or_default().push(&it.text));
     by_shard.into_values().filter(|texts| texts.len() > 1).map(|texts| BTreeSet::from_iter(texts).len()).max()
@@ -81,17 +80,18 @@ fn failovers(records: &Records) -> Option<f64> {
     Some(count)
 }
 
-fn loss_before_faults(scenario: &Scenario, records: &Records) -> Option<f64> {
-    let options = super::meter_options(scenario);
+fn loss_before_faults(terms: &Terms, records: &Records) -> Option<f64> {
     let first = records.journal.faults.first().map_or(records.end, |fault| fault.began.at);
-    let oldest = lost_writes(records, &options)?.iter().filter_map(|write| write.completed).min();
+    let oldest = lost_writes(records, &terms.meter)?.iter().filter_map(|write| write.completed).min();
     Some(oldest.map_or(0.0, |oldest| SimTime(first.0.saturating_sub(oldest.at.0)).as_ms()))
 }
 
-fn holes(scenario: &Scenario, records: &Records) -> Option<f64> {
-    let options = super::meter_options(scenario);
+fn holes(terms: &Terms, records: &Records) -> Option<f64> {
     // An overwritten register does not show whether its earlier values have survived.
-    let lost = lost_writes(records, &options).filter(|_| matches!(scenario.workload, Workload::Append(_)))?;
+    if !terms.appends {
+        return None;
+    }
+    let lost = lost_writes(records, &terms.meter)?;
     let (operations, missing) =
         (&records.history.operations, BTreeSet::from_iter(lost.iter().map(|it| it.invoked)));
     let kept = Vec::from_iter(

@@ -1,8 +1,8 @@
 //! Finds the figures of a run that depend on the size of the data, and applies the limits that were calculated for the declared size.
 
-use firedrill_checkers::measure::{Measurement, TestedData};
-use firedrill_checkers::record::data::{DataUse, Limit, WorkKind};
-use firedrill_checkers::record::{
+use crate::measure::{Measurement, TestedData};
+use crate::record::data::{DataUse, Limit, WorkKind};
+use crate::record::{
     Fact, FaultRecord, Life, NodeClass, NodeIndex, Observation, Operation, Records, Role, Sentence, SimTime,
 };
 

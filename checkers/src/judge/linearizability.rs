@@ -1,0 +1,37 @@
+//! Checks whether the history of a run is linearizable, and explains a violation.
+
+use crate::linear::{self, Overall, Reads};
+use crate::measure::Linearizability;
+use crate::record::{NodeIndex, Records};
+
+/// Checks the operations of the workload and of the probes, and the final reads of each shard's node in `survivors`.
+pub fn linearizability(
+    records: &Records,
+    survivors: &[Option<NodeIndex>],
+    budget_steps: u64,
+) -> Linearizability {
+    if budget_steps == 0 {
+        return Linearizability::NotChecked;
+    }
+    let history = &records.history;
+    let reads = Reads::of_survivors(history, survivors);
+    if linear::holds_certainly(history, &reads) {
+        return Linearizability::Holds;
+    }
+    let options = linear::Options { budget_steps, threads: 1 };
+    let report = linear::check_columns(&linear::columns_with(history, &reads), records, &options);
+    if report.verdict == Overall::Holds {
+        return Linearizability::Holds;
+    }
+    let Some((key, evidence)) = report.strongest() else {
+        let linear::Statistics { steps, unknown, keys, .. } = report.statistics;
+        let why = format!("budget spent after {steps} steps, {unknown} of {keys} keys undecided");
+        return Linearizability::Unknown { why };
+    };
+    let is_affordable = linear::levels::is_affordable(history);
+    Linearizability::Violated {
+        key: key.key.clone(),
+        why: format!("{}: {}", evidence.name, evidence.summary),
+        levels: is_affordable.then(|| Box::new(linear::levels::grade(history, &report))),
+    }
+}

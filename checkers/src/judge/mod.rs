@@ -1,0 +1,84 @@
+//! Turns the records of a run into its whole measurement. Nothing here needs a simulator or a server, so stored records are judged by the
+//! same code as a run that has just ended.
+
+mod aftermath;
+mod data_size;
+mod evidence;
+mod linearizability;
+
+pub use aftermath::digests_among;
+pub use evidence::Evidence;
+pub use linearizability::linearizability;
+
+use crate::expect::parse;
+use crate::measure::{Linearizability, Measurement};
+use crate::meter::{self, MeterOptions};
+use crate::record::{NodeIndex, Records, SimTime};
+use crate::sessions;
+
+/// What the judges must know of a run's scenario.
+#[derive(Clone, Debug, Default)]
+pub struct Terms {
+    /// The settings of the meter.
+    pub meter: MeterOptions,
+    /// The expectations. Some figures are measured only if one of them names the figure.
+    pub expectations: Vec<String>,
+    /// The facts that the run must show.
+    pub evidence: Vec<Evidence>,
+    /// When the load ends, unless it ends as soon as the deployment has recovered.
+    pub load_ends: Option<SimTime>,
+    /// Whether the workload appends to lists, which show every lost write.
+    pub appends: bool,
+}
+
+impl Terms {
+    fn mentions(&self, text: &str) -> bool {
+        self.expectations.iter().any(|expectation| expectation.contains(text))
+    }
+}
+
+/// The metrics of the verdict rule.
+const OF_THE_RULE: [&str; 4] =
+    ["rto.longest", "rpo.longest", "split_brain.lost_writes", "application.outage"];
+
+/// Measures a run. The caller runs `check`, which gets the node of each shard whose final state counts and should call
+/// [`linearizability`], so that it can interrupt a long search.
+pub fn measure(
+    records: &Records,
+    terms: &Terms,
+    check: impl FnOnce(Vec<Option<NodeIndex>>) -> Linearizability,
+) -> Measurement {
+    let mut programs = records.programs.clone().filter(|programs| !programs.problems.is_empty());
+    if let Some(failed) = &mut programs {
+        // Only records and capsules keep the fingerprints of the hundreds of files that a program may read.
+        failed.fingerprints.shorten();
+        failed.application = None;
+        failed.witnessed = None;
+        failed.data = None;
+        // The simulation itself may have caused what happened. The run therefore counts as one whose fault had no
+        // effect, and reports no figures.
+        return Measurement { programs, faults: 1, probes_apart: true, ..Measurement::default() };
+    }
+    let (mut measured, survivors) = meter::measure_with_survivors(records, &terms.meter);
+    // The history of a queue has no reads, so it would pass these checks whatever the system did.
+    if !records.is_queue {
+        measured.linearizable = check(survivors);
+        measured.sessions = terms.mentions("sessions.").then(|| sessions::measure(&records.history));
+    }
+    choose_figures(terms, &mut measured);
+    aftermath::measure(terms, records, &mut measured.extra);
+    data_size::measure(records, &mut measured);
+    evidence::check(&terms.evidence, records, &mut measured);
+    measured
+}
+
+/// Results show the figure that the scenario limits. A scenario that limits none shows those of the rule if it uses the rule at all.
+fn choose_figures(terms: &Terms, measured: &mut Measurement) {
+    if !OF_THE_RULE.iter().any(|metric| terms.mentions(metric)) {
+        return;
+    }
+    let expectations = Vec::from_iter(terms.expectations.iter().filter_map(|text| parse(text).ok()));
+    let names = |metrics: &[&str]| expectations.iter().any(|it| metrics.contains(&it.subject.name()));
+    measured.rto.judges_longest = names(&["rto.longest"]) || !names(&["rto", "rto.write_gap"]);
+    measured.rpo.judges_longest = names(&["rpo.longest"]) || !names(&["rpo.span", "clients.lost_later"]);
+}

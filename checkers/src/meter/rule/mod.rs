@@ -1,0 +1,17 @@
+//! Measures the figures of the verdict rule. The manual's page `verdicts.md` defines them, and `tests/rule/naive.rs` implements that page
+//! a second time. A change here therefore begins on that page.
+
+pub(super) mod client;
+pub(super) mod left_out;
+pub(super) mod loss;
+pub(super) mod outage;
+pub(super) mod split_brain;
+
+use super::data::final_state::Survival;
+use super::index::{Run, acknowledged_write};
+use crate::record::Operation;
+
+/// Whether the write with this index was acknowledged, and is not known to be lost.
+fn is_good(run: &Run, index: usize, write: &Operation) -> bool {
+    acknowledged_write(write) && write.completed.is_some() && run.survival[index] != Survival::Vanished
+}

@@ -1,0 +1,147 @@
+//! Finds the longest outage: a time after a fault in which a shard gets probes, and none is acknowledged and survives.
+//!
+//! ```text
+//! probes   + + + x x x x + + + + x x x x x x x x + +      + good probe, x bad probe
+//!               |<----->|     |<--------------->|
+//!             fault          the longest outage counts
+//! ```
+
+use super::is_good;
+use super::left_out::{self, Period};
+use crate::measure::{Outage, Span};
+use crate::meter::index::{Run, acknowledged_write, is_probe};
+use crate::meter::ms;
+use crate::record::{NodeIndex, Records, SimTime};
+use std::collections::BTreeMap;
+
+/// The longest outage of a run, and the times that several failures have excused in any outage.
+#[derive(Default)]
+pub(crate) struct Outages {
+    pub longest: Option<Outage>,
+    pub excused: Vec<Period>,
+}
+
+#[derive(Clone, Copy)]
+struct Probe {
+    sent: SimTime,
+    ended: SimTime,
+    is_good: bool,
+}
+
+/// The write probes of one shard that count, in the order in which they were sent.
+#[derive(Clone, Default)]
+struct ShardProbes {
+    probes: Vec<Probe>,
+    /// For each client, whether its last probe counts and is good.
+    is_served_at_end: BTreeMap<NodeIndex, bool>,
+}
+
+/// A time without a good probe.
+struct Gap {
+    from: SimTime,
+    until: SimTime,
+    /// When the last good probe before it was sent.
+    last_write: Option<SimTime>,
+    has_bad_probe: bool,
+    is_open: bool,
+}
+
+pub(crate) fn measure(run: &Run) -> Outages {
+    let records = run.records;
+    let mut found = Outages::default();
+    let Some(start) = start(records) else { return found };
+    let withheld = left_out::withheld_from_probes(records);
+    let faults = Vec::from_iter(run.fault_times());
+    for (shard, own) in collect(run).iter().enumerate() {
+        if own.probes.last().is_none_or(|probe| probe.sent < start) {
+            continue;
+        }
+        let mut longest = Outage { shard: shard as u16, ..Outage::default() };
+        for_each_gap(own, start, &faults, |gap| {
+            // Nearly all gaps are the short waits for a healthy server.
+            if !gap.has_bad_probe && ms(gap.until.0 - gap.from.0) <= longest.counted.ms {
+                return;
+            }
+            let excused = left_out::by_failures(run, shard, gap.last_write, gap.from..gap.until);
+            let length = Span { ms: ms(gap.until.0 - gap.from.0), censored: gap.is_open };
+            let outage = left_out::subtract(gap.from, length, excused.iter().chain(&withheld));
+            longest = longest.worse(Outage { shard: shard as u16, ..outage });
+            found.excused.extend(excused);
+        });
+        found.longest = Some(found.longest.map_or(longest, |other| other.worse(longest)));
+    }
+    found
+}
+
+/// Returns the time from which outages count. A run without a fault counts from its first acknowledged probe, because a system needs a
+/// while to start.
+pub(super) fn start(records: &Records) -> Option<SimTime> {
+    if let Some(fault) = records.journal.faults.first() {
+        return Some(fault.began.at);
+    }
+    let probes = || records.history.operations.iter().filter(|it| is_probe(it) && it.is_write());
+    let acknowledgements = probes().filter(|it| acknowledged_write(it)).filter_map(|it| it.completed);
+    acknowledgements.min().or(probes().next().map(|it| it.invoked)).map(|instant| instant.at)
+}
+
+fn collect(run: &Run) -> Vec<ShardProbes> {
+    let records = run.records;
+    let mut shards = vec![ShardProbes::default(); run.shards];
+    for (index, write) in records.history.operations.iter().enumerate() {
+        if !is_probe(write) || !write.is_write() {
+            continue;
+        }
+        let probe = Probe {
+            sent: write.invoked.at,
+            ended: write.completed.map_or(records.end, |completed| completed.at),
+            is_good: is_good(run, index, write),
+        };
+        let mut partitions = records.cut_clients.iter().filter(|cut| cut.client == write.client);
+        let counts = !partitions.any(|cut| probe.sent < cut.until && probe.ended > cut.from);
+        let own = &mut shards[run.shard_of(write)];
+        own.is_served_at_end.insert(write.client, counts && probe.is_good);
+        if counts {
+            own.probes.push(probe);
+        }
+    }
+    shards
+}
+
+/// Visits the time before each good probe's acknowledgement, and the time after the last one if the shard does not work at the end.
+fn for_each_gap(shard: &ShardProbes, start: SimTime, faults: &[SimTime], mut visit: impl FnMut(Gap)) {
+    let probes = &shard.probes;
+    let mut good = Vec::from_iter(probes.iter().filter(|probe| probe.is_good));
+    good.sort_by_key(|probe| probe.ended);
+    let is_open_at_end = !shard.is_served_at_end.values().any(|is_served| *is_served);
+    let last_seen = if is_open_at_end { probes.iter().map(|probe| probe.ended).max() } else { None };
+    let ends = good.iter().map(|probe| (probe.ended, Some(probe.sent))).chain(last_seen.map(|at| (at, None)));
+
+    let mut pending = probes.iter().peekable();
+    let mut bad = probes.iter().filter(|probe| !probe.is_good).peekable();
+    let mut since = SimTime(0);
+    let mut last_write = None;
+    for (until, sent) in ends {
+        while pending.next_if(|probe| probe.ended <= since).is_some() {}
+        while bad.next_if(|probe| probe.ended <= since).is_some() {}
+        if let Some(first_sent) = pending.peek().map(|probe| probe.sent) {
+            let has_bad_probe = bad.peek().is_some_and(|probe| probe.sent < until || sent.is_none());
+            let from = match has_bad_probe {
+                // The service may have failed at any time since its last good answer, unless a fault explains the moment.
+                true => first_fault_in(faults, since, first_sent).unwrap_or(since),
+                false => since.max(first_sent),
+            };
+            let from = from.max(start);
+            if from < until {
+                visit(Gap { from, until, last_write, has_bad_probe, is_open: sent.is_none() });
+            }
+        }
+        since = until;
+        last_write = last_write.max(sent);
+    }
+}
+
+/// Returns the first fault that began after `after`, and no later than `until`.
+fn first_fault_in(faults: &[SimTime], after: SimTime, until: SimTime) -> Option<SimTime> {
+    let next = faults.partition_point(|began| *began <= after);
+    faults.get(next).copied().filter(|began| *began <= until)
+}

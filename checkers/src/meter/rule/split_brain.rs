@@ -1,0 +1,65 @@
+//! Counts the writes that were lost to split-brain: two nodes were the primary of one shard at once, and both acknowledged writes.
+
+use crate::meter::data::final_state::Survival;
+use crate::meter::index::{Run, acknowledged_write};
+use crate::record::{NodeIndex, SimTime};
+use std::collections::BTreeSet;
+
+/// A write that was sent and acknowledged while a shard had two primaries.
+struct Write {
+    index: usize,
+    /// The primary that acknowledged it. It is `None` if the write passed through a proxy or another member.
+    primary: Option<NodeIndex>,
+    is_lost: bool,
+}
+
+/// Returns the number of lost writes, of the workload and of the probes together.
+pub(crate) fn lost_writes(run: &Run) -> u64 {
+    let mut lost = BTreeSet::new();
+    for (shard, line) in run.timeline.shards.iter().enumerate() {
+        for (at, older) in line.reigns.iter().enumerate() {
+            // The terms are sorted by their beginning.
+            let overlapping = line.reigns[at + 1..].iter().take_while(|newer| newer.from < older.until);
+            for newer in overlapping.filter(|newer| newer.node != older.node) {
+                let primaries = [older.node, newer.node];
+                let writes = acknowledged(run, shard, primaries, newer.from, newer.until.min(older.until));
+                if have_both_acknowledged(&writes, primaries) {
+                    lost.extend(writes.iter().filter(|write| write.is_lost).map(|write| write.index));
+                }
+            }
+        }
+    }
+    lost.len() as u64
+}
+
+fn acknowledged(
+    run: &Run,
+    shard: usize,
+    primaries: [NodeIndex; 2],
+    from: SimTime,
+    until: SimTime,
+) -> Vec<Write> {
+    let operations = &run.records.history.operations;
+    let first = operations.partition_point(|operation| operation.invoked.at < from);
+    let mut writes = Vec::new();
+    for (index, write) in (first..).zip(&operations[first..]).take_while(|(_, it)| it.invoked.at <= until) {
+        let is_in_time = write.completed.is_some_and(|completed| completed.at <= until);
+        if is_in_time && acknowledged_write(write) && run.shard_of(write) == shard {
+            writes.push(Write {
+                index,
+                primary: write.answered_by.filter(|node| primaries.contains(node)),
+                is_lost: run.survival[index] == Survival::Vanished,
+            });
+        }
+    }
+    writes
+}
+
+/// Where a write's primary is not known, its fate tells: a lost write and a surviving one come from different branches.
+fn have_both_acknowledged(writes: &[Write], primaries: [NodeIndex; 2]) -> bool {
+    let are_both_named = primaries.iter().all(|node| writes.iter().any(|write| write.primary == Some(*node)));
+    let has_unknown =
+        |is_lost: bool| writes.iter().any(|write| write.primary.is_none() && write.is_lost == is_lost);
+    let has_any = |is_lost: bool| writes.iter().any(|write| write.is_lost == is_lost);
+    are_both_named || has_unknown(true) && has_any(false) || has_unknown(false) && has_any(true)
+}
