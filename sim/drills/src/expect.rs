@@ -2,28 +2,45 @@
 
 use crate::standard::ms;
 
-/// The metrics that `--rto` limits.
-pub(crate) const RTO_METRICS: [&str; 2] = ["rto.max", "write_gap.max"];
-pub(crate) const APPLICATION_METRICS: [&str; 2] = ["application.rto.max", "application.delay.max"];
-/// The metrics that `--rpo` limits.
-pub(crate) const RPO_METRICS: [&str; 2] = ["rpo.writes_max", "rpo.span_max"];
+/// The probes of a drill with the usual load are at most this far apart.
+pub(crate) const PROBE_INTERVAL_MAX_MS: u64 = 250;
 
-/// The metrics of a restore that `--rto` and `--rpo` limit.
-pub(crate) const RESTORE_METRICS: [&str; 2] = ["restore.rto.max", "restore.loss.max"];
+const OUTAGE: &str = "rto.longest.max";
+const APPLICATION_OUTAGE: &str = "application.outage.max";
+const APPLICATION_DELAY: &str = "application.delay.max";
+const RESTORE_TIME: &str = "restore.rto.max";
+const LEAST_RESTORE_TIME: &str = "restore.least_time.max";
+const LOST_WRITES: &str = "rpo.writes_max";
+const LOSS: &str = "rpo.longest.max";
+const RESTORE_LOSS: &str = "restore.loss.max";
+
+/// The metrics that `--rto` limits. The drills of earlier releases have the last three.
+pub(crate) const RTO_METRICS: [&str; 8] = [
+    OUTAGE,
+    APPLICATION_OUTAGE,
+    APPLICATION_DELAY,
+    RESTORE_TIME,
+    LEAST_RESTORE_TIME,
+    "rto.max",
+    "write_gap.max",
+    "application.rto.max",
+];
+/// The metrics that `--rpo` limits. The drills of earlier releases have the last one.
+pub(crate) const RPO_METRICS: [&str; 4] = [LOST_WRITES, LOSS, RESTORE_LOSS, "rpo.span_max"];
 
 /// One expectation of a drill. The numbers are the assumed targets, which an objective replaces.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Expect {
-    /// Writes succeed again within the time that a failover may take.
+    /// No outage is longer than a failover may take.
     Recovery,
-    /// Writes succeed again within this many ms.
+    /// No outage is longer than this many ms.
     RecoveryWithin(u64),
-    /// No gap between two successful writes is longer than a failover may take.
+    /// The older name of `Recovery`.
     WriteGap,
-    /// No gap between two successful writes is longer than this many ms.
+    /// The older name of `RecoveryWithin`.
     WriteGapWithin(u64),
-    /// A limit like `WriteGap`, counted after an outage that the drill itself makes last for this many ms.
+    /// The older name of `RecoveryAfterLag`.
     WriteGapAfter(u64),
     /// At most this many acknowledged writes are lost.
     LostWrites(u64),
@@ -40,9 +57,9 @@ pub enum Expect {
     SentinelsAgree,
     /// The deployment has its first redundancy again at the end.
     Whole,
-    /// The application works again within the time that a failover may take.
+    /// No outage of the application is longer than a failover may take.
     ApplicationRecovery,
-    /// That time counts from the return of the database or the name server, because the drill sets the length of their outage.
+    /// That time counts from the return of the database, whose restore is judged by its own time.
     ApplicationDelay,
     ApplicationRecovers,
     RunbookSucceeds,
@@ -57,7 +74,7 @@ pub enum Expect {
     /// The writes of at most this many ms are lost.
     #[doc(hidden)]
     LossWithin(u64),
-    /// No write is lost that was acknowledged while two primaries were writable.
+    /// No write is lost to split-brain.
     #[doc(hidden)]
     NoDivergence,
     #[doc(hidden)]
@@ -69,6 +86,11 @@ pub enum Expect {
     SizeFits,
     #[doc(hidden)]
     InvariantsHold,
+    /// No outage is longer than a failover may take after replication has stalled for this many ms. An RTO is not extended by that time.
+    RecoveryAfterLag(u64),
+    /// A restore of the drill's own little data does not take longer than the RTO.
+    #[doc(hidden)]
+    LeastRestoreTime,
 }
 
 /// The loss that the faults of a drill can excuse if replication is asynchronous.
@@ -77,7 +99,7 @@ pub enum Expect {
 #[non_exhaustive]
 pub enum Loss {
     None,
-    /// This many failures each take the writes that were not yet on a disk or a replica.
+    /// Failures take the writes that were not yet on a disk or a replica. The longest loss counts, so their number does not matter.
     Failures(u64),
     /// A primary goes on acknowledging writes while it is replaced.
     Isolation,
@@ -112,42 +134,42 @@ impl Objectives {
     /// Returns the probes for real programs. They measure to 1 % of the target, but no finer than 100 ms.
     pub(crate) fn probe(self) -> serde_json::Value {
         let resolution = (self.recovery_ms() / 100).max(100);
-        serde_json::json!({ "every": ms(resolution.min(250)), "deadline": "2s", "resolution": ms(resolution) })
+        serde_json::json!({ "every": ms(resolution.min(PROBE_INTERVAL_MAX_MS)), "deadline": "2s", "resolution": ms(resolution) })
     }
 
     /// Returns an expectation as a scenario writes it.
     pub fn text(self, expect: Expect) -> String {
-        let ([recovery, gap], [writes, window]) = (RTO_METRICS, RPO_METRICS);
         let within =
             |metric: &str, assumed: u64| format!("{metric} <= {}", ms(self.rto_ms.unwrap_or(assumed)));
         match (expect, self.rpo_ms) {
             (Expect::OneHolder, _) => "split_brain.ms <= 100ms".to_owned(),
             (Expect::OneHolderDuringFailover, _) => "split_brain.address <= 100ms".to_owned(),
-            (Expect::Recovery, _) => within(recovery, self.assumed_recovery_ms),
-            (Expect::RecoveryWithin(limit), _) => within(recovery, limit),
-            (Expect::WriteGap, _) => within(gap, self.assumed_recovery_ms),
-            (Expect::WriteGapAfter(outage), _) => format!("{gap} <= {}", ms(outage + self.recovery_ms())),
-            (Expect::WriteGapWithin(limit), _) => within(gap, limit),
-            (Expect::LostWrites(_), Some(0)) | (Expect::LostWrites(0), None) => format!("{writes} == 0"),
-            (Expect::LostWrites(_), Some(rpo)) => format!("{window} <= {}", ms(rpo)),
-            (Expect::LostWrites(limit), None) => format!("{writes} <= {limit}"),
-            (Expect::LossWithin(limit), None) => format!("{window} <= {}", ms(limit)),
+            (Expect::Recovery | Expect::WriteGap, _) => within(OUTAGE, self.assumed_recovery_ms),
+            (Expect::RecoveryWithin(limit) | Expect::WriteGapWithin(limit), _) => within(OUTAGE, limit),
+            (Expect::RecoveryAfterLag(lag) | Expect::WriteGapAfter(lag), _) => {
+                within(OUTAGE, self.assumed_recovery_ms + lag)
+            }
+            (Expect::LostWrites(_), Some(0)) | (Expect::LostWrites(0), None) => format!("{LOST_WRITES} == 0"),
+            (Expect::LostWrites(_), Some(rpo)) => format!("{LOSS} <= {}", ms(rpo)),
+            (Expect::LostWrites(limit), None) => format!("{LOST_WRITES} <= {limit}"),
+            (Expect::LossWithin(limit), None) => format!("{LOSS} <= {}", ms(limit)),
             (Expect::LossWithin(_) | Expect::Loses(_), _) => self.text(Expect::LostWrites(0)),
-            (Expect::NoDivergence, _) => "split_brain.divergent_writes == 0".to_owned(),
+            (Expect::NoDivergence, _) => "split_brain.lost_writes == 0".to_owned(),
             (Expect::Linearizable, _) => "linearizable".to_owned(),
             (Expect::Handover, _) => "failovers >= 1".to_owned(),
             (Expect::NoFailover, _) => "failovers == 0".to_owned(),
             (Expect::OnePrimary, _) => "split_brain.grade == 0".to_owned(),
             (Expect::Converged, _) => "converged".to_owned(),
-            (Expect::ApplicationRecovery, _) => within(APPLICATION_METRICS[0], self.assumed_recovery_ms),
-            (Expect::ApplicationDelay, _) => within(APPLICATION_METRICS[1], self.assumed_recovery_ms),
+            (Expect::ApplicationRecovery, _) => within(APPLICATION_OUTAGE, self.assumed_recovery_ms),
+            (Expect::ApplicationDelay, _) => within(APPLICATION_DELAY, self.assumed_recovery_ms),
             (Expect::ApplicationRecovers, _) => "application.recovers".to_owned(),
             (Expect::RunbookSucceeds, _) => "runbook.succeeds".to_owned(),
             (Expect::RestoredState, _) => "restore.holes == 0".to_owned(),
             (Expect::RestoreLoss(limit), rpo) => {
-                format!("{} <= {}", RESTORE_METRICS[1], ms(rpo.unwrap_or(limit)))
+                format!("{RESTORE_LOSS} <= {}", ms(rpo.unwrap_or(limit)))
             }
-            (Expect::RestoreTime, _) => within(RESTORE_METRICS[0], self.assumed_recovery_ms),
+            (Expect::RestoreTime, _) => within(RESTORE_TIME, self.assumed_recovery_ms),
+            (Expect::LeastRestoreTime, _) => within(LEAST_RESTORE_TIME, self.assumed_recovery_ms),
             (Expect::InvariantsHold, _) => "application.violations == 0".to_owned(),
             (Expect::SizeFits, _) => "size.fits".to_owned(),
             (Expect::Whole, _) => "whole".to_owned(),

@@ -53,7 +53,7 @@ pub use request::Request;
 pub use servers::Server;
 pub use sources::check_sources;
 
-use expect::{APPLICATION_METRICS, Objectives, RPO_METRICS, RTO_METRICS};
+use expect::{Objectives, RPO_METRICS, RTO_METRICS};
 use firedrill_input::{Error, Ledger};
 use folder::Changes;
 use folder::record::Record;
@@ -81,9 +81,14 @@ pub fn detection_of_run(folder: &std::path::Path) -> Option<u64> {
 
 /// An objective that is given now replaces the user's edits. One that is only remembered does not.
 fn replaced_metrics(given: &Request) -> Vec<&'static str> {
-    let [of_time, of_loss] = expect::RESTORE_METRICS;
-    let times = given.rto.map(|_| [&RTO_METRICS[..], &APPLICATION_METRICS, &[of_time]].concat());
-    times.into_iter().chain(given.rpo.map(|_| [&RPO_METRICS[..], &[of_loss]].concat())).flatten().collect()
+    let mut metrics = Vec::new();
+    if given.rto.is_some() {
+        metrics.extend(RTO_METRICS);
+    }
+    if given.rpo.is_some() {
+        metrics.extend(RPO_METRICS);
+    }
+    metrics
 }
 
 fn draft(ledger: &Ledger, options: &Request, read: Reader) -> Result<Draft, Error> {

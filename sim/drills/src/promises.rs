@@ -1,6 +1,6 @@
 //! Derives the default limits on lost writes from the promises of a server's settings. All times are in ms.
 
-use crate::expect::{Expect, Loss, Objectives};
+use crate::expect::{Expect, Loss, Objectives, PROBE_INTERVAL_MAX_MS};
 use crate::platform::BEYOND_RECOVERY_MS;
 use crate::profile::{Profile, millis};
 
@@ -22,29 +22,31 @@ impl Promises {
         }
     }
 
-    /// Returns the expectations of a drill as its scenario writes them.
+    /// Returns the expectations of a drill with the usual probes, as its scenario writes them.
     pub fn texts(self, expect: &[Expect], objectives: Objectives) -> Vec<String> {
-        let all = expect.iter().flat_map(|expect| self.resolve(*expect, objectives.assumed_recovery_ms));
-        let is_implied =
-            |expect: &Expect| matches!(expect, Expect::NoDivergence) && objectives.rpo_ms == Some(0);
-        all.filter(|expect| !is_implied(expect)).map(|expect| objectives.text(expect)).collect()
+        self.texts_with(expect, objectives, PROBE_INTERVAL_MAX_MS)
+    }
+
+    /// Returns the expectations of a drill in which a shard gets a write at least once in `interval`.
+    pub(crate) fn texts_with(self, expect: &[Expect], objectives: Objectives, interval: u64) -> Vec<String> {
+        let all =
+            expect.iter().flat_map(|expect| self.resolve(*expect, objectives.assumed_recovery_ms, interval));
+        all.map(|expect| objectives.text(expect)).collect()
     }
 
     /// Turns a loss into its limits, in a deployment whose failover takes the time `recovery`. Other expectations stay as they are.
-    fn resolve(self, expect: Expect, recovery: u64) -> Vec<Expect> {
+    fn resolve(self, expect: Expect, recovery: u64, interval: u64) -> Vec<Expect> {
         let Expect::Loses(loss) = expect else { return vec![expect] };
-        match (loss, self.testable_fencing(recovery)) {
-            (Loss::None, _) => vec![Expect::LostWrites(0)],
-            (Loss::Failures(count), _) => vec![Expect::LossWithin(count * self.unsynced)],
-            (Loss::Lag(lag), _) => {
-                vec![Expect::LossWithin(self.fencing.unwrap_or(lag).min(lag) + self.unsynced)]
-            }
-            (Loss::Isolation, Some(fencing)) => {
-                vec![Expect::LossWithin(fencing)]
-            }
+        let allowed = match loss {
+            Loss::None => None,
+            Loss::Failures(_) => Some(self.unsynced),
+            Loss::Lag(lag) => Some(self.fencing.unwrap_or(lag).min(lag) + self.unsynced),
             // Something that we do not know may fence the primary, but it must do so before the successor takes over.
-            (Loss::Isolation, None) => vec![Expect::LossWithin(recovery), Expect::NoDivergence],
-        }
+            Loss::Isolation => Some(self.testable_fencing(recovery).unwrap_or(recovery)),
+        };
+        // A loss begins at the last surviving write, which can be one interval older than the first lost one.
+        let limit = allowed.map_or(Expect::LostWrites(0), |time| Expect::LossWithin(time + interval));
+        vec![limit, Expect::NoDivergence]
     }
 
     /// A promise of fencing that outlasts the cut could never be broken, so it counts as none.

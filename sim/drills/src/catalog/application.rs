@@ -41,12 +41,12 @@ pub(super) const OF_MANAGED_DATABASE: Group = Group {
     ],
 };
 
-/// Plans a drill that sets the length of the outage itself, and may have this loss.
+/// Plans a drill that may have this loss. Every drill of an application also gets the expectations about its checks.
 fn plan(fit: &Fit<'_>, story: &str, faults: Vec<Fault>, lasts: u64, loss: Loss) -> Plan {
-    let mut plan = fit.plan(story, faults, lasts, &[Expect::ApplicationDelay, fit.lost(loss)]);
+    let mut plan = fit.plan(story, faults, lasts, &[Expect::Recovery, fit.lost(loss)]);
     if fit.topology.managed.is_some() {
         // The state of a managed database is its provider's concern.
-        plan.expect.retain(|expect| matches!(expect, Expect::ApplicationDelay | Expect::Loses(_)));
+        plan.expect.retain(|expect| matches!(expect, Expect::Loses(_)));
     }
     plan
 }
@@ -88,9 +88,7 @@ fn with_standby(fit: &Fit<'_>, mut plan: Plan) -> Plan {
             json!({ "containers": it.containers, "managed": it.managed, "has_primary": it.has_primary });
         plan.patches.push(json!({ "system": { "kubernetes": changes } }));
         let measures_loss = matches!(fit.topology.route, Route::Application(_));
-        plan.expect.retain(|it| {
-            matches!(it, Expect::ApplicationDelay) || measures_loss && matches!(it, Expect::Loses(_))
-        });
+        plan.expect.retain(|it| measures_loss && matches!(it, Expect::Loses(_)));
         plan.load = if measures_loss { Load::Usual } else { Load::Sparse(1_000) };
     }
     plan

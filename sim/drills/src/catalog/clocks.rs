@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
+use crate::expect::Expect::Recovery;
 use crate::expect::Loss;
 use crate::fault::{Action, At, Skew, Target};
 use crate::fit::Fit;
@@ -45,7 +45,7 @@ const CLOCK_JUMP: Drill = Drill {
                 in_words(lasts)
             );
             let steps = vec![step(Skew::Ahead(jump)), step(Skew::Behind(jump))];
-            fit.sequence(&story, steps, &[WriteGap, fit.lost(Loss::None)]).named(variant)
+            fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]).named(variant)
         };
         let replica = Need::Failover
             .check(fit)
@@ -59,8 +59,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
     name: "clock-jump-in-failover",
     title: "Clocks jump during a failover",
     topic: Topic::Clocks,
-    about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward. Writes may stop until the \
-            machine is back.",
+    about: "The primary's machine is lost, and the clocks of the data nodes and of one arbiter then jump forward.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
     evidence: &[],
     plan: One(|fit| {
@@ -73,12 +72,7 @@ const CLOCK_JUMP_IN_FAILOVER: Drill = Drill {
         let story =
             format!("{} During the failover, other clocks jump {} ahead.", strike.story, in_words(jump(fit)));
         let faults = vec![strike.action.at(fit.start()), clock.at(At::AfterStart(delay))];
-        Ok(fit.plan(
-            &story,
-            faults,
-            strike.lasts + delay,
-            &[WriteGapAfter(strike.lasts), fit.lost(Loss::Failures(1))],
-        ))
+        Ok(fit.plan(&story, faults, strike.lasts + delay, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 

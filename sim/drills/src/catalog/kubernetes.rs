@@ -3,7 +3,7 @@
 use super::Planner::One;
 use super::needs::require;
 use super::{Drill, Group, Need, Topic};
-use crate::expect::Expect::{NoFailover, Recovery, WriteGap, WriteGapWithin};
+use crate::expect::Expect::{NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, Fault, Target};
 use crate::fit::Fit;
@@ -49,7 +49,7 @@ const POD_DELETED: Drill = Drill {
     needs: &[],
     evidence: &[],
     plan: One(|fit| {
-        Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[WriteGap, fit.lost(Loss::None)]))
+        Ok(fit.once(deletion(fit)?, fit.rejoin("pod-deleted"), &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -68,7 +68,7 @@ const POD_FORCE_DELETED: Drill = Drill {
         let action =
             Action::Command { target: fit.primary().target, words: format!("{DELETE} pod $POD --force") };
         let strike = Strike::lasting(fit.recovery + fit.cluster()?.start(), action, story);
-        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[WriteGap, fit.lost(Loss::Failures(1))]))
+        Ok(fit.once(strike, fit.rejoin("pod-force-deleted"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -94,7 +94,7 @@ const NODE_DRAINED: Drill = Drill {
             &story,
             vec![command(fit, drain), back],
             deletion(fit)?.lasts,
-            &[WriteGap, fit.lost(Loss::None)],
+            &[Recovery, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -142,7 +142,7 @@ const ROLLING_UPDATE: Drill = Drill {
             "A rolling update replaces each pod of the data nodes.",
             faults,
             lasts,
-            &[WriteGap, fit.lost(Loss::None)],
+            &[Recovery, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -165,7 +165,7 @@ const API_SERVER_DOWN: Drill = Drill {
             &story,
             vec![fault],
             lasts,
-            &[WriteGapWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
+            &[RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -192,7 +192,7 @@ const DNS_DOWN: Drill = Drill {
             &story,
             vec![outage.at(fit.start()), action.at(fit.start())],
             lasts,
-            &[WriteGap, fit.lost(Loss::None)],
+            &[Recovery, fit.lost(Loss::None)],
         ))
     }),
 };

@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::{Drill, Group, Need, Topic};
-use crate::expect::Expect::{self, WriteGap, WriteGapAfter, WriteGapWithin};
+use crate::expect::Expect::{self, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, Link, Target};
 use crate::fit::{Fit, Plan};
@@ -30,9 +30,9 @@ fn one_replica(fit: &Fit<'_>) -> Victim {
     }
 }
 
-fn plan(fit: &Fit<'_>, story: &str, link: Link, gap: Expect) -> Plan {
+fn plan(fit: &Fit<'_>, story: &str, link: Link, outage: Expect) -> Plan {
     let lasts = link.repeats.map_or(link.lasts, |(times, every)| times * every);
-    fit.plan(story, vec![Action::CutLink(link).at(fit.start())], lasts, &[gap, fit.lost(Loss::Isolation)])
+    fit.plan(story, vec![Action::CutLink(link).at(fit.start())], lasts, &[outage, fit.lost(Loss::Isolation)])
 }
 
 const PARTIAL_CUT: Drill = Drill {
@@ -40,8 +40,7 @@ const PARTIAL_CUT: Drill = Drill {
     title: "One link is cut",
     topic: Topic::Network,
     about: "One replica cannot reach the primary for a long time. Neither can one client, which therefore tries any second primary. \
-            The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node. \
-            Writes may stop while the primary reaches no replica.",
+            The variant `-replicas` cuts all replicas off, and `-arbiters` the arbiters that are not beside a data node.",
     needs: &[],
     evidence: &[],
     plan: Variants(|fit| {
@@ -49,18 +48,21 @@ const PARTIAL_CUT: Drill = Drill {
         // A proxy or an application chooses the primary for all its clients.
         let with_client = fit.topology.route == Route::Direct;
         let client = if with_client { " One client cannot reach the former either." } else { "" };
-        let cut = |Victim { target, words }: Victim, gap| {
-            let may_stop = if matches!(gap, WriteGap) { "" } else { " Writes may stop meanwhile." };
+        let cut = |Victim { target, words }: Victim| {
             let story = format!(
-                "The network fails for {} between {} and {words}.{may_stop}{client}",
+                "The network fails for {} between {} and {words}.{client}",
                 in_words(lasts),
                 primary.words
             );
-            plan(fit, &story, Link { with_client, ..fit.link(target, primary.target.clone(), lasts) }, gap)
+            plan(
+                fit,
+                &story,
+                Link { with_client, ..fit.link(target, primary.target.clone(), lasts) },
+                Recovery,
+            )
         };
-        let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1).then(|| {
-            cut(Victim::new(Target::Replicas, "all replicas"), WriteGapAfter(lasts)).named(Some("replicas"))
-        });
+        let replicas = (fit.topology.has_primary && fit.topology.replicas() > 1)
+            .then(|| cut(Victim::new(Target::Replicas, "all replicas")).named(Some("replicas")));
         let arbiters = fit.separate_arbiter().map(|_| {
             let separate = fit.separate_arbiters();
             let words = if separate == fit.names(NodeRole::Arbiter) {
@@ -68,10 +70,9 @@ const PARTIAL_CUT: Drill = Drill {
             } else {
                 separate.join(", ")
             };
-            cut(Victim::new(Target::all(&separate), &words), WriteGap).named(Some("arbiters"))
+            cut(Victim::new(Target::all(&separate), &words)).named(Some("arbiters"))
         });
-        let gap = if fit.topology.replicas() > 1 { WriteGap } else { WriteGapAfter(lasts) };
-        Ok([cut(one_replica(fit), gap)].into_iter().chain(replicas).chain(arbiters).collect())
+        Ok([cut(one_replica(fit))].into_iter().chain(replicas).chain(arbiters).collect())
     }),
 };
 
@@ -89,9 +90,10 @@ const ONE_WAY_CUT: Drill = Drill {
         let cut = |direction, what: &str| {
             let renewal =
                 if has_lease && direction == Direction::Inbound { millis(fit.profile.round) } else { 0 };
-            let (lasts, gap) = (fit.long() + renewal, WriteGapWithin(fit.objectives.recovery_ms() + renewal));
+            let lasts = fit.long() + renewal;
+            let outage = RecoveryWithin(fit.objectives.recovery_ms() + renewal);
             let story = format!("For {}, {words} {what}.", in_words(lasts));
-            plan(fit, &story, Link { direction, ..fit.link(target.clone(), fit.servers(), lasts) }, gap)
+            plan(fit, &story, Link { direction, ..fit.link(target.clone(), fit.servers(), lasts) }, outage)
         };
         Ok(vec![
             cut(Direction::Inbound, "can send to the other members, but receives nothing from them"),
@@ -124,7 +126,7 @@ const FLAPPING_LINK: Drill = Drill {
             fit,
             &story,
             Link { repeats: Some((times, down + up)), ..fit.link(other.target, primary.target, down) },
-            WriteGap,
+            Recovery,
         ))
     }),
 };

@@ -11,7 +11,7 @@ Firedrill writes these drills for a [Compose file](compose.md), for [manifests](
 real programs. `new` and `run` name each drill that your deployment does not get, with the reason. `new --format json` has that list in
 `omitted`. A need such as `switchover` is a [field](folders.md#the-fields) of a `server.yaml`, or of the [hint `drills`](compose.md#hints).
 
-A drill expects recovery within the target and no lost write, unless [the settings allow a loss](#limits). The deployment must be
+Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
 [whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
 cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
 can show.
@@ -28,19 +28,18 @@ value, as with TLS, any traffic counts, and the result says so.
 
 ## Limits
 
-`--rto` and `--rpo` apply to every drill. Where several faults at once may stop the writes, the recovery time counts from their end, so
-the limit in the result includes their length. A cut of all the primary's links to its replicas counts as such a case. The summary names
-each drill in which writes stopped for longer than `--rto` for this reason.
+`--rto` and `--rpo` apply to every drill. Without `--rto`, an outage may last as long as the deployment's settings need for a failover.
+`new` and `run` state that time, and a shorter one for a switchover or a short fault.
 
-Without `--rpo`, a deployment with asynchronous replication may lose only what its settings allow:
+Without `--rpo`, no write may be lost. With asynchronous replication, a loss may be as long as the settings allow, plus the interval between
+two probes, which is usually at most 250 ms:
 
 | Fault | The writes of this time may be lost | Examples |
 |---|---|---|
 | A machine fails. | The time until a write is on a disk or a replica (`unsynced`). | It is 2 s with `appendfsync everysec`, and 1 s by default. |
 | The primary is isolated. | The time until it refuses writes (`fencing`). | It follows from `min-replicas-max-lag`, `cluster-node-timeout` or Patroni's `ttl`. |
 
-If no setting fences an isolated primary, it must stop before its successor takes over. A write that is lost to split-brain then fails the drill,
-whatever the RPO is. The drills of etcd and Consul also expect linearizability. You can [accept](risks.md) a failure that you cannot cure.
+If no setting fences an isolated primary, its loss may be as long as a failover takes. You can [accept](risks.md) a failure that you cannot fix.
 ";
 
 /// The kinds of deployment, in the order of [`Need::platforms`].

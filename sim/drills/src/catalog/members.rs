@@ -3,9 +3,7 @@
 use super::Planner::{One, Variants};
 use super::needs::require;
 use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{
-    OneHolder, OneHolderDuringFailover, Recovery, WriteGap, WriteGapAfter, WriteGapWithin,
-};
+use crate::expect::Expect::{OneHolder, OneHolderDuringFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Restart, Target};
 use crate::fit::{Fit, Plan};
@@ -61,7 +59,7 @@ pub(super) fn kinds_of_replicas<'a>(fit: &Fit<'a>) -> Vec<(Option<&'a str>, Vict
 
 fn loses_power(fit: &Fit<'_>, victim: &Victim) -> Plan {
     let story = fit.platform.power_off(victim).story;
-    fit.sequence(&story, vec![fit.power_loss(victim)], &[WriteGap, fit.lost(Loss::Failures(1))])
+    fit.sequence(&story, vec![fit.power_loss(victim)], &[Recovery, fit.lost(Loss::Failures(1))])
 }
 
 const REPLICA_LOST: Drill = Drill {
@@ -93,7 +91,7 @@ const REPLICA_VOLUME_LOST: Drill = Drill {
             let plan = fit.once(
                 fit.platform.wipe(&victim)?,
                 fit.repair("replica-volume-lost").or(fit.rejoin("volume-lost")),
-                &[WriteGap, fit.lost(Loss::Failures(1))],
+                &[Recovery, fit.lost(Loss::Failures(1))],
             );
             // A description may need another `set_up` for a new disk.
             let system = fit.profile.drills.get("volume-lost").and_then(|patch| patch.get("system"));
@@ -163,7 +161,7 @@ const COORDINATOR_DOWN: Drill = Drill {
         Ok(fit.once(
             strike,
             fit.repair("coordinator-down"),
-            &[WriteGapWithin(fit.pause()), fit.lost(Loss::None)],
+            &[RecoveryWithin(fit.pause()), fit.lost(Loss::None)],
         ))
     }),
 };
@@ -250,8 +248,7 @@ const CERTIFICATE_EXPIRED: Drill = Drill {
             in_words(RENEWED_AFTER_MS)
         );
         let lasts = expired + RENEWED_AFTER_MS + fit.recovery;
-        let plan =
-            fit.plan(&story, faults, lasts, &[WriteGapAfter(RENEWED_AFTER_MS), fit.lost(Loss::Failures(1))]);
+        let plan = fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]);
         Ok(Plan { tags: &["certificate-expires"], ..plan })
     }),
 };

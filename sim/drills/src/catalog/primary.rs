@@ -2,7 +2,7 @@
 
 use super::Planner::{One, Variants};
 use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin, WriteGap, WriteGapWithin};
+use crate::expect::Expect::{self, NoFailover, Recovery, RecoveryWithin};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Link, Target};
 use crate::fit::{Fit, Load, Plan};
@@ -79,7 +79,7 @@ const LONG_OUTAGE: Drill = Drill {
     name: "long-outage",
     title: "The primary is away for many minutes",
     topic: Topic::Crashes,
-    about: "Its machine has no power for so long that replicas may give up. Writes may stop meanwhile. MySQL and MariaDB get this drill.",
+    about: "Its machine has no power for so long that replicas may give up. MySQL and MariaDB get this drill.",
     needs: &[Need::Failover, Need::LongOutage],
     evidence: &[],
     plan: One(|fit| {
@@ -89,7 +89,7 @@ const LONG_OUTAGE: Drill = Drill {
         let repair = fit.repair("long-outage").or(fit.rejoin("machine-lost"));
         Ok(Plan {
             load: Load::Sparse(1_000),
-            ..fit.once(strike, repair, &[Expect::WriteGapAfter(down), fit.lost(Loss::Failures(1))])
+            ..fit.once(strike, repair, &[Recovery, fit.lost(Loss::Failures(1))])
         })
     }),
 };
@@ -184,7 +184,7 @@ const SWITCHOVER: Drill = Drill {
             strike,
             fit.repair("switchover"),
             &[
-                if matches!(loss, Loss::None) { WriteGapWithin(fit.pause()) } else { WriteGap },
+                if matches!(loss, Loss::None) { RecoveryWithin(fit.pause()) } else { Recovery },
                 fit.lost(loss),
                 Expect::Handover,
             ],
@@ -204,7 +204,7 @@ const PLANNED_RESTART: Drill = Drill {
         Ok(fit.once(
             fit.platform.stop(&fit.primary()),
             fit.rejoin("planned-restart"),
-            &[WriteGap, fit.lost(Loss::None)],
+            &[Recovery, fit.lost(Loss::None)],
         ))
     }),
 };
@@ -220,18 +220,12 @@ const VOLUME_LOST: Drill = Drill {
         let (victims, repair) = (fit.possible_primaries(), fit.rejoin("volume-lost"));
         let mut strikes =
             victims.iter().map(|victim| fit.platform.wipe(victim)).collect::<Result<Vec<_>, _>>()?;
-        // A command counts as a planned action, for which a run measures the gap between writes.
         let is_command = matches!(strikes[0].action, Action::Command { .. });
         // Only the first fault has a known time, which the repair of a deleted pod needs.
         if is_command && repair.is_some() {
             strikes.truncate(1);
         }
-        Ok(fit.in_turn(
-            "data node",
-            strikes,
-            repair,
-            &[if is_command { WriteGap } else { Recovery }, fit.lost(Loss::Failures(1))],
-        ))
+        Ok(fit.in_turn("data node", strikes, repair, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -249,7 +243,7 @@ const SLOW_DISK: Drill = Drill {
             in_words(lasts)
         );
         let action = Action::Disk { target, harm: DiskHarm::Slow(Span::millis(200)), lasts };
-        let expect = [WriteGapWithin(fit.pause()), NoFailover, fit.lost(Loss::None)];
+        let expect = [RecoveryWithin(fit.pause()), NoFailover, fit.lost(Loss::None)];
         Ok(fit.once(Strike::lasting(lasts, action, story), fit.repair("slow-disk"), &expect))
     }),
 };
@@ -266,7 +260,7 @@ const DISK_FULL: Drill = Drill {
         let story = format!("The disk of {words} has no free space for {}.", in_words(lasts));
         let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Full, lasts }, story);
         // A server may refuse only the writes that need a new block, so the first refusal can come late.
-        let mut plan = fit.once(strike, fit.repair("disk-full"), &[WriteGap, fit.lost(Loss::Failures(1))]);
+        let mut plan = fit.once(strike, fit.repair("disk-full"), &[Recovery, fit.lost(Loss::Failures(1))]);
         if let Some(words) = &fit.profile.burst {
             plan.faults.insert(1, Action::FollowUp(words.clone()).at(fit.after(500)));
         }
@@ -285,7 +279,7 @@ const DISK_HANGS: Drill = Drill {
         let (Victim { target, words }, lasts) = (fit.primary(), fit.long());
         let story = format!("The disk of {words} hangs for {}, while its process runs on.", in_words(lasts));
         let strike = Strike::lasting(lasts, Action::Disk { target, harm: DiskHarm::Stuck, lasts }, story);
-        Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[WriteGap, fit.lost(Loss::Failures(1))]))
+        Ok(fit.once(strike, fit.rejoin("disk-hangs"), &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };
 
@@ -308,6 +302,6 @@ const MANAGER_HANGS: Drill = Drill {
             story += " One client looks for another primary.";
         }
         // A replica gets all writes until its promotion, so only the time with two primaries can lose more than a failure does.
-        Ok(fit.plan(&story, faults, lasts, &[WriteGap, fit.lost(Loss::Failures(1))]))
+        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(1))]))
     }),
 };

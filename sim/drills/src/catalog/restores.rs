@@ -60,9 +60,10 @@ fn plan(fit: &Fit<'_>, story: &str, earlier: Earlier, point: Option<u64>) -> Res
     };
     faults.push(disaster.at(at));
     let mut expect = vec![Expect::RunbookSucceeds, Expect::RestoredState, Expect::RestoreLoss(loss)];
-    expect.extend(
-        restore.calculated_ms().or(restore.backup_ms).and(fit.objectives.rto_ms).map(|_| Expect::RestoreTime),
-    );
+    if fit.objectives.rto_ms.is_some() {
+        let has_size = restore.calculated_ms().or(restore.backup_ms).is_some();
+        expect.push(if has_size { Expect::RestoreTime } else { Expect::LeastRestoreTime });
+    }
     // A cycle may last for hours, and about 200 writes in each are enough.
     Ok(Plan {
         load: Load::Sparse(restore.pause_ms()),
@@ -97,7 +98,8 @@ const LATE: Drill = Drill {
     name: "restore-late",
     title: "A backup is restored late",
     topic: Topic::Operations,
-    about: "The operator begins ten backup intervals after the loss, and at most a day. Meanwhile the failing job must not destroy the backups.",
+    about: "The operator begins ten backup intervals after the loss, and at most a day. Meanwhile the failing job must not destroy the \
+            backups. Only the restored data is judged, and not the time.",
     needs: &[Need::BackupJob],
     evidence: &[Evidence::DataGone, Evidence::Inventory],
     plan: One(|fit| {
@@ -112,7 +114,7 @@ const LATE: Drill = Drill {
         {
             (*delay, *calculated) = (Some(wait), None);
         }
-        plan.expect.retain(|it| !matches!(it, Expect::RestoreTime));
+        plan.expect.retain(|it| !matches!(it, Expect::RestoreTime | Expect::LeastRestoreTime));
         Ok(Plan { lasts: plan.lasts + wait, ..plan })
     }),
 };

@@ -3,7 +3,7 @@
 use super::Planner::{One, Variants};
 use super::needs::require;
 use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{Recovery, WriteGap, WriteGapAfter};
+use crate::expect::Expect::{Recovery, RecoveryAfterLag};
 use crate::expect::Loss;
 use crate::fault::{Action, At, Restart, Target};
 use crate::fit::{Fit, Plan, REPAIR_AFTER_MS, Step};
@@ -39,7 +39,7 @@ fn after_failover(fit: &Fit<'_>, then: &str, step: Step, loss: Loss) -> Plan {
     let story = format!(
         "The primary loses power, and returns after the failover. When the deployment is whole, {then}."
     );
-    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[WriteGap, fit.lost(loss)])
+    fit.sequence(&story, vec![fit.power_loss(&Victim::primary()), step], &[Recovery, fit.lost(loss)])
 }
 
 const ROLLING_RESTART: Drill = Drill {
@@ -63,7 +63,7 @@ const ROLLING_RESTART: Drill = Drill {
             "An operator restarts each member in turn, and waits each time until the deployment is whole."
         };
         let steps = members.into_iter().map(|name| fit.restart(&Victim::member(name))).collect();
-        Ok(fit.sequence(story, steps, &[WriteGap, fit.lost(Loss::None)]))
+        Ok(fit.sequence(story, steps, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -86,7 +86,7 @@ const ROLLING_KILL: Drill = Drill {
             "The process of each member is killed in turn. Only {} starts it again.",
             fit.platform.restarter()
         );
-        Ok(fit.sequence(&story, steps, &[WriteGap, fit.lost(Loss::None)]))
+        Ok(fit.sequence(&story, steps, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -137,7 +137,7 @@ const SECOND_FAILOVER: Drill = Drill {
         let steps = (0..2 * shards).map(|turn| fit.power_loss(&Target::PrimaryOfShard(turn % shards).into()));
         let story = "The primary of each shard loses power in turn, and then each new primary. Each fault waits until \
                      the deployment is whole.";
-        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2 * shards as u64))]))
+        Ok(fit.sequence(story, steps.collect(), &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };
 
@@ -176,7 +176,7 @@ const PROXIES_RESTART: Drill = Drill {
                 .at(At::AfterStart(RESTART_MS)),
         ];
         let story = format!("While a replica is down for {}, all proxies crash and restart.", in_words(down));
-        Ok(fit.plan(&story, faults, down, &[WriteGapAfter(RESTART_MS), fit.lost(Loss::None)]))
+        Ok(fit.plan(&story, faults, down, &[Recovery, fit.lost(Loss::None)]))
     }),
 };
 
@@ -198,8 +198,8 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
     name: "failover-under-lag",
     title: "The primary fails while its replicas lag",
     topic: Topic::Crashes,
-    about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. The \
-            recovery time counts from that loss. Asynchronous replication loses the writes of the stall, and so misses a shorter RPO.",
+    about: "Replication stalls for 2 s more than the period of the server's checks, and the primary's machine is then lost. \
+            Asynchronous replication loses the writes of the stall, and so misses a shorter RPO. Without `--rto`, the limit includes the stall.",
     needs: &[Need::Failover, Need::UnattendedRejoin],
     evidence: &[Evidence::Lag],
     plan: One(|fit| {
@@ -213,7 +213,7 @@ const FAILOVER_UNDER_LAG: Drill = Drill {
             in_words(fit.platform.outage())
         );
         let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
-        Ok(fit.plan(&story, faults, lag + strike.lasts, &[WriteGapAfter(lag), fit.lost(Loss::Lag(lag))]))
+        Ok(fit.plan(&story, faults, lag + strike.lasts, &[RecoveryAfterLag(lag), fit.lost(Loss::Lag(lag))]))
     }),
 };
 
@@ -237,7 +237,7 @@ const STALE_REPLICA: Drill = Drill {
                 in_words(fit.platform.outage())
             );
             let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
-            fit.plan(&story, faults, lag + strike.lasts, &[WriteGapAfter(lag), fit.lost(Loss::Failures(1))])
+            fit.plan(&story, faults, lag + strike.lasts, &[Recovery, fit.lost(Loss::Failures(1))])
                 .named(variant)
         };
         // A named member may win the first election, or belong to another shard.
@@ -252,8 +252,7 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
     name: "old-primary-returns",
     title: "The old primary returns while its successor is down",
     topic: Topic::Crashes,
-    about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long. Writes may \
-            stop until both are back.",
+    about: "The primary's machine is lost. Its successor is lost 2 s before it returns, and stays away for twice as long.",
     needs: &[Need::Failover, Need::UnattendedRejoin, Need::UnattendedStart],
     evidence: &[Evidence::Failover],
     plan: One(|fit| {
@@ -268,6 +267,6 @@ const OLD_PRIMARY_RETURNS: Drill = Drill {
             in_words(away)
         );
         let lasts = fit.platform.power_off(&Victim::primary()).lasts + away;
-        Ok(fit.plan(&story, faults, lasts, &[WriteGapAfter(lasts - first), fit.lost(Loss::Failures(2))]))
+        Ok(fit.plan(&story, faults, lasts, &[Recovery, fit.lost(Loss::Failures(2))]))
     }),
 };

@@ -2,7 +2,7 @@
 
 use super::Planner::One;
 use super::{Drill, Evidence, Group, Need, Topic};
-use crate::expect::Expect::{RunbookSucceeds, WriteGap};
+use crate::expect::Expect::{Recovery, RunbookSucceeds};
 use crate::expect::Loss;
 use crate::fault::{Action, Target};
 use crate::fit::{Fit, Plan, Step};
@@ -41,7 +41,7 @@ fn steps(fit: &Fit<'_>, rollout: Rollout) -> Result<Vec<Step>, Reason> {
 /// Plans an upgrade whose story ends with `then`, and which may have this loss.
 fn plan(fit: &Fit<'_>, then: &str, steps: Vec<Step>, loss: Loss) -> Result<Plan, Reason> {
     let release = fit.upgrade()?.to.rsplit('/').next().unwrap_or_default();
-    let mut expect = vec![WriteGap, fit.lost(loss)];
+    let mut expect = vec![Recovery, fit.lost(loss)];
     if steps.iter().any(|step| matches!(step.faults[0].action, Action::Runbook(_))) {
         expect.push(RunbookSucceeds);
     }

@@ -1,13 +1,12 @@
 //! Writes the plan of a drill as a scenario. Real programs get shorter drills and fewer seeds than the models do.
 
 use super::{Fit, Load, Plan};
-use crate::expect::{Expect, Loss};
+use crate::expect::{Expect, Loss, PROBE_INTERVAL_MAX_MS};
 use crate::experiment::Experiment;
 use crate::fault::{At, Fault};
 use crate::profile::millis;
 use crate::promises::Promises;
 use crate::standard::ms;
-use firedrill_deployments::compose::NodeRole;
 use firedrill_deployments::topology::Route;
 use firedrill_gallery::DEPLOYMENT;
 use firedrill_scenario::merge;
@@ -41,9 +40,7 @@ impl Fit<'_> {
 
     /// Returns the scenario of a Chaos Mesh experiment with the name of its file, if the deployment has pods.
     pub fn file_of_experiment(&self, experiment: &Experiment, prefix: &str) -> Option<(String, Value)> {
-        let is_planned = experiment.faults.iter().all(|fault| fault.get("command").is_some());
-        let expect =
-            [if is_planned { Expect::WriteGap } else { Expect::Recovery }, self.lost(Loss::Failures(1))];
+        let expect = [Expect::Recovery, self.lost(Loss::Failures(1))];
         let lasts =
             EXPERIMENT_MS + experiment.lasts_ms + self.recovery + millis(self.topology.pods()?.start_time);
         let mut plan = self.plan(&experiment.story, Vec::new(), lasts, &expect);
@@ -75,6 +72,7 @@ impl Fit<'_> {
             (load["until_whole"], tail) = self.until_whole(waits);
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
+        let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);
         let mut scenario = json!({
             "version": 1,
             "name": name,
@@ -85,7 +83,7 @@ impl Fit<'_> {
             "duration": ms(heal + tail),
             "heal_at": ms(heal),
             "faults": plan.faults.iter().map(Fault::to_json).collect::<Vec<_>>(),
-            "expect": Promises::of(self.profile).texts(&expect, self.objectives),
+            "expect": Promises::of(self.profile).texts_with(&expect, self.objectives, interval),
             "seeds": if self.rebuild() > LONG_REBUILD_MS { "1" } else { "1..3" },
         });
         // With the user's own faults, the drill has another story.
@@ -119,17 +117,22 @@ impl Fit<'_> {
         (terms, within + WHOLE_FOR_MS)
     }
 
+    /// Returns the pause of a load that only writes now and then.
+    fn pause_between_writes(&self, kind: Load) -> Option<u64> {
+        match kind {
+            Load::Sparse(pause) => Some(pause),
+            // Our clients only tell when a managed database is back, and a run may wait for the application for 20 minutes.
+            Load::Usual | Load::LargeValues => (!self.topology.measures_loss()).then_some(1_000),
+        }
+    }
+
     fn load_and_probe(&self, kind: Load) -> (Value, Value) {
         let mut load = json!({ "clients": 2, "rate": "10/s", "op_timeout": "2s" });
         let mut probe = self.objectives.probe();
-        // Our clients only tell when a managed database is back, and a run may wait for the application for 20 minutes.
-        let mut pause = (!self.topology.measures_loss()).then_some(1_000);
-        match kind {
-            Load::Usual => {}
-            Load::LargeValues => load["value"] = json!("1KiB"),
-            Load::Sparse(own) => pause = Some(own),
+        if let Load::LargeValues = kind {
+            load["value"] = json!("1KiB");
         }
-        if let Some(pause) = pause {
+        if let Some(pause) = self.pause_between_writes(kind) {
             load["rate"] = json!(format!("{}/s", (100_000 / pause) as f64 / 100.0));
             load["reads"] = json!("0%");
             probe["every"] = json!(ms(pause));
@@ -143,12 +146,8 @@ impl Fit<'_> {
         let always = [Expect::ApplicationRecovers]
             .into_iter()
             .chain(application.has_invariant.then_some(Expect::InvariantsHold));
-        if expect.iter().any(|expect| matches!(expect, Expect::ApplicationDelay)) {
-            return always.collect();
-        }
-        let sets_outage = self.names(NodeRole::Data).len() == 1
-            || expect.iter().any(|expect| matches!(expect, Expect::WriteGapAfter(_) | Expect::RestoredState));
-        let time = if sets_outage { Expect::ApplicationDelay } else { Expect::ApplicationRecovery };
+        let is_restore = expect.iter().any(|expect| matches!(expect, Expect::RestoredState));
+        let time = if is_restore { Expect::ApplicationDelay } else { Expect::ApplicationRecovery };
         [time].into_iter().chain(always).collect()
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{AT, Drill, LAST_BEGIN_MS, drill, gone_ms, ms};
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_drills::expect::Expect::{Converged, Loses, NoFailover, Recovery, WriteGap, WriteGapWithin};
+use firedrill_drills::expect::Expect::{Converged, Loses, NoFailover, Recovery, RecoveryWithin};
 use firedrill_drills::expect::Loss;
 use firedrill_drills::standard::Standard;
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ pub(super) fn drill_for(deployment: &Deployment, recovery: u64) -> Option<Drill>
     } else if deployment.kind == Kind::Memgraph {
         replica_lost(deployment)
     } else if deployment.has_log {
-        Some(slow_log(deployment))
+        (!syncs_always(deployment)).then(slow_log)
     } else if deployment.replicas > 0 && !deployment.is_unwatched {
         Some(slow_failover(deployment, recovery))
     } else {
@@ -36,6 +36,11 @@ pub(super) fn note(deployment: &Deployment) -> Option<String> {
         Some(drill) => format!("; {} takes its place", drill.name),
         None => String::new(),
     };
+    if deployment.has_log && syncs_always(deployment) {
+        return Some(format!(
+            "no {NAME} drill: the model cannot judge a slow disk with `appendfsync always`, which needs real servers"
+        ));
+    }
     let without = if deployment.kind == Kind::Memgraph {
         "coordinators"
     } else {
@@ -44,19 +49,19 @@ pub(super) fn note(deployment: &Deployment) -> Option<String> {
     Some(format!("no {NAME} drill: without {without}, clients never wait for a disk{instead}"))
 }
 
-fn slow_log(deployment: &Deployment) -> Drill {
+/// With `appendfsync always`, the model shows an outage on a slow disk that real Redis does not have.
+fn syncs_always(deployment: &Deployment) -> bool {
     let system = &deployment.system;
-    // With `appendfsync always` the model shows an outage that real Redis does not have, so it cannot judge the gap.
-    let syncs_always = [&system["sentinel"]["data"], &system["cluster"]]
-        .iter()
-        .any(|data| data["persistence"] == "log_always");
-    let gap = (!syncs_always).then_some(WriteGap);
+    [&system["sentinel"]["data"], &system["cluster"]].iter().any(|data| data["persistence"] == "log_always")
+}
+
+fn slow_log() -> Drill {
     drill(
         NAME,
         "Each sync of the primary's disk takes 200 ms longer for half a minute. No failover should follow.",
         Standard::SlowDisk.fault("primary", AT, 30_000),
         30_000,
-        gap.into_iter().chain([NoFailover, Loses(Loss::None), Converged]).collect(),
+        vec![Recovery, NoFailover, Loses(Loss::None), Converged],
     )
 }
 
@@ -112,7 +117,7 @@ fn full(deployment: &Deployment) -> Option<Drill> {
         "The primary's disk is full until after the next snapshot is due. A server that cannot write it refuses writes.",
         json!({ "disk": { "target": "primary", "at": AT, "harm": "full", "for": ms(lasts) } }),
         lasts,
-        vec![WriteGap, Loses(Loss::None), Converged],
+        vec![Recovery, Loses(Loss::None), Converged],
     ))
 }
 
@@ -123,7 +128,7 @@ fn replica_lost(deployment: &Deployment) -> Option<Drill> {
             "The machine of a replica loses power. Clients should not notice it.",
             json!({ "host_crash": { "target": "data-2", "at": AT, "restart_after": "30s" } }),
             30_000,
-            vec![WriteGapWithin(1_000), NoFailover, Loses(Loss::None), Converged],
+            vec![RecoveryWithin(1_000), NoFailover, Loses(Loss::None), Converged],
         )
     })
 }

@@ -5,7 +5,7 @@ use super::{AT, Drill, ms};
 use crate::translation::deployment::cluster::shards_of_replicas;
 use crate::translation::deployment::pods::{HookFailover, Pods};
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_drills::expect::Expect::{Converged, Loses, OnePrimary, RecoveryWithin, WriteGapWithin};
+use firedrill_drills::expect::Expect::{Converged, Loses, OnePrimary, RecoveryWithin};
 use firedrill_drills::expect::Loss;
 use firedrill_protocols::cluster::slots::even_split;
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ impl Moment {
 
 /// The primary's pod is evicted.
 pub(super) fn eviction(deployment: &Deployment, pods: Pods, recovery: u64) -> Drill {
-    let expect = vec![WriteGapWithin(10_000), Loses(Loss::None), Converged];
+    let expect = vec![RecoveryWithin(10_000), Loses(Loss::None), Converged];
     if deployment.has_sentinels() {
         return Drill {
             name: "planned-restart",
@@ -201,7 +201,7 @@ fn when_ready(deployment: &Deployment, pods: Pods) -> Drill {
         lasts_ms: u64::from(deployment.nodes) * each + pods.primary_back_ms - pods.back_ms
             + pods.follows_itself_ms.unwrap_or(pods.repaired_after_ms),
         faults: Value::Array(faults),
-        expect: vec![WriteGapWithin(5_000), Loses(Loss::None), Converged],
+        expect: vec![RecoveryWithin(5_000), Loses(Loss::None), Converged],
     }
 }
 
@@ -239,7 +239,7 @@ fn by_time(deployment: &Deployment, pods: Pods) -> Drill {
         story: format!("`helm upgrade`: each pod is replaced once, the highest number first.{then}"),
         faults: Value::Array(faults),
         lasts_ms: u64::from(nodes) * turn + pods.unseen_ms(),
-        expect: vec![WriteGapWithin(10_000), Loses(Loss::None), Converged],
+        expect: vec![RecoveryWithin(10_000), Loses(Loss::None), Converged],
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::{AT, Drill, drill};
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_drills::expect::Expect::{Converged, Loses, WriteGap};
+use firedrill_drills::expect::Expect::{Converged, Loses, Recovery};
 use firedrill_drills::expect::Loss;
 use firedrill_drills::standard::{RESTART_MS, Standard, in_words, when_whole};
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ pub(super) fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
     let lost = |target: &str| Standard::MachineLost.fault(target, AT, out);
     let alone = |name, target: &str, who: &str| {
         let story = format!("The machine of {who} loses power for {}.", in_words(out));
-        drill(name, &story, lost(target), out, vec![WriteGap, Loses(Loss::Failures(1)), Converged])
+        drill(name, &story, lost(target), out, vec![Recovery, Loses(Loss::Failures(1)), Converged])
     };
     let after_failover = |name, then: &str, mut fault: Value, lasts_ms: u64| {
         when_whole(&mut fault);
@@ -26,7 +26,7 @@ pub(super) fn drills(deployment: &Deployment, recovery: u64) -> Vec<Drill> {
             ),
             faults: json!([lost("primary"), fault]),
             lasts_ms: out + WHOLE_WITHIN_MS + deployment.return_s * 1_000 + lasts_ms,
-            expect: vec![WriteGap, Loses(Loss::Failures(2)), Converged],
+            expect: vec![Recovery, Loses(Loss::Failures(2)), Converged],
         }
     };
     // Memgraph takes no writes while a synchronous replica is away, which its other drills show already.

@@ -8,9 +8,7 @@ mod partial;
 use crate::translation::deployment::pods::{NEW_POD_MS, Pods};
 use crate::translation::deployment::{Deployment, Experiment, Kind};
 use firedrill_drills::Files;
-use firedrill_drills::expect::Expect::{
-    self, Converged, Loses, NoFailover, Recovery, RecoveryWithin, WriteGapWithin,
-};
+use firedrill_drills::expect::Expect::{self, Converged, Loses, NoFailover, Recovery, RecoveryWithin};
 use firedrill_drills::expect::Loss;
 use firedrill_drills::expect::Objectives;
 use firedrill_drills::standard::{RESTART_MS, SHORT_MS, Standard, in_words, ms};
@@ -400,7 +398,7 @@ fn planned_restart(recovery: u64) -> Drill {
         "The primary is restarted, as `systemctl restart` does it.",
         RESTART_MS,
         recovery,
-        vec![WriteGapWithin(10_000), Loses(Loss::None), Converged],
+        vec![RecoveryWithin(10_000), Loses(Loss::None), Converged],
     )
 }
 
@@ -452,7 +450,7 @@ fn tables_expire() -> Drill {
         story: "Nothing fails, but clients need a new routing table, as they do every 5 minutes.".to_owned(),
         faults: json!([]),
         lasts_ms: 250_000,
-        expect: vec![WriteGapWithin(5_000), Loses(Loss::None), Converged],
+        expect: vec![RecoveryWithin(5_000), Loses(Loss::None), Converged],
     }
 }
 
@@ -481,7 +479,7 @@ fn pods_together(deployment: &Deployment) -> Drill {
         "`helm upgrade` with the chart's `updateStrategy: RollingUpdate` replaces all pods at the same time. Set it to OnDelete to go pod by pod.",
         json!({ "terminate": restart }),
         20_000,
-        vec![WriteGapWithin(20_000), Loses(Loss::None), Converged],
+        vec![RecoveryWithin(20_000), Loses(Loss::None), Converged],
     )
 }
 
@@ -540,6 +538,6 @@ fn restarts_by_hand(deployment: &Deployment) -> Drill {
         story: story.to_owned(),
         lasts_ms: at + pause - LAST_BEGIN_MS,
         faults: Value::Array(faults),
-        expect: vec![WriteGapWithin(5_000), Loses(Loss::None), Converged],
+        expect: vec![RecoveryWithin(5_000), Loses(Loss::None), Converged],
     }
 }

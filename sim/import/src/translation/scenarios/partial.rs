@@ -3,7 +3,7 @@
 
 use super::{AT, Drill};
 use crate::translation::deployment::{Deployment, Kind};
-use firedrill_drills::expect::Expect::{self, Converged, Handover, Loses, WriteGap, WriteGapAfter};
+use firedrill_drills::expect::Expect::{self, Converged, Handover, Loses, Recovery, RecoveryAfterLag};
 use firedrill_drills::expect::Loss;
 use firedrill_drills::standard::{RESTART_MS, in_words, ms};
 use serde_json::{Value, json};
@@ -26,12 +26,12 @@ pub(super) fn drills(deployment: &Deployment, recovery: u64, detection: u64) -> 
     if deployment.has_log && deployment.kind != Kind::Memgraph {
         let story = format!("The primary's disk hangs for {}, while its process runs on.", in_words(out));
         let fault = json!([{ "disk": { "target": "primary", "at": AT, "harm": "stuck", "for": ms(out) } }]);
-        drills.push(drill("disk-hangs", story, (fault, out), WriteGap, Loss::Failures(1)));
+        drills.push(drill("disk-hangs", story, (fault, out), Recovery, Loss::Failures(1)));
     }
     if deployment.has_sentinels() {
         let story = "An operator hands the primary's role to a replica.".to_owned();
         let fault = json!([{ "command": { "target": "sentinel-1", "at": AT, "words": "sentinel failover mymaster" } }]);
-        let mut switchover = drill("switchover", story, (fault, recovery), WriteGap, Loss::Isolation);
+        let mut switchover = drill("switchover", story, (fault, recovery), Recovery, Loss::Isolation);
         switchover.expect.push(Handover);
         drills.push(switchover);
     }
@@ -42,10 +42,10 @@ fn drill(
     name: &'static str,
     story: String,
     (faults, lasts_ms): (Value, u64),
-    gap: Expect,
+    outage: Expect,
     loss: Loss,
 ) -> Drill {
-    Drill { name, story, faults, lasts_ms, expect: vec![gap, Loses(loss), Converged] }
+    Drill { name, story, faults, lasts_ms, expect: vec![outage, Loses(loss), Converged] }
 }
 
 fn later(delay: u64) -> Value {
@@ -57,33 +57,25 @@ fn has_arbiters(deployment: &Deployment) -> bool {
 }
 
 fn links(deployment: &Deployment, out: u64, detection: u64) -> Vec<Drill> {
-    let cut = |name, target: &str, words: &str, gap| {
+    let cut = |name, target: &str, words: &str| {
         let story = format!("For {}, {words} and one client cannot reach the primary.", in_words(out));
         let fault = json!([{ "cut": { "target": target, "from": "primary", "at": AT, "for": ms(out), "with_clients": 1 } }]);
-        drill(name, story, (fault, out), gap, Loss::Isolation)
+        drill(name, story, (fault, out), Recovery, Loss::Isolation)
     };
-    // Writes may stop while the primary lacks its only replica, or a synchronous one of Memgraph.
-    let may_stop = deployment.replicas == 1 || deployment.kind == Kind::Memgraph;
-    let mut drills = vec![cut(
-        "partial-cut",
-        "replica",
-        "one replica",
-        if may_stop { WriteGapAfter(out) } else { WriteGap },
-    )];
+    let mut drills = vec![cut("partial-cut", "replica", "one replica")];
     if has_arbiters(deployment) && deployment.machines.is_empty() && deployment.pods.is_none() {
-        drills.push(cut("partial-cut-arbiters", "arbiters", "the arbiters", WriteGap));
+        drills.push(cut("partial-cut-arbiters", "arbiters", "the arbiters"));
     }
     let members = if has_arbiters(deployment) { "data+arbiters" } else { "data" };
     let story = format!("For {}, the primary receives nothing from the other members.", in_words(out));
     let fault = json!([{ "cut": { "target": "primary", "from": members, "direction": "inbound", "at": AT, "for": ms(out) } }]);
-    drills.push(drill("one-way-cut", story, (fault, out), WriteGap, Loss::Isolation));
+    drills.push(drill("one-way-cut", story, (fault, out), Recovery, Loss::Isolation));
     let down = detection + 2_000;
     let every = down + (detection / 2).max(1_000);
     let story =
         format!("The link between the primary and one replica fails {FLAPS} times for {}.", in_words(down));
     let fault = json!([{ "cut": { "target": "replica", "from": "primary", "at": AT, "for": ms(down), "times": FLAPS, "every": ms(every) } }]);
-    let gap = if may_stop { WriteGapAfter(FLAPS * every) } else { WriteGap };
-    drills.push(drill("flapping-link", story, (fault, FLAPS * every), gap, Loss::Isolation));
+    drills.push(drill("flapping-link", story, (fault, FLAPS * every), Recovery, Loss::Isolation));
     drills
 }
 
@@ -92,7 +84,7 @@ fn clocks(deployment: &Deployment, out: u64) -> Vec<Drill> {
         let story = format!("The clock of {words} is {0} ahead for {0}, and then jumps back.", in_words(out));
         let fault = json!([{ "clock": { "target": target, "at": AT, "jump": ms(out), "for": ms(out) } }]);
         // Timers may wait until the clock has reached its former time again.
-        drill(name, story, (fault, 2 * out), WriteGap, Loss::None)
+        drill(name, story, (fault, 2 * out), Recovery, Loss::None)
     };
     let story = format!(
         "The primary's clock runs 8 % slow, and it is cut off with one client for {}.",
@@ -104,7 +96,7 @@ fn clocks(deployment: &Deployment, out: u64) -> Vec<Drill> {
     ]);
     let mut drills = vec![
         jump("clock-jump", "primary", "the primary"),
-        drill("clock-drift", story, (faults, LAG_MS + out), Expect::Recovery, Loss::Isolation),
+        drill("clock-drift", story, (faults, LAG_MS + out), Recovery, Loss::Isolation),
     ];
     // The model of Memgraph's replica never reads its clock.
     drills.extend(
@@ -127,7 +119,7 @@ fn overlaps(out: u64) -> [Drill; 2] {
                 in_words(out)
             ),
             (json!([stall, lost("same", later(LAG_MS), out)]), LAG_MS + out),
-            WriteGapAfter(LAG_MS),
+            RecoveryAfterLag(LAG_MS),
             Loss::Lag(LAG_MS),
         ),
         drill(
@@ -140,7 +132,7 @@ fn overlaps(out: u64) -> [Drill; 2] {
                 json!([lost("primary", json!(AT), out + RESTART_MS), lost("primary", later(out), 2 * out)]),
                 3 * out,
             ),
-            WriteGapAfter(2 * out),
+            Recovery,
             Loss::Failures(2),
         ),
     ]

@@ -13,6 +13,11 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+/// The beginnings of the expectations that `--rto` and `--rpo` set, in the drills of this release and of earlier ones.
+const OF_RTO: [&str; 6] =
+    ["rto.longest", "rto.max", "write_gap.max", "application.outage", "application.rto", "application.delay"];
+const OF_RPO: [&str; 4] = ["rpo.longest", "rpo.writes_max", "rpo.span_max", "restore.loss"];
+
 const EDITED: &str =
     "The scenarios were edited after the import, so some of the import's assumptions may no longer apply.";
 
@@ -231,12 +236,9 @@ impl Import {
     fn proposed(&self, job: &Job) -> Option<(String, Vec<String>)> {
         let generated = self.generated_expectations(job)?;
         let is_proposed = |text: &&String| {
-            let is_about = |metrics: [&str; 2]| metrics.iter().any(|metric| text.starts_with(metric));
-            let is_open = self.rto_ms.is_none()
-                && (is_about(["rto.max", "write_gap.max"])
-                    || is_about(["application.rto", "application.delay"]))
-                || self.rpo_ms.is_none()
-                    && (is_about(["rpo.writes_max", "rpo.span_max"]) || text.starts_with("restore.loss"));
+            let is_about = |metrics: &[&str]| metrics.iter().any(|metric| text.starts_with(metric));
+            let is_open =
+                self.rto_ms.is_none() && is_about(&OF_RTO) || self.rpo_ms.is_none() && is_about(&OF_RPO);
             is_open && generated.iter().any(|it| it == *text)
         };
         let scenario = &job.loaded.scenario;
