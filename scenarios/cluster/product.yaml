@@ -38,20 +38,32 @@ signs:
 advice:
   - change: Set `cluster-node-timeout 5000`.
     cost: A stall of about 5 s then causes a failover.
+    rollout:
+      steps: Run `CONFIG SET cluster-node-timeout 5000` on every node, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     models: [cluster]
     set: {cluster-node-timeout: 5s}
     helps: [slow-detection, slow-failover]
     edits: [{option: cluster-node-timeout, to: 5000, above: 5000, default: 15000, beside: [cluster-enabled]}]
   - change: Set `cluster-node-timeout 3000`.
     cost: A stall of about 3 s then causes a failover.
+    rollout:
+      steps: Run `CONFIG SET cluster-node-timeout 3000` on every node, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     models: [cluster]
     set: {cluster-node-timeout: 3s}
     helps: [slow-detection, slow-failover]
     edits: [{option: cluster-node-timeout, to: 3000, above: 3000, default: 15000, beside: [cluster-enabled]}]
   - change: Set `cluster-replica-no-failover no`.
     cost: That replica must be able to carry its primary's load.
+    rollout:
+      steps: Run `CONFIG SET cluster-replica-no-failover no` on that replica, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     helps: [no-failover]
     edits: [{option: cluster-replica-no-failover, to: "no"}]
   - change: Let `cluster-config-file` name a file on a volume.
     cost: A node that should join anew must then be reset first.
+    rollout:
+      steps: A node that starts without this file gets a new ID, and has left its cluster. For one node at a time, copy the present file to the new path, and then restart. Run `CLUSTER FAILOVER` on a replica before you restart its primary.
+      source: the comments in `redis.conf`
     helps: [no-cluster-file]

@@ -21,7 +21,7 @@ whole:
 audit:
   scripts:
     - {has: '\b(?:cp|tar|rsync)\b.*member/snap/db', means: "copies the file `db`, which can be torn and lacks the newest writes. Use `etcdctl snapshot save`"}
-    - {has: '\bsnapshot restore\b', unless: bump-revision, means: "restores a snapshot without `--bump-revision`, so the revision goes back and watchers miss changes"}
+    - {has: '\bsnapshot restore\b', unless: bump-revision, means: "restores a snapshot without `--bump-revision` and `--mark-compacted`, so the revision goes back and watchers miss changes"}
     - {has: 'advertise.client.urls\W+https?://(?:localhost|127\.|0\.0\.0\.0)[\w.:]*(?:[^\w.:,]|$)', means: "advertises no address for other machines, so a client that follows the list of members cannot use this one"}
 size:
   rates: {load: 120MB/s, copy: 620MB/s}
@@ -45,17 +45,29 @@ signs:
 advice:
   - change: Remove the option `force-new-cluster`, which is meant for one start after a disaster.
     cost: The next recovery must add it again.
+    rollout:
+      steps: Remove it before that member's next restart, at which it would drop all other members again. If it has done so already, add them with `etcdctl member add`, one at a time and with empty data folders.
+      source: etcd's guide to disaster recovery
     helps: [forced-new-cluster]
     edits: [{find: '(?:,\s*|\s+|^\s*- )"?--force-new-cluster(?:=true)?"?|^.*ETCD_FORCE_NEW_CLUSTER[:=].*'}]
   - change: Remove the option `unsafe-no-fsync`.
     cost: Each write then waits for the disk.
+    rollout:
+      steps: Restart one member at a time, and wait until `etcdctl endpoint health --cluster` passes before the next.
+      source: etcd's guide to runtime reconfiguration
     helps: [not-stored, crash-loop]
     edits: [{find: '(?:,\s*|\s+|^\s*- )"?--unsafe-no-fsync(?:=true)?"?|^.*ETCD_UNSAFE_NO_FSYNC[:=].*'}]
   - change: Keep the folder `data-dir` on a volume that outlives the container.
     cost: A member that should join anew must then be emptied first.
+    rollout:
+      steps: A member cannot rejoin with an empty folder. Save a snapshot with `etcdctl snapshot save`. Then, for one member at a time, stop it, copy its folder to the volume, and start it. If the folder does not outlive the stop, use `etcdctl member remove` and `member add` instead.
+      source: etcd's guide to runtime reconfiguration
     helps: [data-not-kept]
   - change: Set `election-timeout` to 1000 and `heartbeat-interval` to 100, which are the defaults.
     cost: A stall of about a second then causes an election.
+    rollout:
+      steps: Restart one member at a time, and wait until `etcdctl endpoint health --cluster` passes before the next. All members should end with the same values.
+      source: etcd's guide to tuning
     helps: [slow-detection, slow-failover]
     edits: [{option: election-timeout, to: 1000, above: 1000}, {option: heartbeat-interval, to: 100, above: 100}]
 files:

@@ -76,14 +76,23 @@ signs:
 advice:
   - change: Set `innodb_flush_log_at_trx_commit=1`, so that a commit is on the disk before it is acknowledged.
     cost: Each commit then waits for the disk.
+    rollout:
+      steps: Run `SET GLOBAL innodb_flush_log_at_trx_commit=1` on every node, and change the files too. In MySQL, use `SET PERSIST` if the old value was set that way, because it overrides the files.
+      source: the references of system variables of MySQL and MariaDB
     helps: [not-stored, lost-in-restart]
     edits: [{find: '(innodb[-_]flush[-_]log[-_]at[-_]trx[-_]commit\s*=\s*(?:\$\{\w+:?-)?)[02]\b', to: "${1}1"}]
   - change: Set `sync_binlog=1`, so that a power loss takes nothing from the binary log. MariaDB's default is 0.
     cost: Each commit then waits for a second sync.
+    rollout:
+      steps: Run `SET GLOBAL sync_binlog=1` on every node, and change the files too. In MySQL, use `SET PERSIST` if the old value was set that way, because it overrides the files.
+      source: the references of system variables of MySQL and MariaDB
     helps: [not-stored, lost-in-restart, fatal error 1236]
     edits: [{find: '(sync[-_]binlog\s*=\s*)(?:[02-9]|\d\d+)\b', to: "${1}1"}]
   - change: Set `relay_log_recovery=ON`, so that a replica fetches its relay log anew after a crash.
     cost: The primary must still have those binary logs.
+    rollout:
+      steps: The option acts at the start, where it discards the relay log. Restart one replica at a time, after it has applied its relay log and while the primary is up.
+      source: the references of system variables of MySQL and MariaDB
     helps: [torn-relay-log]
 # These statements need MySQL 8.0.26 or later.
 standby:

@@ -53,18 +53,30 @@ known_bugs:
 advice:
   - change: "Set `synchronous_mode: true`, so that only a replica with all acknowledged writes is promoted."
     cost: Each commit then waits for a replica.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s synchronous_mode=true`. It protects commits once `patronictl list` shows a `Sync Standby`.
+      source: Patroni's documentation of its dynamic configuration
     helps: [stale-primary, not-replicated, old-primary-leads, old-primary-returned, two-primaries]
     edits: [{option: synchronous_mode, to: "true", default: "false", beside: &of_cluster [ttl, loop_wait, retry_timeout]}]
   - change: Set `synchronous_commit` to `on`, so that a commit waits for the disk and for the synchronous replica.
     cost: Each commit then takes longer.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -p synchronous_commit=on`. A value in a member's own `postgresql.parameters` overrides that, so change it and run `patronictl reload`.
+      source: Patroni's documentation of its dynamic configuration
     helps: [not-stored, stale-primary, not-replicated]
     edits: [{find: '(synchronous_commit\W+)(?:off|local|false)\b', to: "${1}on"}]
   - change: "Set `failsafe_mode: true`, so that the primary stays while the store is down."
     cost: The primary must then reach all other members during such an outage.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s failsafe_mode=true`. Every member needs Patroni 3.0 or later first.
+      source: Patroni's documentation of the failsafe mode
     helps: [store-unreachable]
     edits: [{option: failsafe_mode, to: "true", default: "false", beside: *of_cluster}]
   - change: "Set `ttl: 20`, `loop_wait: 2` and `retry_timeout: 3`, which shortens a failover."
     cost: A store that is silent for a few seconds then demotes the primary.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s ttl=20 -s loop_wait=2 -s retry_timeout=3`. Set all three at once, because `loop_wait + 2 * retry_timeout` must not exceed `ttl`.
+      source: Patroni's documentation of its dynamic configuration
     helps: [slow-detection, slow-failover]
     edits:
       - {option: ttl, to: 20, above: 20, default: 30, beside: *of_cluster}
@@ -72,14 +84,23 @@ advice:
       - {option: retry_timeout, to: 3, above: 3, default: 10, beside: *of_cluster}
   - change: "Set `use_pg_rewind: true`, so that an old primary can follow its successor."
     cost: The writes that only the old primary has are then discarded.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s postgresql.use_pg_rewind=true`. A value in a member's own section `postgresql` overrides that. `pg_rewind` needs data checksums or `wal_log_hints`, which Patroni turns on by default.
+      source: Patroni's documentation of its dynamic configuration
     helps: [diverged]
     edits: [{option: use_pg_rewind, to: "true", default: "false", beside: [use_slots]}]
   - change: "Set `primary_start_timeout: 0`, so that a primary that has crashed is replaced at once."
     cost: With asynchronous replication, such a failover can lose commits that a restart would have kept.
+    rollout:
+      steps: An existing cluster ignores `bootstrap.dcs`, so also run `patronictl edit-config -s primary_start_timeout=0`.
+      source: Patroni's documentation of its dynamic configuration
     helps: [disk-full]
     edits: [{option: primary_start_timeout, to: 0, above: 0, default: 300, beside: *of_cluster}]
   - change: "Give each member the device `/dev/watchdog`, and set `watchdog: {mode: required}`, so that a primary whose Patroni hangs is reset."
     cost: A Patroni that stalls for almost `ttl` then reboots its machine.
+    rollout:
+      steps: First let Patroni's user write to the device on every member, because a member without it cannot be the primary in this mode. Then change each `patroni.yml`, and run `patronictl reload`.
+      source: Patroni's documentation of the watchdog
     helps: [during-hang, old-primary-leads, two-primaries]
 advice_from: postgresql
 files:

@@ -217,6 +217,27 @@ fn writes_that_were_acknowledged_and_lost_are_no_outage() {
     assert!(summaries(&folder, "results").iter().all(is_short));
 }
 
+const CACHE: &str = "services:\n  cache:\n    image: redis:7\n    restart: always\n";
+
+#[test]
+fn every_output_of_a_change_has_the_steps_for_a_running_deployment() {
+    let folder = Folder::new("summary-rollout");
+    folder.write("compose.yaml", CACHE);
+    let run = "run compose.yaml --rpo 0s --drill process-killed --seeds 1 --out out";
+    for options in ["", " --advise"] {
+        let printed = folder.run(&format!("{run}{options}"), 1);
+        let files = ["out/report.md", "out/report.html", "out/cover.json"].map(|name| folder.read(name));
+        for output in files.iter().chain([&printed]) {
+            let words = Vec::from_iter(output.split_whitespace()).join(" ");
+            assert!(words.contains("CONFIG SET appendonly yes"), "{options}: {output}");
+            assert!(words.contains("documentation of persistence"), "{options}: {output}");
+        }
+    }
+    let summary: Value = serde_json::from_str(&folder.read("out/summary.json")).expect("it is JSON");
+    let steps = summary["advice"]["steps"].as_array().expect("it is a list");
+    assert!(steps.iter().any(|step| step["rollout"].to_string().contains("CONFIG SET appendonly yes")));
+}
+
 #[test]
 fn a_scenario_that_cannot_pass_gets_no_advice_and_no_confidence() {
     let folder = Folder::new("summary-inconclusive");

@@ -155,6 +155,12 @@ pub struct Step {
     pub change: String,
     /// What the change costs outside of these scenarios, as a sentence.
     pub cost: String,
+    /// The safe way to make the change in a deployment that already runs and has data, in sentences. It is empty if none is known.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub rollout: String,
+    /// The documentation or code on which `rollout` rests.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub rollout_source: String,
     /// The figures of each scenario, in the order of [`Advice::today`].
     pub scenarios: Vec<Figures>,
     /// The lines to change in the user's files, if they were found.

@@ -3,12 +3,19 @@ name: Compose
 advice:
   - change: "Give that service `restart: unless-stopped`."
     cost: Docker then also restarts a program that can never start.
+    rollout:
+      steps: "`docker update --restart unless-stopped CONTAINER` applies this without a restart. First make sure that the server keeps its data, because a primary that returns empty can empty its replicas."
+      source: Docker's reference of `docker update`, and Redis's documentation of replication
     helps: [stays-down]
     edits: [{within: "{member}", option: restart, to: unless-stopped, default: "no"}]
   - change: "Give that service `stop_grace_period: 60s`."
     cost: A program that ignores its stop signal then delays each restart for a minute.
+    rollout: &one_at_a_time
+      steps: "`docker compose restart` does not apply this, and `up` replaces all changed containers, which keep only their volumes. Run `docker compose up -d --no-deps SERVICE` for one member at a time, and switch over before the primary's turn."
+      source: Docker's reference of `docker compose up`
     helps: [grace-period]
     edits: [{within: "{member}", option: stop_grace_period, to: 60s, below: 60, default: 10s}]
   - change: Let the server be the container's first process, with `exec` in its script, so that it gets the stop signal.
     cost: The script cannot do anything after the server has ended.
+    rollout: *one_at_a_time
     helps: [grace-period]

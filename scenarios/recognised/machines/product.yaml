@@ -5,13 +5,25 @@ signs:
 advice:
   - change: Put the members that went down together on different machines.
     cost: That may need a further machine.
+    rollout:
+      steps: Move one member at a time, together with its data, and wait until it has caught up. Switch over before you move the primary.
+      source: for example, etcd's guide to runtime reconfiguration
     helps: [shared-machine]
   - change: Run three members in that group, on three machines, so that the loss of one leaves a majority.
     cost: That may need a further machine.
+    rollout:
+      steps: Add one member at a time in the server's own way, such as `etcdctl member add`, because a running group may ignore a longer list of initial members. A group of two needs both until the third has joined.
+      source: for example, etcd's guide to runtime reconfiguration
     helps: [left 1 of 2, it was the only arbiter]
   - change: Give that data node a replica on another machine.
     cost: That needs a further node.
+    rollout:
+      steps: Take a backup, and start the new node as a replica. If the existing node follows the empty one instead, it can lose its data.
+      source: for example, Redis's documentation of replication
     helps: [it was the only data node]
   - change: Raise the memory limit of that container, or divide the data among more shards.
     cost: That may need larger or further machines.
+    rollout:
+      steps: "`docker update --memory` raises the limit without a restart, and may need `--memory-swap` too. A changed Compose file or manifest replaces the container, so change the replicas first, and switch over before the primary's turn."
+      source: Docker's references of `docker update` and `docker compose up`
     helps: [out-of-memory]

@@ -92,9 +92,15 @@ signs:
 advice:
   - change: Admit every node for replication in pg_hba.conf, also the one that begins as the primary.
     cost: Each of these addresses may then copy all data.
+    rollout:
+      steps: Initialisation scripts and Patroni's `bootstrap.pg_hba` apply only to an empty data folder. Edit the file on every node, and run `SELECT pg_reload_conf()`. If Patroni has `postgresql.pg_hba`, change that list instead, because it overwrites the file.
+      source: the documentation of Patroni and of the image `postgres`
     helps: [not-admitted]
   - change: Lower `max_wal_size` or `checkpoint_timeout`, so that a crash leaves less to replay.
     cost: Checkpoints then write more.
+    rollout:
+      steps: Change the value on every node, and run `SELECT pg_reload_conf()`. A value on the command line needs a restart. Under Patroni, use `patronictl edit-config -p NAME=VALUE`, because an existing cluster ignores `bootstrap.dcs`.
+      source: PostgreSQL's `pg_settings`, and Patroni's documentation of its dynamic configuration
     helps: [was replaying]
 files:
   words: postgres postgresql postgis timescaledb cnpg repmgr pgpool

@@ -110,6 +110,9 @@ signs:
 advice:
   - change: Set `min-replicas-to-write 1` and `min-replicas-max-lag 2`.
     cost: A primary without a working replica then refuses writes, so a failover needs a second replica.
+    rollout:
+      steps: Check that `INFO replication` shows two replicas online, because a primary without any refuses writes at once. Then set both options with `CONFIG SET` on every node, and change the files too.
+      source: Redis's documentation of `CONFIG SET`
     with_one_replica: Add a second replica, and then set `min-replicas-to-write 1` and `min-replicas-max-lag 2`.
     models: [sentinel, cluster]
     set: {min-replicas-to-write: 1, min-replicas-max-lag: 2s}
@@ -120,6 +123,9 @@ advice:
       - {option: min-replicas-max-lag, to: 2, above: 2, default: 10, except: sentinel, beside: *usual}
   - change: Set `appendonly yes`, which by default syncs every second.
     cost: The servers then write to disk constantly, and a disk that hangs blocks them.
+    rollout:
+      steps: Do not just restart with this option, because the server can then start empty. Back up `dump.rdb`, run `CONFIG SET appendonly yes` on every node, and wait until `INFO persistence` shows `aof_rewrite_in_progress:0`, `aof_rewrite_scheduled:0` and `aof_last_bgrewrite_status:ok`. Only then change the files.
+      source: Redis's documentation of persistence
     models: [sentinel, cluster]
     set: {persistence: log_every_second}
     when: "'pika' not in version and release >= [2]"
@@ -127,41 +133,72 @@ advice:
     edits: [{option: appendonly, to: "yes", default: "no", except: sentinel, beside: *usual}]
   - change: Set `appendfsync always`.
     cost: Each write then waits for the disk, and a server exits when its disk is full.
+    rollout:
+      steps: Run `CONFIG SET appendfsync always` on every node, and change the files too. No restart is needed. It has an effect only with an append-only file.
+      source: Redis's documentation of `CONFIG SET`
     helps: [before they were safe on a disk]
     edits: [{option: appendfsync, to: always, default: everysec, beside: [appendonly]}]
   - change: Monitor the free space of the data volume, or set `appendfsync everysec`, with which a full disk refuses writes but does not end the server.
     cost: With `everysec`, a power loss can take the writes of two seconds.
+    rollout:
+      steps: Run `CONFIG SET appendfsync everysec` on every node, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     helps: [Can't recover from AOF write error]
   - change: Make the application send `WAIT 1 100` after each write, and treat a reply of 0 as an error.
     cost: Each write then waits for a replica.
+    rollout:
+      steps: Only the application changes. A write for which `WAIT` returns 0 is not undone, so repeat it only if that is harmless.
+      source: Redis's documentation of `WAIT`
     models: [sentinel]
     set: {wait_replicas: 1}
     when: "'pika' not in version and release >= [3]"
     helps: [not-replicated]
   - change: Set `min-replicas-to-write 1`, so that the primary takes writes while one replica is away.
     cost: A write may then exist on only two nodes.
+    rollout:
+      steps: Run `CONFIG SET min-replicas-to-write 1` on every node, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     helps: [NOREPLICAS]
     edits: [{option: min-replicas-to-write, to: 1, above: 1}]
   - change: Add a replica, so that a node with the new writes is left when the successor fails too.
     cost: It needs a machine of its own.
+    rollout:
+      steps: The new replica takes a full copy, for which the primary forks. Check that the primary has memory to spare.
+      source: Redis's documentation of replication
     helps: [old-primary-returned]
   - change: Give every node `masterauth`, also the one that begins as the primary.
     cost: Every node then holds that password.
+    rollout:
+      steps: Run `CONFIG SET masterauth PASSWORD` on every node, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     helps: [no-login]
   - change: Let `dir` name a folder on a volume.
     cost: The volume needs room for the data and its rewrites.
+    rollout:
+      steps: A primary that starts in an empty folder empties its replicas. Change one replica at a time, wait for `master_link_status:up`, and switch over before you change the primary. A cluster's node must keep its `nodes.conf`. For a single server, stop the writes, run `SAVE`, and copy the folder to the volume first.
+      source: Redis's documentation of replication
     helps: [folder-not-kept]
   - change: Let a node without data wait for the failover, and then start as a replica.
     cost: Its start script must ask the sentinels for the primary.
+    rollout: &replicas_first
+      steps: A primary that restarts without its data empties its replicas. Restart one replica at a time, wait for `master_link_status:up`, and switch over before you restart the primary.
+      source: Redis's documentation of replication
     helps: [empty-volume]
   - change: Let a primary that restarts wait for the failover before it starts its server. A server that is loading counts as alive.
     cost: Each restart of the primary then causes a failover.
+    rollout: *replicas_first
     helps: [primary-loads]
   - change: Raise both sizes of `client-output-buffer-limit replica` above the writes during a full copy.
     cost: The primary needs that much more memory meanwhile.
+    rollout:
+      steps: Run `CONFIG SET client-output-buffer-limit "replica HARD SOFT SECONDS"` on every node, and change the files too. No restart is needed.
+      source: Redis's documentation of `CONFIG SET`
     helps: [replication-buffer]
   - change: Set `appendonly yes` and `save ""`, so that a stop need not save all data.
-    cost: The servers then write to disk constantly.
+    cost: The servers then write to disk constantly, and a backup that copies `dump.rdb` must first run `BGSAVE`.
+    rollout:
+      steps: Do not just restart with these options, because the server can then start empty. Back up `dump.rdb`, run `CONFIG SET appendonly yes` on every node, and wait until `INFO persistence` shows `aof_rewrite_in_progress:0`, `aof_rewrite_scheduled:0` and `aof_last_bgrewrite_status:ok`. Only then run `CONFIG SET save ""` and change the files.
+      source: Redis's documentation of persistence
     helps: [unfinished-save]
 standby:
   shell: |

@@ -25,4 +25,4 @@ pub use fields::HELP;
 pub use product::{Advice, Files, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby};
 pub use timing::Timing;
 #[doc(hidden)]
-pub use {access::Access, dialect::Dialect, product::Job};
+pub use {access::Access, dialect::Dialect, product::Job, product::Rollout};

@@ -260,6 +260,19 @@ pub struct Advice {
     /// The change that takes its place where a primary has only one replica.
     #[doc(hidden)]
     pub with_one_replica: Option<String>,
+    /// Drills start a new deployment, so they cannot show what the change does to one that has data.
+    #[doc(hidden)]
+    pub rollout: Option<Rollout>,
+}
+
+/// The safe way to make a change in a deployment that already runs.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct Rollout {
+    pub steps: String,
+    /// The documentation or code on which the steps rest.
+    pub source: String,
 }
 
 /// A line of the server's log whose meaning is known.

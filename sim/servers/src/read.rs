@@ -4,7 +4,7 @@ use crate::edit::Edit;
 use crate::fields::{self, Fields, HELP, part};
 use crate::formula::Formula;
 use crate::product::{
-    Advice, Files, Job, Library, Logins, Part, Product, Protocol, Purpose, Release, Sign, Standby,
+    Advice, Files, Job, Library, Logins, Part, Product, Protocol, Purpose, Release, Rollout, Sign, Standby,
 };
 use crate::timing::{CONDITIONS, TIMES};
 use crate::{Access, Dialect};
@@ -364,6 +364,7 @@ fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {
         when: fields.get("when").map(|condition| Formula(condition.peek_json())),
         helps: fields.texts("helps")?,
         with_one_replica: fields.text("with_one_replica")?,
+        rollout: fields.get("rollout").map(rollout).transpose()?,
         edits: fields.items("edits")?.into_iter().map(edit).collect::<Result<_, _>>()?,
     };
     fields.finish()?;
@@ -373,6 +374,12 @@ fn advice(mapping: Cursor<'_>) -> Result<Advice, Error> {
         true => Ok(advice),
         false => Err(fields.error("", "a change that is measured needs both `models` and `set`")),
     }
+}
+
+fn rollout(mapping: Cursor<'_>) -> Result<Rollout, Error> {
+    let mut fields = Fields::of(Some(mapping))?;
+    let rollout = Rollout { steps: fields.required("steps")?, source: fields.required("source")? };
+    fields.finish().map(|()| rollout)
 }
 
 fn edit(mapping: Cursor<'_>) -> Result<Edit, Error> {

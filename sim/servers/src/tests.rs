@@ -174,12 +174,37 @@ fn a_mistake_is_named_with_its_line_and_the_next_step() {
         ("name: A\nrecovery: 2 * tll", ":2: recovery: cannot evaluate `2 * tll`"),
         ("name: A\nrelease: {http: /}", "the field `at` is missing"),
         ("name: A\nadvice: [{change: a}]", "the field `cost` is missing"),
+        ("name: A\nadvice: [{change: a, cost: b, rollout: {steps: c}}]", "the field `source` is missing"),
         ("name: A\nadvice_from: rediss", "did you mean `redis`?"),
         ("[a]", "expected fields"),
         ("", "it needs exactly one document"),
     ] {
         let found = with_files(&[("a/product.yaml", text)]).unwrap_err();
         assert!(found.contains(error), "{text}: {found}");
+    }
+}
+
+#[test]
+fn every_change_to_a_server_has_steps_for_a_running_deployment() {
+    // A change to an application or its client library touches no stored data.
+    let is_of_application = |product: &Product| {
+        product.id() == "application"
+            || !product.library.files.is_empty()
+            || !product.library.texts.is_empty()
+    };
+    for product in Catalog::built_in().products().iter().filter(|it| !is_of_application(it)) {
+        for advice in &product.advice {
+            let Some(rollout) = &advice.rollout else {
+                panic!("{}: add `rollout` to the advice \"{}\"", product.id(), advice.change);
+            };
+            assert!(rollout.steps.ends_with('.') && !rollout.source.is_empty(), "{}", advice.change);
+            if advice.change.contains("appendonly yes") {
+                assert!(rollout.steps.contains("`CONFIG SET appendonly yes`"), "{}", advice.change);
+            }
+            if product.id() == "patroni" && !advice.edits.is_empty() {
+                assert!(rollout.steps.contains("patronictl edit-config"), "{}", advice.change);
+            }
+        }
     }
 }
 

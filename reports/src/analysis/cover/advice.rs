@@ -76,6 +76,15 @@ impl Step {
         Step { change: change.to_owned(), cost: cost.to_owned(), scenarios, ..Step::default() }
     }
 
+    /// The steps for a deployment that already runs, with their label and their source. Every output shows them with the change.
+    #[doc(hidden)]
+    pub fn rollout_in_words(&self) -> Option<String> {
+        if self.rollout.is_empty() {
+            return None;
+        }
+        Some(format!("On a running deployment: {} Source: {}.", self.rollout, self.rollout_source))
+    }
+
     /// The first lines to change, as a diff in which each change follows its place.
     pub(crate) fn diff(&self) -> Vec<String> {
         let hunk = |ChangedLine { file, line, before, after }: &ChangedLine| {
@@ -273,7 +282,9 @@ pub(crate) fn paragraph(label: &str, text: &str, width: usize) -> String {
 pub(crate) fn steps(all: &[Step], width: usize) -> String {
     let step = |(step, number): (&Step, u32)| {
         let lines: String = step.diff().iter().map(|line| paragraph("", line, width)).collect();
-        paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost), width) + &lines
+        let change = paragraph(&format!("      {number}."), &format!("{} {}", step.change, step.cost), width);
+        let rollout = step.rollout_in_words().map(|text| paragraph("", &text, width)).unwrap_or_default();
+        change + &rollout + &lines
     };
     all.iter().zip(1..).map(step).collect()
 }

@@ -76,6 +76,7 @@ fn change(number: Option<usize>, step: &Step) -> Markup {
             b { "Change" @if let Some(number) = number { " " (number) } ": " }
             (with_code(&step.change)) " " span.soft { (with_code(&step.cost)) }
         }
+        @if let Some(rollout) = step.rollout_in_words() { p { (with_code(&rollout)) } }
         @if !step.lines.is_empty() { pre.diff { @for line in step.diff() { span class=(class(&line)) { (line) } "\n" } } }
         "\n"
     }

@@ -118,10 +118,11 @@ fn change(number: Option<usize>, step: &Step) -> String {
     let diff =
         String::from_iter(step.diff().iter().map(|line| format!("{}\n", crate::text::printable(line))));
     format!(
-        "Change{}: **{}** {}{}",
+        "Change{}: **{}** {}{}{}",
         number.map(|it| format!(" {it}")).unwrap_or_default(),
         with_code(&step.change),
         paragraph(&step.cost),
+        step.rollout_in_words().as_deref().map(paragraph).unwrap_or_default(),
         if diff.is_empty() { diff } else { format!("```diff\n{diff}```\n\n") }
     )
 }

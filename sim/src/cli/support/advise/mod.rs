@@ -14,7 +14,7 @@ use crate::systems::servers;
 use files::Files;
 use firedrill_checkers::CompactSort;
 use firedrill_reports::result::cause::Clue;
-use firedrill_reports::result::cover::{Advice, Step};
+use firedrill_reports::result::cover::{Advice, Figures, Step};
 use firedrill_reports::result::{Campaign, ScenarioSummary};
 use firedrill_servers::edit::Located;
 
@@ -36,7 +36,7 @@ struct Candidate {
 impl Candidate {
     /// Returns `None` if the files have the change already.
     fn step(&self, files: Option<&Files>) -> Option<Step> {
-        let mut step = Step::new(&self.advice.change, &self.advice.cost, Vec::new());
+        let mut step = step_of(&self.advice, Vec::new());
         match files.map(|files| (files, files.locate(self))) {
             Some((_, Located::Needless)) => return None,
             Some((files, Located::Lines(changes))) => step.lines = files.shown(&changes),
@@ -44,6 +44,16 @@ impl Candidate {
         }
         Some(step)
     }
+}
+
+/// Every change that a report shows is made here, so that none lacks its steps for a running deployment.
+fn step_of(advice: &firedrill_servers::Advice, figures: Vec<Figures>) -> Step {
+    let mut step = Step::new(&advice.change, &advice.cost, figures);
+    if let Some(rollout) = &advice.rollout {
+        step.rollout = rollout.steps.clone();
+        step.rollout_source = rollout.source.clone();
+    }
+    step
 }
 
 fn fits(advice: &firedrill_servers::Advice, clue: &Clue) -> bool {
@@ -161,5 +171,5 @@ pub(crate) fn advice(
 fn general(jobs: &[Job]) -> Vec<Step> {
     let known = jobs.first().map(|job| servers::advice(&job.loaded.scenario.system)).unwrap_or_default();
     let general = known.iter().filter(|advice| advice.helps.is_empty()).take(CANDIDATES_MAX);
-    general.map(|advice| Step::new(&advice.change, &advice.cost, Vec::new())).collect()
+    general.map(|advice| step_of(advice, Vec::new())).collect()
 }

@@ -4,13 +4,14 @@
 //! remaining ones.
 
 use super::changes::Change;
+use super::step_of;
 use crate::backends::Backend;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::ProgressBar;
 use firedrill_checkers::CompactSort;
 use firedrill_checkers::expect::parse;
 use firedrill_reports::cover::advice::{harm, helps};
-use firedrill_reports::result::cover::{Advice, Figures, Step};
+use firedrill_reports::result::cover::{Advice, Figures};
 use firedrill_reports::text::printable;
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
@@ -77,7 +78,7 @@ pub(super) fn advice(jobs: &[Job], threads: usize, interrupt: &Interrupt) -> Opt
             }
         }
         let Some((change, changed, figures)) = best else { break };
-        advice.steps.push(Step::new(&change.advice.change, &change.advice.cost, figures));
+        advice.steps.push(step_of(change.advice, figures));
         left.retain(|other| !other.advice.is_alternative_to(change.advice));
         jobs = changed;
     }

@@ -4,7 +4,7 @@
 //! scenarios and seeds, which also shows what it makes worse. The next change is sought among the failures that remain.
 
 use super::files::Files;
-use super::{Candidate, fitting, is_control};
+use super::{Candidate, fitting, is_control, step_of};
 use crate::backends::activity;
 use crate::campaign::{Interrupt, Job, judge, line_without_digest, spread};
 use crate::cli::support::progress::{self, ProgressBar};
@@ -12,7 +12,7 @@ use firedrill_checkers::CompactSort;
 use firedrill_checkers::record::Sentence;
 use firedrill_reports::cover::advice::{harm, helps};
 use firedrill_reports::cover::listed;
-use firedrill_reports::result::cover::{Advice, Figures, Step};
+use firedrill_reports::result::cover::{Advice, Figures};
 use firedrill_reports::result::{Campaign, ScenarioResult};
 use firedrill_reports::text::printable;
 use firedrill_servers::edit::Located;
@@ -124,7 +124,7 @@ impl Search<'_> {
             let (before, after) = (figures(&self.results), figures(&results));
             if is_worth_it(&before, &after) {
                 let lines = candidate.step(Some(&self.original)).unwrap_or_default().lines;
-                let mut step = Step::new(change, &candidate.advice.cost, after);
+                let mut step = step_of(&candidate.advice, after);
                 step.lines = lines;
                 self.advice.steps.push(step);
                 self.seen.push(change.clone());
@@ -154,7 +154,12 @@ impl Search<'_> {
                 let logs = Sentence::folder_of_logs(&why)
                     .map(|folder| format!(" The log of each container is in {folder}/NAME.log."));
                 let logs = logs.unwrap_or_default();
-                self.advice.rejected.push(format!("Could not be measured: {change} With it, {first}.{logs}"));
+                // The reader may still make a change that could not be measured.
+                let rollout = step_of(&candidate.advice, Vec::new()).rollout_in_words();
+                let rollout = rollout.map(|text| format!(" {text}")).unwrap_or_default();
+                self.advice
+                    .rejected
+                    .push(format!("Could not be measured: {change} With it, {first}.{logs}{rollout}"));
                 self.seen.push(change.clone());
                 self.unmeasured += 1;
                 return None;
