@@ -72,6 +72,7 @@ advice:
     edits: [{option: election-timeout, to: 1000, above: 1000}, {option: heartbeat-interval, to: 100, above: 100}]
 files:
   words: etcd
+  images: etcd
   names: etcd*.conf etcd.conf.y* etcd.y* etcd.env
   keys: >-
     initial-cluster* listen-peer-urls listen-client-urls advertise-client-urls --initial-cluster* --listen-peer-urls ETCD_*

@@ -21,4 +21,5 @@ advice:
       source: Kvrocks's `config.cc`
 files:
   words: kvrocks
+  images: kvrocks
   names: kvrocks*.conf

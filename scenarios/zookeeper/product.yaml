@@ -14,6 +14,7 @@ whole:
   - {send: srvr, lacks: not currently serving requests, flaw: is no part of a quorum}
 files:
   words: zookeeper
+  images: zookeeper
   names: zoo*.cfg zookeeper.properties
   keys: tickTime initLimit syncLimit ZOO_*
   help: "`firedrill run zookeeper --real` runs drills on the installed ZooKeeper. To test your own settings, {describe}"

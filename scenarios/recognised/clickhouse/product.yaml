@@ -2,4 +2,5 @@ name: ClickHouse
 rank: 170
 files:
   words: clickhouse
+  images: clickhouse
   keys: "<clickhouse>"

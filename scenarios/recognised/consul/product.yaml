@@ -21,6 +21,7 @@ whole:
   - {http: /v1/status/peers, counts: '"[^"]+:\d+"', flaw: knows too few servers}
 files:
   words: consul
+  images: consul
   names: consul*.hcl consul*.json
   keys: bootstrap_expect retry_join datacenter server.bootstrapExpect connectInject CONSUL_*
   help: if it is part of a cluster of Patroni, give the patroni.yml. Otherwise {describe}

@@ -11,3 +11,5 @@ fencing: "min_replicas_max_lag + 2 if min_replicas_to_write > 0 and 0 < min_repl
 whole:
   - {redis: INFO replication, lacks: 'master_link_status:down', flaw: has no link to its primary}
 advice_from: redis
+files:
+  images: falkordb

@@ -2,4 +2,5 @@ name: MinIO
 rank: 210
 files:
   words: minio
+  images: minio
   keys: MINIO_*

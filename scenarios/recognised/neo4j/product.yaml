@@ -2,5 +2,6 @@ name: Neo4j
 rank: 190
 files:
   words: neo4j
+  images: neo4j
   names: neo4j.conf
   keys: dbms.*

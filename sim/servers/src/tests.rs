@@ -1,5 +1,5 @@
 use crate::formula::{Formula, Scope};
-use crate::{Catalog, OWN_FOLDERS, Product, Timing};
+use crate::{Catalog, OWN_FOLDERS, Product, Purpose, Timing};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -205,6 +205,14 @@ fn every_change_to_a_server_has_steps_for_a_running_deployment() {
                 assert!(rollout.steps.contains("patronictl edit-config"), "{}", advice.change);
             }
         }
+    }
+}
+
+#[test]
+fn every_database_that_the_importer_names_is_also_recognised_by_its_images() {
+    let stores = Catalog::built_in().products().iter().filter(|it| matches!(it.purpose, Purpose::Store(_)));
+    for files in stores.filter_map(|it| it.files.as_ref()) {
+        assert!(!files.images.is_empty(), "add `files.images` to {}", files.of);
     }
 }
 

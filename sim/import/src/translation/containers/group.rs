@@ -159,7 +159,10 @@ pub(crate) fn join(
             .reject("commands that change a running server are not applied to the deployment");
     }
     others.iter().flat_map(|other| &other.lines).for_each(|line| line.ignore(UNRELATED));
-    let names: BTreeSet<String> = others.iter().map(|other| format!("`{}`", other.service)).collect();
+    let (other_sentinels, other_servers): (Vec<&Process>, Vec<&Process>) =
+        others.iter().partition(|other| other.is_sentinel());
+    let names: BTreeSet<String> =
+        other_sentinels.iter().map(|other| format!("`{}`", other.service)).collect();
     if !names.is_empty() {
         let names = Vec::from_iter(names).join(", ");
         notes.cannot.push(format!(
@@ -191,6 +194,9 @@ pub(crate) fn join(
     deployment.warnings.extend(notes.warnings);
     deployment.assumed.extend(notes.assumed);
     deployment.cannot.extend(notes.cannot);
+    for other in other_servers {
+        deployment.leave_out(&other.service, "separate server");
+    }
     Ok(Group { deployment, members })
 }
 

@@ -8,6 +8,7 @@ mod config_files;
 pub(crate) mod files;
 pub(crate) mod haproxy;
 mod kubernetes;
+mod left_out;
 mod memgraph;
 pub(crate) mod other_software;
 pub(crate) mod patroni;

@@ -78,6 +78,9 @@ pub(super) fn deployment(
 /// Accounts for the values of an umbrella chart, of which only those below `name` reach the servers.
 fn as_dependency(root: Cursor<'_>, name: &str, mut found: Deployment) -> Deployment {
     let others = root.fields().filter(|(key, _)| *key != name);
+    for (key, values) in others.clone() {
+        found.leave_out_dependency(key, &values.peek_json());
+    }
     let others: Vec<&str> = others
         .inspect(|(_, value)| value.ignore("it belongs to the chart around that of the servers"))
         .map(|(key, _)| key)

@@ -2,7 +2,7 @@
 
 mod service;
 
-use super::{Inputs, haproxy, memgraph, other_software};
+use super::{Inputs, haproxy, left_out, memgraph, other_software};
 use crate::Error;
 use crate::translation::containers::group::{self, Group, Process};
 use crate::translation::containers::image::Family;
@@ -244,6 +244,11 @@ fn account(
             }
             continue;
         }
+        if let Some(server) = server_with_data(service, services) {
+            found.leave_out(name, server);
+            ignore(service, "it is reported as a whole");
+            continue;
+        }
         let controls_docker = container.mounts.iter().any(|mount| mount.path.ends_with("docker.sock"));
         if is_helper {
             started.unfollowed.iter().try_for_each(|(place, name, why)| {
@@ -277,6 +282,22 @@ fn account(
         ));
     }
     Ok(())
+}
+
+/// Returns the server that a service outside the model runs, if that server keeps data.
+fn server_with_data(service: &Service<'_>, all: &[Service<'_>]) -> Option<&'static str> {
+    let awaits_its_exit = |other: &Service<'_>| {
+        let condition = other.node.get("depends_on").get(service.name).get("condition");
+        condition.peek() == Some("service_completed_successfully")
+    };
+    if all.iter().any(awaits_its_exit) {
+        return None;
+    }
+    let container = &service.container;
+    let command = container.entrypoint.iter().chain(&container.command).flatten();
+    let command = Vec::from_iter(command.map(|chunk| &*chunk.text));
+    left_out::started_server(&service.started)
+        .or_else(|| left_out::server_of_container(&container.image.name, &command))
 }
 
 fn ignore(service: &Service<'_>, reason: &'static str) {

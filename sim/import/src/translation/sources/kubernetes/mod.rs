@@ -6,7 +6,7 @@ mod objects;
 mod operator;
 mod pod;
 
-use super::{haproxy, memgraph, other_software};
+use super::{haproxy, left_out, memgraph, other_software};
 use crate::Error;
 use crate::translation::containers::group::{self, Group, Process};
 use crate::translation::containers::image::Family;
@@ -53,6 +53,12 @@ pub(super) fn deployment(ledger: &Ledger, documents: &[Node], release: Release) 
         None if runs(&|program| program == Program::Memgraph) => memgraph(ledger, &mut workloads, release)?,
         None => return Err(no_servers(&objects, &workloads, documents[0].entry.place())),
     };
+    // Beside a RedisFailover no workload is evaluated, so this looks at the objects.
+    for object in objects.all().filter(|object| !object.is_test() && !objects.has_owner_of(object)) {
+        for server in servers_with_data(object) {
+            found.leave_out(object.name, server);
+        }
+    }
     account_workloads(ledger, &workloads, &members, &mut found)?;
     let members: Vec<&Workload> = members.iter().map(|at| &workloads[*at]).collect();
     network::account(&objects, &members, &mut found);
@@ -84,6 +90,23 @@ pub(super) fn deployment(ledger: &Ledger, documents: &[Node], release: Release) 
         object.node.apply_rules(&[RULES]);
     }
     Ok(found)
+}
+
+/// Returns the servers in a workload that keep data and have no model. Jobs and init containers exit, so they are no servers.
+fn servers_with_data(object: &Object<'_>) -> Vec<&'static str> {
+    if !object.is_workload() || ["Job", "CronJob"].contains(&object.kind) {
+        return Vec::new();
+    }
+    if object.node.at("spec/replicas").peek_integer() == Some(0) {
+        return Vec::new();
+    }
+    let containers = object.template().at("spec/containers").items();
+    let servers = containers.filter_map(|container| {
+        let command = container.get("command").items().chain(container.get("args").items());
+        let command = Vec::from_iter(command.filter_map(|word| word.peek()));
+        left_out::server_of_container(container.get("image").peek()?, &command)
+    });
+    servers.collect()
 }
 
 fn no_servers(objects: &Objects<'_>, workloads: &[Workload<'_>], place: Place) -> Error {
@@ -269,6 +292,11 @@ fn account_workloads(
             if workload.object.kind == "DaemonSet" {
                 workload.object.node.get("kind").reject("the number of its pods is not in the manifest");
             }
+        } else if let Some(server) = containers().find_map(|own| left_out::started_server(&own.started)) {
+            found.leave_out(workload.name, server);
+            workload.object.node.ignore("it is reported as a whole");
+        } else if !servers_with_data(workload.object).is_empty() {
+            workload.object.node.ignore("it is reported as a whole");
         } else if is_helper
             || workload.launches().next().is_some()
             || containers().all(|own| own.container.image.family == Family::Observer)
