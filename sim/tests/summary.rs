@@ -239,6 +239,21 @@ fn every_output_of_a_change_has_the_steps_for_a_running_deployment() {
 }
 
 #[test]
+fn the_verdict_on_a_model_of_a_deployment_says_so_and_is_no_pass_beside_another_database() {
+    let folder = Folder::new("summary-model");
+    let durable = format!("{CACHE}    command: redis-server --appendonly yes --appendfsync always\n");
+    let run = "run compose.yaml --drill process-killed --seeds 1 --out out";
+    folder.write("compose.yaml", &durable);
+    folder.says(run, 0, &["1 scenario passed (on a model; try --real)"]);
+    for page in ["out/report.md", "out/report.html"] {
+        assert!(folder.read(page).contains("Yes (on a model; try --real)"), "{page}");
+    }
+    folder.write("compose.yaml", &format!("{durable}  db:\n    image: postgres:15\n"));
+    folder.says(run, 6, &["INCONCLUSIVE", "the PostgreSQL of `db` (to test it, add `--real`"]);
+    assert!(!folder.run("run sentinel/primary-crash --seeds 1", 0).contains("on a model"));
+}
+
+#[test]
 fn a_scenario_that_cannot_pass_gets_no_advice_and_no_confidence() {
     let folder = Folder::new("summary-inconclusive");
     folder.scenario("a", &json!({"not_simulated": ["a firewall"], "seeds": "1..5"}));

@@ -115,6 +115,17 @@ pub(crate) fn those_that_ran(campaign: &Campaign) -> Vec<&ScenarioSummary> {
     campaign.scenarios.iter().map(|s| &s.summary).filter(|s| s.runs > 0 || !campaign.partial).collect()
 }
 
+/// Returns the words that follow a verdict if all drills ran on a model, which the reader could take for the deployment itself.
+pub(crate) fn about_model(campaign: &Campaign) -> &'static str {
+    let ran = those_that_ran(campaign);
+    let is_on_model = |s: &&ScenarioSummary| ["kernel", "turmoil"].contains(&s.backend.as_str());
+    if campaign.cover.are_drills && !ran.is_empty() && ran.iter().all(is_on_model) {
+        " (on a model; try --real)"
+    } else {
+        ""
+    }
+}
+
 /// The four answers.
 pub fn answers(campaign: &Campaign) -> [Answer; 4] {
     let scenarios = those_that_ran(campaign);
@@ -221,7 +232,7 @@ fn held(campaign: &Campaign, scenarios: &[&ScenarioSummary]) -> Answer {
         Verdict::Ok if expected.is_some() || accepted > 0 => Mood::Plain,
         verdict => mood(verdict),
     };
-    Answer { question: "Did it pass?", short, lines, mood }
+    Answer { question: "Did it pass?", short: short + about_model(campaign), lines, mood }
 }
 
 fn names(scenarios: &[&ScenarioSummary], verdict: Verdict) -> String {

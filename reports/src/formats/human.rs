@@ -274,7 +274,8 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
         _ if campaign.exit() == 0 && is_unsure => ", but maybe worse than the baseline".to_owned(),
         _ => String::new(),
     };
-    format!("{word}  {result}{more}   exit {}{partial}", campaign.exit())
+    let model = crate::analysis::headline::about_model(campaign);
+    format!("{word}  {result}{more}{model}   exit {}{partial}", campaign.exit())
 }
 
 #[cfg(test)]
