@@ -115,7 +115,7 @@ fn a_slower_recovery_within_the_objective_fails_against_three_seeds() {
         &[],
     );
     let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.code() == Some(7) && said.contains("worse in 12 of 12 runs"), "{said}");
+    assert!(output.status.code() == Some(7) && said.contains("worse in 9 of 9 runs"), "{said}");
 }
 
 #[test]

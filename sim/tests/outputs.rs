@@ -78,15 +78,16 @@ fn an_earlier_result_in_the_same_folder_is_kept() {
     let folder = Folder::new("earlier");
     folder.scenario("a", &json!({}));
     folder.scenario("b", &json!({}));
-    for (command, newest, kept) in [
-        ("hunt --runs 2", "worst.capsule", "worst.1.capsule"),
-        ("sweep --vary down_after=1s --runs 1", "sweep.json", "sweep.1.json"),
-        ("compare --b down_after=2s --runs 1", "compare.json", "compare.1.json"),
+    for (command, code, newest, kept) in [
+        ("hunt --runs 2", 0, "worst.capsule", "worst.1.capsule"),
+        ("sweep --vary down_after=1s --runs 1", 0, "sweep.json", "sweep.1.json"),
+        ("compare --b down_after=2s --runs 1", 6, "compare.json", "compare.1.json"),
     ] {
-        folder.run(&format!("{command} a.json --out out"), 0);
+        folder.run(&format!("{command} a.json --out out"), code);
         let first = folder.read(&format!("out/{newest}"));
-        assert!(!folder.run(&format!("{command} a.json --out out"), 0).contains("earlier"), "it is the same");
-        folder.says(&format!("{command} b.json --out out"), 0, &[kept]);
+        let again = folder.run(&format!("{command} a.json --out out"), code);
+        assert!(!again.contains("earlier"), "it is the same");
+        folder.says(&format!("{command} b.json --out out"), code, &[kept]);
         assert!(
             folder.read(&format!("out/{kept}")) == first && folder.read(&format!("out/{newest}")) != first
         );

@@ -129,6 +129,56 @@ fn known_runs_each_capsule_or_names_it() {
     folder.run("run cut.json --known missing.capsule", 66);
 }
 
+/// Writes `frozen.json`, whose primary recovers by a failover or when its pause ends, whichever is first.
+fn frozen(folder: &Folder, down_after_ms: u64, length: &str) {
+    let pause = json!({"pause": {"target": "primary", "at": "9s", "for": length}});
+    let system = json!({"sentinel": {"down-after-milliseconds": down_after_ms}});
+    folder.scenario("frozen", &json!({"system": system, "faults": [pause], "seeds": "1..3"}));
+}
+
+#[test]
+fn an_undecided_comparison_is_inconclusive_in_every_command_and_format() {
+    let folder = Folder::new("undecided");
+    frozen(&folder, 1_000, "12s");
+    folder.run("run frozen.json --seeds 1 --save-baseline base", 0);
+    frozen(&folder, 8_000, "12s");
+    // No number of runs can rule out chance against a single one.
+    let run = "run frozen.json --seeds 1 --baseline base";
+    let step = "To decide, store the baseline with --runs 20";
+    let last = "INCONCLUSIVE 1 scenario passed, but maybe worse than the baseline exit 6";
+    folder.says(&format!("{run} --out out"), 6, &["gets more seeds", "UNSURE recovery", step, last]);
+    folder.says("report out", 6, &[step, last]);
+    for file in ["report.md", "report.html", "junit.xml", "annotations.txt", "summary.json"] {
+        assert!(folder.read(&format!("out/{file}")).contains(step), "{file}");
+    }
+    let summary = folder.json("report out --format json");
+    assert_eq!((&summary["exit"], &summary["comparison"]["verdict"]), (&json!(6), &json!("undecided")));
+    folder.says("compare base out", 6, &["run more seeds"]);
+    folder.run("run frozen.json --seeds 1 --partition slice:1/1 --out part", 0);
+    folder.says("merge part --baseline base --out merged", 6, &[step, last]);
+    folder.run(&format!("{run} --gate failovers.unwanted"), 0);
+    folder.run("compare base out --gate failovers.unwanted", 0);
+}
+
+#[test]
+fn the_report_of_a_regression_is_a_regression() {
+    let folder = Folder::new("regressed");
+    frozen(&folder, 1_000, "12s");
+    folder.run("run frozen.json --save-baseline base", 0);
+    frozen(&folder, 8_000, "12s");
+    folder.run("run frozen.json --seeds 4..6 --baseline base --out out", 7);
+    folder.says("report out", 7, &["REGRESSED recovery", "but worse than the baseline"]);
+}
+
+#[test]
+fn an_unchanged_scenario_passes_with_other_seeds_than_its_baseline() {
+    let folder = Folder::new("other-seeds");
+    frozen(&folder, 3_000, "100ms..12s");
+    folder.run("run frozen.json --save-baseline base", 0);
+    assert!(!folder.run("run frozen.json --baseline base", 0).contains("so it gets"));
+    folder.says("run frozen.json --seeds 4..6 --baseline base", 0, &["so it gets those too", "within noise"]);
+}
+
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn the_recommended_fix_is_a_trade_off_and_the_old_gate_can_be_restored() {

@@ -39,7 +39,8 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
             compared.verdict == Change::Regressed || !compared.further_failing.is_empty()
         });
         let is_fine = (scenario.verdict == Verdict::Ok || scenario.is_accepted()) && !is_worse;
-        if is_fine && !changes.is_some_and(|it| it.metrics.iter().any(|m| m.leans_to_worse())) {
+        let is_open = changes.is_some_and(|it| matches!(it.verdict, Change::Undecided | Change::Unpaired));
+        if is_fine && !is_open {
             continue;
         }
         let source = campaign.cover.derived_from.get(&scenario.name);
@@ -62,9 +63,12 @@ fn findings(campaign: &Campaign) -> Vec<Finding<'_>> {
             found.push(Finding { scenario, name, file, line: 1, is_certain, text });
         }
         let steps = scenario.failures.first().map(next_steps);
-        let changes = changes.into_iter().flat_map(|compared| compared.lines());
+        let mut changes = changes.map(|compared| compared.lines()).unwrap_or_default();
+        if is_open {
+            changes.extend(campaign.comparison.as_ref().and_then(|it| it.next_step.clone()));
+        }
         let more: Vec<String> =
-            steps.into_iter().chain(changes.map(|line| format!("baseline: {line}"))).collect();
+            steps.into_iter().chain(changes.iter().map(|line| format!("baseline: {line}"))).collect();
         for finding in &mut found[own..] {
             let lines = std::iter::once(&finding.text).chain(&more).filter(|line| !line.is_empty());
             finding.text = lines.cloned().collect::<Vec<_>>().join("\n");

@@ -7,6 +7,7 @@ use crate::analysis::damage;
 use crate::analysis::headline::{Mood, expected_damage, mood, over_target, tally};
 use crate::analysis::side_by_side;
 use crate::analysis::targets;
+use crate::result::comparison::Change;
 use crate::result::{BackupSummary, Campaign, ScenarioResult, ScenarioSummary, Verdict};
 use crate::table::{Cell, Table, wrap};
 use crate::text::{Style, count, ms, percentile, plural, printable, write_harmless};
@@ -234,7 +235,7 @@ pub(crate) fn complaints(s: &ScenarioSummary) -> Vec<String> {
 /// The last line that everybody reads: `PASS  12 scenarios passed   exit 0`.
 pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
     let scenarios = crate::analysis::headline::those_that_ran(campaign);
-    let is_unsure = campaign.comparison.as_ref().is_some_and(|it| it.is_unsure());
+    let compared = campaign.comparison.as_ref().map(|it| it.verdict);
     let accepted = scenarios.iter().filter(|s| s.is_accepted()).count() as u64;
     let parts: Vec<String> = tally(&scenarios)
         .into_iter()
@@ -246,7 +247,6 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
     let all_damage = scenarios.iter().all(|s| s.expected_damage().is_some());
     let word = match campaign.exit() {
         0 if scenarios.is_empty() => style.unsure("NOTHING"),
-        0 if is_unsure => style.unsure("UNSURE"),
         0 if only_measured => style.unsure("MEASURED"),
         0 if all_damage => "AS EXPECTED".to_owned(),
         0 if damage.is_some() || accepted > 0 => "PASS".to_owned(),
@@ -271,7 +271,11 @@ pub(crate) fn verdict(campaign: &Campaign, style: Style) -> String {
         unreached @ 1.. => format!("; {unreached} did not run"),
         _ if campaign.exit() == Verdict::Regressed.exit() => ", but worse than the baseline".to_owned(),
         _ if campaign.has_further_failure() => ", but a further seed failed".to_owned(),
-        _ if campaign.exit() == 0 && is_unsure => ", but maybe worse than the baseline".to_owned(),
+        _ if campaign.exit() != Verdict::Inconclusive.exit() => String::new(),
+        _ if compared == Some(Change::Undecided) => ", but maybe worse than the baseline".to_owned(),
+        _ if compared == Some(Change::Unpaired) => {
+            ", but too little was compared with the baseline".to_owned()
+        }
         _ => String::new(),
     };
     let model = crate::analysis::headline::about_model(campaign);

@@ -278,11 +278,16 @@ impl Screen {
     fn baseline(&self, campaign: &Campaign, out: &mut dyn io::Write) -> io::Result<()> {
         let Some(comparison) = &campaign.comparison else { return Ok(()) };
         writeln!(out, "against the baseline: {}", comparison.phrase())?;
-        let lines = comparison.lines();
+        let mut lines = comparison.lines();
+        // The next step is shown even if there is no room for all differences.
+        lines.retain(|line| Some(line) != comparison.next_step.as_ref());
         let mut table = Table::default();
         lines.iter().take(DIFFERENCES).for_each(|line| table.note(line.as_str()));
         if lines.len() > DIFFERENCES {
             table.note(format!("{} more; --full shows all", count((lines.len() - DIFFERENCES) as u64)));
+        }
+        if let Some(step) = &comparison.next_step {
+            table.note(step.as_str());
         }
         write!(out, "{}", table.text(self.width, self.style))
     }

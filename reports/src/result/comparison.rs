@@ -18,17 +18,22 @@ pub enum Change {
     Unpaired,
     /// Worse in a figure that does not fail the comparison: the cost of an improvement, or a figure that is not gated.
     TradeOff,
+    /// Most runs are worse in a gated figure, but they are too few to rule out chance.
+    Undecided,
 }
 
 /// A campaign against its baseline.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Comparison {
-    /// The worst verdict of a scenario: regressed, unpaired, trade-off, improved or within noise.
+    /// The worst verdict of a scenario: regressed, unpaired, undecided, trade-off, improved or within noise.
     pub verdict: Change,
     /// Scenarios that have runs on both sides, by name and backend.
     pub scenarios: Vec<ScenarioComparison>,
     /// Scenarios with runs on one side only, by name: they are not compared.
     pub unpaired: Vec<String>,
+    /// What the user can do to get a decision, if the verdict is unpaired or undecided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_step: Option<String>,
 }
 
 /// One scenario against its baseline.
@@ -45,13 +50,16 @@ pub struct ScenarioComparison {
     /// Runs whose seed the baseline lacks.
     #[serde(default)]
     pub without_partner: u64,
+    /// Seeds of the baseline that have not run now.
+    #[serde(default)]
+    pub baseline_only: u64,
     /// Pairs whose trace hashes are equal: nothing at all changed in them.
     pub identical: u64,
     /// Seeds that passed and now fail.
     pub newly_failing: Vec<Seed>,
     /// Seeds that failed and now pass.
     pub newly_passing: Vec<Seed>,
-    /// Seeds that ran only for the comparison, and fail although no seed of the baseline does.
+    /// Seeds that ran only for the comparison, and fail. Those that passed in the baseline are in `newly_failing` instead.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub further_failing: Vec<Seed>,
     /// Expectations that some seed met in the baseline and breaks now, in alphabetical order.
@@ -95,7 +103,7 @@ pub struct MetricComparison {
     /// The paired differences in rising order, thinned to at most 200 for drawing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<f64>,
-    /// The comparison with all runs of the baseline, if there are too few pairs for the sign test.
+    /// The comparison with all runs of the baseline, if the sign test has too few pairs or misses that most runs are worse.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside: Option<Outside>,
 }

@@ -61,13 +61,17 @@ impl Gate {
     }
 
     /// Decides which of the worse figures and newly failing seeds are regressions, and marks the others as trade-offs. The decision
-    /// is about the change as a whole, so an improvement in one scenario can pay for a cost in another.
+    /// is about the change as a whole, so an improvement in one scenario can pay for a cost in another. A figure that only looks
+    /// worse is undecided if it would be a regression once it is certain.
     pub(super) fn apply(&self, scenarios: &mut [ScenarioComparison]) {
         let is_trade_off = *self == Gate::Auto && is_trade_off(scenarios);
         for scenario in scenarios {
-            for metric in scenario.metrics.iter_mut().filter(|metric| metric.verdict == Change::Regressed) {
-                if is_trade_off || !self.counts(metric) {
+            for metric in &mut scenario.metrics {
+                let is_gated = !is_trade_off && self.counts(metric);
+                if metric.verdict == Change::Regressed && !is_gated {
                     metric.verdict = Change::TradeOff;
+                } else if metric.leans_to_worse() && is_gated {
+                    metric.verdict = Change::Undecided;
                 }
             }
             let counts = |text: &String| match (self, parse(text)) {
@@ -90,7 +94,7 @@ impl Gate {
 fn is_trade_off(scenarios: &[ScenarioComparison]) -> bool {
     let main = || scenarios.iter().flat_map(|s| &s.metrics).filter(|m| MAIN.contains(&m.metric.as_str()));
     let is_harmed = |m: &MetricComparison| match m.outside {
-        Some(outside) => outside.worse * 2 > outside.runs,
+        Some(outside) => outside.is_mostly_worse() || m.verdict == Change::Regressed,
         None => m.worse > m.better && sign_test(m.worse, m.better) < UNHARMED,
     };
     let mut broken = scenarios.iter().flat_map(|scenario| &scenario.newly_broken);

@@ -5,7 +5,7 @@
 //! value and by more than an absolute floor. The floor is 50 ms for times, which is usually one probe
 //! interval. It is 10 for failed requests and 0.5 for other counts. A metric has *improved* or *regressed* if
 //! one direction outnumbers the other among the changed pairs, according to a two-sided sign test at 1 %.
-//! Otherwise it is *within noise*.
+//! Otherwise it is *within noise*, or *undecided* if most runs are worse.
 //!
 //! This rule detects a shift of every run by more than the floor, and also a slowdown of 3 % of 300 runs. A
 //! seed that passed in the baseline and now breaks a limit is a regression by itself. [`Gate`] decides which
@@ -56,6 +56,9 @@ const LEANS_NEITHER_WAY: f64 = 0.5;
 /// Fewer pairs cannot show a regression: a sign test over seven never reaches the level.
 pub(crate) const PAIRS_MIN: usize = 8;
 
+/// An undecided comparison asks for at least this many seeds.
+const RUNS_ADVISED: u64 = 20;
+
 /// The note for runs that an earlier release stored.
 const COUNTED_DIFFERENTLY: &str = "One side counted losses the old way: an earlier release counted the probes as part of the \
     workload. Lost writes, divergent writes and stale reads are therefore not compared.";
@@ -70,7 +73,7 @@ impl Change {
             Change::Improved => "IMPROVED ",
             Change::WithinNoise => "EQUAL    ",
             Change::Regressed => "REGRESSED",
-            Change::Unpaired => "UNSURE   ",
+            Change::Unpaired | Change::Undecided => "UNSURE   ",
             Change::TradeOff => "COST     ",
         }
     }
@@ -83,6 +86,7 @@ impl Change {
             Change::Regressed => "regressed",
             Change::Unpaired => "not enough to compare, too few seeds are on both sides",
             Change::TradeOff => "a trade-off",
+            Change::Undecided => "may have regressed, but too few runs show it",
         }
     }
 }
@@ -214,7 +218,7 @@ pub fn compare_gated(baseline: &[RunLine], now: &[RunLine], gate: &Gate) -> Comp
     compare_with_more(baseline, now, &[], gate)
 }
 
-/// Compares as [`compare_gated`] does, with `more` runs whose seeds the baseline lacks. They decide the scenarios that have few pairs.
+/// Compares as [`compare_gated`] does, with `more` runs that were made only to decide the scenarios that have few pairs.
 #[doc(hidden)]
 pub fn compare_with_more(baseline: &[RunLine], now: &[RunLine], more: &[RunLine], gate: &Gate) -> Comparison {
     let (before, after) = (by_scenario(baseline), by_scenario(now));
@@ -229,12 +233,33 @@ pub fn compare_with_more(baseline: &[RunLine], now: &[RunLine], more: &[RunLine]
     gate.apply(&mut out.scenarios);
     for scenario in &mut out.scenarios {
         let failures = scenario.failures_count.then_some(Change::Regressed);
-        scenario.verdict =
-            worst(scenario.metrics.iter().map(|m| m.verdict).chain([scenario.verdict]).chain(failures));
+        let further = (!scenario.further_failing.is_empty()).then_some(Change::Undecided);
+        let figures = scenario.metrics.iter().map(|m| m.verdict);
+        scenario.verdict = worst(figures.chain([scenario.verdict]).chain(failures).chain(further));
     }
     let lacking = gate.lacks_a_figure(&out.scenarios).then_some(Change::Unpaired);
     out.verdict = worst(out.scenarios.iter().map(|s| s.verdict).chain(lacking));
+    out.next_step = next_step(&out);
     out
+}
+
+/// Returns what the user can do about a comparison that has reached no decision.
+fn next_step(comparison: &Comparison) -> Option<String> {
+    let scenarios = &comparison.scenarios;
+    let open = scenarios.iter().filter(|s| s.metrics.iter().any(|m| m.verdict == Change::Undecided));
+    let step = match (comparison.verdict, open.map(|s| s.pairs).max()) {
+        (Change::Unpaired, _) if scenarios.is_empty() || scenarios.iter().any(|s| s.lacks_pairs()) => {
+            "store the baseline again with the scenarios and seeds of this command".to_owned()
+        }
+        (Change::Unpaired, _) => "name only figures in --gate that both sides have".to_owned(),
+        (Change::Undecided, Some(pairs)) => {
+            let runs = RUNS_ADVISED.max(2 * pairs);
+            format!("store the baseline with --runs {runs}, and compare again with --runs {runs}")
+        }
+        (Change::Undecided, None) => "run the failed seed without the change too".to_owned(),
+        _ => return None,
+    };
+    Some(format!("To decide, {step}."))
 }
 
 type Runs<'a> = BTreeMap<Seed, &'a RunLine>;
@@ -248,8 +273,14 @@ fn by_scenario(lines: &[RunLine]) -> BTreeMap<(&str, &str), Runs<'_>> {
 }
 
 fn worst(verdicts: impl Iterator<Item = Change> + Clone) -> Change {
-    let by_weight =
-        [Change::Regressed, Change::Unpaired, Change::TradeOff, Change::Improved, Change::WithinNoise];
+    let by_weight = [
+        Change::Regressed,
+        Change::Unpaired,
+        Change::Undecided,
+        Change::TradeOff,
+        Change::Improved,
+        Change::WithinNoise,
+    ];
     by_weight.into_iter().find(|worst| verdicts.clone().any(|v| v == *worst)).unwrap_or(Change::Unpaired)
 }
 
@@ -273,8 +304,10 @@ fn scenario(
     new: &Runs<'_>,
     more: &[RunLine],
 ) -> ScenarioComparison {
+    let more = Vec::from_iter(more.iter().filter(|line| line.scenario == name));
+    let all = || new.values().chain(&more).copied();
     let pairs: Vec<(&RunLine, &RunLine)> =
-        new.iter().filter_map(|(seed, line)| old.get(seed).map(|before| (*before, *line))).collect();
+        all().filter_map(|line| old.get(&line.seed).map(|before| (*before, line))).collect();
     let (mut newly_failing, mut newly_passing, mut newly_broken) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (a, b) in &pairs {
         let (before, now) = (failures(a, b), failures(b, a));
@@ -287,18 +320,20 @@ fn scenario(
     }
     let effective: Vec<(&RunLine, &RunLine)> =
         pairs.iter().copied().filter(|(a, b)| !a.inert && !b.inert).collect();
-    let is_news =
-        |line: &&RunLine| line.scenario == name && line.failed() && !old.values().any(|it| it.failed());
-    let further_failing = more.iter().filter(is_news).map(|line| line.seed).collect();
-    let alone = new.values().copied().filter(|line| !old.contains_key(&line.seed));
-    let more = Vec::from_iter(alone.chain(more).filter(|line| line.scenario == name && !line.inert));
+    // A scenario that fails on both sides has an accepted risk, so one more failure says nothing new.
+    let is_accepted = old.values().any(|it| it.failed()) && new.values().any(|it| it.failed());
+    let failing = more.iter().filter(|line| line.failed() && !is_accepted).map(|line| line.seed);
+    let further_failing = failing.filter(|seed| !newly_failing.contains(seed)).collect();
+    let alone = Vec::from_iter(all().filter(|line| !old.contains_key(&line.seed) && !line.inert));
     let metrics: Vec<MetricComparison> =
-        METRICS.iter().filter_map(|m| metric(m, &effective, &more)).collect();
-    let without_partner = new.len() - pairs.len();
+        METRICS.iter().filter_map(|m| metric(m, &effective, &alone)).collect();
+    let without_partner = new.keys().filter(|seed| !old.contains_key(seed)).count();
     // The runs would have been enough, but for the baseline.
     let thinned_out = pairs.len() < PAIRS_MIN && new.len() >= PAIRS_MIN;
+    // Runs in which a fault had no effect have no figures to compare.
+    let has_only_inert_pairs = effective.is_empty() && all().any(|line| !line.inert);
     let verdict = match newly_passing.is_empty() {
-        _ if pairs.is_empty() || thinned_out => Change::Unpaired,
+        _ if pairs.is_empty() || thinned_out || has_only_inert_pairs => Change::Unpaired,
         false => Change::Improved,
         true => Change::WithinNoise,
     };
@@ -308,6 +343,7 @@ fn scenario(
         verdict,
         pairs: pairs.len() as u64,
         without_partner: without_partner as u64,
+        baseline_only: old.len().saturating_sub(pairs.len()) as u64,
         identical: pairs.iter().filter(|(a, b)| a.trace_hash == b.trace_hash).count() as u64,
         newly_failing,
         newly_passing,
@@ -383,10 +419,16 @@ fn metric(metric: &Metric, pairs: &[(&RunLine, &RunLine)], more: &[&RunLine]) ->
     let worse = changed.iter().filter(|(old, new)| new > old).count() as u64;
     let better = changed.len() as u64 - worse;
     let differences = sorted(figures.iter().map(|(old, new)| new - old));
-    let outside = Outside::of(metric, &figures, more.iter().filter_map(|line| figure(line)));
+    // If the baseline's own seeds give the same figures as before, other seeds can differ from them only by chance.
+    let more = if changed.is_empty() { &[] } else { more };
+    let by_pairs = verdict(worse, better);
+    let outside =
+        Outside::of(metric, &figures, more.iter().filter_map(|line| figure(line))).filter(|outside| {
+            figures.len() < PAIRS_MIN || by_pairs == Change::WithinNoise && outside.is_mostly_worse()
+        });
     Some(MetricComparison {
         metric: metric.name.to_owned(),
-        verdict: outside.map_or(verdict(worse, better), Outside::verdict),
+        verdict: outside.map_or(by_pairs, |outside| outside.verdict(figures.len() as u64)),
         outside,
         pairs: figures.len() as u64,
         worse,
@@ -447,8 +489,9 @@ fn thinned(of: &Distribution, limit: usize) -> Vec<f64> {
 impl Comparison {
     /// The rule, for the foot of every report that shows a comparison.
     pub const RULE: &'static str = "A pair of equal seeds counts as changed beyond 5 % and 50 ms (counts: beyond 5 % \
-        and at least 1). Improved or regressed: a sign test over the changed pairs at 1 %. With three to seven pairs, twelve runs \
-        must all lie outside the range of the baseline, by more than its width, 10 % and 500 ms. A seed that newly breaks a \
+        and at least 1). Improved or regressed: a sign test over the changed pairs at 1 %. With fewer than eight pairs, the runs \
+        are counted that lie outside the range of the baseline by more than its width, 10 % and 500 ms, also at 1 %. Undecided: most \
+        runs are worse, but chance is not ruled out. A seed that newly breaks a \
         limit is a regression by itself. Trade-off: recovery time, data loss or split-brain improved, none of the three got worse, \
         and no limit is newly broken.";
 
@@ -458,7 +501,6 @@ impl Comparison {
         let are_paired =
             !self.scenarios.is_empty() && self.scenarios.iter().all(|s| s.verdict != Change::Unpaired);
         match self.verdict {
-            _ if self.is_unsure() => "may have regressed, but too few runs show it",
             Change::TradeOff if !gains => "worse only in figures that are not gated",
             Change::Unpaired if are_paired => "not enough to compare, a gated figure is missing on one side",
             verdict => verdict.phrase(),
@@ -467,10 +509,12 @@ impl Comparison {
 
     /// The comparison in sentences: flipped seeds first, then every metric that is not within noise.
     pub fn lines(&self) -> Vec<String> {
-        let (worse, others): (Vec<_>, Vec<_>) =
-            self.scenarios.iter().partition(|s| s.verdict == Change::Regressed);
+        // A screen shows only the first lines, so those that decide the exit code come first.
+        let is_failing = matches!(self.verdict, Change::Regressed | Change::Unpaired | Change::Undecided);
+        let (deciding, others): (Vec<_>, Vec<_>) =
+            self.scenarios.iter().partition(|s| is_failing && s.verdict == self.verdict);
         let mut out: Vec<String> =
-            worse.into_iter().chain(others).flat_map(ScenarioComparison::lines).collect();
+            deciding.into_iter().chain(others).flat_map(ScenarioComparison::lines).collect();
         if !self.unpaired.is_empty() {
             out.push(format!("Not compared, runs on one side only: {}.", self.unpaired.join(", ")));
         }
@@ -482,11 +526,17 @@ impl Comparison {
             // It comes first, because a screen shows only some lines.
             out.insert(0, format!("{COUNTED_DIFFERENTLY} Store a new baseline with --save-baseline."));
         }
+        out.extend(self.next_step.clone());
         out
     }
 }
 
 impl ScenarioComparison {
+    /// Whether too few of its seeds have run on both sides.
+    fn lacks_pairs(&self) -> bool {
+        self.verdict == Change::Unpaired
+    }
+
     /// What changed, a sentence for each.
     pub fn lines(&self) -> Vec<String> {
         let mut out = Vec::new();
@@ -501,7 +551,7 @@ impl ScenarioComparison {
         }
         if !self.further_failing.is_empty() {
             out.push(format!(
-                "FAILED     {name}: {}, which the baseline lacks",
+                "FAILED     {name}: {}, which ran only for the comparison",
                 seed_list(&self.further_failing)
             ));
         }
@@ -509,27 +559,33 @@ impl ScenarioComparison {
             let passing = seed_list(&self.newly_passing);
             out.push(format!("{}  {name}: newly passing: {passing}", Change::Improved.label()));
         }
-        let changed = self.metrics.iter().filter(|m| m.verdict != Change::WithinNoise);
+        let changed =
+            self.metrics.iter().filter(|m| !matches!(m.verdict, Change::WithinNoise | Change::Undecided));
         out.extend(changed.map(|m| format!("{}  ({})", m.sentence(), self.name)));
         // One is enough to ask for more runs, but it must not hide a loss or a split-brain.
-        let unsure = self.metrics.iter().filter(|m| m.leans_to_worse() && self.verdict != Change::Regressed);
+        let is_shown = |m: &&MetricComparison| match self.verdict {
+            Change::Regressed => false,
+            Change::Undecided => m.verdict == Change::Undecided,
+            _ => m.leans_to_worse(),
+        };
         let is_damage = |m: &MetricComparison| ["rpo.writes", "split_brain.ms"].contains(&m.metric.as_str());
-        for (_, m) in unsure.enumerate().filter(|(at, m)| *at == 0 || is_damage(m)) {
-            let rule = match m.outside {
-                Some(it) if it.runs >= PAIRS_MIN as u64 => "a baseline with --runs 20 can decide".to_owned(),
-                _ => format!("{PAIRS_MIN} such runs make it certain"),
-            };
-            out.push(format!("{}; {rule}  ({})", m.sentence(), self.name));
+        for (at, m) in self.metrics.iter().filter(is_shown).enumerate() {
+            if at == 0 || is_damage(m) {
+                out.push(format!("{}  ({name})", m.sentence()));
+            }
         }
         out.extend(
             self.metrics.iter().find(|m| m.leans_to_better()).map(|m| format!("{}  ({name})", m.sentence())),
         );
         if self.without_partner > 0 {
+            let runs = plural(self.without_partner, "run");
             out.push(format!(
-                "{}: {} of {} not compared, as the baseline lacks their seeds",
-                self.name,
-                count(self.without_partner),
-                plural(self.without_partner + self.pairs, "run")
+                "{name}: the baseline lacks the seeds of {runs}; {} compared",
+                plural(self.pairs, "pair")
+            ));
+        } else if self.lacks_pairs() && self.metrics.is_empty() {
+            out.push(format!(
+                "{name}: not compared, because each pair has a run in which a fault had no effect"
             ));
         }
         out
@@ -570,10 +626,10 @@ impl MetricComparison {
         self.changed_p50.filter(|_| few).unwrap_or((self.baseline_p50, self.now_p50))
     }
 
-    /// Most pairs are worse and none is better, but they are too few for the sign test.
+    /// Most runs are clearly worse than the whole baseline, or most pairs are worse and none is better, but chance is not ruled out.
     pub(crate) fn leans_to_worse(&self) -> bool {
-        let Outside { runs, worse, better } = self.counts();
-        self.verdict == Change::WithinNoise && better == 0 && worse * 2 > runs
+        let is_open = matches!(self.verdict, Change::WithinNoise | Change::Undecided);
+        is_open && self.counts().is_mostly_worse() && (self.outside.is_some() || self.better == 0)
     }
 
     /// The counts on which the verdict rests.
@@ -595,10 +651,9 @@ impl MetricComparison {
         };
         format!(
             "{}  {} {} -> {}, {} in {} of {}{others}",
-            match self.leans_to_worse() {
-                true => Change::Unpaired.label(),
-                false if self.leans_to_better() => "LIKELY   ",
-                false => self.verdict.label(),
+            match self.verdict {
+                Change::WithinNoise if self.leans_to_worse() || self.leans_to_better() => "LIKELY   ",
+                verdict => verdict.label(),
             },
             self.label(),
             self.show(before),
@@ -619,6 +674,7 @@ impl MetricComparison {
         match self.verdict {
             Change::Improved => "better",
             Change::Regressed | Change::TradeOff => "worse",
+            Change::Undecided => "unsure",
             _ if both_ways
                 && low >= -noise
                 && high <= noise
@@ -673,9 +729,12 @@ mod tests {
     fn a_few_runs_that_are_all_slower_are_not_called_noise() {
         let runs = |ms| (0..3).map(|seed| run(seed, ms)).collect::<Vec<_>>();
         let comparison = compare(&runs(6_000.0), &runs(12_000.0));
-        let line =
-            "UNSURE     recovery 6.00 s -> 12.0 s, worse in 3 of 3 runs; 8 such runs make it certain  (s)";
-        assert_eq!((comparison.lines(), comparison.verdict), (vec![line.to_owned()], Change::WithinNoise));
+        let lines = [
+            "UNSURE     recovery 6.00 s -> 12.0 s, worse in 3 of 3 runs  (s)",
+            "To decide, store the baseline with --runs 20, and compare again with --runs 20.",
+        ];
+        assert_eq!(comparison.lines(), lines);
+        assert_eq!(comparison.verdict, Change::Undecided);
         assert!(comparison.phrase().starts_with("may have regressed"));
     }
 
@@ -687,7 +746,7 @@ mod tests {
             all
         };
         let lines = compare(&runs(6_000.0, 0), &runs(12_000.0, 500)).lines();
-        assert!(lines.len() == 2 && lines[1].starts_with("UNSURE     lost writes"), "{lines:?}");
+        assert!(lines.len() == 3 && lines[1].starts_with("UNSURE     lost writes"), "{lines:?}");
     }
 
     #[test]
@@ -769,10 +828,25 @@ mod tests {
         let now: Vec<RunLine> = (0..30).map(|i| run(i, 5_000.0)).collect();
         let cut = compare(&now[..2], &now);
         assert_eq!(cut.verdict, Change::Unpaired);
-        assert_eq!(cut.lines(), ["s: 28 of 30 runs not compared, as the baseline lacks their seeds"]);
+        assert_eq!(cut.lines()[0], "s: the baseline lacks the seeds of 28 runs; 2 pairs compared");
+        assert!(cut.lines()[1].starts_with("To decide, store the baseline again"), "{:?}", cut.lines());
         assert_eq!(compare(&now[..20], &now).verdict, Change::WithinNoise, "enough pairs are left");
         assert_eq!(compare(&now[..2], &now[..2]).verdict, Change::WithinNoise, "no more runs were wanted");
         assert_eq!(compare(&now[..10], &now[20..]).verdict, Change::Unpaired);
+    }
+
+    #[test]
+    fn a_baseline_whose_faults_had_no_effect_proves_nothing() {
+        let now: Vec<RunLine> = (0..3).map(|i| run(i, 5_000.0)).collect();
+        let inert = Vec::from_iter(now.iter().map(|line| RunLine { inert: true, ..line.clone() }));
+        assert_eq!(compare(&inert, &now).verdict, Change::Unpaired);
+    }
+
+    #[test]
+    fn a_small_shift_in_most_of_eight_pairs_is_undecided() {
+        let old: Vec<RunLine> = (0..8).map(|i| run(i, 5_000.0)).collect();
+        let new: Vec<RunLine> = (0..8).map(|i| run(i, if i < 7 { 5_400.0 } else { 5_000.0 })).collect();
+        assert_eq!(compare(&old, &new).verdict, Change::Undecided);
     }
 
     #[test]

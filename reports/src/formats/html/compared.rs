@@ -47,7 +47,8 @@ fn rows(scenario: &ScenarioComparison) -> Vec<[Cell; 9]> {
             m.interval.map_or(String::new(), |(low, high)| format!(" ({} to {})", m.show(low), m.show(high)));
         let (mood, phrase) = match m.verdict {
             Change::Improved => (Mood::Good, m.verdict.phrase()),
-            _ if m.leans_to_worse() => (Mood::Unsure, "unsure"),
+            Change::Undecided => (Mood::Unsure, "undecided"),
+            _ if m.leans_to_worse() => (Mood::Unsure, "probably worse"),
             Change::WithinNoise | Change::Unpaired => (Mood::Plain, m.verdict.phrase()),
             Change::TradeOff => (Mood::Unsure, "a cost"),
             Change::Regressed => (Mood::Bad, m.verdict.phrase()),

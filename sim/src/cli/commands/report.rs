@@ -171,7 +171,8 @@ pub(crate) fn stored_campaign(folder: &Path) -> Result<Stored, Failure> {
     let described =
         || if plan.engine == ENGINE { crate::cli::support::cover::of(&jobs) } else { Default::default() };
     campaign.cover = crate::cli::support::cover::stored(folder)?.unwrap_or_else(described);
-    if campaign.partial && campaign.verdict() == Verdict::Ok {
+    crate::cli::support::baseline::restore_comparison(folder, &mut campaign);
+    if campaign.partial && campaign.exit() == 0 {
         campaign.exit = Some(Verdict::Inconclusive.exit());
     }
     Ok(Stored { jobs, runs, campaign })

@@ -25,7 +25,7 @@ pub(crate) const GATE: &str = "Which differences exit with 7. `auto`: any worse 
 
 /// An undecided scenario gets this many seeds at a time, whatever the number of threads, and at most the second number.
 const MORE_SEEDS: usize = 3;
-const MORE_SEEDS_MAX: usize = 12;
+const MORE_SEEDS_MAX: usize = 24;
 
 /// The runs of a baseline, or those of a campaign's folder. One that was cut off is refused: what is missing could hide a regression.
 pub(crate) fn read(path: &Path) -> Result<Vec<RunLine>, Failure> {
@@ -109,14 +109,10 @@ pub(crate) fn compare_with(
     let compare = |more: &[RunLine]| compare_with_more(&baseline, &lines, more, gate);
     // A campaign that fails anyway needs no decision.
     let comparison = match threads.filter(|_| campaign.verdict() == Verdict::Ok) {
-        Some(threads) => decided(&compare, (gate, threads), jobs, campaign),
+        Some(threads) => decided(&compare, &baseline, (gate, threads), jobs, campaign),
         None => compare(&[]),
     };
-    let verdict = match comparison.verdict {
-        Change::Regressed => Verdict::Regressed,
-        Change::Unpaired => Verdict::Inconclusive,
-        Change::Improved | Change::TradeOff | Change::WithinNoise => Verdict::Ok,
-    };
+    let verdict = verdict_of(&comparison);
     // A certain regression says more than one further seed does, unless that has broken safety.
     let is_open =
         campaign.exit.is_none_or(|exit| verdict == Verdict::Regressed && exit != Verdict::Safety.exit());
@@ -125,6 +121,44 @@ pub(crate) fn compare_with(
     }
     campaign.comparison = Some(comparison);
     Ok(())
+}
+
+fn verdict_of(comparison: &Comparison) -> Verdict {
+    match comparison.verdict {
+        Change::Regressed => Verdict::Regressed,
+        Change::Unpaired | Change::Undecided => Verdict::Inconclusive,
+        Change::Improved | Change::TradeOff | Change::WithinNoise => Verdict::Ok,
+    }
+}
+
+/// Gives a stored campaign the comparison that it ended with. Its runs alone do not show that, because the folder has neither the
+/// baseline nor the extra seeds.
+pub(crate) fn restore_comparison(folder: &Path, campaign: &mut Campaign) {
+    #[derive(serde::Deserialize)]
+    struct Ended {
+        exit: u8,
+        comparison: Option<Comparison>,
+    }
+    let path = folder.join("summary.json");
+    let Ok(bytes) = std::fs::read(&path) else { return };
+    match serde_json::from_slice(&bytes) {
+        Ok(Ended { exit, comparison: Some(comparison) }) => {
+            // The code of a signal is no verdict.
+            let ended = Verdict::BY_WEIGHT.into_iter().find(|verdict| verdict.exit() == exit);
+            let verdict = campaign.verdict().worst(ended.unwrap_or_else(|| verdict_of(&comparison)));
+            if verdict != campaign.verdict() {
+                campaign.exit = Some(verdict.exit());
+            }
+            campaign.comparison = Some(comparison);
+        }
+        Ok(_) => {}
+        Err(error) => {
+            eprintln!(
+                "note: a comparison with a baseline is left out, because {} is damaged: {error}",
+                path.display()
+            );
+        }
+    }
 }
 
 /// A drill that newly fails within an accepted risk is worse by the user's decision, so it becomes its own baseline.
@@ -142,9 +176,19 @@ fn accept_new_risks(baseline: &mut Vec<RunLine>, now: &[RunLine], campaign: &mut
     }
 }
 
+/// Returns the seeds that a job can add to a comparison. Those of the baseline come first, because they give pairs.
+fn further_seeds(job: &Job, baseline: &[RunLine]) -> impl Iterator<Item = u64> + use<> {
+    let of_job = baseline.iter().filter(|line| line.scenario == job.loaded.scenario.name);
+    let stored: BTreeSet<u64> = of_job.map(|line| line.seed.0).collect();
+    let own: BTreeSet<u64> = job.seeds.iter().copied().collect();
+    let paired = Vec::from_iter(stored.difference(&own).copied());
+    paired.into_iter().chain((1..).filter(move |seed| !own.contains(seed) && !stored.contains(seed)))
+}
+
 /// Runs more seeds of one undecided scenario after the other. They are not stored, but one that fails also fails the campaign.
 fn decided(
     compare: &dyn Fn(&[RunLine]) -> Comparison,
+    baseline: &[RunLine],
     (gate, threads): (&Gate, usize),
     jobs: &[Job],
     campaign: &mut Campaign,
@@ -159,15 +203,24 @@ fn decided(
             return comparison;
         };
         let (job, summary) = (&jobs[at], &mut campaign.scenarios[at].summary);
+        let compared = comparison.scenarios.iter().find(|it| it.name == summary.name);
+        let (why, count) = match compared.filter(|it| it.verdict == Change::Unpaired && it.baseline_only > 0)
+        {
+            // The comparison gets as many pairs as the user asked for, so that it is no weaker than with the same seeds.
+            Some(it) => {
+                let wanted = (it.without_partner as usize).clamp(MORE_SEEDS, MORE_SEEDS_MAX);
+                (
+                    "ran other seeds than the baseline, so it gets those too",
+                    wanted.min(it.baseline_only as usize),
+                )
+            }
+            None => ("may differ from the baseline, so it gets more seeds", MORE_SEEDS),
+        };
         if made[at] == 0 {
-            progress::say(&printable(&format!(
-                "{} may differ from the baseline, so it gets more seeds",
-                summary.name
-            )));
+            progress::say(&printable(&format!("{} {why}", summary.name)));
         }
-        let seeds =
-            Vec::from_iter((1..).filter(|seed| !job.seeds.contains(seed)).skip(made[at]).take(MORE_SEEDS));
-        made[at] += MORE_SEEDS;
+        let seeds = Vec::from_iter(further_seeds(job, baseline).skip(made[at]).take(count));
+        made[at] += count;
         let lines = activity::unless_stopped(|| spread(&seeds, threads.max(1), |seed| line_of(job, *seed)));
         let Some(lines) = lines else { return comparison };
         let failed = lines.iter().find(|line| line.failed() && !summary.is_accepted());

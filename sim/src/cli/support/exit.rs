@@ -15,7 +15,7 @@ pub(crate) const CODES: [(u8, &str, &str); 18] = [
     (
         6,
         "inconclusive",
-        "The runs prove nothing. For example, there are too few, or a fault had no effect or was cut short.",
+        "The runs prove nothing. For example, there are too few, a fault had no effect, or a comparison is undecided.",
     ),
     (
         7,

@@ -7,7 +7,7 @@ mod picture;
 pub use page::page;
 
 use super::{
-    COUNTED_DIFFERENTLY, Change, Comparison, FirstDifference, MetricComparison, NEVER_MS, PAIRS_MIN,
+    COUNTED_DIFFERENTLY, Change, Comparison, FirstDifference, Gate, MetricComparison, NEVER_MS, PAIRS_MIN,
     ScenarioComparison, Unpaired, figure, seed_list, unpaired,
 };
 use crate::analysis::headline::Mood;
@@ -155,6 +155,18 @@ pub struct SideMetric {
 impl Sides {
     /// From a comparison and the runs behind it, each with the name that the comparison gives its scenario.
     pub fn of(names: (String, String), comparison: &Comparison, a: &[RunLine], b: &[RunLine]) -> Sides {
+        Sides::gated(names, comparison, a, b, &Gate::Auto)
+    }
+
+    /// The same for a comparison that was made with this gate. Only a gated figure can make the verdict `unsure`.
+    #[doc(hidden)]
+    pub fn gated(
+        names: (String, String),
+        comparison: &Comparison,
+        a: &[RunLine],
+        b: &[RunLine],
+        gate: &Gate,
+    ) -> Sides {
         let mut metrics = Vec::new();
         for scenario in &comparison.scenarios {
             for metric in &scenario.metrics {
@@ -168,13 +180,18 @@ impl Sides {
         let newly_failing: Vec<NewlyFailing> =
             comparison.scenarios.iter().filter_map(NewlyFailing::of).collect();
         let any = |word: &str| metrics.iter().any(|metric| metric.verdict == word);
+        let open = || {
+            let changed = metrics.iter().filter(|m| m.worse + m.better > 0);
+            changed.filter(|m| m.verdict == "unsure" && gate.counts(&m.metric))
+        };
         let verdict = match () {
             () if comparison.verdict == Change::Regressed => "worse",
+            () if matches!(comparison.verdict, Change::Unpaired | Change::Undecided) => "unsure",
             () if any("worse") => "trade-off",
             // A few runs that lose data count for more than many that are faster.
-            () if metrics.iter().any(SideMetric::may_be_worse) => "unsure",
+            () if open().any(SideMetric::may_be_worse) => "unsure",
             () if any("better") => "better",
-            () if metrics.is_empty() || any("unsure") => "unsure",
+            () if metrics.is_empty() || open().next().is_some() => "unsure",
             () => "equal",
         };
         let losing = metrics.iter().filter(|m| m.name == "rpo.writes" && m.worse + m.better > 0);
@@ -286,7 +303,9 @@ impl Sides {
             None => "more seeds",
         };
         let certain = |word| {
-            format!("B is {word} in every pair that differs, and {PAIRS_MIN} such pairs make it certain")
+            format!(
+                "B is {word} in every pair that differs, but only {PAIRS_MIN} such pairs make it certain, so run {more}"
+            )
         };
         let all = |is: fn(&SideMetric) -> bool| self.changed().next().is_some() && self.changed().all(is);
         let what = match (self.verdict, figures("worse"), figures("better")) {
@@ -307,16 +326,22 @@ impl Sides {
             {
                 "A and B are equal in what both ran, and a scenario fails that only B has"
             }
+            ("equal", ..) if self.changed().any(|metric| metric.verdict != "equal") => {
+                "A and B are equal in the gated figures"
+            }
+            ("equal", ..) if self.metrics.iter().any(|metric| metric.verdict != "equal") => {
+                return format!("A and B are equal in {}", plural(self.pairs, "pair"));
+            }
             ("equal", ..) => "A and B are equal",
+            _ if self.changed().next().is_none() => {
+                return format!("No difference, in too few pairs to call A and B equal, so run {more}");
+            }
             _ if all(|metric| metric.worse == 0) => return certain("better"),
             _ if all(|metric| metric.better == 0) => return certain("worse"),
             (_, _, 1..) => {
                 return format!(
                     "B is better than A in some figures and may be worse in others, so run {more}"
                 );
-            }
-            _ if self.changed().next().is_none() => {
-                return format!("No difference, in too few pairs to call A and B equal, so run {more}");
             }
             _ => return format!("Too few pairs differ clearly to say which is better, so run {more}"),
         };
@@ -487,6 +512,7 @@ mod tests {
         let few = sides(&a[..3], &a[..9]).sentence();
         assert!(few.starts_with("No difference, in too few pairs") && few.contains("both sides"), "{few}");
         assert_eq!(sides(&a, &a).sentence(), "A and B are equal");
+        assert_eq!(sides(&a[..3], &a[..3]).sentence(), "A and B are equal in 3 pairs");
     }
 
     #[test]

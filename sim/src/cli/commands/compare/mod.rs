@@ -63,8 +63,8 @@ const EXAMPLES: &str = "Examples:
   firedrill compare compose.yaml --real --a image=redis:7 --b image=redis:8
   firedrill compare last-week/ today/                        folders that `run --out` made
   firedrill compare ./firedrill-old ./firedrill-new sentinel
-Exit codes: 0 B is better, equal or a trade-off; 7 B is worse (see --gate); 6 inconclusive, as with a fault without effect or no
-  common seed; 1, 3 or 4, as from `run`, if neither A nor B meets an upper limit of the scenarios that were run.";
+Exit codes: 0 B is better, equal or a trade-off; 7 B is worse (see --gate); 6 inconclusive, as with too few seeds to decide or a
+  fault without effect; 1, 3 or 4, as from `run`, if neither A nor B meets an upper limit of the scenarios that were run.";
 
 pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     let (a, b, notes) = sides(cli, args)?;
@@ -94,7 +94,7 @@ pub(crate) fn main(cli: &Cli, args: &Args) -> Result<Exit, Failure> {
     if comparison.scenarios.is_empty() {
         return Err(Failure::Nothing(format!("both {} and {}", a.label(), b.label())));
     }
-    let mut sides = Sides::of((a.label(), b.label()), &comparison, &a_lines, &b_lines);
+    let mut sides = Sides::gated((a.label(), b.label()), &comparison, &a_lines, &b_lines, &args.gate);
     sides.partial = asked.exit().is_some();
     let verdict = proof.conclude(&mut sides, &comparison, &args.gate);
     sides.notes.extend(notes);

@@ -106,7 +106,7 @@ impl Proof {
         let is_unproven = sides.pairs == 0 || !sides.unproven.is_empty();
         let verdict = match self.of_both {
             _ if sides.verdict == "worse" => Verdict::Regressed,
-            Verdict::Ok if is_unproven => Verdict::Inconclusive,
+            Verdict::Ok if is_unproven || sides.verdict == "unsure" => Verdict::Inconclusive,
             verdict => verdict,
         };
         if is_unproven && sides.verdict != "worse" {

@@ -37,7 +37,7 @@ pub(crate) struct Args {
     /// Print every figure of every scenario instead of one screen.
     #[arg(long)]
     full: bool,
-    /// Compare with these stored runs, or a folder that --out made, seed by seed. Exit 7 if worse by more than noise.
+    /// Compare with these stored runs, or a folder that --out made, seed by seed. Exit 7 if worse by more than noise, and 6 if undecided.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
     #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]

@@ -64,7 +64,7 @@ pub(crate) struct Args {
     /// Run the Kth of N equal parts, on one of N machines; `firedrill merge` joins their folders.
     #[arg(long, requires = "out", value_name = "slice:K/N")]
     partition: Option<Part>,
-    /// Compare with these stored runs, or a folder that --out made, seed by seed. Exit 7 if worse by more than noise.
+    /// Compare with these stored runs, or a folder that --out made, seed by seed. Exit 7 if worse by more than noise, and 6 if undecided.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
     #[arg(long, value_name = "FIGURES", default_value = "auto", help = baseline::GATE, requires = "baseline")]
