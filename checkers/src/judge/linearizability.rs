@@ -4,6 +4,12 @@ use crate::linear::{self, Overall, Reads};
 use crate::measure::Linearizability;
 use crate::record::{NodeIndex, Records};
 
+/// Returns the operations of a run that are judged, with the final reads of each shard's surviving primary.
+pub fn columns_of_run(records: &Records) -> linear::columns::Columns {
+    let history = &records.history;
+    linear::columns_with(history, &Reads::of_survivors(history, &crate::meter::survivors(records)))
+}
+
 /// Checks the operations of the workload and of the probes, and the final reads of each shard's node in `survivors`.
 pub fn linearizability(
     records: &Records,

@@ -8,7 +8,7 @@ mod linearizability;
 
 pub use aftermath::digests_among;
 pub use evidence::Evidence;
-pub use linearizability::linearizability;
+pub use linearizability::{columns_of_run, linearizability};
 
 use crate::expect::parse;
 use crate::measure::{Linearizability, Measurement};

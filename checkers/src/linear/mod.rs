@@ -79,9 +79,9 @@ pub fn check_history(history: &History, options: &Options) -> Report {
     check_columns(&columns_of(history), history, options)
 }
 
-/// Judges the operations of a run, with the final reads of each shard's surviving primary.
+/// Judges the operations of a run, with the final reads on which all nodes agree.
 pub fn check_run(records: &Records, options: &Options) -> Report {
-    check_columns(&columns_of_run(records), records, options)
+    check_columns(&columns_of(&records.history), records, options)
 }
 
 /// Checks a history that was recorded elsewhere, such as a [`crate::import::ImportedHistory`].
@@ -108,13 +108,6 @@ impl<H: Source + AsRef<Columns>> Checkable for H {
 /// Returns the operations that [`check_history`] judges as columns, for callers that check more than once.
 pub fn columns_of(history: &History) -> Columns {
     columns_with(history, &Reads::that_agree(history))
-}
-
-/// Returns the operations that [`check_run`] judges as columns.
-#[doc(hidden)]
-pub fn columns_of_run(records: &Records) -> Columns {
-    let history = &records.history;
-    columns_with(history, &Reads::of_survivors(history, &crate::meter::survivors(records)))
 }
 
 /// Judges columns; `source` tells what the operations were, should some of them be evidence.

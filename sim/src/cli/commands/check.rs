@@ -354,7 +354,7 @@ fn torn(args: &Args, error: &std::io::Error) -> Failure {
 
 /// Judges the history of a kept run.
 fn judge_kept(args: &Args, run: &StoredRun) -> Result<Exit, Failure> {
-    let mut columns = linear::columns_of_run(&run.records);
+    let mut columns = firedrill_checkers::judge::columns_of_run(&run.records);
     if let Some(key) = &args.key {
         columns = only(columns, key)?;
     }

@@ -298,7 +298,8 @@ fn not_linearizable(
     seed: u64,
     records: &Records,
 ) -> Result<(), Failure> {
-    let report = linear::check_run(records, &linear::Options::default());
+    let columns = firedrill_checkers::judge::columns_of_run(records);
+    let report = linear::check_columns(&columns, records, &linear::Options::default());
     if !scenario.expect.iter().any(|text| text.contains("linearizable")) {
         println!(
             "\nThe scenario expects nothing about linearizability, so the following does not change its result."
