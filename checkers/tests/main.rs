@@ -12,6 +12,7 @@ mod models;
 mod online;
 mod planted_violations;
 mod recorded_histories;
+mod rule;
 mod runs;
 mod searches;
 mod sets;

@@ -36,7 +36,7 @@ pub(crate) fn measure(run: &Run, lost: &[&Operation]) -> Loss {
         let episode = |write: &Operation| episodes.partition_point(|it| it.begins <= acknowledged(write)) - 1;
         for own in lost.chunk_by(|earlier, later| episode(earlier) == episode(later)) {
             let older = &surviving[..surviving.partition_point(|at| *at < acknowledged(own[0]))];
-            let from = older.last().copied().unwrap_or(own[0].invoked.at);
+            let from = older.last().copied().unwrap_or_else(|| first_write(run, shard));
             let until = acknowledged(own[own.len() - 1]).max(episodes[episode(own[0])].first_fault);
             // A deployment that had run for longer might have lost older writes too.
             is_lower_bound |= older.is_empty();
@@ -52,6 +52,11 @@ pub(crate) fn measure(run: &Run, lost: &[&Operation]) -> Loss {
     }
     longest.length.censored = is_lower_bound;
     longest
+}
+
+fn first_write(run: &Run, shard: usize) -> SimTime {
+    let mut operations = run.records.history.operations.iter();
+    operations.find(|it| it.is_write() && run.shard_of(it) == shard).map_or(SimTime(0), |it| it.invoked.at)
 }
 
 fn acknowledged(write: &Operation) -> SimTime {

@@ -1,4 +1,4 @@
-//! Measures the figures of the verdict rule. The manual's page `verdicts.md` defines them, and `tests/rule/naive.rs` implements that page
+//! Measures the figures of the verdict rule. The manual's page `verdicts.md` defines them, and `tests/rule/naive` implements that page
 //! a second time. A change here therefore begins on that page.
 
 pub(super) mod client;

@@ -50,23 +50,36 @@ pub(crate) fn measure(run: &Run) -> Outages {
     let records = run.records;
     let mut found = Outages::default();
     let Some(start) = start(records) else { return found };
-    let withheld = left_out::withheld_from_probes(records);
     let faults = Vec::from_iter(run.fault_times());
-    for (shard, own) in collect(run).iter().enumerate() {
-        if own.probes.last().is_none_or(|probe| probe.sent < start) {
-            continue;
+    let shards = collect(run);
+    let is_probed =
+        |(_, own): &(usize, &ShardProbes)| own.probes.last().is_some_and(|probe| probe.sent >= start);
+    let probed = shards.iter().enumerate().filter(is_probed);
+    // A cluster may stop all its shards when one is lost, so the time that is left out for one is left out for all.
+    if records.journal.impacts.len() > 1 {
+        for (shard, own) in probed.clone() {
+            for_each_gap(own, start, &faults, |gap| {
+                if gap.has_bad_probe {
+                    found.excused.extend(left_out::by_failures(
+                        run,
+                        shard,
+                        gap.last_write,
+                        gap.from..gap.until,
+                    ));
+                }
+            });
         }
+    }
+    let left_out = [left_out::withheld_from_probes(records), found.excused.clone()].concat();
+    for (shard, own) in probed {
         let mut longest = Outage { shard: shard as u16, ..Outage::default() };
         for_each_gap(own, start, &faults, |gap| {
-            // Nearly all gaps are the short waits for a healthy server.
-            if !gap.has_bad_probe && ms(gap.until.0 - gap.from.0) <= longest.counted.ms {
-                return;
-            }
-            let excused = left_out::by_failures(run, shard, gap.last_write, gap.from..gap.until);
             let length = Span { ms: ms(gap.until.0 - gap.from.0), censored: gap.is_open };
-            let outage = left_out::subtract(gap.from, length, excused.iter().chain(&withheld));
-            longest = longest.worse(Outage { shard: shard as u16, ..outage });
-            found.excused.extend(excused);
+            // Nearly all gaps are the short waits for a healthy server.
+            if gap.is_open || length.ms > longest.counted.ms {
+                let outage = left_out::subtract(gap.from, length, left_out.iter());
+                longest = longest.worse(Outage { shard: shard as u16, ..outage });
+            }
         });
         found.longest = Some(found.longest.map_or(longest, |other| other.worse(longest)));
     }

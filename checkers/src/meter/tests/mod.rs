@@ -31,8 +31,19 @@ fn a_run_without_a_fault_is_all_zero() {
     let gap = exactly(50.0);
     assert_eq!(
         m.rto,
-        Rto { write_gap: gap, resolution_ms: Some(50.0), ..Rto::default() },
+        Rto {
+            write_gap: gap,
+            resolution_ms: Some(50.0),
+            longest: m.rto.longest,
+            client: m.rto.client,
+            ..Rto::default()
+        },
         "no fault, no recovery; gaps as wide as the probes"
+    );
+    assert_eq!(
+        m.rto.longest.map(|outage| outage.counted.ms),
+        Some(1.0),
+        "only as long as a probe is pending"
     );
     assert_eq!(m.rto.outage_in_gap(), exactly(0.0), "which are no outage");
     assert_eq!((m.rpo.writes, m.rpo.bytes, m.rpo.time_ms), (Some(0), Some(0), Some(0.0)));

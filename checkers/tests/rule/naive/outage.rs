@@ -1,0 +1,131 @@
+//! Computes the longest outage.
+
+use super::left_out::Excuses;
+use super::{Run, end_of, first_fault, shard_of, shards};
+use firedrill_checkers::record::{Instant, NodeIndex, Purpose, Records, Shard, SimTime};
+use std::collections::BTreeMap;
+
+#[derive(Default)]
+pub struct Longest {
+    pub counted: u64,
+    pub elapsed: u64,
+    pub is_open: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Probe {
+    client: NodeIndex,
+    sent: Instant,
+    ended: Instant,
+    counts: bool,
+    is_good: bool,
+}
+
+pub fn longest(run: &Run) -> Option<Longest> {
+    let first_fault = first_fault(run.records);
+    let mut longest = Longest::default();
+    let mut is_measured = false;
+    let mut outages = Vec::new();
+    let mut excused = Vec::new();
+    for shard in shards(run.records) {
+        let probes = probes_of(run, shard);
+        if probes.iter().any(|probe| probe.counts && probe.sent.at >= first_fault) {
+            is_measured = true;
+        }
+        let mut good: Vec<Probe> =
+            probes.iter().copied().filter(|probe| probe.counts && probe.is_good).collect();
+        good.sort_by_key(|probe| probe.ended);
+
+        // Each gap has the good probe before it, if there is one, and its own end.
+        let mut gaps = Vec::new();
+        let mut previous = None;
+        for probe in good {
+            gaps.push((previous, probe.ended));
+            previous = Some(probe);
+        }
+        if let Some(end) = end_of_open_outage(&probes) {
+            gaps.push((previous, end));
+            longest.is_open = true;
+        }
+
+        let excuses = Excuses::new(run.records, shard);
+        for (previous, end) in gaps {
+            if end.at <= first_fault {
+                continue;
+            }
+            let earlier = previous.map_or(Instant::default(), |probe| probe.ended);
+            let (begin, was_bad_pending) = begin_of_outage(run.records, &probes, earlier, end);
+            let begin = begin.max(first_fault);
+            if was_bad_pending {
+                excused.extend(excuses.excused(begin, end.at, previous.map(|probe| probe.sent)));
+            }
+            outages.push((begin, end.at));
+        }
+    }
+    let excuses = Excuses::new(run.records, Shard(0));
+    for (begin, end) in outages {
+        let elapsed = end.0 - begin.0;
+        longest.elapsed = longest.elapsed.max(elapsed);
+        longest.counted = longest.counted.max(elapsed - excuses.time_left_out(begin, end, &excused));
+    }
+    if is_measured { Some(longest) } else { None }
+}
+
+/// The probes of a shard, in the order in which they were sent.
+fn probes_of(run: &Run, shard: Shard) -> Vec<Probe> {
+    let records = run.records;
+    let mut probes = Vec::new();
+    for operation in &records.history.operations {
+        let is_probe = operation.purpose == Purpose::Probe && operation.is_write();
+        if !is_probe || shard_of(records, operation.key) != shard {
+            continue;
+        }
+        let client = operation.client;
+        let sent = operation.invoked;
+        let ended = end_of(records, operation);
+        let is_cut = records
+            .cut_clients
+            .iter()
+            .any(|cut| cut.client == client && cut.from <= ended.at && sent.at < cut.until);
+        probes.push(Probe { client, sent, ended, counts: !is_cut, is_good: run.survives(operation) });
+    }
+    probes
+}
+
+/// Returns the end of the last probe if no client's last probe counts and is good.
+fn end_of_open_outage(probes: &[Probe]) -> Option<Instant> {
+    let mut last_of_client = BTreeMap::new();
+    for probe in probes {
+        last_of_client.insert(probe.client, probe);
+    }
+    if last_of_client.values().any(|probe| probe.counts && probe.is_good) {
+        return None;
+    }
+    probes.iter().filter(|probe| probe.counts).map(|probe| probe.ended).max()
+}
+
+/// The beginning of the outage between two acknowledgements, without regard to the first fault, and
+/// whether a bad probe was pending in it.
+fn begin_of_outage(records: &Records, probes: &[Probe], earlier: Instant, later: Instant) -> (SimTime, bool) {
+    let mut first_pending = later;
+    let mut was_bad_pending = false;
+    for probe in probes {
+        // Sequence numbers order all events, and are quicker to compare than whole instants.
+        if probe.counts && probe.ended.seq > earlier.seq && probe.sent.seq < later.seq {
+            first_pending = first_pending.min(probe.sent.max(earlier));
+            if !probe.is_good {
+                was_bad_pending = true;
+            }
+        }
+    }
+    if !was_bad_pending {
+        // No good probe ends between the two acknowledgements, so the pending time has no holes.
+        return (first_pending.at, false);
+    }
+    for fault in &records.journal.faults {
+        if earlier < fault.began && fault.began < first_pending {
+            return (fault.began.at, true);
+        }
+    }
+    (earlier.at, true)
+}
