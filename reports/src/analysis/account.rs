@@ -290,7 +290,10 @@ impl<'a> Account<'a> {
     fn split_brain(&self) -> Option<String> {
         let ran = || self.summaries().filter(|s| s.runs > s.inert || s.split_brain.runs > 0);
         ran().next()?;
-        let order = |s: &ScenarioSummary| (!damage::is_unused(&s.split_brain), s.split_brain.ms_max);
+        let order = |s: &ScenarioSummary| {
+            let harm = (s.split_brain.lost_writes_max > 0, !damage::is_unused(&s.split_brain));
+            (harm, s.split_brain.ms_max)
+        };
         let split = ran().filter(|s| s.split_brain.runs > 0);
         let Some(s) =
             split.max_by(|a, b| order(a).0.cmp(&order(b).0).then(order(a).1.total_cmp(&order(b).1)))
@@ -311,7 +314,10 @@ impl<'a> Account<'a> {
                 )
             }
             0 => format!("Two machines held one address (split-brain) for {time} in the scenario {name}."),
-            _ => format!("Two primaries accepted writes (split-brain) for {time} in the scenario {name}."),
+            _ => format!(
+                "Two primaries accepted writes (split-brain) for {time} in the scenario {name}{}.",
+                s.lost_to_split_brain()
+            ),
         })
     }
 

@@ -80,6 +80,16 @@ pub fn as_expected(damage: &str) -> String {
 }
 
 impl ScenarioSummary {
+    /// Returns words such as `, losing 93 writes (with probes)` if the scenario is judged by that count.
+    pub(crate) fn lost_to_split_brain(&self) -> String {
+        match self.split_brain.lost_writes_max {
+            lost @ 1.. if self.limits("split_brain.lost_writes") => {
+                format!(", losing {} (with probes)", plural(lost, "write"))
+            }
+            _ => String::new(),
+        }
+    }
+
     /// The damage that it requires, if it passed. Such a pass is no good news about the system.
     pub fn expected_damage(&self) -> Option<&'static str> {
         required(self.expectations.iter().map(|e| &e.expect)).filter(|_| self.verdict == Verdict::Ok)

@@ -607,7 +607,7 @@ mod asked {
         let mut s = ScenarioSummary { loss_target: Some(1024), ..ScenarioSummary::default() };
         assert_eq!(asked_for(&s), None, "nothing measured");
         s.rpo.bytes_max = Some(1024);
-        s.recovery().target = Some(45_000.0);
+        s.rto_ms.target = Some(45_000.0);
         assert!(
             asked_for(&s).is_some_and(|text| text.contains("45.0 s (met)") && text.contains("(met: up to 1"))
         );

@@ -692,6 +692,9 @@ pub struct SplitBrainSummary {
     pub ms_max: f64,
     /// Most divergent acknowledged writes in a run.
     pub divergent_writes_max: u64,
+    /// The most writes that one run lost to split-brain, by the verdict rule.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub lost_writes_max: u64,
     /// Runs with two writable primaries (grade 2 or above).
     pub runs: u64,
     /// Runs by grade, 0 to 4.

@@ -21,12 +21,13 @@ fn planted() -> Vec<(Value, &'static str)> {
         (json!({ "rpo": { "probe_writes": 1 } }), "probe write"),
         (json!({ "split_brain": { "grade": 2, "ms": 12_300.0 } }), "12.3 s"),
         (
-            json!({ "split_brain": { "grade": 4, "ms": 12_300.0, "divergent_writes": 1, "ack_window_ms": 1.0 } }),
+            json!({ "split_brain": { "grade": 4, "ms": 12_300.0, "divergent_writes": 1, "lost_writes": 1, "ack_window_ms": 1.0 } }),
             "12.3 s",
         ),
         (json!({ "split_brain": { "grade": 2, "ms": 12_300.0, "shared_address": address } }), "address"),
         (json!({ "linearizable": violated }), "not linearizable"),
         (json!({ "reads": { "stale": 5, "staleness_max_ms": 30_400.0 } }), "5 stale reads, up to 30.4 s old"),
+        (json!({ "reads": { "unwritten": 2 } }), "2 reads of values that nobody wrote"),
         (json!({ "reads": { "probe_stale": 1 } }), "1 stale read"),
         (json!({ "reads": { "dirty": 1, "probe_dirty": 1 } }), "2 reads of data that was later lost"),
         (json!({ "sessions": sessions }), "2 reads that broke a session guarantee"),
@@ -98,8 +99,8 @@ fn each_metric_of_safety_has_a_planted_anomaly() {
 }
 
 #[test]
-fn a_history_with_lost_writes_is_not_plainly_called_linearizable() {
-    let words = "linearizable only because no client saw the loss";
+fn a_history_with_lost_writes_is_not_called_linearizable() {
+    let words = "not linearizable";
     let loss = json!({ "rpo": { "writes": 7 } });
     assert!(summaries(&loss, 1).iter().all(|text| text.contains(words)));
     assert!(summaries(&json!({}), 1).iter().all(|text| !text.contains(words)));

@@ -89,7 +89,7 @@ impl Row<'_> {
             _ if damage::is_unused(split) => "unused 2nd primary",
             _ => "two primaries",
         };
-        [format!("{what} for {}; {verdict}", seconds(split.ms_max)), anomalies]
+        [format!("{what} for {}{}; {verdict}", seconds(split.ms_max), s.lost_to_split_brain()), anomalies]
     }
 }
 

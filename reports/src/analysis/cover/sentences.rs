@@ -280,7 +280,7 @@ pub(crate) fn changes(comparison: &Comparison) -> Vec<String> {
     let failing = flipped("passed before and fail now", |s| s.newly_failing.len());
     let passing = flipped("failed before and pass now", |s| s.newly_passing.len());
     let moved = |applies: fn(&MetricComparison) -> bool, word: &'static str| {
-        let all = scenarios().flat_map(|s| s.metrics.iter().map(move |metric| (s, metric)));
+        let all = scenarios().flat_map(|s| s.shown().map(move |metric| (s, metric)));
         all.filter(move |(_, metric)| applies(metric)).map(move |(s, metric)| {
             let (before, now) = metric.changed_p50.unwrap_or((metric.baseline_p50, metric.now_p50));
             format!(

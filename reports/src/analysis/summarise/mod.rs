@@ -132,6 +132,7 @@ pub(crate) fn add_split_brain(mut sum: SplitBrainSummary, m: &Measurement) -> Sp
     sum.grade_max = sum.grade_max.max(grade);
     sum.ms_max = larger(Some(sum.ms_max), Some(m.split_brain.ms)).unwrap_or(sum.ms_max);
     sum.divergent_writes_max = sum.divergent_writes_max.max(m.split_brain.divergent_writes);
+    sum.lost_writes_max = sum.lost_writes_max.max(m.split_brain.lost_writes);
     sum.runs += u64::from(grade >= 2);
     sum.runs_by_grade[usize::from(grade)] += 1;
     sum.runs_written_without_acknowledgement += u64::from(grade == 2 && m.split_brain.both_written);

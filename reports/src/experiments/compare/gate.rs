@@ -5,7 +5,11 @@ use crate::analysis::damage::only_improvement_breaks;
 use firedrill_checkers::expect::{parse, registry};
 
 /// Recovery time, data loss and split-brain: the figures that other costs may be traded for.
-pub(super) const MAIN: [&str; 9] = [
+pub(super) const MAIN: [&str; 13] = [
+    "rto.longest",
+    "rpo.longest",
+    "split_brain.lost_writes",
+    "application.outage",
     "rto",
     "rpo.writes",
     "rpo.span",

@@ -104,7 +104,31 @@ struct Metric {
 pub const NEVER_MS: f64 = 1e9;
 
 /// The compared metrics.
-const METRICS: [Metric; 17] = [
+const METRICS: [Metric; 21] = [
+    Metric {
+        name: "rto.longest",
+        label: "longest outage",
+        floor: NOISE_MS,
+        get: |m| if m.rto.judges_longest { span(m.rto.judged()) } else { None },
+    },
+    Metric {
+        name: "rpo.longest",
+        label: "longest loss",
+        floor: NOISE_MS,
+        get: |m| if m.rpo.judges_longest { Some(m.rpo.longest?.length.ms) } else { None },
+    },
+    Metric {
+        name: "split_brain.lost_writes",
+        label: "writes lost to split-brain",
+        floor: NOISE_COUNT,
+        get: |m| m.rpo.judges_longest.then_some(m.split_brain.lost_writes as f64),
+    },
+    Metric {
+        name: "application.outage",
+        label: "longest outage of the application",
+        floor: COARSE_MS,
+        get: |m| span(Some(m.application.as_ref()?.outage?.counted)),
+    },
     Metric { name: "rto", label: "recovery", floor: NOISE_MS, get: |m| span(m.rto.first) },
     Metric {
         name: "rto.stable",
@@ -203,6 +227,25 @@ const METRICS: [Metric; 17] = [
         get: |m| span(m.restore.as_ref()?.worst_loss()),
     },
 ];
+
+/// Each older metric with the metric of the verdict rule that has taken its place in the standard drills. Both are compared, because a
+/// stored baseline may have only the older one.
+const SUCCESSORS: [(&str, &str); 5] = [
+    ("rto", "rto.longest"),
+    ("rpo.span", "rpo.longest"),
+    ("split_brain.divergent_writes", "split_brain.lost_writes"),
+    ("application.rto", "application.outage"),
+    ("application.delay", "application.outage"),
+];
+
+fn successor(metric: &str) -> Option<&'static str> {
+    SUCCESSORS.into_iter().find(|(older, _)| *older == metric).map(|(_, newer)| newer)
+}
+
+/// Returns the figure of the verdict rule if the run is judged by that, and else the figure of this name.
+pub(crate) fn judged_figure(metric: &str, line: &RunLine) -> Option<f64> {
+    successor(metric).and_then(|newer| figure(newer, line)).or_else(|| figure(metric, line))
+}
 
 fn span(span: Option<firedrill_checkers::measure::Span>) -> Option<f64> {
     span.map(|span| if span.censored { NEVER_MS } else { span.ms })
@@ -532,6 +575,14 @@ impl Comparison {
 }
 
 impl ScenarioComparison {
+    /// Returns the metrics without the older ones that only repeat a figure of the verdict rule.
+    pub(crate) fn shown(&self) -> impl Iterator<Item = &MetricComparison> + Clone {
+        self.metrics.iter().filter(|older| {
+            let newer = self.metrics.iter().find(|it| Some(it.metric.as_str()) == successor(&older.metric));
+            newer.is_none_or(|newer| ![newer.verdict, Change::WithinNoise].contains(&older.verdict))
+        })
+    }
+
     /// Whether too few of its seeds have run on both sides.
     fn lacks_pairs(&self) -> bool {
         self.verdict == Change::Unpaired
@@ -559,8 +610,7 @@ impl ScenarioComparison {
             let passing = seed_list(&self.newly_passing);
             out.push(format!("{}  {name}: newly passing: {passing}", Change::Improved.label()));
         }
-        let changed =
-            self.metrics.iter().filter(|m| !matches!(m.verdict, Change::WithinNoise | Change::Undecided));
+        let changed = self.shown().filter(|m| !matches!(m.verdict, Change::WithinNoise | Change::Undecided));
         out.extend(changed.map(|m| format!("{}  ({})", m.sentence(), self.name)));
         // One is enough to ask for more runs, but it must not hide a loss or a split-brain.
         let is_shown = |m: &&MetricComparison| match self.verdict {
@@ -569,14 +619,12 @@ impl ScenarioComparison {
             _ => m.leans_to_worse(),
         };
         let is_damage = |m: &MetricComparison| ["rpo.writes", "split_brain.ms"].contains(&m.metric.as_str());
-        for (at, m) in self.metrics.iter().filter(is_shown).enumerate() {
+        for (at, m) in self.shown().filter(is_shown).enumerate() {
             if at == 0 || is_damage(m) {
                 out.push(format!("{}  ({name})", m.sentence()));
             }
         }
-        out.extend(
-            self.metrics.iter().find(|m| m.leans_to_better()).map(|m| format!("{}  ({name})", m.sentence())),
-        );
+        out.extend(self.shown().find(|m| m.leans_to_better()).map(|m| format!("{}  ({name})", m.sentence())));
         if self.without_partner > 0 {
             let runs = plural(self.without_partner, "run");
             out.push(format!(

@@ -668,8 +668,9 @@ fn until_the_end(scenarios: &[(ScenarioSummary, Vec<RunLine>)]) -> Option<f64> {
 }
 
 fn figures(summary: &ScenarioSummary, lines: &[RunLine], runs: &Runs) -> Figures {
-    let times =
-        || lines.iter().filter(|line| !line.inert).filter_map(|line| super::compare::figure("rto", line));
+    let times = || {
+        lines.iter().filter(|line| !line.inert).filter_map(|line| super::compare::judged_figure("rto", line))
+    };
     let (low, high) = (times().fold(f64::INFINITY, f64::min), times().fold(0.0, f64::max));
     Figures {
         recovery: runs.recovery().map(|median| (median, low, high)),

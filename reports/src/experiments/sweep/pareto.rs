@@ -7,7 +7,9 @@
 //! as unwanted.
 
 use super::target::TargetStatus;
-use crate::experiments::compare::{Change, NOISE_COUNT, NOISE_MS, NOISE_RATIO, figure, sign_test, tally};
+use crate::experiments::compare::{
+    Change, NOISE_COUNT, NOISE_MS, NOISE_RATIO, judged_figure, sign_test, tally,
+};
 use crate::result::{RunLine, Seed};
 use std::collections::BTreeMap;
 
@@ -41,7 +43,7 @@ impl Runs {
     /// Of the lines of runs; those with a fault that had no effect are left out.
     pub fn of(lines: &[RunLine]) -> Runs {
         let counted = || lines.iter().filter(|line| !line.inert);
-        let figures = |line: &RunLine| CHOSEN_BY.map(|metric| figure(metric, line));
+        let figures = |line: &RunLine| CHOSEN_BY.map(|metric| judged_figure(metric, line));
         Runs {
             by_seed: counted().map(|line| (line.seed, figures(line))).collect(),
             failovers: counted()

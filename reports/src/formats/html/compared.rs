@@ -26,7 +26,7 @@ pub fn compared(comparison: &Comparison) -> Markup {
         "#median difference (95 %)",
     ];
     let rows: Vec<_> = comparison.scenarios.iter().flat_map(rows).collect();
-    let metrics: usize = comparison.scenarios.iter().map(|s| s.metrics.len()).sum();
+    let metrics: usize = comparison.scenarios.iter().map(|s| s.shown().count()).sum();
     let same = plural((metrics - rows.len()) as u64, "other figure");
     html! {
         section {
@@ -66,11 +66,11 @@ fn rows(scenario: &ScenarioComparison) -> Vec<[Cell; 9]> {
             number_cell(format!("{}{interval}", m.show(m.difference_p50))),
         ]
     };
-    scenario.metrics.iter().filter(|m| m.worse + m.better > 0).map(row).collect()
+    scenario.shown().filter(|m| m.worse + m.better > 0).map(row).collect()
 }
 
 fn strips(comparison: &Comparison) -> Markup {
-    let metrics = comparison.scenarios.iter().flat_map(|s| s.metrics.iter().map(move |m| (s, m)));
+    let metrics = comparison.scenarios.iter().flat_map(|s| s.shown().map(move |m| (s, m)));
     let changed = metrics.filter(|(_, m)| m.verdict != Change::WithinNoise).take(STRIPS_MAX).enumerate();
     html! {
         @for (i, (s, m)) in changed {

@@ -169,7 +169,7 @@ impl Sides {
     ) -> Sides {
         let mut metrics = Vec::new();
         for scenario in &comparison.scenarios {
-            for metric in &scenario.metrics {
+            for metric in scenario.shown() {
                 let pairs = pairs(&scenario.name, &metric.metric, a, b);
                 let mut metric = SideMetric::of(&scenario.name, metric, pairs);
                 metric.a = metric.a.or_else(|| until_the_end(&metric, a));
@@ -443,6 +443,7 @@ fn until_the_end(metric: &SideMetric, lines: &[RunLine]) -> Option<f64> {
     let runs = lines.iter().filter(|line| line.scenario == metric.scenario && !line.inert);
     let spans = runs.filter_map(|line| match metric.name.as_str() {
         "rto.stable" => line.measurement.rto.stable,
+        "rto" => line.measurement.rto.first,
         _ => line.measurement.rto.judged(),
     });
     spans.filter(|span| span.censored).map(|span| span.ms).reduce(f64::max)
