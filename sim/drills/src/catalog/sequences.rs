@@ -237,8 +237,13 @@ const STALE_REPLICA: Drill = Drill {
                 in_words(fit.platform.outage())
             );
             let faults = vec![stall.at(fit.start()), strike.action.at(At::AfterStart(lag))];
-            fit.plan(&story, faults, lag + strike.lasts, &[Recovery, fit.lost(Loss::Failures(1))])
-                .named(variant)
+            fit.plan(
+                &story,
+                faults,
+                lag + strike.lasts,
+                &[RecoveryAfterLag(lag), fit.lost(Loss::Failures(1))],
+            )
+            .named(variant)
         };
         // A named member may win the first election, or belong to another shard.
         Ok(match fit.profile.asynchronous && fit.topology.shards < 2 && fit.profile.manager.is_none() {
