@@ -21,3 +21,8 @@ networks:
 x-firedrill:
   # start.sh does what an operator would do for a node that has lost its volume, so no drill is left out.
   drills: {without: {}}
+  accept:
+    long-cut: &late-stop
+      reason: An isolated primary may notice that only after its replica has taken over (https://valkey.io/topics/cluster-spec/#write-safety)
+      rpo: 6s
+    clock-drift: *late-stop
