@@ -19,9 +19,9 @@ def scenarios(folder: Path) -> dict[str, Scenario]:
 
 
 def seconds(scenario: Scenario) -> float | None:
-    """Returns the recovery time or the write gap, whichever the drill limits."""
+    """Returns the longest outage."""
     for expectation in scenario["expectations"]:
-        if expectation["expect"].startswith(("rto.max", "write_gap.max")) and expectation["measured"] is not None:
+        if expectation["expect"].startswith("rto.longest.max") and expectation["measured"] is not None:
             return float(expectation["measured"]) // 10 / 100
     return None
 

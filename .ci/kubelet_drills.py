@@ -86,15 +86,17 @@ class Client:
         end = time.time()
         self.stops.set()
         time.sleep(TIMEOUT)
-        gaps, lost = [], []
+        gaps, lost, losses = [], [], []
         for key, writes in self.acknowledged.items():
             kept = {int(it) for it in call(self.primary(key, 0), 6379, f"lrange {key} 0 -1")}
             times = [struck_at, end] + [at for at, number in writes if number in kept and struck_at < at < end]
-            gaps += [(b - a, b) for a, b in itertools.pairwise(sorted(times))]
-            lost += [at for at, number in writes if number not in kept]
-        gap, gap_end = max(gaps)
-        span = max(lost) - min(lost) if lost else 0
-        return {"write_gap.max": gap, "rto.max": gap_end - struck_at, "rpo.span_max": span, "lost": len(lost)}
+            gaps += [b - a for a, b in itertools.pairwise(sorted(times))]
+            own = [at for at, number in writes if number not in kept]
+            if own:
+                began = max((at for at, _ in writes if at < min(own)), default=min(own))
+                losses.append(max(*own, struck_at) - began)
+            lost += own
+        return {"rto.longest.max": max(gaps), "rpo.longest.max": max(losses, default=0), "lost": len(lost)}
 
 
 def inject(faults: list[dict[str, Any]], pod: dict[str, Any]) -> float:
@@ -155,8 +157,7 @@ def run(name: str, manifests: str, drill: dict[str, Any]) -> dict[str, Any]:
     passes = is_whole and all(measured[metric] <= seconds(limit) for metric, limit in limits.items())
     # This also waits for the pods, because a claim goes only after its pod.
     shell("kubectl delete --filename -", input=manifests)
-    metric = "rto.max" if "rto.max" in limits else "write_gap.max"
-    return {"scenario": drill["name"], "passes": passes, "metric": metric, **measured}
+    return {"scenario": drill["name"], "passes": passes, **measured}
 
 
 def summary(results: list[tuple[bool, float]]) -> tuple[str, str]:
@@ -172,12 +173,10 @@ def compare(folders: list[Path]) -> int:
         real_runs, simulated_runs = ([json.loads(line) for line in it.read_text().splitlines()] for it in files)
         for drill in sorted({it["scenario"] for it in real_runs + simulated_runs if "scenario" in it}):
             own = [it for it in real_runs if it["scenario"] == drill]
-            metric = own[0]["metric"]
-            field = "first" if metric == "rto.max" else "write_gap"
-            real = summary([(it["passes"], it[metric]) for it in own])
+            real = summary([(it["passes"], it["rto.longest.max"]) for it in own])
             twins = [it for it in simulated_runs if it.get("scenario") == drill]
             simulated = summary(
-                [(not it.get("failures"), it["measurement"]["rto"][field]["ms"] / 1000) for it in twins]
+                [(not it.get("failures"), it["measurement"]["rto"]["longest"]["counted"]["ms"] / 1000) for it in twins]
             )
             differences += real[0] != simulated[0]
             print(f"| `{folder.name}` | `{drill}` | {real[0]} | {simulated[0]} | {real[1]} | {simulated[1]} |")

@@ -67,7 +67,9 @@ fn a_deployment_under_sentinel_becomes_scenarios_that_run() {
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
 fn a_model_survives_a_cut_under_clock_drift_only_with_fencing() {
-    let exits = [("fenced", DATA), ("unfenced", "appendonly yes\n")].map(|(name, data)| {
+    // The primary must stop before its successor takes over.
+    const FENCED: &str = "appendonly yes\nmin-replicas-to-write 1\nmin-replicas-max-lag 2\n";
+    let exits = [("fenced", FENCED), ("unfenced", "appendonly yes\n")].map(|(name, data)| {
         let (folder, _) = made(name, &[SENTINEL, data]);
         exit(&folder, "clock-drift.json")
     });
@@ -237,7 +239,9 @@ fn clients_of_a_service_that_follows_the_primary_slowly_wait_for_it() {
     assert!(said["assumed"].to_string().contains("up to 60 s after a failover"), "{said}");
     let (plain, _) = made("no-master-service", &[&of("")]);
     // Those of a Service keep their connection to the lost machine.
-    for (folder, target, code) in [(folder, "rto.max <= 66500ms", 3), (plain, "rto.max <= 6500ms", 0)] {
+    for (folder, target, code) in
+        [(folder, "rto.longest.max <= 66500ms", 3), (plain, "rto.longest.max <= 6500ms", 0)]
+    {
         let drill = std::fs::read_to_string(folder.join("machine-lost.json")).expect("it is written");
         assert!(drill.contains(target), "{drill}");
         assert_eq!(exit(&folder, "machine-lost.json"), Some(code));

@@ -121,7 +121,7 @@ fn results_of_real_programs_are_reported_without_the_programs() {
     folder.says("report results --format markdown", 1, &cover);
     folder.says("report results --format html", 1, &["Redis 7.0.15", "cache killed"]);
     folder.run("compare results results/runs.jsonl", 0);
-    folder.says("check results/records/process-killed-1.json.gz", 1, &["159 operations on 9 keys"]);
+    folder.says("check results/records/process-killed-1.json.gz", 1, &["264 operations on 9 keys"]);
     folder.says("replay results/capsules/process-killed-1.json", 2, &["real programs", "add --real"]);
 }
 
@@ -183,9 +183,11 @@ fn every_field_of_a_released_server_description_shapes_the_drills() {
         }
         for expectation in released["expect"].as_array().expect("a drill has expectations") {
             // New drills limit a loss by a time, where this release counted writes.
-            let wanted = match expectation.as_str().expect("an expectation is a text") {
-                "rpo.writes_max <= 5" => vec!["rpo.span_max <= 1s"],
-                "rpo.writes_max <= 200" => vec!["rpo.span_max <= 17s", "split_brain.divergent_writes == 0"],
+            let text = expectation.as_str().expect("an expectation is a text");
+            let text = text.replace("rto.max", "rto.longest.max").replace("write_gap.max", "rto.longest.max");
+            let wanted = match text.as_str() {
+                "rpo.writes_max <= 5" => vec!["rpo.longest.max <= 1250ms"],
+                "rpo.writes_max <= 200" => vec!["rpo.longest.max <= 17250ms", "split_brain.lost_writes == 0"],
                 other => vec![other],
             };
             let all = now["expect"].as_array().expect("a drill has expectations");

@@ -57,7 +57,7 @@ fn a_file_of_risks_may_have_the_form_of_a_hint() {
 
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "long")]
-fn an_outage_beyond_the_rto_is_named_even_if_its_drill_allows_it() {
+fn an_outage_beyond_the_rto_fails_although_its_drill_has_two_faults() {
     let folder = Folder::new("beyond-rto");
     folder.write(
         "sentinel.conf",
@@ -69,10 +69,7 @@ fn an_outage_beyond_the_rto_is_named_even_if_its_drill_allows_it() {
     );
     let command =
         "run sentinel.conf redis.conf --rto 10s --drill old-primary-returns --runs 3 --rpo 1s --out out";
-    let words = "longer than the RTO of 10 s in old-primary-returns";
-    folder.says(command, 0, &[words]);
-    let page = folder.read("out/report.md");
-    assert!(page.contains(words) && page.contains("your RTO plus their length"), "{page}");
+    folder.says(command, 3, &["the longest outage lasted", "and the limit is 10.0 s"]);
 }
 
 #[test]

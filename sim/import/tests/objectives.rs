@@ -53,23 +53,15 @@ fn objectives_replace_every_assumed_target() {
     let report = report(&options);
     assert!(!report["assumed"].to_string().contains("target"), "{report}");
     let allowed = [
-        "rto.max <= 90s",
-        "write_gap.max <= 90s",
-        "rpo.span_max <= 1500ms",
-        "split_brain.divergent_writes == 0",
+        "rto.longest.max <= 90s",
+        "rpo.longest.max <= 1500ms",
+        "split_brain.lost_writes == 0",
         "failovers == 0",
         "failovers >= 1",
         "converged",
         "whole",
     ];
     for name in &report["wrote"].as_array().expect("a list")[1..] {
-        // The recovery counts from the end of an outage that the drill itself causes.
-        let mut allowed = allowed;
-        allowed[1] = match name.as_str() {
-            Some("failover-under-lag.json") => "write_gap.max <= 93s",
-            Some("old-primary-returns.json") => "write_gap.max <= 310s",
-            _ => allowed[1],
-        };
         let expect = project.output(name.as_str().expect("a name"))["expect"].clone();
         assert!(
             expect.as_array().expect("a list").iter().all(|text| allowed.iter().any(|known| text == known)),
@@ -101,7 +93,7 @@ fn an_update_reads_changed_files_and_does_not_loosen_the_target() {
     let frozen = project.output("frozen.json");
     assert_eq!(
         (&frozen["expect"][0], &frozen["faults"][0]["pause"]["for"]),
-        (&json!("rto.max <= 10s"), &json!("55s"))
+        (&json!("rto.longest.max <= 10s"), &json!("55s"))
     );
     assert!(report["warnings"].to_string().contains("no failover can meet"), "{report}");
 }
@@ -150,7 +142,7 @@ fn an_update_keeps_edits_deletions_and_own_scenarios() {
     report(&update(&project));
     assert_eq!(
         project.output("frozen.json")["expect"],
-        json!(["rto.max <= 6s", "converged", "failovers >= 1"])
+        json!(["converged", "failovers >= 1", "rto.longest.max <= 6s"])
     );
 }
 
@@ -179,7 +171,7 @@ fn a_folder_without_a_record_keeps_its_expectations_and_a_copy_of_each_changed_f
     let frozen = project.output("frozen.json");
     assert_eq!((&frozen["expect"], &frozen["faults"][0]["pause"]["for"]), (&before["expect"], &json!("55s")));
     assert_eq!(project.output("frozen.json.bak"), before);
-    assert_eq!(project.output("long-cut.json")["expect"][0], "rto.max <= 10s");
+    assert_eq!(project.output("long-cut.json")["expect"][0], "rto.longest.max <= 10s");
 }
 
 #[test]

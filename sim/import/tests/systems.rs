@@ -86,7 +86,16 @@ fn an_update_fits_the_drills_to_new_objectives_and_keeps_the_adapted_files() {
         (true, Some(Duration::from_secs(90)), Some(Duration::from_secs(1)));
     report(&again);
     let drill = project.output("long-cut.json");
-    assert_eq!(drill["expect"], json!(["rto.max <= 90s", "rpo.span_max <= 1s", "converged", "whole"]));
+    assert_eq!(
+        drill["expect"],
+        json!([
+            "rto.longest.max <= 90s",
+            "rpo.longest.max <= 1s",
+            "split_brain.lost_writes == 0",
+            "converged",
+            "whole"
+        ])
+    );
     assert_eq!(drill["faults"][0]["cut"]["for"], "100s");
     assert_eq!(project.copy("mongod.conf"), "# mine\n");
 }
@@ -127,7 +136,10 @@ fn a_profile_sets_the_lengths_the_workload_and_the_repairs() {
     assert_says(&report.expect("it is valid"), "notes", "no frozen drill: it never freezes");
     assert_eq!(project.output("short-cut.json")["faults"][0]["cut"]["for"], "500ms");
     let drill = project.output("volume-lost.json");
-    assert_eq!(drill["expect"], json!(["rto.max <= 7s", "rpo.writes_max == 0", "whole"]));
+    assert_eq!(
+        drill["expect"],
+        json!(["rto.longest.max <= 7s", "rpo.writes_max == 0", "split_brain.lost_writes == 0", "whole"])
+    );
     assert!(drill["workload"]["queue"].is_object() && drill["faults"][1]["command"]["words"] == "rejoin");
 }
 
