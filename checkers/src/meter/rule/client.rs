@@ -1,12 +1,10 @@
 //! Finds the longest outage of a single client. The deployment may work while one client's library keeps using a dead server.
 
-use super::{is_good, outage};
+use super::{is_good, is_mismatch, outage};
 use crate::measure::Span;
 use crate::meter::index::Run;
 use crate::meter::ms;
-use crate::record::{
-    Action, CutClient, Failure, Life, Operation, Outcome, Purpose, Records, Returned, SimTime,
-};
+use crate::record::{CutClient, Life, Purpose, Records, SimTime};
 
 /// Returns the longest time from a write of one client of the workload until that client's next good write to the same shard.
 pub(crate) fn longest_outage(run: &Run) -> Option<Span> {
@@ -42,12 +40,6 @@ pub(crate) fn longest_outage(run: &Run) -> Option<Span> {
         }
     }
     longest.map(|micros| Span { ms: ms(micros), censored: failing.iter().any(Option::is_some) })
-}
-
-/// A compare-and-set that found another value was served. Real clients report that as a rejection.
-fn is_mismatch(write: &Operation) -> bool {
-    matches!(write.action, Action::Cas { .. })
-        && matches!(write.outcome, Outcome::Ok(Returned::Mismatch(_)) | Outcome::Fail(Failure::Rejected))
 }
 
 /// Returns the times in which a client was isolated together with a node. A client that loses only some links still reaches the deployment.

@@ -6,12 +6,19 @@ pub(super) mod left_out;
 pub(super) mod loss;
 pub(super) mod outage;
 pub(super) mod split_brain;
+mod workload;
 
 use super::data::final_state::Survival;
 use super::index::{Run, acknowledged_write};
-use crate::record::Operation;
+use crate::record::{Action, Failure, Operation, Outcome, Returned};
 
 /// Whether the write with this index was acknowledged, and is not known to be lost.
 fn is_good(run: &Run, index: usize, write: &Operation) -> bool {
     acknowledged_write(write) && write.completed.is_some() && run.survival[index] != Survival::Vanished
+}
+
+/// A compare-and-set that found another value was served. Real clients report that as a rejection.
+fn is_mismatch(write: &Operation) -> bool {
+    matches!(write.action, Action::Cas { .. })
+        && matches!(write.outcome, Outcome::Ok(Returned::Mismatch(_)) | Outcome::Fail(Failure::Rejected))
 }

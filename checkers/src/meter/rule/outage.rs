@@ -6,8 +6,8 @@
 //!             fault          the longest outage counts
 //! ```
 
-use super::is_good;
 use super::left_out::{self, Period};
+use super::{is_good, workload};
 use crate::measure::{Outage, Span};
 use crate::meter::index::{Run, acknowledged_write, is_probe};
 use crate::meter::ms;
@@ -71,6 +71,7 @@ pub(crate) fn measure(run: &Run) -> Outages {
         }
     }
     let left_out = [left_out::withheld_from_probes(records), found.excused.clone()].concat();
+    let of_workload = workload::outages(run, start);
     for (shard, own) in probed {
         let mut longest = Outage { shard: shard as u16, ..Outage::default() };
         for_each_gap(own, start, &faults, |gap| {
@@ -81,6 +82,11 @@ pub(crate) fn measure(run: &Run) -> Outages {
                 longest = longest.worse(Outage { shard: shard as u16, ..outage });
             }
         });
+        for period in &of_workload[shard] {
+            let length = Span { ms: ms(period.end.0 - period.start.0), censored: false };
+            let outage = left_out::subtract(period.start, length, left_out.iter());
+            longest = longest.worse(Outage { shard: shard as u16, ..outage });
+        }
         found.longest = Some(found.longest.map_or(longest, |other| other.worse(longest)));
     }
     found

@@ -28,7 +28,7 @@ pub fn longest(run: &Run) -> Option<Longest> {
     let mut outages = Vec::new();
     let mut excused = Vec::new();
     for shard in shards(run.records) {
-        let probes = probes_of(run, shard);
+        let probes = writes_of(run, shard, Purpose::Probe);
         if probes.iter().any(|probe| probe.counts && probe.sent.at >= first_fault) {
             is_measured = true;
         }
@@ -61,6 +61,7 @@ pub fn longest(run: &Run) -> Option<Longest> {
             }
             outages.push((begin, end.at));
         }
+        outages.extend(outages_of_workload(run, shard));
     }
     let excuses = Excuses::new(run.records, Shard(0));
     for (begin, end) in outages {
@@ -71,13 +72,29 @@ pub fn longest(run: &Run) -> Option<Longest> {
     if is_measured { Some(longest) } else { None }
 }
 
-/// The probes of a shard, in the order in which they were sent.
-fn probes_of(run: &Run, shard: Shard) -> Vec<Probe> {
+/// The times from the first end of a bad write of the workload until the last bad write in a row was sent.
+fn outages_of_workload(run: &Run, shard: Shard) -> Vec<(SimTime, SimTime)> {
+    let mut writes = writes_of(run, shard, Purpose::Workload);
+    writes.retain(|write| write.counts);
+    let mut outages = Vec::new();
+    for series in writes.split(|write| write.is_good) {
+        let Some(last) = series.last() else { continue };
+        let first_end = series.iter().map(|write| write.ended.at).min().expect("the series has a write");
+        let begin = first_end.max(first_fault(run.records));
+        if begin < last.sent.at {
+            outages.push((begin, last.sent.at));
+        }
+    }
+    outages
+}
+
+/// The writes of a shard with this purpose, in the order in which they were sent.
+fn writes_of(run: &Run, shard: Shard, purpose: Purpose) -> Vec<Probe> {
     let records = run.records;
     let mut probes = Vec::new();
     for operation in &records.history.operations {
-        let is_probe = operation.purpose == Purpose::Probe && operation.is_write();
-        if !is_probe || shard_of(records, operation.key) != shard {
+        if operation.purpose != purpose || !operation.is_write() || shard_of(records, operation.key) != shard
+        {
             continue;
         }
         let client = operation.client;

@@ -6,7 +6,7 @@ use super::harm::assert_no_improvement;
 use super::{figures, measure, naive};
 use firedrill_checkers::judge::Terms;
 use firedrill_checkers::measure::{LeftOut, Measurement};
-use firedrill_checkers::record::SimTime;
+use firedrill_checkers::record::{Failure, Outcome, Purpose, SimTime};
 use history::{FIRST_FAULT, Harm, Plan, Planted, SECOND, TICK};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -82,6 +82,21 @@ fn outage(arbiters: u16, harms: &[(Harm, Range<u64>)]) -> (f64, f64, Option<Left
 fn the_longest_outage_counts_and_not_the_first() {
     assert_eq!(outage(3, &[(Harm::Outage, 1..2), (Harm::Outage, 4..8)]), (4.0, 4.0, None));
     assert_eq!(outage(3, &[(Harm::Stall, 3..6)]), (3.0, 3.0, None));
+}
+
+#[test]
+fn an_outage_of_the_workload_counts_although_it_spares_the_probes() {
+    let mut records = Plan { shards: 1, ..Plan::default() }.records();
+    let period = SimTime(3 * SECOND)..SimTime(7 * SECOND);
+    for operation in &mut records.history.operations {
+        if operation.purpose == Purpose::Workload && period.contains(&operation.invoked.at) {
+            operation.outcome = Outcome::Fail(Failure::Rejected);
+        }
+    }
+    let measured = measure(&records, &Terms::default());
+    let outage = measured.rto.longest.expect("probes follow the fault");
+    assert_eq!((outage.counted.ms / 1e3).round(), 4.0);
+    assert_eq!(figures(&measured).outage, naive::figures(&records).outage);
 }
 
 #[test]
