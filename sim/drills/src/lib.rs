@@ -7,6 +7,7 @@
 //! 3. `folder` writes or updates the files, and a [`Report`] says what happened.
 
 mod catalog;
+mod changes;
 pub mod compose;
 mod containers;
 mod description;
@@ -147,6 +148,8 @@ fn write_unmasked(ledger: &Ledger, given: &Request, read: Reader) -> Result<Repo
     let objectives =
         Objectives { rto_ms: record.rto_ms, rpo_ms: record.rpo_ms, assumed_recovery_ms, first_detection_ms };
     objectives.report(&mut deployment);
+    objectives.check_probes(&deployment)?;
+    objectives.warn_of_overwrites(&mut deployment);
     deployment.describe_disasters(objectives)?;
     deployment.add_example_of_lost_writes();
     deployment.assumed.extend(deployment.load(objectives));

@@ -183,3 +183,41 @@ fn mistakes_in_a_description_or_a_profile_are_refused_at_their_place() {
         assert!(message.contains(words), "{message}");
     }
 }
+
+/// Imports the peers with these changes of the drill `frozen`, an RTO of 3 s and an RPO of 0.
+fn with_changed_drill(changes: &str) -> (Project, Result<Value, String>) {
+    let profile = format!("drills:\n  frozen: {changes}\n");
+    let project = Project::new(&[
+        ("own/deployment.json", PEERS),
+        ("own/server.yaml", profile.as_str()),
+        ("own/a.conf", "usual\n"),
+    ]);
+    let mut options = options(&project, &project.folder.join("own").to_string_lossy());
+    options.rto = Some(Duration::from_secs(3));
+    options.rpo = Some(Duration::ZERO);
+    let report = project.import_with(&options);
+    (project, report)
+}
+
+#[test]
+fn a_drill_with_its_own_expectations_keeps_the_objectives() {
+    let (project, report) = with_changed_drill("{expect: [converged]}");
+    report.expect("the changes are valid");
+    assert_eq!(
+        project.output("frozen.json")["expect"],
+        json!(["converged", "rto.longest.max <= 3s", "rpo.writes_max == 0"])
+    );
+}
+
+#[test]
+fn probes_that_are_too_rare_for_the_rto_are_refused() {
+    let message = with_changed_drill("{probe: {every: 20s}}").1.expect_err("an outage fits between them");
+    assert!(message.contains("`probe.every` to 1500ms or less"), "{message}");
+    with_changed_drill("{probe: {every: 1s}}").1.expect("these probes are frequent enough");
+}
+
+#[test]
+fn an_rpo_with_a_workload_that_overwrites_gets_a_warning() {
+    let (_, report) = with_changed_drill("{workload: {append: null, register: {clients: 2}}}");
+    assert_says(&report.expect("the changes are valid"), "warnings", "only on each key's last write");
+}

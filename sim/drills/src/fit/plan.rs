@@ -33,6 +33,8 @@ pub(crate) struct Plan {
     pub tags: &'static [&'static str],
     /// Whether the run keeps its length, and does not wait until the deployment is whole.
     pub has_fixed_times: bool,
+    /// Whether the drill passes by breaking the objectives, to show that the others could find a loss.
+    pub must_lose_writes: bool,
     /// The user's merge patches of the scenario.
     pub patches: Vec<Value>,
 }

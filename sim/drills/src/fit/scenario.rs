@@ -73,6 +73,7 @@ impl Fit<'_> {
         }
         let expect = [plan.expect.clone(), self.of_application(&plan.expect)].concat();
         let interval = self.pause_between_writes(plan.load).unwrap_or(PROBE_INTERVAL_MAX_MS);
+        let expectations = Promises::of(self.profile).texts_with(&expect, self.objectives, interval);
         let mut scenario = json!({
             "version": 1,
             "name": name,
@@ -83,7 +84,7 @@ impl Fit<'_> {
             "duration": ms(heal + tail),
             "heal_at": ms(heal),
             "faults": plan.faults.iter().map(Fault::to_json).collect::<Vec<_>>(),
-            "expect": Promises::of(self.profile).texts_with(&expect, self.objectives, interval),
+            "expect": expectations,
             "seeds": if self.rebuild() > LONG_REBUILD_MS { "1" } else { "1..3" },
         });
         // With the user's own faults, the drill has another story.
@@ -98,6 +99,9 @@ impl Fit<'_> {
         }
         for patch in &plan.patches {
             merge(&mut scenario, patch);
+        }
+        if !plan.must_lose_writes {
+            self.objectives.keep(&expectations, &mut scenario);
         }
         scenario
     }
