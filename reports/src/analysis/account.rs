@@ -294,7 +294,7 @@ impl<'a> Account<'a> {
             let harm = (s.split_brain.lost_writes_max > 0, !damage::is_unused(&s.split_brain));
             (harm, s.split_brain.ms_max)
         };
-        let split = ran().filter(|s| s.split_brain.runs > 0);
+        let split = ran().filter(|s| s.split_brain.runs > 0 || s.lost_to_alternating_primaries().is_some());
         let Some(s) =
             split.max_by(|a, b| order(a).0.cmp(&order(b).0).then(order(a).1.total_cmp(&order(b).1)))
         else {
@@ -307,6 +307,12 @@ impl<'a> Account<'a> {
             });
         };
         let (time, name) = (seconds(s.split_brain.ms_max), &s.name);
+        if s.lost_to_alternating_primaries().is_some() {
+            let loss = s.lost_to_split_brain();
+            return Some(format!(
+                "Two primaries acknowledged writes (split-brain) in the scenario {name}{loss}."
+            ));
+        }
         Some(match damage::runs_with_two_primaries(&s.split_brain) {
             _ if damage::is_unused(&s.split_brain) => {
                 format!(

@@ -80,6 +80,17 @@ pub fn as_expected(damage: &str) -> String {
 }
 
 impl ScenarioSummary {
+    /// Returns the writes that were lost to two primaries which took turns, so that both were never writable at the same moment. The
+    /// verdict rule calls that split-brain, although the grades do not.
+    pub(crate) fn lost_to_alternating_primaries(&self) -> Option<u64> {
+        let split = &self.split_brain;
+        let is_explained_by_grades = split.runs > 0 && !is_unused(split);
+        if split.lost_writes_max == 0 || is_explained_by_grades || !self.limits("split_brain.lost_writes") {
+            return None;
+        }
+        Some(split.lost_writes_max)
+    }
+
     /// Returns words such as `, losing 93 writes (with probes)` if the scenario is judged by that count.
     pub(crate) fn lost_to_split_brain(&self) -> String {
         match self.split_brain.lost_writes_max {

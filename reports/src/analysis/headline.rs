@@ -516,6 +516,12 @@ pub fn loss_age(rpo: &RpoSummary) -> String {
 fn split_brain_line(scenarios: &[&ScenarioSummary], runs: u64) -> String {
     let split: u64 = scenarios.iter().map(|s| damage::runs_with_two_primaries(&s.split_brain)).sum();
     if split == 0 {
+        if let Some(lost) = scenarios.iter().filter_map(|s| s.lost_to_alternating_primaries()).max() {
+            return format!(
+                "Two primaries acknowledged writes, and up to {} of those were lost.",
+                count(lost)
+            );
+        }
         return format!("Never two writable primaries in {}.", plural(runs, "run"));
     }
     let with_two = scenarios.iter().filter(|s| damage::runs_with_two_primaries(&s.split_brain) > 0);

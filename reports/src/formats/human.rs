@@ -160,6 +160,9 @@ fn loss(s: &ScenarioSummary) -> String {
 }
 
 fn split_brain(s: &ScenarioSummary) -> String {
+    if let Some(lost) = s.lost_to_alternating_primaries() {
+        return format!("split-brain, {} lost", count(lost));
+    }
     match s.split_brain.runs {
         0 => "split-brain 0".to_owned(),
         runs => {

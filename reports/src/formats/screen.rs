@@ -314,7 +314,8 @@ fn reasons(s: &ScenarioSummary) -> Table {
         let mut table = Table::new(&["", ""]);
         // The cause quotes the line of the log that matters.
         complaints.for_each(|complaint| table.row(["", Sentence::without_last_lines(&complaint)]));
-        if damage::runs_with_two_primaries(&s.split_brain) > 0 {
+        if damage::runs_with_two_primaries(&s.split_brain) > 0 || s.lost_to_alternating_primaries().is_some()
+        {
             table.row(["two primaries", &two_primaries(s)]);
         }
         table.row(["cause", &cause.sentences().join(" ")]);
@@ -456,6 +457,9 @@ fn loss(s: &ScenarioSummary) -> String {
 }
 
 fn two_primaries(s: &ScenarioSummary) -> String {
+    if let Some(lost) = s.lost_to_alternating_primaries() {
+        return format!("both acknowledged writes, and {} of those were lost (with probes)", count(lost));
+    }
     match damage::runs_with_two_primaries(&s.split_brain) {
         0 => "never".to_owned(),
         _ => damage::two_primaries(&s.split_brain),
@@ -490,7 +494,12 @@ fn of_application(scenarios: &[&ScenarioResult]) -> Table {
             time(outage.map(|it| it.elapsed).or(it.recovery)),
             time(outage.map(|it| it.counted).or(it.delay)),
             lost.unwrap_or_else(|| "?".to_owned()),
-            if s.split_brain.runs > 0 { "split-brain" } else { s.anomaly_in_a_cell() }.to_owned(),
+            if s.split_brain.runs > 0 || s.lost_to_alternating_primaries().is_some() {
+                "split-brain"
+            } else {
+                s.anomaly_in_a_cell()
+            }
+            .to_owned(),
         ];
         table.row(
             [Cell::from(s.name.as_str()), Cell::new(&outcome, mood)]
@@ -573,6 +582,9 @@ fn judged_gap(result: &ScenarioResult) -> Option<Span> {
 }
 
 fn split_brain_in_a_cell(s: &ScenarioSummary) -> String {
+    if let Some(lost) = s.lost_to_alternating_primaries() {
+        return format!("{} lost", count(lost));
+    }
     match s.split_brain.runs {
         0 => "-".to_owned(),
         _ if s.split_brain.shared_address.is_some() => format!("{} (address)", ms(s.split_brain.ms_max)),

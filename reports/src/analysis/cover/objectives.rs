@@ -83,6 +83,9 @@ impl Row<'_> {
             return [NOT_MEASURED.to_owned(), String::new()];
         }
         let [verdict, anomalies] = s.consistency_in_parts();
+        if s.lost_to_alternating_primaries().is_some() {
+            return [format!("two primaries{}; {verdict}", s.lost_to_split_brain()), anomalies];
+        }
         let what = match damage::runs_with_two_primaries(split) {
             _ if split.runs == 0 => return [verdict, anomalies],
             0 => "two machines with one address",

@@ -161,6 +161,9 @@ fn lost(s: &ScenarioSummary) -> String {
 }
 
 fn split_brain(s: &ScenarioSummary) -> String {
+    if let Some(lost) = s.lost_to_alternating_primaries() {
+        return format!("{} lost", count(lost));
+    }
     match s.split_brain.runs {
         0 if s.split_brain.grade_max == 0 => "none".to_owned(),
         0 => "roles only".to_owned(),

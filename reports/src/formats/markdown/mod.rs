@@ -96,7 +96,7 @@ fn row(s: &ScenarioSummary) -> String {
     let phase = longest_phase(s)
         .map_or("–".to_owned(), |(name, p)| format!("{name} {}", p.share.map_or(String::new(), percent)));
     let split = match s.split_brain.runs {
-        0 => format!("grade {}", s.split_brain.grade_max),
+        0 => format!("grade {}{}", s.split_brain.grade_max, s.lost_to_split_brain()),
         n => {
             let unused = if damage::is_unused(&s.split_brain) { ", one unused" } else { "" };
             let (grade, longest) = (s.split_brain.grade_max, ms(s.split_brain.ms_max));
