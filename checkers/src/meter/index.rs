@@ -34,6 +34,7 @@ impl<'a> Run<'a> {
     }
 
     /// The shard of an operation.
+    #[inline]
     pub fn shard_of(&self, operation: &Operation) -> usize {
         self.records.history.keys[operation.key.0 as usize].shard.0 as usize
     }
@@ -69,17 +70,20 @@ fn shard_count(records: &Records) -> usize {
 
 /// Returns whether the operation is a write whose client was told that it took effect. Deletes and
 /// compare-and-sets count, except for a compare-and-set that found another value and changed nothing.
+#[inline]
 pub(crate) fn acknowledged_write(operation: &Operation) -> bool {
     operation.is_write()
         && matches!(&operation.outcome, Outcome::Ok(returned) if !matches!(returned, Returned::Mismatch(_)))
 }
 
 /// Whether the meter itself sent the operation. Counts of what happened to the application leave these out.
+#[inline]
 pub(crate) fn is_probe(operation: &Operation) -> bool {
     operation.purpose == Purpose::Probe
 }
 
 /// Returns whether the operation belongs to the workload or the probes, as opposed to the final reads.
+#[inline]
 pub(crate) fn by_clients(operation: &Operation) -> bool {
     match operation.purpose {
         Purpose::Workload | Purpose::Probe => true,

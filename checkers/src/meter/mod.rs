@@ -253,6 +253,7 @@ fn gauge_maxima(records: &Records) -> BTreeMap<String, f64> {
 }
 
 /// Converts microseconds to the milliseconds that reports use.
+#[inline]
 pub(crate) fn ms(us: u64) -> f64 {
     us as f64 / 1_000.0
 }

@@ -165,6 +165,7 @@ pub struct Operation {
 
 impl Operation {
     /// Returns whether the operation tries to change the key's value.
+    #[inline]
     pub fn is_write(&self) -> bool {
         !matches!(self.action, Action::Read)
     }
@@ -209,6 +210,7 @@ pub enum Action {
 
 impl Action {
     /// Returns the value or list element that the action writes. Reads and removals have none.
+    #[inline]
     pub fn value(self) -> Option<Value> {
         match self {
             Action::Read | Action::Remove => None,
@@ -231,6 +233,7 @@ pub enum Outcome {
 
 impl Outcome {
     /// Returns whether the operation was acknowledged.
+    #[inline]
     pub fn is_ok(&self) -> bool {
         matches!(self, Outcome::Ok(_))
     }

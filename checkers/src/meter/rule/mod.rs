@@ -13,11 +13,13 @@ use super::index::{Run, acknowledged_write};
 use crate::record::{Action, Failure, Operation, Outcome, Returned};
 
 /// Whether the write with this index was acknowledged, and is not known to be lost.
+#[inline]
 fn is_good(run: &Run, index: usize, write: &Operation) -> bool {
     acknowledged_write(write) && write.completed.is_some() && run.survival[index] != Survival::Vanished
 }
 
 /// A compare-and-set that found another value was served. Real clients report that as a rejection.
+#[inline]
 fn is_mismatch(write: &Operation) -> bool {
     matches!(write.action, Action::Cas { .. })
         && matches!(write.outcome, Outcome::Ok(Returned::Mismatch(_)) | Outcome::Fail(Failure::Rejected))

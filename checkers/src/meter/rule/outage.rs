@@ -7,9 +7,10 @@
 //! ```
 
 use super::left_out::{self, Period};
-use super::{is_good, workload};
+use super::workload::BadWrites;
+use super::{is_good, is_mismatch};
 use crate::measure::{Outage, Span};
-use crate::meter::index::{Run, acknowledged_write, is_probe};
+use crate::meter::index::{Run, acknowledged_write, by_clients, is_probe};
 use crate::meter::ms;
 use crate::record::{NodeIndex, Records, SimTime};
 use std::collections::BTreeMap;
@@ -28,10 +29,12 @@ struct Probe {
     is_good: bool,
 }
 
-/// The write probes of one shard that count, in the order in which they were sent.
+/// The writes to one shard that count.
 #[derive(Clone, Default)]
-struct ShardProbes {
+struct ShardWrites {
+    /// The probes, in the order in which they were sent.
     probes: Vec<Probe>,
+    workload: BadWrites,
     /// For each client, whether its last probe counts and is good.
     is_served_at_end: BTreeMap<NodeIndex, bool>,
 }
@@ -53,7 +56,7 @@ pub(crate) fn measure(run: &Run) -> Outages {
     let faults = Vec::from_iter(run.fault_times());
     let shards = collect(run);
     let is_probed =
-        |(_, own): &(usize, &ShardProbes)| own.probes.last().is_some_and(|probe| probe.sent >= start);
+        |(_, own): &(usize, &ShardWrites)| own.probes.last().is_some_and(|probe| probe.sent >= start);
     let probed = shards.iter().enumerate().filter(is_probed);
     // A cluster may stop all its shards when one is lost, so the time that is left out for one is left out for all.
     if records.journal.impacts.len() > 1 {
@@ -71,7 +74,6 @@ pub(crate) fn measure(run: &Run) -> Outages {
         }
     }
     let left_out = [left_out::withheld_from_probes(records), found.excused.clone()].concat();
-    let of_workload = workload::outages(run, start);
     for (shard, own) in probed {
         let mut longest = Outage { shard: shard as u16, ..Outage::default() };
         for_each_gap(own, start, &faults, |gap| {
@@ -82,7 +84,7 @@ pub(crate) fn measure(run: &Run) -> Outages {
                 longest = longest.worse(Outage { shard: shard as u16, ..outage });
             }
         });
-        for period in &of_workload[shard] {
+        for period in own.workload.outages(start) {
             let length = Span { ms: ms(period.end.0 - period.start.0), censored: false };
             let outage = left_out::subtract(period.start, length, left_out.iter());
             longest = longest.worse(Outage { shard: shard as u16, ..outage });
@@ -103,11 +105,11 @@ pub(super) fn start(records: &Records) -> Option<SimTime> {
     acknowledgements.min().or(probes().next().map(|it| it.invoked)).map(|instant| instant.at)
 }
 
-fn collect(run: &Run) -> Vec<ShardProbes> {
+fn collect(run: &Run) -> Vec<ShardWrites> {
     let records = run.records;
-    let mut shards = vec![ShardProbes::default(); run.shards];
+    let mut shards = vec![ShardWrites::default(); run.shards];
     for (index, write) in records.history.operations.iter().enumerate() {
-        if !is_probe(write) || !write.is_write() {
+        if !by_clients(write) || !write.is_write() {
             continue;
         }
         let probe = Probe {
@@ -118,6 +120,12 @@ fn collect(run: &Run) -> Vec<ShardProbes> {
         let mut partitions = records.cut_clients.iter().filter(|cut| cut.client == write.client);
         let counts = !partitions.any(|cut| probe.sent < cut.until && probe.ended > cut.from);
         let own = &mut shards[run.shard_of(write)];
+        if !is_probe(write) {
+            if counts {
+                own.workload.add(probe.sent, probe.ended, probe.is_good || is_mismatch(write));
+            }
+            continue;
+        }
         own.is_served_at_end.insert(write.client, counts && probe.is_good);
         if counts {
             own.probes.push(probe);
@@ -127,7 +135,7 @@ fn collect(run: &Run) -> Vec<ShardProbes> {
 }
 
 /// Visits the time before each good probe's acknowledgement, and the time after the last one if the shard does not work at the end.
-fn for_each_gap(shard: &ShardProbes, start: SimTime, faults: &[SimTime], mut visit: impl FnMut(Gap)) {
+fn for_each_gap(shard: &ShardWrites, start: SimTime, faults: &[SimTime], mut visit: impl FnMut(Gap)) {
     let probes = &shard.probes;
     let mut good = Vec::from_iter(probes.iter().filter(|probe| probe.is_good));
     good.sort_by_key(|probe| probe.ended);
