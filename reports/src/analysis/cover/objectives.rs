@@ -282,7 +282,10 @@ pub(crate) fn longest_outage(result: &ScenarioResult) -> Option<Span> {
     // A figure below the interval of the probes is only the latency of a write, and an outage that short could have gone unseen.
     let is_unseen = result.gathered().longest_gap.is_some_and(|gap| gap.ms == 0.0)
         && result.summary.rto_ms.max == Some(0.0);
-    recovery.map(|span| if is_unseen && !span.censored { Span::default() } else { span })
+    let span = recovery?;
+    // The workload may have seen an outage that spared the probes.
+    let exceeds_probes = unnoticed_ms(result).is_some_and(|interval| span.ms > interval);
+    if is_unseen && !span.censored && !exceeds_probes { Some(Span::default()) } else { Some(span) }
 }
 
 /// The outage in the longest gap between writes, if the objective applies to that gap or if there is no recovery time.
