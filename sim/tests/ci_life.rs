@@ -79,7 +79,7 @@ fn life(service: &str, files: &str) {
     // The recovery is slower, but within the objective.
     let said = job("slower", 11_000, "", 7);
     assert!(said.contains("gets more seeds") && said.contains("but worse than the baseline"), "{said}");
-    assert!(result("slower", "report.md").contains("frozen: recovery went from"));
+    assert!(result("slower", "report.md").contains("frozen: longest outage went from"));
     assert!(result("slower", "annotations.txt").starts_with(&format!("::error file={first},")));
 
     let said = job("too-slow", 21_000, "", 3);
