@@ -133,7 +133,7 @@ fn is_key_linearizable(records: &Records, history: &[&Operation]) -> bool {
                 placed.push(place(records, append, 2 * version - 1, 2 * version - 1));
             }
             (None, Outcome::Ok(_)) => placed.push(place(records, append, 2 * length + 1, u64::MAX)),
-            // Nobody has seen this append and its outcome is unknown, so it need not have happened.
+            // No read has returned this append and its outcome is unknown, so it need not have happened.
             (None, _) => {}
         }
     }

@@ -19,7 +19,7 @@ pub fn of_shard(records: &Records, shard: Shard) -> Option<(NodeIndex, State)> {
     Some((node, state))
 }
 
-/// The state of each node whose final reads have succeeded for every key with an acknowledged write.
+/// Returns the state of each node that answered the final read of all keys with an acknowledged write.
 fn states_of_nodes(records: &Records, shard: Shard) -> BTreeMap<NodeIndex, State> {
     let mut states: BTreeMap<NodeIndex, State> = BTreeMap::new();
     for operation in &records.history.operations {

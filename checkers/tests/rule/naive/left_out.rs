@@ -17,7 +17,7 @@ fn pieces(records: &Records, begin: SimTime, end: SimTime, others: &[Piece]) -> 
     borders.iter().copied().zip(borders.iter().copied().skip(1)).collect()
 }
 
-/// What is needed to decide whether a moment of a shard's outage is left out.
+/// The facts that decide whether a moment of a shard's outage is left out.
 pub struct Excuses<'a> {
     records: &'a Records,
     reigns: Vec<Reign>,

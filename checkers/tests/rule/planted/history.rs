@@ -46,7 +46,7 @@ pub enum Harm {
     SecondPrimary { takes_all: bool },
     /// Reads lack the last element.
     StaleReads,
-    /// Reads have an element that nobody wrote.
+    /// Reads have an element that no client wrote.
     UnwrittenValue,
     /// A fault takes this copy of the shard out. That has no effect on the operations.
     CopyOut(u16),
