@@ -38,7 +38,7 @@ TOLERANCE = 2.0
 PRIVATE_FOLDERS = ("data", "tmp", "run", "var/tmp")
 HOST_FOLDERS = ("bin", "dev", "etc", "lib", "lib64", "opt", "proc", "sbin", "sys", "usr")
 CLIENT = Path(__file__).with_name("real_time_client.py")
-LIBRARIES = Path(__file__).resolve().parents[1] / "sim/deployments/clients"
+LIBRARIES = Path(__file__).resolve().parents[1] / "sim/plan/deployments/clients"
 
 
 def sh(*lines: str) -> None:

@@ -1,6 +1,6 @@
 //! Tests that the build id covers every crate that can change a run.
 
-#[path = "../engine/build_id.rs"]
+#[path = "../run/engine/build_id.rs"]
 mod computation;
 
 use computation::{crates, digest, files};
@@ -11,7 +11,7 @@ use std::process::Command;
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 fn engine() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("engine")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("run/engine")
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn the_build_id_has_the_sources_of_every_crate_below_the_engine() {
     assert_eq!(
         format!("{:016x}", digest(&files)),
         firedrill::campaign::ENGINE,
-        "after adding a server's folder, touch sim/gallery/build.rs"
+        "after adding a server's folder, touch sim/formats/gallery/build.rs"
     );
 }
 

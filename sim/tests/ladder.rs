@@ -187,11 +187,11 @@ fn modules_of_a_crate_import_each_other_in_one_direction() {
         "failover/node",
         "checkers",
         "reports",
-        "sim/simulator",
-        "sim/deployments",
-        "sim/drills",
-        "sim/engine",
-        "sim/import",
+        "sim/backends/simulator",
+        "sim/plan/deployments",
+        "sim/plan/drills",
+        "sim/run/engine",
+        "sim/plan/import",
         "sim",
     ] {
         let mut imports = imports(&root.join(member).join("src"));
@@ -279,7 +279,7 @@ fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) {
 #[test]
 fn every_file_of_tests_is_named_by_its_program() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for member in ["sim", "sim/import", "checkers", "failover/node", "failover/protocols"] {
+    for member in ["sim", "sim/plan/import", "checkers", "failover/node", "failover/protocols"] {
         let folder = root.join(member).join("tests");
         let program = std::fs::read_to_string(folder.join("main.rs")).expect("each has one");
         for entry in std::fs::read_dir(&folder).expect("the folder of that file") {

@@ -17,7 +17,7 @@ fn root() -> PathBuf {
 fn pages() -> BTreeMap<PathBuf, String> {
     let mut paths =
         vec![root().join("README.md"), root().join("ARCHITECTURE.md"), root().join("checkers/README.md")];
-    let mut folders = vec![root().join("docs"), root().join("sim/calibration")];
+    let mut folders = vec![root().join("docs"), root().join("sim/tools/calibration")];
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("docs are there") {
             let path = entry.expect("readable").path();

@@ -21,7 +21,7 @@ fn says(folder: &Folder, line: &str, code: i32, words: &[&str]) {
 fn doctor_needs_nothing_installed_and_names_a_filter_that_forbids_ptrace() {
     let folder = Folder::new("hosts-doctor");
     says(&folder, r#"PATH= "$0" doctor --real"#, 0, &["can run real programs", "No server is installed"]);
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/binary/tests/programs/filter.c");
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/backends/binary/tests/programs/filter.c");
     says(&folder, &format!("cc -w -o filter '{source}'"), 0, &[]);
     says(&folder, r#"./filter docker-20,wsl "$0" doctor"#, 0, &["can run real programs", "caught"]);
     says(

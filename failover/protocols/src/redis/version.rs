@@ -3,7 +3,7 @@
 //! Sentinels have the same release as the servers that they monitor. The sentinels of Pika are Redis 7.0.
 //!
 //! The comments cite functions of `redis/redis` (branches 6.2 to 8.0), `valkey-io/valkey` (8.0 and 9.1) and
-//! `OpenAtomFoundation/pika`. `sim/calibration/versions.py` confirms the differences with real servers.
+//! `OpenAtomFoundation/pika`. `sim/tools/calibration/versions.py` confirms the differences with real servers.
 
 use alloc::borrow::Cow;
 use core::fmt;

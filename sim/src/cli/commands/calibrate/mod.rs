@@ -52,7 +52,7 @@ pub(crate) struct Args {
     /// Number of threads. Default: one per core.
     #[arg(long, value_name = "N")]
     jobs: Option<usize>,
-    /// Other measurements, in the form of `sim/calibration/redis.json`; `sim/calibration/measure.py` takes them.
+    /// Other measurements, in the form of `sim/tools/calibration/redis.json`; `sim/tools/calibration/measure.py` takes them.
     #[arg(long, value_name = "FILE")]
     measured: Option<PathBuf>,
     /// Write the scenarios that were made from descriptions into this folder.

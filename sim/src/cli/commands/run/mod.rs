@@ -78,7 +78,7 @@ pub(crate) struct Args {
     /// Run K seeds of each scenario without its faults too, to see which failures the faults do not cause.
     #[arg(long, value_name = "K", default_value_t = 0)]
     twins: usize,
-    /// Write the cross-check table into this Markdown file, such as sim/calibration/cross-check.md.
+    /// Write the cross-check table into this Markdown file, such as sim/tools/calibration/cross-check.md.
     #[arg(long, value_name = "FILE", requires = "cross_check")]
     table: Option<PathBuf>,
     /// Let the drills in this file fail within its terms. `firedrill manual risks` has the format.

@@ -7,25 +7,25 @@ use firedrill_reports::text::count;
 /// What is limited, the file below `sim`, and the constant.
 type Limit = (&'static str, &'static str, &'static str);
 
-const IMPORT: &str = "input/src/limits.rs";
+const IMPORT: &str = "formats/input/src/limits.rs";
 
 const LIMITS: [(&str, &[Limit]); 4] = [
     (
         "Scenarios",
         &[
-            ("Operations in one run", "scenario/src/check/mod.rs", "OPERATIONS_MAX"),
-            ("Machines", "scenario/src/check/mod.rs", "HOSTS_MAX"),
-            ("Keys of the workload", "scenario/src/check/mod.rs", "KEYS_MAX"),
-            ("Repetitions of a fault", "scenario/src/check/faults.rs", "TIMES_MAX"),
-            ("Seeds", "scenario/src/seeds.rs", "SEEDS_MAX"),
-            ("Size of a file that a scenario includes", "scenario/src/included.rs", "FILE_MAX"),
+            ("Operations in one run", "plan/scenario/src/check/mod.rs", "OPERATIONS_MAX"),
+            ("Machines", "plan/scenario/src/check/mod.rs", "HOSTS_MAX"),
+            ("Keys of the workload", "plan/scenario/src/check/mod.rs", "KEYS_MAX"),
+            ("Repetitions of a fault", "plan/scenario/src/check/faults.rs", "TIMES_MAX"),
+            ("Seeds", "plan/scenario/src/seeds.rs", "SEEDS_MAX"),
+            ("Size of a file that a scenario includes", "plan/scenario/src/included.rs", "FILE_MAX"),
         ],
     ),
     (
         "Searches and results",
         &[
-            ("Combinations of values in a sweep", "engine/src/explore/points.rs", "POINTS_MAX"),
-            ("Values in one range of `--vary`", "engine/src/explore/vary.rs", "STEPS_MAX"),
+            ("Combinations of values in a sweep", "run/engine/src/explore/points.rs", "POINTS_MAX"),
+            ("Values in one range of `--vary`", "run/engine/src/explore/vary.rs", "STEPS_MAX"),
             ("Runs that `run --for` adds", "src/cli/support/budget.rs", "RUNS_MAX"),
             ("Capsules that a campaign keeps of each scenario", "src/cli/support/keep.rs", "CAPSULES_MAX"),
         ],
@@ -35,11 +35,11 @@ const LIMITS: [(&str, &[Limit]); 4] = [
         &[
             (
                 "Processes in the description of a system",
-                "deployments/src/programs/processes.rs",
+                "plan/deployments/src/programs/processes.rs",
                 "PROCESSES_MAX",
             ),
-            ("Threads", "binary/src/linux/processes.rs", "THREADS_MAX"),
-            ("Size of a simulated file", "binary/src/linux/calls/space.rs", "FILE_SIZE_MAX"),
+            ("Threads", "backends/binary/src/linux/processes.rs", "THREADS_MAX"),
+            ("Size of a simulated file", "backends/binary/src/linux/calls/space.rs", "FILE_SIZE_MAX"),
         ],
     ),
     (

@@ -1,0 +1,92 @@
+//! Writes the manual's page about the standard drills.
+
+use super::{Entry, Evidence, GROUPS, Need};
+
+const INTRODUCTION: &str = "\
+# Standard drills
+
+<!-- Generated from sim/plan/drills/src/catalog. Renew it with FIREDRILL_WRITE_DOCS=1. -->
+
+Firedrill writes these drills for a [Compose file](compose.md), for [manifests](kubernetes.md) and for a [description](any-server.md) of
+real programs. `new` and `run` name each drill that your deployment does not get, with the reason. `new --format json` has that list in
+`omitted`. A need such as `switchover` is a [field](folders.md#the-fields) of a `server.yaml`, or of the [hint `drills`](compose.md#hints).
+
+Every drill is judged by [the verdict rule](verdicts.md), with your objectives or with [default limits](#limits). The deployment must be
+[whole](whole.md) before the first fault and after the last. A *long* fault lasts at least 10 s more than the recovery target, so a system
+cannot pass by waiting for its end. The load runs for longer than the RPO before the first fault, up to five minutes, so that a larger loss
+can show.
+
+## Evidence
+
+Each fault must have an effect, such as a dropped packet or a changed reading of a clock. Some drills must also show the facts in the column
+*Evidence*, which their scenarios list in `probe.evidence`. A run that would pass without them is inconclusive. Real Docker hides the
+traffic, the volumes and the programs, so its results name the evidence that they lack. The report lists the failures that got no drill
+under *Not tested*.
+
+Behind a proxy or an application, a writer counts only if one of its values arrives, and health checks do not. If the traffic never shows a
+value, as with TLS, any traffic counts, and the result says so.
+
+## Limits
+
+`--rto` and `--rpo` apply to every drill. Without `--rto`, an outage may last as long as the deployment's settings need for a failover.
+`new` and `run` state that time, and a shorter one for a switchover or a short fault.
+
+Without `--rpo`, no write may be lost. With asynchronous replication, a loss may be as long as the settings allow, plus the interval between
+two probes, which is usually at most 250 ms:
+
+| Fault | The writes of this time may be lost | Examples |
+|---|---|---|
+| A machine fails. | The time until a write is on a disk or a replica (`unsynced`). | It is 2 s with `appendfsync everysec`, and 1 s by default. |
+| The primary is isolated. | The time until it refuses writes (`fencing`). | It follows from `min-replicas-max-lag`, `cluster-node-timeout` or Patroni's `ttl`. |
+
+If no setting fences an isolated primary, its loss may be as long as a failover takes. You can [accept](risks.md) a failure that you cannot fix.
+";
+
+/// The kinds of deployment, in the order of [`Need::platforms`].
+const PLATFORMS: [&str; 3] = ["Compose", "Kubernetes", "descriptions"];
+
+fn in_words(needs: &[Need]) -> String {
+    Vec::from_iter(needs.iter().filter_map(|need| need.in_words())).join(", and ")
+}
+
+fn fact(evidence: &Evidence) -> &'static str {
+    match evidence {
+        Evidence::Failover => "Another node took over.",
+        Evidence::Writer => "A writer reached the isolated primary.",
+        Evidence::Lag => "The replicas lacked a write.",
+        Evidence::DataGone => "The data was gone.",
+        Evidence::OtherRelease => "Another program ran.",
+        Evidence::Inventory => "[Your own data](whole.md#your-own-data) is compared.",
+        other => unreachable!("the manual does not explain {other:?}"),
+    }
+}
+
+fn row(entry: Entry) -> String {
+    let possible = (0..PLATFORMS.len()).filter(|at| entry.all_needs().all(|need| need.platforms()[*at]));
+    let platforms: Vec<&str> = possible.map(|at| PLATFORMS[at]).collect();
+    let platforms = if platforms == PLATFORMS { "all".to_owned() } else { platforms.join(", ") };
+    let drill = entry.drill;
+    format!(
+        "| `{}` | **{}.** {} | {} | {} | {platforms} |\n",
+        drill.name,
+        drill.title,
+        drill.about,
+        in_words(drill.needs),
+        Vec::from_iter(drill.evidence.iter().map(fact)).join(" ")
+    )
+}
+
+/// Returns the text of `docs/manual/drills.md`.
+pub fn manual_page() -> String {
+    let mut page = INTRODUCTION.to_owned();
+    for group in &GROUPS {
+        page += &format!("\n## {}\n\n{}\n", group.title, group.about);
+        let needs = in_words(group.needs);
+        if !needs.is_empty() {
+            page += &format!("These drills need {needs}.\n");
+        }
+        page += "\n| Drill | What happens | Needs | Evidence | Deployments |\n|---|---|---|---|---|\n";
+        page.extend(group.drills.iter().map(|drill| row(Entry { group, drill })));
+    }
+    page
+}

@@ -1,0 +1,151 @@
+//! Compares the drills of stored deployments with those that they gave before. No container runs.
+//!
+//! Each `NAME.json` beside this file is a [`Case`], and `NAME.txt` has its report and its drills. `UPDATE_GOLDEN=1` renews those texts.
+//! To store a new survey, write only its `config`, as in `{"compose": {"config": {"files": ["compose.yaml"]}}}`. A renewal of the
+//! test `stored_deployments` then starts the containers once, with the images of `FIREDRILL_IMAGES`.
+
+use firedrill_deployments::topology::FirstStart;
+use firedrill_deployments::{compose, kubernetes};
+use firedrill_drills::{Draft, Request};
+use firedrill_input::{Error, Ledger};
+use firedrill_scenario::Span;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+const FOLDER: &str = "tests/golden";
+
+/// A survey or the name of a description, with the options of `firedrill new`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Case {
+    compose: Option<compose::Survey>,
+    kubernetes: Option<kubernetes::Survey>,
+    system: Option<String>,
+    rto: Option<Span>,
+    rpo: Option<Span>,
+    upgrade_to: Option<String>,
+}
+
+fn read<T: serde::de::DeserializeOwned>(path: &Path) -> T {
+    let text = std::fs::read_to_string(path).expect("the file was listed");
+    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+fn files_in(folder: &Path, extension: &str) -> BTreeSet<PathBuf> {
+    let paths = std::fs::read_dir(folder).expect("the folder exists").map(|entry| entry.unwrap().path());
+    paths.filter(|path| path.extension().is_some_and(|own| own == extension)).collect()
+}
+
+/// Completes a survey that has only its `config`.
+fn record_survey(path: &Path) {
+    let mut case: Value = read(path);
+    let is_new = |kind: &&str| case[*kind].as_object().is_some_and(|fields| fields.len() == 1);
+    let Some(kind) = ["compose", "kubernetes"].into_iter().find(is_new) else { return };
+    firedrill_deployments::images::use_images(
+        &Vec::from_iter(std::env::var_os("FIREDRILL_IMAGES").map(PathBuf::from)),
+        false,
+    );
+    let config = &case[kind]["config"];
+    case[kind] = match kind {
+        "compose" => json!(compose::Config::deserialize(config).unwrap().surveyed().unwrap()),
+        _ => json!(kubernetes::Config::deserialize(config).unwrap().surveyed().unwrap()),
+    };
+    std::fs::write(path, format!("{case:#}\n")).expect("the case can be written");
+}
+
+fn draft(ledger: &Ledger, request: &Request) -> Result<Draft, Error> {
+    let case: Case = read(&request.from[0]);
+    let start = case.compose.map(FirstStart::from).or(case.kubernetes.map(FirstStart::from));
+    Draft::of_containers(ledger, start.expect("the case has a survey"), "hints")
+}
+
+/// Returns the report of a case, followed by its drills as they are written.
+fn written(path: &Path) -> Result<String, Error> {
+    let (case, out): (Case, _) = (read(path), tempfile::tempdir().expect("there is room"));
+    let mut request = Request::default();
+    request.from.extend(case.system.is_none().then(|| path.to_owned()));
+    (request.rto, request.rpo) = (case.rto.map(|time| time.0), case.rpo.map(|time| time.0));
+    (request.system, request.upgrade_to) = (case.system, case.upgrade_to);
+    request.out = out.path().to_owned();
+    let mut text = firedrill_drills::write(&request, draft)?.findings();
+    for file in files_in(out.path(), "json").iter().filter(|file| !file.ends_with("deployment.json")) {
+        text += &std::fs::read_to_string(file).expect("the file was listed");
+    }
+    Ok(text)
+}
+
+#[test]
+fn stored_deployments_get_their_stored_drills() {
+    let (renews, mut changes) = (std::env::var_os("UPDATE_GOLDEN").is_some(), Vec::new());
+    let cases = files_in(Path::new(FOLDER), "json");
+    assert!(cases.len() >= 12, "{cases:?}");
+    for case in cases {
+        if renews {
+            record_survey(&case);
+        }
+        let now = written(&case).unwrap_or_else(|error| format!("error: {error}\n"));
+        let path = case.with_extension("txt");
+        let stored = std::fs::read_to_string(&path).unwrap_or_default();
+        if renews {
+            std::fs::write(path, now).expect("the text can be written");
+        } else if now != stored {
+            let line = now.lines().zip(stored.lines()).take_while(|(now, stored)| now == stored).count();
+            let [now, stored] = [&now, &stored].map(|text| text.lines().nth(line).unwrap_or("the end"));
+            changes.push(format!("{}:{}\n  stored: {stored}\n  now:    {now}", path.display(), line + 1));
+        }
+    }
+    assert!(changes.is_empty(), "{}\nIf this is intended, renew with UPDATE_GOLDEN=1.", changes.join("\n"));
+}
+
+#[test]
+fn the_manual_has_the_table_of_the_catalogue() {
+    let (path, page) = ("../../../docs/manual/drills.md", firedrill_drills::manual_page());
+    if std::env::var_os("FIREDRILL_WRITE_DOCS").is_some() {
+        std::fs::write(path, &page).expect("the page can be written");
+    }
+    assert!(
+        std::fs::read_to_string(path).is_ok_and(|text| text == page),
+        "renew it with FIREDRILL_WRITE_DOCS=1"
+    );
+}
+
+#[test]
+fn each_drill_of_the_manual_has_a_stored_case_and_is_never_left_out_in_silence() {
+    let page = firedrill_drills::manual_page();
+    let drills: Vec<&str> =
+        page.lines().filter_map(|row| row.strip_prefix("| `")?.split('`').next()).collect();
+    assert!(drills.len() > 40 && BTreeSet::from_iter(&drills).len() == drills.len(), "{drills:?}");
+    let mut never_written = BTreeSet::from_iter(&drills);
+    for path in files_in(Path::new(FOLDER), "json") {
+        let text = written(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+        let notes = text.lines().filter_map(|line| line.strip_prefix("note     no ")?.split_once(" drill: "));
+        let omitted: Vec<&str> = notes.flat_map(|(names, _)| names.split([' ', ','])).collect();
+        let written: Vec<&str> = text
+            .lines()
+            .filter_map(|line| line.strip_prefix("  \"name\": \"")?.strip_suffix("\","))
+            .collect();
+        for drill in &drills {
+            let is_own = |name: &&str| name == drill || name.starts_with(drill) && !drills.contains(name);
+            if written.iter().any(is_own) {
+                never_written.remove(drill);
+            } else {
+                assert!(omitted.iter().any(is_own), "{} says nothing about {drill}", path.display());
+            }
+        }
+    }
+    assert!(never_written.is_empty(), "store a deployment that gets {never_written:?}");
+}
+
+#[test]
+fn a_fault_can_name_the_primary_of_pods_only_if_their_survey_found_one() {
+    for (name, is_valid) in [("kubernetes-sentinel", true), ("kubernetes-no-primary", false)] {
+        let case: Value = read(&Path::new(FOLDER).join(name).with_extension("json"));
+        let faults = json!([{ "crash": { "target": "primary", "at": "5s" } }]);
+        let scenario = json!({ "name": "a", "system": { "kubernetes": case["kubernetes"]["config"] }, "faults": faults });
+        let error =
+            firedrill_scenario::load_text(&scenario.to_string(), name).err().map(|error| error.to_string());
+        assert_eq!(error.is_none(), is_valid, "{error:?}");
+    }
+}

@@ -1,0 +1,196 @@
+//! Measures the CPU time in which `hunt --bugs` finds each known bug, without that bug's scenario.
+
+mod cases;
+
+use crate::figure::{Bar, Table};
+use crate::{Bench, Error};
+use cases::Case;
+use cpu_time::ProcessTime;
+use firedrill_engine::scenario::Span;
+use firedrill_search::{Finding, Lab, Search, Strategy, Subject};
+use regex_lite::Regex;
+use std::io::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The options of the section `bugs`.
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
+pub struct BugOptions {
+    /// `bugs`: search real programs and not the models. The folder has their releases, as in DIR/redis-6.2.6/bin.
+    #[arg(long, value_name = "DIR")]
+    servers: Option<PathBuf>,
+    /// `bugs`: with --servers, the bugs in this folder, such as sim/tools/bench/bugs/studied.
+    #[arg(long, value_name = "DIR", requires = "servers")]
+    bugs_in: Option<PathBuf>,
+    /// `bugs`: only the bugs whose names contain this text.
+    #[arg(long, value_name = "TEXT", value_delimiter = ',')]
+    bug: Vec<String>,
+    /// `bugs`: the CPU time for each search. Default: 1m, or 10m with --servers.
+    #[arg(long, value_name = "TIME")]
+    budget: Option<Span>,
+    /// `bugs`: the seeds of the searches. Default: 1,2,3, or 1 with --servers.
+    #[arg(long, value_name = "N", value_delimiter = ',')]
+    search_seed: Vec<u64>,
+    /// `bugs`: the ways to search. Default: guided and uniform, which is the baseline.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = STRATEGIES.map(|(name, _)| name))]
+    strategy: Vec<String>,
+}
+
+const STRATEGIES: [(&str, Strategy); 4] = [
+    ("guided", Strategy::Guided),
+    ("unguided", Strategy::Unguided),
+    ("uniform", Strategy::Uniform),
+    ("crashes", Strategy::Crashes),
+];
+
+/// The conditions of one part of the benchmark.
+struct Terms {
+    budget: Duration,
+    seeds: Vec<u64>,
+    /// Any change to a system changes its runs, so a finding must also be absent from this many other seeds of the fixed one.
+    other_seeds: u64,
+    target_percent: f64,
+}
+
+impl From<firedrill_search::Error> for Error {
+    fn from(error: firedrill_search::Error) -> Error {
+        Error::BadInput(error.to_string())
+    }
+}
+
+pub(super) fn measure(
+    bench: &Bench<'_>,
+    options: &BugOptions,
+    table: &mut Table<impl Write>,
+) -> Result<(), Error> {
+    let minute = Duration::from_secs(60);
+    let (mut cases, mut terms) = match &options.servers {
+        Some(servers) => (
+            match &options.bugs_in {
+                Some(bugs) => cases::of_folder(bugs, &std::path::absolute(servers)?)?,
+                None => cases::of_programs(&std::path::absolute(servers)?),
+            },
+            Terms { budget: 10 * minute, seeds: vec![1], other_seeds: 2, target_percent: 45.0 },
+        ),
+        None => (
+            cases::of_models(),
+            Terms { budget: minute, seeds: vec![1, 2, 3], other_seeds: 20, target_percent: 60.0 },
+        ),
+    };
+    if let Some(text) = options.bug.iter().find(|text| !cases.iter().any(|case| case.name.contains(*text))) {
+        let names: Vec<&str> = cases.iter().map(|case| case.name.as_str()).collect();
+        return Err(Error::BadInput(format!(
+            "--bug: no name contains `{text}`\n  help: choose from {}",
+            names.join(", ")
+        )));
+    }
+    cases.retain(|case| options.bug.is_empty() || options.bug.iter().any(|text| case.name.contains(text)));
+    terms.budget = options.budget.map_or(terms.budget, |time| time.0);
+    if !options.search_seed.is_empty() {
+        terms.seeds.clone_from(&options.search_seed);
+    }
+    for (name, strategy) in STRATEGIES {
+        if !(options.strategy.iter().any(|it| it == name)
+            || options.strategy.is_empty() && matches!(strategy, Strategy::Guided | Strategy::Uniform))
+        {
+            continue;
+        }
+        table.heading(&format!(
+            "Known bugs, {name} search, up to {} of CPU time for each",
+            Span(terms.budget)
+        ))?;
+        let mut found = 0.0;
+        for (case, seed) in cases.iter().flat_map(|case| terms.seeds.iter().map(move |seed| (case, *seed))) {
+            found += f64::from(finds(bench, case, (strategy, seed), &terms, &mut table.out)?);
+        }
+        let bar = if strategy == Strategy::Guided { Bar::AtLeast(terms.target_percent) } else { Bar::None };
+        table.figure(
+            &format!("{name} searches that found their bug"),
+            100.0 * found / (cases.len() * terms.seeds.len()) as f64,
+            "%",
+            bar,
+        )?;
+    }
+    Ok(())
+}
+
+/// Whether the finding is the bug of this case. If it has the bug's rule, it may be shrunk.
+fn shows(
+    bench: &Bench<'_>,
+    case: &Case,
+    (affected, finding): (&Subject, &mut Finding),
+    (has_line, terms): (bool, &Terms),
+) -> Result<bool, Error> {
+    let has = |finding: &Finding, text: &Regex| finding.details().iter().any(|line| text.is_match(line));
+    let fits = |finding: &Finding| {
+        case.needs.iter().all(|text| has(finding, text))
+            && !case.excludes.iter().any(|text| has(finding, text))
+    };
+    let has_rule = case.rules.is_empty() || case.rules.iter().any(|rule| finding.title().starts_with(rule));
+    if !has_rule || !has_line && finding.is_of_sweep() {
+        return Ok(false);
+    }
+    let fixed = case.has_fix.then(|| case.subject(true, bench.gallery)).transpose()?;
+    let is_fixed = |finding: &Finding| {
+        fixed.iter().all(|it| {
+            finding.is_absent_from(&Lab::new(it, 1, &|_| false), terms.other_seeds).unwrap_or(false)
+        })
+    };
+    // The history of a trial has passed without its crash, so that is not there by chance.
+    let is_clear = case.needs.is_none() && case.excludes.is_none() || finding.is_of_sweep() && fits(finding);
+    if has_line && is_clear && is_fixed(finding) {
+        return Ok(true);
+    }
+    // A storm can have the fault of this bug by chance, or further faults that break the fixed system too. Users see it shrunk,
+    // and their search goes on with the shrunk finding, which hides other runs than the whole storm does.
+    let Ok(shrunk) = finding.shrunk(&Lab::new(affected, 1, &|_| false)) else { return Ok(false) };
+    *finding = shrunk;
+    Ok(has_line && fits(finding) && is_fixed(finding))
+}
+
+/// Searches until a finding is absent from the fixed system. The time includes neither that check nor any shrinking.
+fn finds(
+    bench: &Bench<'_>,
+    case: &Case,
+    (strategy, seed): (Strategy, u64),
+    terms: &Terms,
+    out: &mut impl Write,
+) -> Result<bool, Error> {
+    let affected = case.subject(false, bench.gallery)?;
+    firedrill_engine::backends::binary::drop_snapshots();
+    let mut search = Search::new(&affected, seed, None, strategy);
+    let (mut used, mut found, mut lines) = (Duration::ZERO, None, Vec::new());
+    while found.is_none() && !search.is_complete() && used < terms.budget {
+        let (began, left, known) = (ProcessTime::now(), terms.budget - used, search.findings.len());
+        let is_over = |lab: &Lab<'_>| began.elapsed() + lab.programs_cpu() >= left;
+        let lab = Lab::new(&affected, 1, &is_over);
+        let mut has_line = true;
+        search.advance(&lab, 1, &mut |_, new| {
+            has_line = new.zip(case.log.as_ref()).is_none_or(|((_, shown), line)| shown.logs(line));
+            Ok(())
+        })?;
+        used += began.elapsed() + lab.programs_cpu();
+        let Some(new) = search.findings.get_mut(known).filter(|_| used <= terms.budget) else { continue };
+        let is_this_bug = shows(bench, case, (&affected, new), (has_line, terms))?;
+        if is_this_bug {
+            found = Some(new.title());
+        }
+        let heading =
+            if is_this_bug { "shown by:".to_owned() } else { format!("not this bug: {}", new.title()) };
+        let details = new.details().into_iter().filter(|_| case.is_real()).map(|line| format!("  {line}"));
+        lines.extend([heading].into_iter().filter(|_| case.is_real() || !is_this_bug).chain(details));
+    }
+    let result = firedrill_reports::text::printable(found.as_deref().unwrap_or("not found"));
+    writeln!(
+        out,
+        "  {:<44} seed {seed} {:>6.1} s {:>5} runs {:>5} faults  {result}",
+        case.name,
+        used.as_secs_f64(),
+        search.runs,
+        search.effective_faults()
+    )?;
+    for line in lines {
+        writeln!(out, "      {}", firedrill_reports::text::printable(&line))?;
+    }
+    Ok(found.is_some())
+}
